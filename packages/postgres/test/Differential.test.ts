@@ -104,9 +104,11 @@ test("[PG1] a session is refused while it has too many unacknowledged results", 
       }))
     )
   yield* send(...range(unacknowledgedMax).map((n) => [n + 1, 0] as const))
-  const results = yield* send([2000, 0], [1, 0], [2000, 1], [1, 0], [2001, 1])
+  // Alone, so that its commit loads none of the results.
+  const [alone] = yield* send([2000, 0])
+  const results = yield* send([1, 0], [2000, 1], [1, 0], [2001, 1])
   assert.deepEqual(
-    results.map(({ _tag }) => _tag),
+    [alone!, ...results].map(({ _tag }) => _tag),
     ["TooManyUnacknowledged", "Written", "CollectionExists", "Stale", "TooManyUnacknowledged"]
   )
 })

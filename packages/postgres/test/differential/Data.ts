@@ -114,7 +114,7 @@ export class Data {
     const { random } = this
     const keys = this.choose(
       [12, () => [...new Set(this.some(3, () => random.pick(paths)))]],
-      [4, () => [random.pick(["a", "b", "c"])]],
+      [8, () => [random.pick(["a", "a", "b", "c"])]],
       [3, () => random.pick([["u"], ["u"], ["u", "a"], ["c", "u"]])],
       [2, () => [random.pick(["t.$folded", "t.$suffixes", "c.$folded", "_id.$suffixes"])]]
     )

@@ -77,7 +77,7 @@ export const drawReading = (data: Data, embedded: State): Reading => {
     [6, () => drawNextPage(data, embedded, limit)],
     [2, () => inCollection("find with skip", [query, limit, skip], past)],
     [3, () => countOf(query)],
-    [3, () => explanationOf(query)],
+    [6, () => explanationOf(query)],
     [2, () => grouped("distinct", path, Aggregation.parseDistinct(path))],
     [
       2,
