@@ -8,7 +8,7 @@ export const postgresEngine = ({ rows }: { readonly rows: number }): Benchmark =
   title: `Typed calls of a node on PostgreSQL, with ${rows} documents of 900 bytes`,
   tasks,
   loads: [1, 64],
-  warmUpOperations: 2000,
+  warmUpOperations: 20_000,
   metrics: [
     perSecond(),
     p50,
