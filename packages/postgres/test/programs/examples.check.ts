@@ -58,7 +58,7 @@ test("every section of the database's guide runs", function* (server) {
 })
 
 test("examples/orders pays each order once, while its nodes are killed", function* (server) {
-  const flags = ["--orders", "200", "--every", "3", "--postgres", server.url]
+  const flags = ["--orders", "300", "--every", "2", "--postgres", server.url]
   const output = yield* run(["examples/orders/main.ts", "kill", ...flags])
   assert.include(output, "kill -9")
   assert.include(output, "each payment was made once")
