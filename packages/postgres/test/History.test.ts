@@ -1,4 +1,5 @@
 import { Collection } from "@distri/core"
+import { Load } from "@distri/core/rpc/Load"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -54,7 +55,7 @@ withServer(
         yield* collection(Drafts).addAll(numbered(10))
         // One entry has more changes than one reply, and than one load.
         yield* collection(Notes).updateAll({}, { inc: { n: 1 } })
-        return (ready as { readonly token: never }).token
+        return (ready as unknown as { readonly token: never }).token
       })
     )
     const watch = (client: Effect.Success<ReturnType<typeof startClient>>) =>
@@ -126,3 +127,28 @@ withServer(
     assert.equal(count, 1)
   }
 )
+
+withServer("[PG7] builds an index that is larger than the heap", function* ({ url }) {
+  const spare = { bytes: Infinity }
+  const memory = { heapBytes: 16 * 1024 ** 2, spare: () => spare, collect: () => {} }
+  const load = Effect.map(Load, (idle) => ({ ...idle, memory }))
+  const texts = Schema.Struct({ _id: Schema.String, text: Schema.String })
+  const Plain = Collection.make("texts", { document: texts })
+  const Indexed = Collection.make("texts", {
+    document: texts,
+    indexes: [{ name: "text", keys: ["text"] }]
+  })
+  const long = numbered(3000).map(({ _id }) => ({ _id, text: _id.padEnd(900, "x") }))
+
+  yield* Effect.gen(function* () {
+    const engine = Layer.orDie(PostgresEngine.layer({ url }))
+    yield* Effect.provideServiceEffect(startNode(1, [], { engine, drainTimeout: 0 }), Load, load)
+    const { collection } = yield* startClient([1])
+    yield* collection(Plain).create
+    for (let from = 0; from < long.length; from += 50)
+      yield* collection(Plain).addAll(long.slice(from, from + 50))
+    yield* collection(Indexed).create
+    const filter = { text: long[7]!.text }
+    assert.equal((yield* collection(Indexed).explain({ filter })).index, "text")
+  }).pipe(Effect.scoped, Effect.provide(Base))
+})

@@ -33,11 +33,16 @@ export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection)
     documentsBytes
   )
 
-/** The heap size of the running builds, which share their documents with the collections. @category getters */
+/**
+ * The heap size of the running builds, which share their documents with the collections. A build over a base
+ * takes none, because the engine keeps its entries.
+ *
+ * @category getters
+ */
 export const ofBuilds = ({ builds }: State): number => {
   let sum = 0
   for (const build of builds) {
-    if (build._tag !== "Running") continue
+    if (build._tag !== "Running" || build.partial.base !== undefined) continue
     const { partial } = build
     sum += ofCollection(partial) - partial.footprint + bytesPerIndexEntry * partial.documents.size
   }
