@@ -145,12 +145,13 @@ test("[PG44] a mutation is replayed only once the synchronous standby has its ou
       postgres.sql(`alter system set synchronous_standby_names = '${names}'`),
       postgres.sql("select pg_reload_conf()")
     )
-  const waiting = (count: number) =>
-    postgres.sql("select from pg_stat_activity where wait_event = 'SyncRep'").pipe(
+  const waiting = (count: number, event = "SyncRep") =>
+    postgres.sql("select from pg_stat_activity where wait_event = $1", event).pipe(
       Effect.map(({ length }) => length >= count),
       until
     )
   yield* mutate("key")
+  yield* mutate("other")
   yield* Effect.acquireRelease(waitFor("absent"), () => waitFor(""))
   // The setting holds when a write waits.
   const write = postgres.sql("select pg_logical_emit_message(true, '', '')::text")
@@ -159,6 +160,10 @@ test("[PG44] a mutation is replayed only once the synchronous standby has its ou
 
   const replay = yield* Effect.forkChild(mutate("key"))
   assert.isTrue(yield* Effect.raceFirst(Effect.as(Fiber.join(replay), false), waiting(2)))
+  // Further replays queue behind it, with a timeout, so they do not use up the server's connections.
+  yield* Effect.forkChild(mutate("other"))
+  const queued = Effect.as(waiting(1, "transactionid"), true)
+  assert.isTrue(yield* Effect.raceFirst(queued, Effect.as(waiting(3), false)))
   yield* Fiber.interrupt(writing)
   yield* waitFor("")
   assert.strictEqual(yield* Fiber.join(replay), 1)

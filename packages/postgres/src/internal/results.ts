@@ -51,11 +51,14 @@ export const recall = (schema: string, commands: ReadonlyArray<Command>): Statem
 /**
  * A caller takes what is found as acknowledged. But after a crash, or a cancelled wait, the server shows commits that
  * its synchronous standby lacks. Locking a row is a write, whose commit waits until the standby has them (PG44).
+ * The lock is exclusive, so that only one session waits for that without a timeout.
  */
 export const recallKeys = ({ query, schema }: Server, names: ReadonlyArray<string>) =>
   query(statement(schema, new Map(), names)).pipe(
     Effect.tap((rows) =>
-      rows.length === 0 ? Effect.void : query({ sql: `select from ${schema}.cloud for key share` })
+      rows.length === 0
+        ? Effect.void
+        : query({ sql: `select from ${schema}.cloud for no key update` })
     ),
     Effect.map((rows) => toRecalled(rows).keys)
   )
