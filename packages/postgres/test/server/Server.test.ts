@@ -250,7 +250,8 @@ describe.concurrent("failures", () => {
     url
   }) {
     const server = yield* open(url)
-    const [commit, servers] = [yield* committerOf(server), yield* Monitor.start(server)]
+    const commit = yield* committerOf(server)
+    const servers = yield* Monitor.start(server, Effect.never)
     const other = yield* connect(postgres.url)
     yield* other.batch([{ sql: "begin" }, { sql: `lock ${schema}.commits in share mode` }])
     const { message } = yield* Effect.flip(commit("a"))
@@ -273,7 +274,7 @@ describe.concurrent("failures", () => {
     const scope = yield* Scope.fork(yield* Effect.scope)
     const server = yield* Scope.provide(open(proxy.url, { schema }), scope)
     const commit = yield* Scope.provide(
-      Effect.andThen(Monitor.start(server), committerOf(server)),
+      Effect.andThen(Monitor.start(server, Effect.never), committerOf(server)),
       scope
     )
     const waiting = yield* Effect.forkChild(server.query({ sql: "select pg_sleep(99)" }, 99_000))
