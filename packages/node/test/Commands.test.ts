@@ -12,13 +12,9 @@ const commands = Object.entries(scripts).flatMap(([name, line]) => {
   return file === undefined ? [] : [{ name, file }]
 })
 
-it("every command of the repository prints its help without running", async () => {
-  assert.isAbove(commands.length, 8)
-  const run = promisify(execFile)
-  await Promise.all(
-    commands.map(async ({ file, name }) => {
-      const { stdout } = await run(process.execPath, [file, "--help"], { cwd: root })
-      assert.match(stdout, new RegExp(`pnpm ${name}|USAGE`), name)
-    })
-  )
+it("finds the commands of the repository", () => assert.isAbove(commands.length, 8))
+
+it.for(commands)("$name prints its help without running", async ({ file, name }) => {
+  const { stdout } = await promisify(execFile)(process.execPath, [file, "--help"], { cwd: root })
+  assert.match(stdout, new RegExp(`pnpm ${name}|USAGE`))
 })
