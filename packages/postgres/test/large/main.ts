@@ -159,7 +159,9 @@ const program = Effect.gen(function* () {
     const moved = yield* stopWriter
     print(`the backup has ${statSync(file).size} bytes: ${JSON.stringify(backup)}`)
 
-    assert.equal((yield* orders.explain({ filter: { shop: shops } })).index, "shop")
+    // In the order of the ids, so many matches would be found by a scan of all documents.
+    const plan = yield* orders.explain({ filter: { shop: shops }, sort: [["cents", 1]] })
+    assert.deepEqual([plan.index, plan.scanned], ["shop", moved.size])
     assert.equal(yield* orders.count({ shop: shops }), moved.size)
     const left = size / shops - [...moved].filter((n) => n % shops === 7).length
     assert.equal(yield* orders.count({ shop: 7 }), left)
