@@ -128,7 +128,7 @@ withServer(
   }
 )
 
-withServer("[PG7] builds an index that is larger than the heap", function* ({ url }) {
+withServer("[PG7] builds an index beyond the budget of the heap", function* ({ url }) {
   const spare = { bytes: Infinity }
   const memory = { heapBytes: 16 * 1024 ** 2, spare: () => spare, collect: () => {} }
   const load = Effect.map(Load, (idle) => ({ ...idle, memory }))
