@@ -37,11 +37,10 @@ export const options = (isBroken: boolean) => ({
   duration: "6 seconds" as const,
   livenessPhase: "10 seconds" as const,
   // The short lease lets shards move within a run. It needs writes that take well under a second.
-  hardware: Sim.disksThatSyncWithin(20),
   network: { delayMaxMs: 20, resendMs: 200 },
   node: ({ address, others }: Sim.Node) =>
     ShopNode.layer(
-      { listen: address, seeds: others, data: "/data", log: { segmentBytes: 64 * 1024 } },
+      { listen: address, seeds: others, data: "/data" },
       { lease: "3 seconds", sharding: { shardsPerGroup: 6 } },
       isBroken
     ).pipe(Layer.provide(Layer.succeed(References.TracerEnabled, false))),

@@ -76,12 +76,8 @@ export const options = (seed: number, seen: Observations): Sim.Options<unknown, 
   duration: "10 seconds",
   livenessPhase: "10 seconds",
   rounds: 50,
-  hardware: Sim.disksThatSyncWithin(10),
   node: ({ address, others }) =>
-    Layer.provideMerge(
-      seen.layer,
-      app({ listen: address, seeds: others, data: "/data", log: { segmentBytes: 64 * 1024 } })
-    ),
+    Layer.provideMerge(seen.layer, app({ listen: address, seeds: others, data: "/data" })),
   client: (client) =>
     person(client, seen).pipe(
       Effect.provideService(Me, { id: client.name }),

@@ -15,6 +15,7 @@ import type { Host } from "../net/Host.ts"
 import type { SimNet } from "../net/SimNet.ts"
 import * as SimTransport from "../net/SimTransport.ts"
 import { Random } from "../random/Random.ts"
+import { builtInDisk, type BuiltInDisk } from "./disks.ts"
 import type { Crash } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Hardware, Services } from "./Program.ts"
@@ -55,6 +56,8 @@ export class Machine {
   /** Set by `crash` and `stop`. Cleared by the next start, or when `heal` cancels the crash. */
   isTerminating = false
   private readonly options: Options
+  /** Only in a run without `hardware`. */
+  private readonly disk: BuiltInDisk | undefined
   private wallOffsetMs = 0
   /** The number of `fullDisk` faults that have not ended. */
   private fullDiskCount = 0
@@ -67,6 +70,8 @@ export class Machine {
 
   constructor(options: Options) {
     this.options = options
+    if (options.hardware === undefined)
+      this.disk = builtInDisk(new Random(options.seed, `${this.name}/hardware`))
   }
 
   get host(): Host {
@@ -84,7 +89,7 @@ export class Machine {
 
   boot(): void {
     if (this.process !== undefined) return
-    const { net, host, journal, hardware, id, program, onExit } = this.options
+    const { net, host, journal, hardware = this.disk, id, program, onExit } = this.options
     this.restartAfterMs = undefined
     this.isTerminating = false
     this.startCount++
@@ -154,7 +159,8 @@ export class Machine {
     const wasFull = this.fullDiskCount > 0
     this.fullDiskCount += sign
     this.wasDiskFull = true
-    if (wasFull !== this.fullDiskCount > 0) this.options.hardware?.setFull?.(!wasFull)
+    const { hardware = this.disk } = this.options
+    if (wasFull !== this.fullDiskCount > 0) hardware?.setFull?.(!wasFull)
   }
 
   shiftWallClock(byMs: number): void {
@@ -192,13 +198,13 @@ export class Machine {
     ).pipe(Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)])))
     return process.start(
       Effect.provide(effect as Effect.Effect<A, E, Services | Scope.Scope>, services) as never,
-      references
+      Context.merge(references, this.disk?.context() ?? Context.empty())
     )
   }
 
   private crashNow(process: SimProcess, fault: CrashOptions): void {
     if (!process.isAlive || this.process !== process) return
-    const { host, hardware } = this.options
+    const { host, hardware = this.disk } = this.options
     host.isPoweredOff = fault.isSilent
     this.restartAfterMs = fault.downMs
     this.endProcess(process, "crashes")

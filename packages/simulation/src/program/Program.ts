@@ -121,7 +121,8 @@ export interface Program<in out Input, in out Output, Extra = never> {
   ) => boolean
   /**
    * Called once per machine, for nodes and clients. `random` is specific to the machine. `sharedRandom`
-   * yields the same numbers on every machine, for properties that all machines share.
+   * yields the same numbers on every machine, for properties that all machines share. Default: a disk
+   * that syncs within 10 ms.
    */
   readonly hardware?: (name: string, random: Random, sharedRandom: Random) => Hardware<Extra>
 }

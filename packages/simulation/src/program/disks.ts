@@ -1,5 +1,6 @@
 /** Gives each machine a simulated disk that may lose unsynced data at a power loss. */
 import { Disk } from "@distri/core/log/storage/Disk"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { DiskImage } from "../disk/DiskImage.ts"
@@ -10,6 +11,8 @@ import type { Hardware } from "./Program.ts"
 /** The possible upper bounds of a disk's sync latency. 300 is listed twice, to make slow disks likelier. */
 const syncMaxMsChoices = [0, 5, 40, 300, 300]
 const equalDisksChance = 0.7
+/** As a healthy disk. Slower ones can outlast the timeouts and leases of a correct program. */
+const builtInSyncMaxMs = 10
 
 /**
  * The `hardware` option of `Sim.run` for programs that use `Disk`. The seed determines the sync latency. In
@@ -36,7 +39,15 @@ export const disksThatSyncWithin =
   (_name: string, random: Random): Hardware<Disk> =>
     makeDisk(random, syncMaxMs)
 
-const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
+/** A disk, and its service in a form that takes no step of a fiber to provide. */
+export interface BuiltInDisk extends Hardware<Disk> {
+  readonly context: () => Context.Context<Disk>
+}
+
+/** The disk of a machine in a run without `hardware`. A program that does not use it runs as without it. */
+export const builtInDisk = (random: Random): BuiltInDisk => makeDisk(random, builtInSyncMaxMs)
+
+const makeDisk = (random: Random, syncMaxMs: number): BuiltInDisk => {
   const image = new DiskImage()
   const delay = (operation: string): Effect.Effect<void> => {
     const isSync = operation === "sync" || operation === "syncDirectory"
@@ -45,6 +56,7 @@ const makeDisk = (random: Random, syncMaxMs: number): Hardware<Disk> => {
   }
   return {
     services: () => Layer.sync(Disk, () => SimDisk.make(image, { delay })),
+    context: () => Context.make(Disk, SimDisk.make(image, { delay })),
     setFull: (isFull) => {
       image.capacityBytes = isFull ? image.usedBytes : Infinity
     },

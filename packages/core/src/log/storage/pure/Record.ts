@@ -136,6 +136,8 @@ export const findRecord = (
   salt: number
 ): number | undefined => {
   for (let page = position; page < bytes.length; page += pageBytes) {
+    // Most pages are preallocated zeros.
+    if (bytes[page] === 0) continue
     const header = readHeader(bytes, page, salt)
     if (header !== undefined && isIntact(bytes, page, salt, header)) return page
   }
