@@ -11,6 +11,8 @@ const MachineName = Schema.String
 
 /** `at` is when the fault begins, in simulated milliseconds since the start of the run. */
 const startField = { at: Milliseconds }
+/** With `ifSurvivable`, which drawn faults have, the fault is skipped unless the cloud promises to survive it. */
+const terminationFields = { ...startField, ifSurvivable: Schema.optionalKey(Schema.Boolean) }
 const periodFields = { ...startField, forMs: Milliseconds }
 
 /**
@@ -94,7 +96,7 @@ export type Reset = typeof Reset.Type
  */
 export const Crash = Schema.Struct({
   kind: Schema.Literal("crash"),
-  ...startField,
+  ...terminationFields,
   node: MachineName,
   downMs: Milliseconds,
   afterTasks: Schema.Natural,
@@ -112,7 +114,7 @@ export type Crash = typeof Crash.Type
  */
 export const Restart = Schema.Struct({
   kind: Schema.Literal("restart"),
-  ...startField,
+  ...terminationFields,
   node: MachineName,
   downMs: Milliseconds
 })
@@ -131,7 +133,7 @@ export type Restart = typeof Restart.Type
  */
 export const Move = Schema.Struct({
   kind: Schema.Literal("move"),
-  ...startField,
+  ...terminationFields,
   nodes: Schema.NonEmptyArray(MachineName),
   by: Schema.Natural,
   downMs: Milliseconds,
@@ -214,6 +216,12 @@ export const Fault = Schema.Union([
 ])
 /** @category models */
 export type Fault = typeof Fault.Type
+
+/** A fault that ends processes. */
+export type Termination = Crash | Restart | Move
+
+export const isTermination = (fault: Fault): fault is Termination =>
+  fault.kind === "crash" || fault.kind === "restart" || fault.kind === "move"
 
 /** The machines that a fault names. */
 export const machinesOf = (fault: Fault): ReadonlyArray<string> => {

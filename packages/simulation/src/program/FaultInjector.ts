@@ -7,10 +7,12 @@ import type { SimKernel } from "../kernel/SimKernel.ts"
 import type { SimNet } from "../net/SimNet.ts"
 import { isCut } from "../fault/isCut.ts"
 import type { Fault, Move, Partition, SlowLink, Storm } from "./Fault.ts"
+import { isTermination, machinesOf } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Machine } from "./Machine.ts"
 import type { AnyOptions } from "./Options.ts"
 import type { AddressPool } from "./AddressPool.ts"
+import { isSurvivable } from "./survival.ts"
 
 type TemporaryFault = Extract<Fault, { readonly forMs: number }>
 
@@ -18,6 +20,8 @@ type TemporaryFault = Extract<Fault, { readonly forMs: number }>
 const noMachine = ""
 
 export class FaultInjector {
+  /** The faults that `canLose` forbade, or that the cloud did not promise to survive. */
+  readonly skipped: Array<Fault> = []
   private readonly net: SimNet
   private readonly journal: Journal
   private readonly machines: ReadonlyMap<string, Machine>
@@ -36,7 +40,7 @@ export class FaultInjector {
     machines: ReadonlyMap<string, Machine>,
     addressPool: AddressPool,
     faults: ReadonlyArray<Fault>,
-    canLose: AnyOptions["canLose"]
+    canLose?: AnyOptions["canLose"]
   ) {
     this.net = net
     this.journal = journal
@@ -83,7 +87,8 @@ export class FaultInjector {
   }
 
   private begin(fault: Fault): void {
-    if (this.isHealed || this.isVetoed(fault)) return
+    if (this.isHealed) return
+    if (this.isVetoed(fault)) return void this.skipped.push(fault)
     this.journal.add(noMachine, `fault ${describeFault(fault)}`)
     this.endedAtMs.set(fault, "forMs" in fault ? Infinity : this.kernel.nowMs)
     if ("forMs" in fault) {
@@ -114,13 +119,12 @@ export class FaultInjector {
     }
   }
 
-  /** Whether `Program.canLose` forbids stopping a node that the fault would stop. */
   private isVetoed(fault: Fault): boolean {
-    if (this.canLose === undefined) return false
-    if (fault.kind !== "crash" && fault.kind !== "restart" && fault.kind !== "move") return false
-    const servicesByNode = this.running()
-    const nodes = fault.kind === "move" ? fault.nodes : [fault.node]
-    return !nodes.every((node) => this.canLose!(node, servicesByNode, this.terminationCount))
+    if (!isTermination(fault)) return false
+    const { canLose, machines, terminationCount } = this
+    if (canLose === undefined)
+      return fault.ifSurvivable === true && !isSurvivable(fault, [...machines.values()])
+    return !machinesOf(fault).every((node) => canLose(node, this.running(), terminationCount))
   }
 
   private end(fault: TemporaryFault): void {
@@ -218,5 +222,6 @@ const impairs = (fault: Fault, names: ReadonlyArray<string>): boolean => {
   }
 }
 
+/** What happens, without the condition for it. The text goes into the hash of a run. */
 export const describeFault = ({ at, kind, ...rest }: Fault): string =>
-  `${kind} at ${at} ms ${JSON.stringify(rest)}`
+  `${kind} at ${at} ms ${JSON.stringify({ ...rest, ifSurvivable: undefined })}`

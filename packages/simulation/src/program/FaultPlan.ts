@@ -4,10 +4,11 @@
  * at once.
  */
 import { Random } from "../random/Random.ts"
-import type { Fault } from "./Fault.ts"
+import { type Fault, isTermination } from "./Fault.ts"
 
 /**
- * The kinds of faults that a run may have. Each is off by default.
+ * The kinds of faults that a run may have. Each is off by default. A crash, restart or move that the cloud
+ * does not promise to survive is skipped, unless `Program.canLose` decides.
  *
  * @category configuration
  * @since 0.1.0
@@ -22,10 +23,7 @@ export interface FaultPlan {
   readonly slowness?: boolean
   /** Connection resets in the middle of a message, seen by one or both sides. */
   readonly resets?: boolean
-  /**
-   * Crashes of one node's process or machine. To skip a crash that the program cannot survive, return false
-   * from `Program.canLose`.
-   */
+  /** Crashes of one node's process or machine. */
   readonly crashes?: boolean
   /** Simultaneous power loss on all nodes or on a majority. */
   readonly blackouts?: boolean
@@ -282,5 +280,5 @@ export const drawFaults = (
     const faultRandom = new Random(seed, `faults/${drawCount++}`)
     faults.push(...[generate(faultRandom, Math.round(at), names)].flat())
   }
-  return faults
+  return faults.map((fault) => (isTermination(fault) ? { ...fault, ifSurvivable: true } : fault))
 }

@@ -1,5 +1,6 @@
 /** A simulated machine that starts, pauses, crashes and restarts the process of one node or client. */
 import { Load } from "@distri/core/rpc/Load"
+import { Simulator } from "@distri/core/cloud/Simulator"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -55,6 +56,8 @@ export class Machine {
   services: Context.Context<any> | undefined = undefined
   /** Set by `crash` and `stop`. Cleared by the next start, or when `heal` cancels the crash. */
   isTerminating = false
+  /** What the latest `CloudNode` on this machine has told of itself. */
+  readonly cloud: Simulator = {}
   private readonly options: Options
   /** Only in a run without `hardware`. */
   private readonly disk: BuiltInDisk | undefined
@@ -195,7 +198,10 @@ export class Machine {
     const references = Context.make(
       EffectRandom.Random,
       simRandom(new Random(seed, `${randomStreamName}/random`))
-    ).pipe(Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)])))
+    ).pipe(
+      Context.add(Simulator, this.cloud),
+      Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)]))
+    )
     return process.start(
       Effect.provide(effect as Effect.Effect<A, E, Services | Scope.Scope>, services) as never,
       Context.merge(references, this.disk?.context() ?? Context.empty())

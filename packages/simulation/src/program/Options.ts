@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema"
 import type { Budget } from "../kernel/Budget.ts"
 import type { NetProfile } from "../net/NetProfile.ts"
 import type { Check } from "./Check.ts"
-import { Fault, machinesOf } from "./Fault.ts"
+import { Fault, isTermination, machinesOf } from "./Fault.ts"
 import { drawFaults, type FaultPlan } from "./FaultPlan.ts"
 import { Random } from "../random/Random.ts"
 import { findInPlan, findInRun } from "./optionNames.ts"
@@ -86,7 +86,7 @@ export const livenessPhaseMs = ({
 }: Pick<AnyOptions, "healing" | "livenessPhase">): number =>
   Duration.toMillis(Duration.fromInputUnsafe(livenessPhase))
 
-const isFaultList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
+export const isFaultList = (faults: AnyOptions["faults"]): faults is ReadonlyArray<Fault> =>
   Array.isArray(faults)
 
 /** Returns the explicit fault list, or draws one from the plan. */
@@ -136,9 +136,7 @@ const isClient = (name: string): boolean => !name.startsWith("n")
 
 /** A crashed node restarts after its `downMs`. A move restarts its nodes at their new addresses. */
 const restartedMachines = (fault: Fault): ReadonlyArray<string> =>
-  fault.kind === "move" || fault.kind === "crash" || fault.kind === "restart"
-    ? machinesOf(fault)
-    : []
+  isTermination(fault) ? machinesOf(fault) : []
 
 const decodeFault = Schema.decodeUnknownResult(Fault)
 

@@ -112,7 +112,8 @@ export interface Program<in out Input, in out Output, Extra = never> {
   /**
    * Called before a crash, restart or move of `node`. Return false to skip a fault that the program is not
    * designed to survive. `running`: the services of each running node, by name. `terminations`: the number of
-   * earlier crashes, restarts and moves. Default: no fault is skipped.
+   * earlier crashes, restarts and moves. Default: a drawn fault is skipped unless the cloud promises to
+   * survive it.
    */
   readonly canLose?: (
     node: string,

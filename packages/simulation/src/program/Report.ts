@@ -46,4 +46,6 @@ export interface Report<Input = unknown, Output = unknown> {
   readonly history: ReadonlyArray<Operation<Input, Output>>
   /** The faults that were scheduled for the run. */
   readonly faults: ReadonlyArray<Fault>
+  /** Those of `faults` that `canLose` forbade, or that the cloud did not promise to survive. */
+  readonly skipped: ReadonlyArray<Fault>
 }

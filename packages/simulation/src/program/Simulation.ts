@@ -15,10 +15,11 @@ import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { collectDigests } from "./digests.ts"
 import { FaultInjector } from "./FaultInjector.ts"
-import { type AnyOptions, durationMs, faultsOf, livenessPhaseMs } from "./Options.ts"
+import { type AnyOptions, durationMs, faultsOf, isFaultList, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { World } from "./World.ts"
 import { findStalls } from "./stalls.ts"
+import { findImpossibleKind } from "./survival.ts"
 
 const checkIntervalMs = 100
 
@@ -60,6 +61,7 @@ const runWorld = (options: AnyOptions): RunResult => {
   }
   if (kernel.stopReason !== undefined)
     world.recordViolation(kernel.stopReason.rule, kernel.stopReason.detail)
+  if (!world.hasFailed) checkPlan(world, options)
   const report: Report<any, any> = {
     seed: options.seed,
     interleave: options.interleave ?? options.seed,
@@ -74,9 +76,17 @@ const runWorld = (options: AnyOptions): RunResult => {
     rounds: recorder.roundsStarted,
     lastEvents: journal.recentEvents,
     history: recorder.history.operations,
-    faults
+    faults,
+    skipped: injector.skipped
   }
   return { report, externalWakeups: () => kernel.externalWakeups }
+}
+
+/** Only a run shows how the nodes are configured. */
+const checkPlan = (world: World, { canLose, faults = [] }: AnyOptions): void => {
+  if (canLose !== undefined || isFaultList(faults)) return
+  const problem = findImpossibleKind(faults, world.nodes)
+  if (problem !== undefined) world.recordViolation("ImpossibleFault", problem)
 }
 
 /** Runs the fault phase and the liveness phase, then waits for the clients to stop. */

@@ -23,9 +23,11 @@ export const describeFailure = (
         ...describeTrace(report)
       ].join("\n")
 
-const describeTrace = ({ nodes, clients, faults, lastEvents }: Report<any, any>) => [
+const describeTrace = ({ nodes, clients, faults, skipped, lastEvents }: Report<any, any>) => [
   `${nodes} nodes, ${clients} clients, ${faults.length} faults:`,
-  ...faults.map((fault) => `  ${describeFault(fault)}`),
+  ...faults.map(
+    (fault) => `  ${skipped.includes(fault) ? "skipped: " : ""}${describeFault(fault)}`
+  ),
   `the last ${lastEvents.length} events:`,
   ...lastEvents
 ]

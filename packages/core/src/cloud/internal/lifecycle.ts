@@ -20,6 +20,7 @@ import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
+import { tellSimulator } from "../Simulator.ts"
 import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
@@ -100,7 +101,7 @@ export const startNode = Effect.fnUntraced(function* (
       drainTimeout
     }).pipe(Effect.andThen(report.setState("stopped")))
   )
-  return {
+  const started = {
     node,
     address: names.self.address as Address.Address,
     state: report.state,
@@ -108,6 +109,8 @@ export const startNode = Effect.fnUntraced(function* (
     leave: member.leave,
     halted: halt.stopped
   }
+  tellSimulator({ node: started })
+  return started
 })
 
 /** If the node halts, sets its state to `failed` and logs the cause. */
