@@ -73,6 +73,7 @@ export interface Outcome {
   readonly state: RunState
   readonly value?: unknown
   readonly cause?: string
+  readonly isDefect?: boolean
 }
 
 export const hasEnded = (state: RunState): boolean =>
@@ -93,7 +94,8 @@ export const outcomeOf = (reply: Reply.Encoded | undefined): Outcome => {
 export const outcomeOfExit = (exit: Exit): Outcome => {
   if (exit._tag === "Success") return { state: "completed", value: exit.value }
   const cause = describe(exit.cause)
-  return cause === "" ? { state: "cancelled" } : { state: "failed", cause }
+  const isDefect = exit.cause.some(({ _tag }) => _tag === "Die")
+  return cause === "" ? { state: "cancelled" } : { state: "failed", cause, isDefect }
 }
 
 const describe = (reasons: Reasons): string =>

@@ -66,7 +66,8 @@ const runOf = (entry: WithRun, request: Request, outcome: Outcome): Work.Run => 
     payload: asText(payload),
     startedAt: dateOf(entry.run.startedMs),
     ...(isOver && { endedAt: dateOf(entry.sinceMs) }),
-    ...(cause !== undefined && { cause })
+    ...(cause !== undefined && { cause }),
+    ...(outcome.isDefect === true && { isDefect: true })
   }
 }
 

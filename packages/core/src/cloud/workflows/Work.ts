@@ -32,7 +32,9 @@ export const Run = Schema.Struct({
   startedAt: Schema.Date,
   endedAt: optional(Schema.Date),
   /** Why it has failed, or is held. */
-  cause: optional(Schema.String)
+  cause: optional(Schema.String),
+  /** True if it has failed with a defect, and not with one of its declared errors. */
+  isDefect: optional(Schema.Boolean)
 })
 /** @category models */
 export type Run = typeof Run.Type
