@@ -9,9 +9,13 @@
  * **Gotcha**: `stillFails` must depend only on the case. If the parts of a case share a random stream,
  * removing one part changes the whole run.
  */
+import * as Effect from "effect/Effect"
 
 /** Returns a smaller case that still fails, or the same object if there is none. */
-export type Shrinker<Case> = (failing: Case, stillFails: (candidate: Case) => boolean) => Case
+export type Shrinker<Case> = (
+  failing: Case,
+  stillFails: (candidate: Case) => Effect.Effect<boolean>
+) => Effect.Effect<Case>
 
 /** The smallest failing case found, and the number of candidates run. */
 export interface ShrinkResult<Case> {
@@ -20,12 +24,11 @@ export interface ShrinkResult<Case> {
 }
 
 /** A shrinker that removes items from a list. */
-export const listShrinker =
-  <Case, Item>(
-    get: (testCase: Case) => ReadonlyArray<Item>,
-    set: (testCase: Case, list: ReadonlyArray<Item>) => Case
-  ): Shrinker<Case> =>
-  (failing, stillFails) => {
+export const listShrinker = <Case, Item>(
+  get: (testCase: Case) => ReadonlyArray<Item>,
+  set: (testCase: Case, list: ReadonlyArray<Item>) => Case
+): Shrinker<Case> =>
+  Effect.fnUntraced(function* (failing, stillFails) {
     let smallest = failing
     for (
       let chunkSize = get(failing).length;
@@ -34,53 +37,53 @@ export const listShrinker =
     ) {
       for (let start = 0; start < get(smallest).length;) {
         const candidate = set(smallest, get(smallest).toSpliced(start, chunkSize))
-        if (stillFails(candidate)) smallest = candidate
+        if (yield* stillFails(candidate)) smallest = candidate
         else start += chunkSize
       }
     }
     return smallest
-  }
+  })
 
 /** A shrinker that lowers a number: it tries `minimum` first, then ever smaller steps. */
-export const numberShrinker =
-  <Case>(
-    get: (testCase: Case) => number,
-    set: (testCase: Case, value: number) => Case,
-    minimum: number
-  ): Shrinker<Case> =>
-  (failing, stillFails) => {
+export const numberShrinker = <Case>(
+  get: (testCase: Case) => number,
+  set: (testCase: Case, value: number) => Case,
+  minimum: number
+): Shrinker<Case> =>
+  Effect.fnUntraced(function* (failing, stillFails) {
     let smallest = failing
     for (let step = get(failing) - minimum; step >= 1;) {
       const candidate = set(smallest, get(smallest) - step)
-      if (stillFails(candidate)) {
+      if (yield* stillFails(candidate)) {
         smallest = candidate
         step = Math.min(step, get(smallest) - minimum)
       } else step = Math.floor(step / 2)
     }
     return smallest
-  }
+  })
 
 /**
  * Shrinks `failing` until no shrinker makes progress. After `runsMax` runs, returns the smallest case so
  * far.
  */
-export const shrink = <Case>(
+export const shrink = Effect.fnUntraced(function* <Case>(
   failing: Case,
   shrinkers: ReadonlyArray<Shrinker<Case>>,
-  stillFails: (candidate: Case) => boolean,
+  stillFails: (candidate: Case) => Effect.Effect<boolean>,
   runsMax: number
-): ShrinkResult<Case> => {
+): Effect.fn.Return<ShrinkResult<Case>> {
   let runs = 0
-  const stillFailsWithinBudget = (candidate: Case): boolean => {
-    if (runs >= runsMax) return false
-    runs++
-    return stillFails(candidate)
-  }
+  const stillFailsWithinBudget = (candidate: Case) =>
+    Effect.suspend(() => {
+      if (runs >= runsMax) return Effect.succeed(false)
+      runs++
+      return stillFails(candidate)
+    })
   let smallest = failing
   let previous: Case
   do {
     previous = smallest
-    for (const shrinker of shrinkers) smallest = shrinker(smallest, stillFailsWithinBudget)
+    for (const shrinker of shrinkers) smallest = yield* shrinker(smallest, stillFailsWithinBudget)
   } while (smallest !== previous)
   return { smallest, runs }
-}
+})

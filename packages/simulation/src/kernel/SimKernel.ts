@@ -1,7 +1,7 @@
 /**
- * Runs ordinary Effect programs under simulated time, in one synchronous loop: run all ready tasks (callbacks
- * of Effect's scheduler, and due timers), advance to the next timer, repeat. The real event loop never ticks
- * during a run, so the run depends only on its seeds (SIM1).
+ * Runs programs under simulated time, in one loop: run all ready tasks (callbacks of Effect's scheduler, and
+ * due timers), advance to the next timer, repeat. After a task that leaves microtasks, the loop pauses until
+ * they have run (`drive.ts`). Nothing else comes in between, so the run depends only on its seeds (SIM1).
  *
  * If several tasks are ready, a seeded random choice picks the next, because programs must not rely on the
  * order of fibers.
@@ -17,6 +17,7 @@ import type { Random } from "../random/Random.ts"
 import type { Budget } from "./Budget.ts"
 import { EventHash } from "./EventHash.ts"
 import { fiberName } from "./fiberName.ts"
+import type { Internet } from "./platform/fetch.ts"
 import type { SimProcess } from "./SimProcess.ts"
 import { type Timer, TimerHeap } from "./TimerHeap.ts"
 
@@ -29,11 +30,24 @@ interface Task {
 
 /** Why a run stopped early. */
 export interface StopReason {
-  readonly rule: "BudgetExceeded" | "Livelock" | "Thrown"
+  readonly rule: "BudgetExceeded" | "Livelock" | "Stray" | "Thrown"
   readonly detail: string
 }
 
+/** A part of a run. It yields whenever the real event loop must turn. */
+export type Steps<A = void> = Generator<void, A>
+
+/** Runs `steps` at once. No microtask runs meanwhile. */
+export const runWithoutTurns = <A>(steps: Steps<A>): A => {
+  while (true) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
+
 interface Options {
+  /** Determines `Math.random` and the platform's other random numbers. Default 0. */
+  readonly seed?: number
   /** Chooses among ready tasks. Without it they run first in, first out. */
   readonly interleaving: Random | undefined
   readonly budget: Budget
@@ -43,6 +57,9 @@ interface Options {
 
 /** Events between two checks of the real-time budget. Reading the clock costs more than an event. */
 const realTimeCheckInterval = 4_096
+
+/** Events between two turns of the real event loop, in which a test can time out. */
+const turnEventsMax = 2_048
 
 const externalWakeupNamesMax = 20
 
@@ -56,6 +73,22 @@ export class SimKernel {
   stopReason: StopReason | undefined = undefined
   /** A hash of the events so far, which reveals that two runs differ (SIM1). */
   readonly hash = new EventHash()
+  /** The process whose code runs, or ran last. */
+  currentProcess: SimProcess | undefined = undefined
+  /** Whether the current task may have queued microtasks. */
+  hasMicrotasks = false
+  /** If false, `hasMicrotasks` is assumed of every task. */
+  seesPromises = true
+  /** Whether tasks of this run, or their microtasks, are running. */
+  isInTurn = false
+  /** What the platform is computing. The run waits for each in order, and calls the function that it gives. */
+  readonly computations: Array<Promise<() => void>> = []
+  /** The kinds of real I/O that simulated code has started (SIM2). */
+  readonly realWork = new Set<string>()
+  internet: Internet | undefined = undefined
+  readonly seed: number
+  private readonly afterTurn: Array<() => void> = []
+  private eventCountAtLastTurn = 0
   private readonly options: Options
   private readonly realStartMs: number
   private readonly timers = new TimerHeap()
@@ -69,12 +102,12 @@ export class SimKernel {
 
   constructor(options: Options) {
     this.options = options
+    this.seed = options.seed ?? 0
     this.realStartMs = options.realNowMs()
   }
 
   /**
-   * The names of fibers and tasks woken from outside the simulation, by a promise, a real timer or real I/O
-   * (SIM2).
+   * The names of fibers and tasks woken from outside the simulation, by a real timer or real I/O (SIM2).
    */
   get externalWakeups(): ReadonlyArray<string> {
     return [...this.externalWakeupNames]
@@ -93,15 +126,26 @@ export class SimKernel {
 
   /** Effect calls this before every operation of every fiber, so it also detects external wakeups. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>, process: SimProcess): boolean {
-    if (!this.isInsideSimulation)
-      this.recordExternalWakeup(`${fiberName(fiber)} of ${process.name}`)
+    if (!this.isInsideSimulation) {
+      if (!this.isInTurn) this.recordExternalWakeup(`${fiberName(fiber)} of ${process.name}`)
+      // A promise has resumed the fiber. It goes on as a task, which a paused or ended process does not run.
+      return true
+    }
+    this.currentProcess = process
     this.lastFiber = fiber
     return fiber.currentOpCount >= fiber.cache.maxOpsBeforeYield
   }
 
   schedule(owner: SimProcess, run: () => void): void {
-    if (!this.isInsideSimulation) this.recordExternalWakeup(`a task of ${owner.name}`)
-    this.readyQueue.push({ owner, run })
+    if (this.isInsideSimulation || this.isInTurn) this.readyQueue.push({ owner, run })
+    // The task is dropped, because the time of its arrival does not depend on the seed.
+    else this.recordExternalWakeup(`a task of ${owner.name}`)
+  }
+
+  /** Calls `callback` once the current task is complete, with all its microtasks. */
+  afterMicrotasks(callback: () => void): void {
+    if (this.hasMicrotasks || !this.seesPromises) this.afterTurn.push(callback)
+    else callback()
   }
 
   setTimer(owner: SimProcess, delayMs: number, fire: () => void): Timer {
@@ -130,21 +174,50 @@ export class SimKernel {
   }
 
   /** Advances to `timeMs`. Returns early if the run is stopped or `isDone` returns true. */
-  runUntil(timeMs: number, isDone: () => boolean = () => false): void {
-    this.drain()
-    while (this.timers.nextMs <= timeMs && this.stopReason === undefined && !isDone()) {
+  *stepsUntil(timeMs: number, isDone: () => boolean): Steps {
+    while (true) {
+      while (this.drainUntilTurn()) {
+        yield
+        this.hasMicrotasks = false
+        this.eventCountAtLastTurn = this.eventCount
+        for (const callback of this.afterTurn.splice(0)) this.enter(callback)
+      }
+      if (this.stopReason !== undefined || isDone()) return
+      if (this.timers.nextMs > timeMs) break
       if (this.timers.nextMs > this.nowMs) this.eventCountAtLastAdvance = this.eventCount
       this.nowMs = this.timers.nextMs
       this.hash.mix(Math.round(this.nowMs * 1_000))
       this.queueDueTimers()
-      this.drain()
     }
-    if (this.stopReason === undefined && !isDone()) this.nowMs = Math.max(this.nowMs, timeMs)
+    this.nowMs = Math.max(this.nowMs, timeMs)
+  }
+
+  /** Like `stepsUntil`, for programs without promises. */
+  runUntil(timeMs: number, isDone: () => boolean = () => false): void {
+    runWithoutTurns(this.stepsUntil(timeMs, isDone))
   }
 
   /** Stops the run. Only the first reason is kept. */
   stop(rule: StopReason["rule"], detail: string): void {
     this.stopReason ??= { rule, detail }
+  }
+
+  stopThrown(what: string, cause: unknown): void {
+    this.stop("Thrown", `${what}: ${cause instanceof Error ? cause.stack : String(cause)}`)
+  }
+
+  /** Runs the ready tasks. Returns true if it stopped because the real event loop must turn. */
+  private drainUntilTurn(): boolean {
+    return this.enter(() => {
+      while (this.stopReason === undefined) {
+        if (this.hasMicrotasks || this.eventCount - this.eventCountAtLastTurn >= turnEventsMax)
+          return true
+        if (this.head === this.readyQueue.length) break
+        this.runNext()
+        if (!this.seesPromises) return true
+      }
+      return false
+    })
   }
 
   /** Queues all due timers together, so that their order is randomized too. */
@@ -184,8 +257,7 @@ export class SimKernel {
     try {
       owner.deliver(run)
     } catch (cause) {
-      const trace = cause instanceof Error ? cause.stack : String(cause)
-      this.stop("Thrown", `a task of ${owner.name} threw: ${trace}`)
+      this.stopThrown(`a task of ${owner.name} threw`, cause)
     }
   }
 

@@ -18,6 +18,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type * as Scheduler from "effect/Scheduler"
+import { Random } from "../random/Random.ts"
 import { simClock } from "./simClock.ts"
 import type { SimKernel } from "./SimKernel.ts"
 
@@ -29,6 +30,8 @@ export class SimProcess {
   /** How far the wall clock of the machine is ahead of the simulation's time. */
   wallOffsetMs = 0
   readonly clock: Clock.Clock
+  /** The stream of `Math.random` and the platform's other random numbers. */
+  readonly random: Random
   private readonly scheduler: Scheduler.Scheduler
   private state: "running" | "paused" | "ended" = "running"
   private bufferedTasks: Array<() => void> = []
@@ -41,6 +44,7 @@ export class SimProcess {
     this.name = name
     this.id = id
     this.clock = simClock(this)
+    this.random = new Random(kernel.seed, `${name}#${id}/platform`)
     const dispatcher: Scheduler.SchedulerDispatcher = {
       // The priority is ignored, because programs must not rely on task order.
       scheduleTask: (task) => kernel.schedule(this, task),
@@ -71,6 +75,7 @@ export class SimProcess {
    */
   deliver(task: () => void): void {
     if (this.state === "running") {
+      this.kernel.currentProcess = this
       task()
       if (--this.taskCountdown <= 0) this.endCountdown()
     } else if (this.state === "paused") this.bufferedTasks.push(task)
@@ -107,6 +112,6 @@ export class SimProcess {
 
   private endCountdown(): void {
     this.taskCountdown = Infinity
-    this.onCountdownEnd()
+    this.kernel.afterMicrotasks(this.onCountdownEnd)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Effect's workflows hash their ids with Web Crypto, whose promises never resolve in simulated time. No layer
- * can override that, so this module sets `Digest.sha256.implementation`, which Effect prefers to Web Crypto.
+ * Effect's workflows hash their ids with Web Crypto, which costs a turn of the real event loop each time. No
+ * layer can override that, so this module sets `Digest.sha256.implementation`, which Effect prefers.
  */
 import * as Sha256 from "@distri/core/sha256"
 import * as Digest from "effect/crypto/Digest"

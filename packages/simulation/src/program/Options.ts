@@ -43,6 +43,11 @@ export interface Options<in out Input, in out Output, Extra = never> extends Pro
   readonly rounds?: number
   /** The checks that the run must pass. Default: `noStalls`. */
   readonly check?: ReadonlyArray<Check<Input, Output>>
+  /**
+   * Answers the program's calls of `fetch`. Requests and responses are delayed, and some get lost during the
+   * fault phase of a run that has faults. Without it, a call of `fetch` fails the run.
+   */
+  readonly fetch?: (request: Request) => Response | Promise<Response>
   /** Overrides the limits on the run's events and real time. */
   readonly budget?: Partial<Budget>
   /** Overrides the network's properties, which are otherwise drawn from the seed. */

@@ -1,6 +1,6 @@
 /**
  * Runs your unmodified program in a deterministic simulation. The network, clocks, disks and scheduling are
- * seeded, and everything runs in one synchronous loop, so a seed always reproduces its failure.
+ * seeded, and so are promises, timers and `Math.random`, so a seed always reproduces its failure.
  *
  * ```ts
  * const report = yield* Sim.run({
@@ -14,7 +14,7 @@
  *
  * **Gotchas**
  *
- * A library that uses real promises, timers or sockets stalls in the simulation, and the report names the
+ * A library that uses real files or sockets stalls in the simulation, and the report names the
  * stalled fiber. Replace such a library with a Layer.
  */
 import { checker, list, nonNegative } from "@distri/core/Options"
@@ -88,21 +88,8 @@ export const run = <Input, Output, Extra = never>(
   Effect.gen(function* () {
     const problem = validateOptions(options)
     if (problem !== undefined) return yield* new InvalidRun({ problem })
-    const { report, externalWakeups } = yield* Effect.sync(() => simulate(options))
-    // Let the real event loop tick, to detect fibers that wait for a real promise or real I/O.
-    yield* Effect.repeat(Effect.yieldNow, { times: 3 })
-    return withExternalWakeups(report, externalWakeups())
+    return yield* simulate(options)
   })
-
-/** Adds a `Stray` violation if a real promise, timer or I/O woke a fiber of the simulation. */
-const withExternalWakeups = (
-  report: Report<any, any>,
-  externalWakeups: ReadonlyArray<string>
-): Report<any, any> => {
-  if (externalWakeups.length === 0) return report
-  const detail = `something outside of the simulation woke ${externalWakeups.join(", ")}`
-  return addViolation(report, "Stray", detail)
-}
 
 const addViolation = (report: Report<any, any>, rule: string, detail: string): Report<any, any> => {
   const violations = [...report.violations, { rule, detail, atMs: report.simulatedMs }]
@@ -177,7 +164,7 @@ export const search = <Input, Output, Extra = never>(
       const report = yield* checksDeterminism ? runTwice(runOptions) : run(runOptions)
       if (report.violations.length === 0) continue
       const text = describeFailure(report, replayCommand)
-      const smallest = shrinkRun(runOptions, report, shrinkRunsMax)
+      const smallest = yield* shrinkRun(runOptions, report, shrinkRunsMax)
       if (smallest === undefined) return { report, smallest, text }
       return { report, smallest, text: `${text}\n\n${describeSmallest(smallest)}` }
     }
@@ -198,7 +185,7 @@ export const runTwice = <Input, Output, Extra = never>(
     const report = yield* run(options)
     const secondRun = yield* run(options)
     if (secondRun.hash === report.hash || report.violations.length > 0) return report
-    const detail = `a second run has hash ${secondRun.hash}, the first ${report.hash}`
+    const detail = `a second run has hash ${secondRun.hash}, the first ${report.hash}. Look for state that outlives a run, such as a cache, a limiter or a pool of random ids at the top of a module, and for a Date.now or Math.random that was saved before the run`
     return addViolation(report, "SIM1", detail)
   })
 

@@ -10,10 +10,13 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
-import { withSynchronousDigest as withSynchronousSha256 } from "../kernel/synchronousDigest.ts"
+import * as Effect from "effect/Effect"
+import { drive } from "../kernel/drive.ts"
+import type { Steps } from "../kernel/SimKernel.ts"
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { collectDigests } from "./digests.ts"
+import type { Fault } from "./Fault.ts"
 import { FaultInjector } from "./FaultInjector.ts"
 import { type AnyOptions, durationMs, faultsOf, isFaultList, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
@@ -23,20 +26,23 @@ import { findImpossibleKind } from "./survival.ts"
 
 const checkIntervalMs = 100
 
-export interface RunResult {
-  readonly report: Report<any, any>
-  /** The fibers and tasks woken from outside the simulation so far. The list can grow after the run. */
-  readonly externalWakeups: () => ReadonlyArray<string>
-}
+/** Runs one seed. `direct` replaces the standard phases, and returns the faults for the report. */
+export const simulate = (
+  options: AnyOptions,
+  direct: (world: World) => Steps<ReadonlyArray<Fault>> = (world) => runWorld(world, options)
+): Effect.Effect<Report<any, any>> =>
+  Effect.suspend(() => {
+    const world = new World(options)
+    return Effect.map(drive(world.kernel, direct(world)), (faults) =>
+      makeReport(world, options, faults)
+    )
+  })
 
-export const simulate = (options: AnyOptions): RunResult =>
-  withSynchronousSha256(() => runWorld(options))
-
-const runWorld = (options: AnyOptions): RunResult => {
+function* runWorld(world: World, options: AnyOptions): Steps<ReadonlyArray<Fault>> {
   const { check: checks = [noStalls] } = options
-  const world = new World(options)
-  const { kernel, journal, recorder, nodes, clients, violations } = world
+  const { kernel, journal, recorder, nodes, clients } = world
   const faults = faultsOf(options)
+  world.internet.isFaulty = faults.length > 0
   const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
   const { net, addressPool } = world
   const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
@@ -52,17 +58,39 @@ const runWorld = (options: AnyOptions): RunResult => {
     healthyForMs: (names) => injector.healthyForMs(names),
     running: () => injector.running()
   }
-  runPhases(world, options, injector, checks, view)
+  yield* runPhases(world, options, injector, checks, view)
   if (!world.hasFailed) {
-    const { isVerifyBlocked, ...finalState } = collectFinalState(world, options)
+    const { isVerifyBlocked, ...finalState } = yield* collectFinalState(world, options)
     if (!world.hasFailed) runChecks(world, checks, { ...view, ...finalState })
     if (!world.hasFailed && isVerifyBlocked)
       world.recordViolation("Verify", "verify did not run, because a client has not ended")
   }
+  world.skipped = injector.skipped
+  return faults
+}
+
+/** Describes the real I/O that simulated code has started, and what that has woken (SIM2). */
+const describeStrays = ({ kernel: { realWork, externalWakeups } }: World): string =>
+  [
+    realWork.size > 0 && `the program started ${[...realWork].join(", and ")}`,
+    externalWakeups.length > 0 &&
+      `something outside of the simulation woke ${externalWakeups.join(", ")}`
+  ]
+    .filter((part) => part !== false)
+    .join("; ")
+
+const makeReport = (
+  world: World,
+  options: AnyOptions,
+  faults: ReadonlyArray<Fault>
+): Report<any, any> => {
+  const { kernel, journal, recorder, nodes, clients, violations } = world
   if (kernel.stopReason !== undefined)
     world.recordViolation(kernel.stopReason.rule, kernel.stopReason.detail)
+  const strays = describeStrays(world)
+  if (strays !== "") world.recordViolation("Stray", strays)
   if (!world.hasFailed) checkPlan(world, options)
-  const report: Report<any, any> = {
+  return {
     seed: options.seed,
     interleave: options.interleave ?? options.seed,
     nodes: nodes.length,
@@ -77,9 +105,8 @@ const runWorld = (options: AnyOptions): RunResult => {
     lastEvents: journal.recentEvents,
     history: recorder.history.operations,
     faults,
-    skipped: injector.skipped
+    skipped: world.skipped
   }
-  return { report, externalWakeups: () => kernel.externalWakeups }
 }
 
 /** Only a run shows how the nodes are configured. */
@@ -90,13 +117,13 @@ const checkPlan = (world: World, { canLose, faults = [] }: AnyOptions): void => 
 }
 
 /** Runs the fault phase and the liveness phase, then waits for the clients to stop. */
-const runPhases = (
+function* runPhases(
   world: World,
   options: AnyOptions,
   injector: FaultInjector,
   checks: ReadonlyArray<Check<any, any>>,
   view: WorldView<any, any>
-): void => {
+): Steps {
   const { recorder, nodes, clients } = world
   // Without clients, the nodes run for the full duration.
   const areClientsDone = () => clients.length > 0 && clients.every(({ isDone }) => isDone)
@@ -107,13 +134,14 @@ const runPhases = (
     view
   )
   scheduleBoots(world, options)
-  world.advance(durationMs(options), areClientsDone)
+  yield* world.advance(durationMs(options), areClientsDone)
   injector.heal()
-  world.advance(livenessPhaseMs(options))
+  world.internet.isFaulty = false
+  yield* world.advance(livenessPhaseMs(options))
   // The clients finish their current round of `SimClient.untilEnd`, and start no other.
   recorder.isStopping = true
   // Also waits for all nodes to be up: the cloud may be slow to readmit one that crashed repeatedly.
-  world.advance(2 * livenessPhaseMs(options), () => areClientsDone() && areNodesUp())
+  yield* world.advance(2 * livenessPhaseMs(options), () => areClientsDone() && areNodesUp())
 }
 
 /** Starts the machines at random times, so that the start order depends on the seed. */
@@ -139,22 +167,22 @@ const checkPeriodically = (
 }
 
 /** Finds stalled nodes and clients, runs `verify` and collects the digests, for the final checks. */
-const collectFinalState = (
+function* collectFinalState(
   world: World,
   options: AnyOptions
-): Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerifyBlocked: boolean } => {
+): Steps<Pick<WorldView<any, any>, "stalled" | "digests"> & { readonly isVerifyBlocked: boolean }> {
   const stalled = findStalls(world)
-  const isVerifyBlocked = !tryVerify(world, options)
+  const isVerifyBlocked = !(yield* tryVerify(world, options))
   const { digest } = options
   const digests =
-    digest === undefined || world.hasFailed ? new Map() : collectDigests(world, digest)
+    digest === undefined || world.hasFailed ? new Map() : yield* collectDigests(world, digest)
   return { stalled, digests, isVerifyBlocked }
 }
 
 /**
  * Runs the `verify` client, if any. Returns false if it cannot run because other clients are still running.
  */
-const tryVerify = (world: World, options: AnyOptions): boolean => {
+function* tryVerify(world: World, options: AnyOptions): Steps<boolean> {
   const { clients, recorder } = world
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false
@@ -163,7 +191,7 @@ const tryVerify = (world: World, options: AnyOptions): boolean => {
   // Otherwise `SimClient.untilEnd` would start no round in `verify`.
   recorder.isStopping = false
   verifier.boot()
-  world.advance(livenessPhaseMs(options), () => verifier.isDone)
+  yield* world.advance(livenessPhaseMs(options), () => verifier.isDone)
   if (!world.hasFailed && !verifier.isDone) {
     world.recordViolation("Verify", `verify did not end within ${livenessPhaseMs(options)} ms`)
   }

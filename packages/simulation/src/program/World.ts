@@ -4,12 +4,12 @@
  */
 import { withDefaults } from "@distri/core/withDefaults"
 import * as Cause from "effect/Cause"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import { defaultBudget } from "../kernel/Budget.ts"
-import { SimKernel } from "../kernel/SimKernel.ts"
+import { Internet } from "../kernel/platform/fetch.ts"
+import { SimKernel, type Steps } from "../kernel/SimKernel.ts"
 import { drawNetProfile } from "../net/NetProfile.ts"
 import { SimNet } from "../net/SimNet.ts"
 import { Random } from "../random/Random.ts"
@@ -18,19 +18,23 @@ import { Machine } from "./Machine.ts"
 import { type AnyOptions, faultsOf, makeNames } from "./Options.ts"
 import { ipOf, AddressPool } from "./AddressPool.ts"
 import { HistoryRecorder } from "./HistoryRecorder.ts"
-import type { Violation } from "./Report.ts"
+import type { Report, Violation } from "./Report.ts"
 
-/** The real clock, even if the calling test uses a `TestClock`. */
-const realClock = Clock.Clock.defaultValue()
+/** The real clock, which neither a simulation nor a `TestClock` replaces. */
+const realNowMs = () => process.uptime() * 1_000
 
 export class World {
   readonly kernel: SimKernel
   readonly net: SimNet
+  /** Answers `fetch`. */
+  readonly internet: Internet
   readonly journal: Journal
   readonly recorder: HistoryRecorder<any, any>
   readonly nodes: ReadonlyArray<Machine>
   readonly clients: ReadonlyArray<Machine>
   readonly violations: Array<Violation> = []
+  /** The faults that were not injected, for the report. */
+  skipped: Report["skipped"] = []
   readonly addressPool: AddressPool
   private readonly options: AnyOptions
   /** What clients dial: the nodes' addresses, or the whole pool if a fault can move a node within it. */
@@ -40,12 +44,15 @@ export class World {
     const { seed, interleave = seed, rounds: roundsMax = Infinity } = options
     this.options = options
     this.kernel = new SimKernel({
+      seed,
       interleaving: new Random(interleave, "interleave"),
       budget: withDefaults(defaultBudget, options.budget),
-      realNowMs: realClock.currentTimeMillisUnsafe
+      realNowMs: realNowMs
     })
     const netProfile = drawNetProfile(new Random(seed, "network"))
     this.net = new SimNet(this.kernel, seed, withDefaults(netProfile, options.network))
+    this.internet = new Internet(this.net.process, seed, options.fetch)
+    this.kernel.internet = this.internet
     this.journal = new Journal(this.kernel)
     this.recorder = new HistoryRecorder(this.kernel, this.journal, roundsMax)
     const nodeNames = makeNames("n", options.nodes)
@@ -69,9 +76,9 @@ export class World {
   }
 
   /** Advances simulated time by `ms`. Returns early if `isDone` returns true or the run has failed. */
-  advance(ms: number, isDone: () => boolean = () => false): void {
+  *advance(ms: number, isDone: () => boolean = () => false): Steps {
     const { kernel } = this
-    kernel.runUntil(kernel.nowMs + ms, () => this.hasFailed || isDone())
+    yield* kernel.stepsUntil(kernel.nowMs + ms, () => this.hasFailed || isDone())
   }
 
   /** Creates a client's machine. If `program` fails, the world records a violation of `rule`. */

@@ -6,6 +6,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
+import type { Steps } from "../kernel/SimKernel.ts"
 import type { AnyOptions } from "./Options.ts"
 import type { Digest } from "./Check.ts"
 import type { Machine } from "./Machine.ts"
@@ -16,14 +17,14 @@ const attemptsMax = 10
 
 type ComputeDigest = NonNullable<AnyOptions["digest"]>
 
-export const collectDigests = (
+export function* collectDigests(
   world: World,
   computeDigest: ComputeDigest
-): ReadonlyMap<string, Digest> => {
-  let digests = collectOnce(world, computeDigest)
+): Steps<ReadonlyMap<string, Digest>> {
+  let digests = yield* collectOnce(world, computeDigest)
   for (let attempts = 1; attempts < attemptsMax && !allSucceedAndAgree(digests); attempts++) {
-    world.advance(1_000)
-    digests = collectOnce(world, computeDigest)
+    yield* world.advance(1_000)
+    digests = yield* collectOnce(world, computeDigest)
   }
   return digests
 }
@@ -33,13 +34,16 @@ const allSucceedAndAgree = (digests: ReadonlyMap<string, Digest>): boolean => {
   return results.every(Result.isSuccess) && new Set(results.map(Result.getOrThrow)).size === 1
 }
 
-const collectOnce = (world: World, computeDigest: ComputeDigest): ReadonlyMap<string, Digest> => {
+function* collectOnce(
+  world: World,
+  computeDigest: ComputeDigest
+): Steps<ReadonlyMap<string, Digest>> {
   const requests = world.nodes.map((node) => ({
     name: node.name,
     poll: startDigest(node, computeDigest)
   }))
   // Runs the simulation until all nodes have answered, for at most one second.
-  world.advance(1_000, () => requests.every(({ poll }) => poll() !== undefined))
+  yield* world.advance(1_000, () => requests.every(({ poll }) => poll() !== undefined))
   return new Map(
     requests.map(({ name, poll }) => [name, poll() ?? Result.fail("it does not answer")])
   )

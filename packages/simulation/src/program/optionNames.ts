@@ -25,6 +25,7 @@ const table: Table<AnyOptions & OfSearch> = {
   node: callback,
   client: callback,
   verify: callback,
+  fetch: callback,
   digest: true,
   canLose: callback,
   hardware: callback,

@@ -2,6 +2,7 @@
  * Shrinks a failing run to fewer faults, clients, nodes and rounds (repetitions of `SimClient.untilEnd`) that
  * still violate the same rule. The seed is kept, so the remaining parts draw the same random numbers (SIM6).
  */
+import * as Effect from "effect/Effect"
 import { type Shrinker, numberShrinker, listShrinker, shrink } from "../fault/shrink.ts"
 import { type Fault, machinesOf } from "./Fault.ts"
 import { type AnyOptions, faultsOf, machineNames } from "./Options.ts"
@@ -30,25 +31,25 @@ const withFewerMachines = (failing: FailingRun, counts: Partial<FailingRun>): Fa
   return { ...smaller, faults }
 }
 
-const shrinkNodeCount: Shrinker<FailingRun> = (failing, stillFails) => {
+const shrinkNodeCount: Shrinker<FailingRun> = Effect.fnUntraced(function* (failing, stillFails) {
   for (const nodeCount of [1, 3, 5]) {
     const smaller = withFewerMachines(failing, { nodes: nodeCount })
-    if (nodeCount < failing.nodes && stillFails(smaller)) return smaller
+    if (nodeCount < failing.nodes && (yield* stillFails(smaller))) return smaller
   }
   return failing
-}
+})
 
 /**
  * Searches upwards from 1 round, because short runs are fast. Bisection would not work: a run that passes
  * does not show that all shorter runs pass.
  */
-const shrinkRounds: Shrinker<FailingRun> = (failing, stillFails) => {
+const shrinkRounds: Shrinker<FailingRun> = Effect.fnUntraced(function* (failing, stillFails) {
   for (let roundCount = 1; roundCount < failing.rounds; roundCount = Math.ceil(roundCount * 1.5)) {
     const smaller = { ...failing, rounds: roundCount }
-    if (stillFails(smaller)) return smaller
+    if (yield* stillFails(smaller)) return smaller
   }
   return failing
-}
+})
 
 const clientsMin = 1
 
@@ -66,22 +67,18 @@ const shrinkers: ReadonlyArray<Shrinker<FailingRun>> = [
   shrinkRounds
 ]
 
-/**
- * One call of `simulate` cannot detect a violation of these rules. A fiber that is woken from outside the
- * simulation ("Stray") shows only after the call has returned, and nondeterminism (SIM1) only in a second
- * run.
- */
+/** Real I/O ("Stray") does not depend on the seed, and nondeterminism (SIM1) shows only in a second run. */
 const unshrinkableRules = ["Stray", "SIM1"]
 
 /**
  * Shrinks the run that produced `report`, in at most `runsMax` runs. Undefined if the run passed, its first
  * violation is of one of the `unshrinkableRules`, or the failure does not reproduce.
  */
-export const shrinkRun = (
+export const shrinkRun = Effect.fnUntraced(function* (
   options: AnyOptions,
   report: Report<any, any>,
-  runsMax = 100
-): SmallestRun | undefined => {
+  runsMax: number = 100
+): Effect.fn.Return<SmallestRun | undefined> {
   const rule = report.violations[0]?.rule
   if (rule === undefined || unshrinkableRules.includes(rule)) return undefined
   const failing: FailingRun = {
@@ -91,14 +88,16 @@ export const shrinkRun = (
     rounds: options.rounds ?? Math.max(1, report.rounds)
   }
   let lastFailure = report
-  const stillFails = (candidate: FailingRun): boolean => {
-    const candidateReport = simulate(candidate).report
-    const violatesSameRule = candidateReport.violations.some((violation) => violation.rule === rule)
-    if (violatesSameRule) lastFailure = candidateReport
-    return violatesSameRule
-  }
+  const stillFails = (candidate: FailingRun) =>
+    Effect.map(simulate(candidate), (candidateReport) => {
+      const violatesSameRule = candidateReport.violations.some(
+        (violation) => violation.rule === rule
+      )
+      if (violatesSameRule) lastFailure = candidateReport
+      return violatesSameRule
+    })
   // This check counts as one of the runs.
-  if (!stillFails(failing)) return undefined
-  const { smallest, runs } = shrink(failing, shrinkers, stillFails, runsMax - 1)
+  if (!(yield* stillFails(failing))) return undefined
+  const { smallest, runs } = yield* shrink(failing, shrinkers, stillFails, runsMax - 1)
   return { options: smallest, report: lastFailure, runs: runs + 1 }
-}
+})

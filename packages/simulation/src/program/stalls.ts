@@ -1,6 +1,6 @@
 /**
  * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
- * wakes, because the real event loop does not tick during a run.
+ * runs again: the kernel drops a task that arrives from there.
  */
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamedFiber } from "../kernel/fiberName.ts"

@@ -1,6 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
 import * as fc from "fast-check"
-import { numberShrinker, listShrinker, shrink } from "../../src/fault/shrink.ts"
+import {
+  numberShrinker,
+  listShrinker,
+  type Shrinker,
+  shrink as shrinkWithEffects
+} from "../../src/fault/shrink.ts"
 
 interface Case {
   readonly faults: ReadonlyArray<number>
@@ -17,6 +23,21 @@ const nodes = numberShrinker<Case>(
   1
 )
 const upTo = (last: number): ReadonlyArray<number> => Array.from({ length: last }, (_, i) => i)
+
+const shrink = (
+  failing: Case,
+  shrinkers: ReadonlyArray<Shrinker<Case>>,
+  fails: (candidate: Case) => boolean,
+  runsMax: number
+) =>
+  Effect.runSync(
+    shrinkWithEffects(
+      failing,
+      shrinkers,
+      (candidate) => Effect.sync(() => fails(candidate)),
+      runsMax
+    )
+  )
 
 describe("shrink", () => {
   it("keeps the two faults that are needed together, and drops ninety-eight", () => {

@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process"
+import { access } from "node:fs/promises"
 import { fileURLToPath } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
@@ -157,7 +158,9 @@ describe("Sim.run", () => {
   )
 })
 
-const waiting = Effect.promise(() => Promise.resolve(1)).pipe(Effect.withSpan("Driver.query"))
+const waiting = Effect.promise(() => access(fileURLToPath(import.meta.url))).pipe(
+  Effect.withSpan("Driver.query")
+)
 
 const stuck = ({ call, untilEnd }: RegisterClient) =>
   untilEnd(call({ kind: "read" }, Effect.never.pipe(Effect.withSpan("Client.ask"))))
@@ -175,7 +178,7 @@ const search = (changes: Partial<Sim.SearchOptions<Input, Output>> = {}) => {
 }
 
 describe("stalls and outside influences", () => {
-  it.effect("[SIM2] a call that waits for a promise fails the run, with its name", () =>
+  it.effect("[SIM2] a call that waits for a real file fails the run, with its name", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(
         options({ client: ({ call }) => call({ kind: "read" }, waiting), clients: 1 })
@@ -185,14 +188,11 @@ describe("stalls and outside influences", () => {
         report.violations[0]!.detail,
         /^c1 has been waiting since \d+ ms for the end of \{"kind":"read"\}, in "Driver.query"$/
       )
-      assert.match(
-        report.violations[1]!.detail,
-        /something outside of the simulation woke "Driver.query"/
-      )
+      assert.match(report.violations[1]!.detail, /^the program started file I\/O/)
     })
   )
 
-  it.effect("[SIM2] a client that awaits a promise outside a call fails the run", () =>
+  it.effect("[SIM2] a client that awaits a real file outside a call fails the run", () =>
     Effect.gen(function* () {
       const report = yield* Sim.run(options({ client: () => waiting, clients: 1 }))
       assert.deepStrictEqual(rules(report), ["Stalled", "Stray"])

@@ -115,15 +115,15 @@ const kept = (run: CloudRun, faults: Report["faults"]): string => {
   return file
 }
 
-const tell = (
+const tell = async (
   { run, report }: Failure,
   { kinds, shrink, faults }: ReturnType<typeof parse>["values"]
-): void => {
+): Promise<void> => {
   const drawn = faults === undefined && kinds !== undefined ? ` --kinds ${kinds}` : ""
   const line = `${repeatLine(run, faults)}${drawn}`
   print(describeFailure(report, () => line))
   if (!shrink) return
-  const small = shrinkRun(optionsOf(run), report, 200)
+  const small = await Effect.runPromise(shrinkRun(optionsOf(run), report, 200))
   if (small === undefined) return print("\nthe failure did not reproduce, so it cannot be shrunk")
   const { nodes, clients, rounds } = small.options
   const smaller = { ...run, nodes, clients, rounds }
@@ -156,5 +156,5 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
   const [first] = failures
   if (first === undefined) return
   process.exitCode = 1
-  tell(first, values)
+  await tell(first, values)
 }

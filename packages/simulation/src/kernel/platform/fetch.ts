@@ -1,0 +1,62 @@
+/** Sends the requests of `fetch` to a function of the test, with delays and failures from the seed (SIM17). */
+import { Random } from "../../random/Random.ts"
+import type { SimProcess } from "../SimProcess.ts"
+import { replace } from "./replace.ts"
+
+export type Respond = (request: Request) => Response | Promise<Response>
+
+/** The share of requests that are lost, and of responses. */
+const lossRatio = 0.05
+
+const lost = (what: string) =>
+  new TypeError("fetch failed", { cause: new Error(`the simulation lost the ${what}`) })
+
+/** Everything beyond the cloud. */
+export class Internet {
+  /** Whether requests and responses get lost. */
+  isFaulty = false
+  /** Runs `respond`, so that a request takes effect even if its sender crashes. */
+  private readonly server: SimProcess
+  private readonly respond: Respond | undefined
+  private readonly random: Random
+
+  constructor(server: SimProcess, seed: number, respond: Respond | undefined) {
+    this.server = server
+    this.respond = respond
+    this.random = new Random(seed, "fetch")
+  }
+
+  async fetch(caller: SimProcess, args: Parameters<typeof fetch>): Promise<Response> {
+    const { server, respond, random } = this
+    const request = new Request(...args)
+    if (respond === undefined) {
+      const problem = `${caller.name} fetches ${request.url}, but a simulation has no internet. Answer it with the option fetch: (request) => new Response(...)`
+      caller.kernel.stop("Stray", problem)
+      throw new TypeError(problem)
+    }
+    const { signal } = request
+    signal.throwIfAborted()
+    const travel = (to: SimProcess, arrive: () => void) =>
+      void to.kernel.setTimer(to, random.between(1, random.chance(0.05) ? 1_000 : 50), arrive)
+    const isLost = () => random.chance(lossRatio) && this.isFaulty
+    return new Promise((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason))
+      const fail = (error: Error) => travel(caller, () => reject(error))
+      if (!caller.isAlive) return
+      travel(server, async () => {
+        if (isLost()) return fail(lost("request"))
+        try {
+          const response = await respond(request)
+          if (isLost()) fail(lost("response"))
+          else travel(caller, () => resolve(response))
+        } catch (cause) {
+          fail(new TypeError("fetch failed", { cause }))
+        }
+      })
+    })
+  }
+}
+
+export const fetchReplacement = replace(globalThis, "fetch", (caller, args) =>
+  caller.kernel.internet?.fetch(caller, args as Parameters<typeof fetch>)
+)

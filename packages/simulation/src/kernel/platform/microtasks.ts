@@ -1,0 +1,64 @@
+/** Tells the kernel when a task has left microtasks, and which process each of them belongs to. */
+import * as v8 from "node:v8"
+import type { SimProcess } from "../SimProcess.ts"
+import { active, type AnyFunction, replace, type Replacement, replaceValue } from "./replace.ts"
+
+const owners = new WeakMap<object, SimProcess>()
+
+/** False on a runtime without promise hooks. There, every task may have left microtasks. */
+export let seesPromises = true
+
+const touch = (): void => {
+  if (active.kernel !== undefined) active.kernel.hasMicrotasks = true
+}
+
+const hooks: v8.HookCallbacks = {
+  init: (promise) => {
+    const owner = active.kernel?.currentProcess
+    if (owner !== undefined) owners.set(promise, owner)
+    touch()
+  },
+  settled: touch,
+  before: (promise) => {
+    const { kernel } = active
+    const owner = kernel === undefined ? undefined : owners.get(promise)
+    if (owner !== undefined && owner.kernel === kernel) kernel.currentProcess = owner
+  }
+}
+
+const watchPromises: Replacement = () => {
+  try {
+    return v8.promiseHooks.createHook(hooks) as () => void
+  } catch {
+    seesPromises = false
+    return () => {}
+  }
+}
+
+const enqueue = (caller: SimProcess, [callback, ...args]: Array<any>, original: AnyFunction) => {
+  touch()
+  original(() => {
+    caller.kernel.currentProcess = caller
+    try {
+      callback(...args)
+    } catch (cause) {
+      caller.kernel.stopThrown(`a task of ${caller.name} threw`, cause)
+    }
+  })
+}
+
+/** Keeps the unhandled rejections of simulated code from the listeners of the test runner. */
+const reportRejections = (emit: AnyFunction) =>
+  function (this: unknown, event: string, ...args: Array<any>) {
+    const owner = event === "unhandledRejection" ? owners.get(args[1]) : undefined
+    if (owner === undefined) return emit.call(this, event, ...args)
+    owner.kernel.stopThrown(`${owner.name} did not handle a rejected promise`, args[0])
+    return true
+  }
+
+export const microtaskReplacements: ReadonlyArray<Replacement> = [
+  watchPromises,
+  replace(globalThis, "queueMicrotask", enqueue),
+  replace(process, "nextTick", enqueue),
+  replaceValue(process, "emit", reportRejections)
+]
