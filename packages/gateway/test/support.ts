@@ -203,7 +203,10 @@ const serveInHono = Effect.fnUntraced(function* (options: Options, serverScope: 
     Effect.sync(() => server.close().closeAllConnections())
   )
   yield* Effect.callback((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void)))
-  return { url: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}` }
+  return {
+    url: `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`,
+    fetch: gateway.fetch
+  }
 })
 
 /** Runs a test with a gateway that listens, and with one that is mounted in Hono. */

@@ -1,5 +1,6 @@
 /** The public API in Node.js: that of `index.ts`, with connections to nodes. */
 import { Client } from "@distri/core/client/Client"
+import { simulatedProcess } from "@distri/core/cloud/Simulator"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Layer from "effect/Layer"
 import type { Connect } from "./Cloud.ts"
@@ -9,10 +10,17 @@ export type * from "./Cloud.ts"
 export type * from "./CloudDatabase.ts"
 
 /** Makes a client. Its connections open in the background, and the first call waits for one. */
-export const connect: Connect = (options) =>
-  connectWith(options, ({ key, seeds = DistriNode.clientSettings().seeds, ...rest }) =>
-    Layer.provide(
-      Client.layer({ ...rest, seeds } as Parameters<typeof Client.layer>[0]),
-      key === undefined ? DistriNode.layer : DistriNode.layerKey(key)
-    )
+export const connect: Connect = async (options) => {
+  const simulated = simulatedProcess.current()
+  if (simulated !== undefined && options?.url)
+    throw new TypeError("the simulator has no WebSocket; give connect the seeds, not a url")
+  return connectWith(
+    options,
+    ({ key, seeds = DistriNode.clientSettings().seeds, ...rest }) =>
+      Layer.provide(
+        Client.layer({ ...rest, seeds } as Parameters<typeof Client.layer>[0]),
+        simulated?.platform ?? (key === undefined ? DistriNode.layer : DistriNode.layerKey(key))
+      ),
+    simulated?.context
   )
+}

@@ -1,6 +1,10 @@
-/** Lets a node or gateway notice that it runs in the simulator, whichever layers of the program hide it. */
+/** Lets a node, gateway or client notice that it runs in the simulator, whichever layers of the program hide it. */
 import * as Context from "effect/Context"
 import * as Fiber from "effect/Fiber"
+import type * as Layer from "effect/Layer"
+import type * as SecureRandom from "effect/crypto/SecureRandom"
+import type { Load } from "../rpc/Load.ts"
+import type { Transport } from "../transport/Transport.ts"
 import type { CloudNode, CloudNodeOptions } from "./CloudNode.ts"
 
 /** What the simulator knows of the node on one machine. It decides by this which faults the cloud survives. */
@@ -18,3 +22,13 @@ export const Simulator = Context.Reference<Simulator | undefined>("@distri/core/
 /** Not an effect, because one more step of a fiber would change the order of events for existing seeds. */
 export const tellSimulator = (facts: Simulator): void =>
   void Object.assign(Fiber.getCurrent()?.getRef(Simulator) ?? {}, facts)
+
+/** What code outside of any fiber needs to start one in a simulated process. */
+export interface SimulatedProcess {
+  /** Its scheduler, clock, random numbers and loggers. */
+  readonly context: Context.Context<never>
+  readonly platform: Layer.Layer<Transport | Load | SecureRandom.SecureRandom>
+}
+
+/** The simulator replaces `current`. It then returns the simulated process whose code is running, if any. */
+export const simulatedProcess = { current: (): SimulatedProcess | undefined => undefined }

@@ -37,9 +37,11 @@ const kinds: ReadonlyArray<ReadonlyArray<keyof ConnectOptions>> = [
   ["layer"]
 ]
 
+/** The client's fibers run in `base`. */
 export const connectWith = async (
   options: ConnectOptions | undefined,
-  toNodes: (options: ConnectOptions) => Layer.Layer<Client, unknown>
+  toNodes: (options: ConnectOptions) => Layer.Layer<Client, unknown>,
+  base = Context.empty()
 ): Promise<Connection> => {
   checkOptions(options)
   const given: ConnectOptions = Object.fromEntries(
@@ -55,10 +57,11 @@ export const connectWith = async (
     return open(
       GatewayTransport.connect(LazyClient.layer, { url, token }),
       LazyClient,
-      /* isGateway */ true
+      /* isGateway */ true,
+      base
     )
   if (token !== undefined) throw new TypeError("a token is for a gateway; give connect its url too")
-  return open(layer ?? toNodes(given), fullClient, /* isGateway */ false)
+  return open(layer ?? toNodes(given), fullClient, /* isGateway */ false, base)
 }
 
 /** By its key, because the class would put the database's code into every page. */
@@ -70,15 +73,19 @@ const fullClient = Effect.map(Context.Service<Client, FullClient>(clientKey), (c
 const open = async <I>(
   layer: Layer.Layer<I, unknown>,
   getClient: Effect.Effect<LazyClient["Service"], never, I>,
-  isGateway: boolean
+  isGateway: boolean,
+  base: Context.Context<never>
 ) => {
   const scope = Scope.makeUnsafe()
   const [context, client] = await Layer.buildWithScope(layer, scope).pipe(
     Effect.flatMap((context) =>
-      Effect.zip(Effect.succeed(context), Effect.provideContext(getClient, context))
+      Effect.zip(
+        Effect.succeed(Context.merge(base, context)),
+        Effect.provideContext(getClient, context)
+      )
     ),
     Effect.onError(() => Scope.close(scope, Exit.void)),
-    Effect.runPromise
+    Effect.runPromiseWith(base)
   )
   const runner = new Runner(context)
   let closing: Promise<void> | undefined

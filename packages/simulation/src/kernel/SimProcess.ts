@@ -17,7 +17,7 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
-import type * as Scheduler from "effect/Scheduler"
+import * as Scheduler from "effect/Scheduler"
 import { Random } from "../random/Random.ts"
 import { simClock } from "./simClock.ts"
 import type { SimKernel } from "./SimKernel.ts"
@@ -61,12 +61,17 @@ export class SimProcess {
     return this.state !== "ended"
   }
 
+  /** Adds what makes a fiber run in this process. */
+  contextWith<R>(services: Context.Context<R>): Context.Context<R> {
+    return services.pipe(
+      Context.add(Clock.Clock, this.clock),
+      Context.add(Scheduler.Scheduler, this.scheduler)
+    )
+  }
+
   /** Runs a program in this process. */
   start<A, E, R>(program: Effect.Effect<A, E, R>, services: Context.Context<R>): Fiber.Fiber<A, E> {
-    const context = Context.add(services, Clock.Clock, this.clock)
-    return this.kernel.enter(() =>
-      Effect.runForkWith(context)(program, { scheduler: this.scheduler })
-    )
+    return this.kernel.enter(() => Effect.runForkWith(this.contextWith(services))(program))
   }
 
   /**

@@ -17,6 +17,7 @@ import type { SimNet } from "../net/SimNet.ts"
 import * as SimTransport from "../net/SimTransport.ts"
 import { Random } from "../random/Random.ts"
 import { builtInDisk, type BuiltInDisk } from "./disks.ts"
+import { exposeProcess } from "./exposeProcess.ts"
 import type { Crash } from "./Fault.ts"
 import type { Journal } from "./Journal.ts"
 import type { Hardware, Services } from "./Program.ts"
@@ -202,6 +203,10 @@ export class Machine {
       Context.add(Simulator, this.cloud),
       Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)]))
     )
+    exposeProcess(process, {
+      context: process.contextWith(references),
+      platform: simulatedServices
+    })
     return process.start(
       Effect.provide(effect as Effect.Effect<A, E, Services | Scope.Scope>, services) as never,
       Context.merge(references, this.disk?.context() ?? Context.empty())

@@ -1,4 +1,5 @@
 /** Serves the folder of the option `files`. */
+import { Simulator } from "@distri/core/cloud/Simulator"
 import * as Effect from "effect/Effect"
 import * as HttpMiddleware from "effect/http/HttpMiddleware"
 import * as HttpRouter from "effect/http/HttpRouter"
@@ -15,7 +16,8 @@ const hidden = /^[^?]*(?:\/|\\|%2f|%5c)(?:\.|%2e)(?!well-known\/)/i
 
 /** The program's own routes, and the files on the paths that those leave. */
 export const withFiles = Effect.fnUntraced(function* ({ files, routes }: GatewayOptions) {
-  if (!files) return routes
+  // The simulator cannot wait for a real disk.
+  if (!files || (yield* Simulator) !== undefined) return routes
   const root = resolve(files)
   const found = yield* Effect.promise(() => stat(root).catch(() => undefined))
   if (!found?.isDirectory())
