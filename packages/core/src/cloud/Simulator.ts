@@ -5,14 +5,17 @@ import type * as Layer from "effect/Layer"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type { Load } from "../rpc/Load.ts"
 import type { Transport } from "../transport/Transport.ts"
+import type * as Service from "../rpc/Service.ts"
 import type { CloudNode, CloudNodeOptions } from "./CloudNode.ts"
 
 /** What the simulator knows of the node on one machine. It decides by this which faults the cloud survives. */
 export interface Simulator {
   /** Set when the node begins to start. */
   options?: CloudNodeOptions
+  services?: ReadonlyMap<string, Service.Any>
   /** Set when it has started. */
   node?: CloudNode["Service"]
+  context?: Context.Context<never>
 }
 
 export const Simulator = Context.Reference<Simulator | undefined>("@distri/core/cloud/Simulator", {

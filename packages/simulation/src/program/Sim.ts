@@ -18,10 +18,7 @@
  * stalled fiber. Replace such a library with a Layer.
  */
 import { checker, list, nonNegative } from "@distri/core/Options"
-import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import { describeFailure, describeSmallest, type ReplayCommand } from "./describe.ts"
 import type { Fault } from "./Fault.ts"
 import type { FaultPlan } from "./FaultPlan.ts"
@@ -29,6 +26,7 @@ import { InvalidRun, type Options, validateOptions } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { shrinkRun, type SmallestRun } from "./shrinkRun.ts"
 import { simulate } from "./Simulation.ts"
+import { readEnvironmentInt, SimulationFailed } from "./SimulationFailed.ts"
 
 export type { Check, World } from "./Check.ts"
 export type { Fault } from "./Fault.ts"
@@ -40,6 +38,9 @@ export { invariant, linearizable, noErrors, noStalls, stateMachinesAgree } from 
 export { describeFailure as describe } from "./describe.ts"
 export { disks, disksThatSyncWithin } from "./disks.ts"
 export { InvalidRun } from "./Options.ts"
+export { SimulationFailed }
+export { check, type CheckReport } from "../app/check.ts"
+export type { CheckOptions, Invariant } from "../app/CheckOptions.ts"
 
 /**
  * Declares the faults of a run: either the kinds that the seed may draw from, or an explicit list.
@@ -190,20 +191,6 @@ export const runTwice = <Input, Output, Extra = never>(
   })
 
 /**
- * A run reported a violation. `text` describes it, and how to reproduce it (see `Failure.text`).
- *
- * @category errors
- * @since 0.1.0
- */
-export class SimulationFailed extends Schema.TaggedError<SimulationFailed>()("SimulationFailed", {
-  text: Schema.String
-}) {
-  override get message() {
-    return this.text
-  }
-}
-
-/**
  * Like `search`, but fails with the description of the first failure. Intended for tests.
  *
  * @category constructors
@@ -214,10 +201,4 @@ export const passes = <Input, Output, Extra = never>(
 ): Effect.Effect<void, InvalidRun | SimulationFailed> =>
   Effect.flatMap(search(options), (failure) =>
     failure === undefined ? Effect.void : Effect.fail(new SimulationFailed({ text: failure.text }))
-  )
-
-const readEnvironmentInt = (name: string) =>
-  Config.option(Config.Int(name)).pipe(
-    Effect.map(Option.getOrUndefined),
-    Effect.mapError(({ message }) => new InvalidRun({ problem: `${name}: ${message}` }))
   )

@@ -5,6 +5,7 @@
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type * as Collection from "../../database/Collection.ts"
@@ -109,7 +110,7 @@ export const startNode = Effect.fnUntraced(function* (
     leave: member.leave,
     halted: halt.stopped
   }
-  tellSimulator({ node: started })
+  tellSimulator({ node: started, context: Fiber.getCurrent()!.context })
   return started
 })
 

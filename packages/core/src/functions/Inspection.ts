@@ -1,0 +1,14 @@
+/** Lets the simulator read a node's database from outside, as a query would. */
+import * as Effect from "effect/Effect"
+import type { FunctionHost } from "../database/FunctionHost.ts"
+import { DbRead } from "./DbRead.ts"
+import { toHandler } from "./internal/definition.ts"
+import { readerOf } from "./internal/reader.ts"
+
+export { collectionInfos } from "../database/internal/descriptions.ts"
+export { type DocumentCodec, make as codecOf } from "../database/internal/documentCodec.ts"
+export type { Steps } from "./internal/definition.ts"
+
+/** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
+export const query = <A>(host: FunctionHost, body: (payload: A) => unknown, payload: A) =>
+  Effect.provideService(toHandler(body as never)(payload), DbRead, readerOf(host, host.current()))

@@ -1,0 +1,132 @@
+/** Makes the calls of a script, and keeps their outcomes. */
+import type { FullClient } from "@distri/core/client/Client"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import * as Service from "@distri/core/rpc/Service"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { SuccessfulCall } from "./CheckOptions.ts"
+import * as Coverage from "./Coverage.ts"
+import * as Json from "./json.ts"
+import type { Memory } from "./Memory.ts"
+import type { Call } from "./Script.ts"
+
+/** A call whose references are resolved. */
+export interface Request {
+  readonly call: Call
+  readonly service: Service.Any
+  readonly user: SuccessfulCall<never>["user"]
+  readonly payload: unknown
+}
+
+/** A result or a declared error, as JSON. Undefined if the cloud gave neither. */
+export type Answer = { readonly result: unknown } | { readonly error: unknown } | undefined
+
+const timeout = "10 seconds"
+
+/** Why `Sim.check` cannot call a service, if it cannot. */
+export const obstacleOf = (service: Service.Any): string | undefined => {
+  if (Service.callersOf(Service.optionsOf(service)) === "nodes") return "only nodes may call it"
+  return Parts.of(service).input === undefined ? undefined : "it takes a stream or a file"
+}
+
+export class Calls {
+  coverage = Coverage.empty
+  private readonly client: FullClient
+  private readonly services: ReadonlyMap<string, Service.Any>
+  private readonly memory: Memory
+  private readonly successes: Array<Request & { readonly result: unknown }> = []
+
+  constructor(client: FullClient, services: ReadonlyMap<string, Service.Any>, memory: Memory) {
+    this.client = client
+    this.services = services
+    this.memory = memory
+  }
+
+  /** Undefined if the call refers to something that this run lacks. */
+  prepare(call: Call): Request | undefined {
+    const service = this.services.get(call.call)!
+    const decode = (schema: Schema.Top, json: unknown) =>
+      Json.decode(schema, this.memory.resolve(json))
+    const schema = Service.optionsOf(service).user?.schema
+    const user = schema && call.user ? decode(schema, call.user) : Option.some(undefined)
+    const both = Option.all({ user, payload: decode(Parts.of(service).payload, call.payload) })
+    if (Option.isNone(both)) return undefined
+    this.memory.noteSent(call)
+    return { call, service, ...both.value } as Request
+  }
+
+  /** Makes the call for the first time. */
+  make(request: Request): Effect.Effect<Answer> {
+    return Effect.map(this.send(request), (exit) => {
+      const { call, service } = request
+      const answer = answerOf(service, exit)
+      const ending = Exit.isSuccess(exit) ? Coverage.succeeded : nameOf(Cause.squash(exit.cause))
+      this.coverage = Coverage.merge(this.coverage, { [service._tag]: { [ending]: 1 } })
+      if (Exit.isSuccess(exit)) {
+        this.successes.push({ ...request, result: exit.value })
+        this.memory.noteSuccess(call, Object(answer).result)
+      }
+      return answer
+    })
+  }
+
+  /** Makes the call again, under the same idempotency key. */
+  repeat(request: Request): Effect.Effect<Answer> {
+    return Effect.map(this.send(request), (exit) => answerOf(request.service, exit))
+  }
+
+  /** Follows a query until the scope closes. Returns a function that gives its latest answer. */
+  follow(request: Request) {
+    const { payload, service } = request
+    const subscribe = this.client.subscribe(service as never, payload as never, () => {})
+    return Effect.map(asUser(request, subscribe), ({ current }) => (): Answer => {
+      const latest = current()
+      if (latest === undefined) return undefined
+      return answerOf(
+        service,
+        Result.isSuccess(latest) ? Exit.succeed(latest.success.value) : Exit.fail(latest.failure)
+      )
+    })
+  }
+
+  readonly successesOf = <S extends Service.Any>({ _tag }: S): ReadonlyArray<SuccessfulCall<S>> =>
+    this.successes
+      .filter(({ service }) => service._tag === _tag)
+      .map(({ payload, result, user }) => ({ user, payload, result }))
+
+  private send(request: Request): Effect.Effect<Exit.Exit<unknown, unknown>> {
+    const { call, payload, service } = request
+    const isKeyed = Service.optionsOf(service).repeat === "keyed" && call.id !== undefined
+    const options = { timeout, ...(isKeyed && { idempotencyKey: `call-${call.id}` }) } as const
+    const sending =
+      Parts.of(service).output === undefined
+        ? this.client.call(service, payload, options)
+        : this.client
+            .stream(service as never, payload as never, options)
+            .pipe(Stream.take(5), Stream.interruptWhen(Effect.sleep(500)), Stream.runCollect)
+    return Effect.exit(asUser(request, sending as Effect.Effect<unknown, unknown>))
+  }
+}
+
+const asUser = <A, E, R>({ service, user }: Request, effect: Effect.Effect<A, E, R>) =>
+  user === undefined
+    ? effect
+    : Effect.provideService(effect, Service.optionsOf(service).user!, user)
+
+const answerOf = (service: Service.Any, exit: Exit.Exit<unknown, unknown>): Answer => {
+  const { error, output, success } = Parts.of(service)
+  if (Exit.isFailure(exit)) {
+    const declared = Json.encode(error, Cause.squash(exit.cause))
+    return Option.isSome(declared) ? { error: declared.value } : undefined
+  }
+  const schema = output === undefined ? success : Schema.Array(output)
+  return { result: Option.getOrUndefined(Json.encode(schema, exit.value)) }
+}
+
+const nameOf = (error: unknown): string =>
+  typeof error === "string" ? error.slice(0, 40) : (Object(error)._tag ?? "an error")

@@ -1,0 +1,88 @@
+/** The arguments of `Sim.check`. */
+import type { Client } from "@distri/core/client/Client"
+import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import type { Database } from "@distri/core/database/Database"
+import type { DbRead } from "@distri/core/functions/DbRead"
+import type { Steps } from "@distri/core/functions/Inspection"
+import { callback, issueFinder, list, type Rule } from "@distri/core/Options"
+import * as Rpc from "effect/rpc/Rpc"
+import type * as Service from "@distri/core/rpc/Service"
+import type * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import type { Services } from "../program/Program.ts"
+import type { Script } from "./Script.ts"
+
+/** Makes one node of the application, like `app` of the template. @category models */
+export type App = (options: CloudNodeOptions) => Layer.Layer<never, unknown, Services>
+
+/** @category models */
+export interface SuccessfulCall<S extends Service.Any> {
+  readonly user: { readonly id: string } | undefined
+  readonly payload: Service.Payload<S>
+  readonly result: Service.Success<S>
+}
+
+/**
+ * A query that must not return `false`, fail or throw. It reads with `db`, and may call queries with `Client`.
+ * `calls` lists the successful calls of a service so far.
+ *
+ * @category models
+ */
+export type Invariant = (run: {
+  readonly calls: <S extends Service.Any>(service: S) => ReadonlyArray<SuccessfulCall<S>>
+}) => Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
+
+/** @category models */
+export interface CheckOptions {
+  /** A list of seeds, or how many to run from 1 on. Default 10. The environment variable `SEED` overrides it. */
+  readonly seeds?: number | ReadonlyArray<number> | undefined
+  /** By name. Each must hold after every step, at the latest when consumers and workflows have caught up. */
+  readonly invariants?: Readonly<Record<string, Invariant>> | undefined
+  /** Runs before the first call, to store what no service creates. */
+  readonly setup?: Effect.Effect<unknown, unknown, Client | Database> | undefined
+  /** The users that call. Default: drawn from their schema, with the ids of stored accounts or new ones. */
+  readonly users?:
+    | ReadonlyArray<{ readonly id: string; readonly [field: string]: unknown }>
+    | undefined
+  /** The services that are not called. */
+  readonly except?: ReadonlyArray<Service.Any> | undefined
+  /** The names of the workflows that may wait for ever, as for a person's approval. */
+  readonly mayWait?: ReadonlyArray<string> | undefined
+  /** Answers the program's calls of `fetch`, as in `Sim.run`. */
+  readonly fetch?: ((request: Request) => Response | Promise<Response>) | undefined
+  /** Runs these steps instead of drawn ones. A failure prints them. */
+  readonly replay?: Script | undefined
+}
+
+const isSeed = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0
+
+const listOf =
+  (fits: (item: unknown) => boolean, valid: string): Rule =>
+  (value) =>
+    (Array.isArray(value) && value.every(fits)) || valid
+
+const findInOptions = issueFinder<CheckOptions>(
+  "Sim.check",
+  {
+    seeds: (value) =>
+      (Array.isArray(value)
+        ? value.length > 0 && value.every(isSeed)
+        : isSeed(value) && value !== 0) || "a number above 0, or a list of seeds",
+    invariants: (value) =>
+      (typeof value === "object" &&
+        Object.values(value!).every((each) => callback(each) === true)) ||
+      `an object of generator functions: { "no stock is negative": function* () { ... } }`,
+    setup: (value) => "~effect/Effect" in Object(value) || "an Effect, which may use Client",
+    users: listOf((user) => typeof Object(user).id === "string", `a list such as [{ id: "ada" }]`),
+    except: listOf(Rpc.isRpc, "a list of services, not of their names"),
+    mayWait: listOf((name) => typeof name === "string", "a list of the names of workflows"),
+    fetch: callback,
+    replay: { seed: (value) => isSeed(value) || "a seed", nodes: true, steps: list }
+  },
+  { strict: true, synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }
+)
+
+export const findIssue = (app: App, options: CheckOptions): string | undefined =>
+  typeof app === "function"
+    ? findInOptions(options)
+    : "Sim.check takes the function that makes a node: (options) => CloudNode.layer(Services, options)"

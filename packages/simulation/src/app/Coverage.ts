@@ -1,0 +1,46 @@
+/** Counts how the calls of each service ended. A service that never succeeded has hardly been tested. */
+
+/** By service, and then by `"succeeded"` or the name of an error. Plain data, so that threads can send it. */
+export type Coverage = Readonly<Record<string, Readonly<Record<string, number>>>>
+
+export const succeeded = "succeeded"
+
+export const empty: Coverage = {}
+
+export const merge = (a: Coverage, b: Coverage): Coverage => {
+  const sum = { ...a }
+  for (const [service, endings] of Object.entries(b)) {
+    const counts = { ...sum[service] }
+    for (const [ending, count] of Object.entries(endings))
+      counts[ending] = (counts[ending] ?? 0) + count
+    sum[service] = counts
+  }
+  return sum
+}
+
+export const neverSucceeded = (coverage: Coverage): ReadonlyArray<string> =>
+  Object.keys(coverage).filter((service) => !coverage[service]![succeeded])
+
+export const describe = (coverage: Coverage): string => {
+  const all = Object.values(coverage)
+  const never = neverSucceeded(coverage)
+  const calls = total(all.flatMap((endings) => Object.values(endings)))
+  const successes = total(all.map((endings) => endings[succeeded] ?? 0))
+  const headline = `${successes} of ${calls} calls succeeded, of ${all.length - never.length} of ${all.length} services`
+  if (never.length === 0) return headline
+  return [
+    `${headline}. These never did, and so are hardly tested:`,
+    ...never.map((service) => `  ${service}: ${describeEndings(coverage[service]!)}`),
+    "Give them what they need with the options setup and users."
+  ].join("\n")
+}
+
+/** An ending that never happened is the reason why a service is not called. */
+const describeEndings = (endings: Coverage[string]) =>
+  Object.entries(endings)
+    .toSorted(([, a], [, b]) => b - a)
+    .map(([ending, count]) => (count === 0 ? ending : `${count} × ${ending}`))
+    .join(", ") || "no call was drawn"
+
+const total = (counts: ReadonlyArray<number>) =>
+  counts.reduce((sum, count) => sum + count, 0).toLocaleString("en-US")

@@ -1,0 +1,141 @@
+/** Remembers the successful calls and the stored documents of a run, whose values later calls use. */
+import { collectionInfos } from "@distri/core/functions/Inspection"
+import type { State, Stored } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { type Call, isReference, leavesOf, mapLeaves, type Path, type Reference } from "./Script.ts"
+
+/** A text or number, with the name of its field. `written` is how a script gives it. */
+export interface Value {
+  readonly name: string
+  readonly value: string | number
+  readonly written: string | number | Reference
+}
+
+/** A call or a document. Its values belong together, as an article's slug and its author do. */
+export interface Source {
+  readonly values: ReadonlyArray<Value>
+  readonly call?: Call
+  readonly collection?: string
+  readonly isDeleted?: boolean
+}
+
+export interface Change {
+  readonly collection: string
+  readonly id: string
+  /** Undefined if the document was deleted. */
+  readonly stored: Stored | undefined
+}
+
+interface Entry {
+  readonly by: number
+  readonly nth: number
+  stored: Stored
+  json: unknown
+  source: Source
+}
+
+/** The step of the documents that exist before the first call. */
+export const setupId = 0
+const valuesMax = 60
+
+export const nameOf = (path: Path): string => path.findLast((key) => typeof key === "string") ?? ""
+
+export class Memory {
+  private readonly calls: Array<Source> = []
+  private readonly results = new Map<number, unknown>()
+  private readonly collections = new Map<string, Map<string, Entry>>()
+  private readonly trees = new Map<string, unknown>()
+  /** What the script itself has said. These values are the same in every run. */
+  private readonly literals = new Set<unknown>()
+
+  get sources(): ReadonlyArray<Source> {
+    const entries = [...this.collections.values()].flatMap((each) => [...each.values()])
+    return [...this.calls, ...entries.map(({ source }) => source)]
+  }
+
+  /** The documents with this id, in any collection. */
+  withId(id: unknown): ReadonlyArray<Source> {
+    return [...this.collections.values()].flatMap((each) => each.get(id as string)?.source ?? [])
+  }
+
+  /** `json` without its references. A reference that leads nowhere becomes `undefined`. */
+  resolve(json: unknown): unknown {
+    return mapLeaves(json, (leaf) => {
+      if (isReference(leaf))
+        return leaf.path.reduce((part, key) => Object(part)[key], this.rootOf(leaf))
+      return leaf
+    })
+  }
+
+  noteSent({ payload, user }: Call): void {
+    for (const [leaf] of leavesOf([user, payload])) this.literals.add(leaf)
+  }
+
+  noteSuccess(call: Call, result: unknown): void {
+    const { id = -1 } = call
+    this.results.set(id, result)
+    const sent = leavesOf(call.payload).flatMap(([leaf, path]) =>
+      valueAt(path, this.resolve(leaf), leaf as Value["written"])
+    )
+    const got = this.valuesOf(result, (path) => ({ $result: id, path }))
+    this.calls.push({ call, values: [...sent, ...got] })
+  }
+
+  /** Takes in the application's documents, and returns what has changed. Expiry is no change. */
+  observe(state: State, step: number): ReadonlyArray<Change> {
+    const changes: Array<Change> = []
+    for (const { name: collection } of collectionInfos(state)) {
+      const { documents } = Tree.get(state.collections, collection)!
+      if (collection.startsWith("distri--") || this.trees.get(collection) === documents) continue
+      this.trees.set(collection, documents)
+      const entries = this.collections.get(collection) ?? new Map<string, Entry>()
+      this.collections.set(collection, entries)
+      for (const [id, stored] of Tree.entries(documents)) {
+        const known = entries.get(id)
+        if (known?.stored.fingerprint === stored.fingerprint && !known.source.isDeleted) continue
+        const by = known?.by ?? step
+        const nth = known?.nth ?? (by === setupId ? 0 : bornIn(entries, by).length)
+        entries.set(id, this.entryOf(collection, stored, by, nth))
+        changes.push({ collection, id, stored })
+      }
+      for (const [id, entry] of entries) {
+        if (entry.source.isDeleted || Tree.get(documents, id) !== undefined) continue
+        entry.source = { ...entry.source, isDeleted: true }
+        if (entry.stored.expiresMs > state.time) changes.push({ collection, id, stored: undefined })
+      }
+    }
+    return changes
+  }
+
+  private entryOf(collection: string, stored: Stored, by: number, nth: number): Entry {
+    const json: unknown = JSON.parse(JSON.stringify(stored.document))
+    if (by === setupId) for (const [leaf] of leavesOf(json)) this.literals.add(leaf)
+    const place = { $stored: collection, by, ...(nth > 0 && { nth }) }
+    const values = this.valuesOf(json, (path) => ({ ...place, path }))
+    return { by, nth, stored, json, source: { collection, values } }
+  }
+
+  private valuesOf(json: unknown, referenceTo: (path: Path) => Reference): ReadonlyArray<Value> {
+    return leavesOf(json)
+      .slice(0, valuesMax)
+      .flatMap(([leaf, path]) => {
+        const isLiteral = this.literals.has(leaf) || (typeof leaf === "number" && leaf < 1000)
+        return valueAt(path, leaf, isLiteral ? (leaf as string) : referenceTo(path))
+      })
+  }
+
+  private rootOf(reference: Reference): unknown {
+    if ("$result" in reference) return this.results.get(reference.$result)
+    const born = bornIn(this.collections.get(reference.$stored) ?? new Map(), reference.by)
+    // Shrinking a burst leaves fewer documents.
+    return born[(reference.nth ?? 0) % born.length]?.json
+  }
+}
+
+const bornIn = (entries: ReadonlyMap<string, Entry>, step: number) =>
+  [...entries.values()].filter(({ by }) => by === step)
+
+const valueAt = (path: Path, value: unknown, written: Value["written"]): ReadonlyArray<Value> =>
+  typeof value === "string" || typeof value === "number"
+    ? [{ name: nameOf(path), value, written }]
+    : []

@@ -1,0 +1,129 @@
+/** Compares a running cloud with what its program declares: schemas, live queries, invariants and workflows. */
+import { Client, type FullClient } from "@distri/core/client/Client"
+import type * as Collection from "@distri/core/database/Collection"
+import { Database } from "@distri/core/database/Database"
+import * as Inspection from "@distri/core/functions/Inspection"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Exit from "effect/Exit"
+import * as Schedule from "effect/Schedule"
+import type { World } from "../program/World.ts"
+import type { Answer, Calls, Request } from "./Calls.ts"
+import type { CheckOptions } from "./CheckOptions.ts"
+import type { Memory } from "./Memory.ts"
+import { describeCause, show, Violation } from "./Violation.ts"
+import { finishWorkflows } from "./workflows.ts"
+
+export interface Parts {
+  readonly world: World
+  readonly options: CheckOptions
+  readonly client: FullClient
+  readonly memory: Memory
+  readonly calls: Calls
+}
+
+export type Checking = Effect.Effect<void, Violation, SecureRandom>
+
+/** Consumers and workers get this long to make a check pass. */
+const patience = { schedule: Schedule.spaced("500 millis"), times: 30 }
+
+export class Oracle {
+  private readonly parts: Parts
+  private readonly codecs: ReadonlyMap<string, Inspection.DocumentCodec<unknown>>
+  private readonly subscriptions: Array<readonly [Request, () => Answer]> = []
+
+  constructor(parts: Parts) {
+    this.parts = parts
+    const declared = [parts.world.nodes[0]!.cloud.options?.collections ?? []].flat()
+    this.codecs = new Map(
+      declared.map((each: Collection.Any) => [each.collection, Inspection.codecOf(each)])
+    )
+  }
+
+  /** Of the node that has applied the most. The oracle is asked only while all nodes run. */
+  get database(): Database["Service"] {
+    return this.parts.world.nodes
+      .map(({ cloud }) => Context.getUnsafe(cloud.context!, Database))
+      .reduce((a, b) => (b.host!.current().index > a.host!.current().index ? b : a))
+  }
+
+  /** What has changed since the last time. Fails if such a document does not fit its schema. */
+  readonly changes = Effect.fnUntraced({ self: this }, function* (this: Oracle, step: number) {
+    const changes = this.parts.memory.observe(this.database.host!.current(), step)
+    for (const { collection, stored } of changes) {
+      const codec = this.codecs.get(collection)
+      if (stored === undefined || codec === undefined) continue
+      yield* Effect.mapError(codec.decode(stored), ({ issue }) => {
+        const detail = `a document of ${collection} does not fit its schema: ${issue}\n${show(stored.document)}`
+        return new Violation({ rule: "DocumentMisfit", subject: collection, detail })
+      })
+    }
+    return changes
+  })
+
+  follow(request: Request) {
+    return Effect.map(this.parts.calls.follow(request), (latest) => {
+      this.subscriptions.push([request, latest])
+    })
+  }
+
+  get checkLiveResults(): Effect.Effect<void, Violation> {
+    const { calls, client } = this.parts
+    const version = () => this.database.host!.current().index
+    const compare = Effect.fnUntraced(function* ([
+      request,
+      latest
+    ]: Oracle["subscriptions"][number]) {
+      const before = version()
+      yield* Effect.timeoutOption(client.synced, "10 seconds")
+      const [live, fresh] = [latest(), yield* calls.repeat(request)]
+      // A write in between may explain a difference.
+      if (!live || !fresh || Equal.equals(live, fresh) || version() !== before) return
+      const subject = request.service._tag
+      const detail = `the live result of ${subject} is ${show(live)}, but a call gives ${show(fresh)}. A query must depend only on its payload, its user and db`
+      return yield* new Violation({ rule: "LiveDiffers", subject, detail })
+    })
+    return Effect.forEach(this.subscriptions, compare, { concurrency: "unbounded", discard: true })
+  }
+
+  /** An invariant may be broken while work is under way, so only a lasting violation counts. */
+  get checkInvariants(): Checking {
+    const { invariants = {} } = this.parts.options
+    const once = Effect.forEach(Object.keys(invariants), (name) => this.checkInvariant(name))
+    return once.pipe(
+      Effect.retry(patience),
+      Effect.catch(() => Effect.andThen(this.checkWorkflows, once)),
+      Effect.asVoid
+    )
+  }
+
+  get checkWorkflows(): Checking {
+    const { options, world } = this.parts
+    const skipAhead = (ms: number) => {
+      for (const machine of [...world.nodes, ...world.clients]) machine.shiftWallClock(ms)
+    }
+    return Effect.suspend(() =>
+      finishWorkflows({ database: this.database, skipAhead, mayWait: options.mayWait ?? [] })
+    ).pipe(
+      Effect.flatMap((problem) =>
+        problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
+      )
+    )
+  }
+
+  private checkInvariant(name: string): Effect.Effect<void, Violation> {
+    const { calls, client, options } = this.parts
+    const run = { calls: calls.successesOf }
+    return Inspection.query(this.database.host!, options.invariants![name]!, run).pipe(
+      Effect.provideService(Client, client),
+      Effect.exit,
+      Effect.flatMap((exit) => {
+        if (Exit.isSuccess(exit) && exit.value !== false) return Effect.void
+        const how = Exit.isSuccess(exit) ? "is false" : `fails: ${describeCause(exit.cause)}`
+        return new Violation({ rule: "Invariant", subject: name, detail: `"${name}" ${how}` })
+      })
+    )
+  }
+}

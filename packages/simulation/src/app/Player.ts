@@ -1,0 +1,148 @@
+/** Carries out the steps of a script, and checks after each what it was allowed to do. */
+import * as Service from "@distri/core/rpc/Service"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Fiber from "effect/Fiber"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import { FaultInjector } from "../program/FaultInjector.ts"
+import type { World } from "../program/World.ts"
+import type { Answer, Request } from "./Calls.ts"
+import type { Change } from "./Memory.ts"
+import { Oracle, type Parts } from "./Oracle.ts"
+import type { Again, Burst, Call, Step } from "./Script.ts"
+import { show, Violation } from "./Violation.ts"
+
+type Playing = Effect.Effect<void, Violation, Scope.Scope | SecureRandom>
+
+/** The faults of a burst last this long after its last call or fault has begun. */
+const aftermathMs = 1000
+
+export class Player {
+  readonly oracle: Oracle
+  private readonly parts: Parts
+  /** The collections that change by themselves, and so prove nothing about a call. */
+  private readonly restless: ReadonlySet<string>
+  private readonly firstResults = new Map<number, readonly [Request, Answer]>()
+  /** The id of the latest step that has one. A document that appears now is that step's. */
+  private stepId = -1
+
+  constructor(parts: Parts, restless: ReadonlySet<string>) {
+    this.parts = parts
+    this.restless = restless
+    this.oracle = new Oracle(parts)
+  }
+
+  /** Returns what has changed since the last step. */
+  get changes(): Effect.Effect<ReadonlyArray<Change>, Violation> {
+    return Effect.suspend(() => this.oracle.changes(this.stepId))
+  }
+
+  play(step: Step): Playing {
+    if ("again" in step) return this.again(step)
+    return "together" in step ? this.burst(step) : this.call(step)
+  }
+
+  private readonly call = Effect.fnUntraced({ self: this }, function* (this: Player, call: Call) {
+    const { calls } = this.parts
+    const request = calls.prepare(call)
+    if (request === undefined) return
+    const { _tag: name } = request.service
+    const { kind, repeat } = Service.optionsOf(request.service)
+    if (call.live) yield* this.oracle.follow(request)
+    // A query cannot write.
+    if (kind === "query") return void (yield* calls.make(request))
+    const complaint = `${name} has repeat: "${repeat}", so clients retry it freely, but it has`
+    if (repeat === "read" || repeat === "pure")
+      yield* this.withoutChanges(calls.make(request), "ReadWrites", name, complaint)
+    else {
+      this.stepId = call.id ?? -1
+      const answer = yield* calls.make(request)
+      if (answer && "result" in answer) this.firstResults.set(this.stepId, [request, answer])
+      yield* this.changes
+    }
+    yield* this.oracle.checkInvariants
+  })
+
+  private readonly again = Effect.fnUntraced({ self: this }, function* (this: Player, step: Again) {
+    const [request, first] = this.firstResults.get(step.again) ?? []
+    if (request === undefined) return
+    const subject = request.service._tag
+    const intro = `${subject} has repeat: "keyed", but a retry with the same key has`
+    const sending = this.parts.calls.repeat(request)
+    const second = yield* this.withoutChanges(sending, "RetryWrites", subject, intro)
+    if (second === undefined || Equal.equals(first, second)) return
+    const detail = `${intro} got ${show(second)} instead of ${show(first)}. A Mutation stores its result for retries`
+    return yield* new Violation({ rule: "RetryDiffers", subject, detail })
+  })
+
+  private readonly burst = Effect.fnUntraced({ self: this }, function* (this: Player, step: Burst) {
+    const { calls, world } = this.parts
+    const { faults = [], together } = step
+    this.stepId = step.id ?? -1
+    const requests = together.flatMap((call) => calls.prepare(call) ?? [])
+    const calling = yield* Effect.forEach(
+      requests,
+      (request) => Effect.delay(calls.make(request), request.call.at ?? 0),
+      { concurrency: "unbounded" }
+    ).pipe(Effect.forkChild)
+    if (faults.length > 0) {
+      const { addressPool, clients, internet, journal, net, nodes } = world
+      const machines = new Map([...nodes, ...clients].map((each) => [each.name, each]))
+      const injector = new FaultInjector(net, journal, machines, addressPool, faults)
+      internet.isFaulty = true
+      yield* Effect.sleep(
+        Math.max(...[...faults, ...together].map(({ at = 0 }) => at)) + aftermathMs
+      )
+      injector.heal()
+      internet.isFaulty = false
+    }
+    yield* Fiber.join(calling)
+    yield* awaitNodes(world)
+    yield* Effect.ignore(this.oracle.database.barrier)
+    yield* this.changes
+    yield* this.oracle.checkInvariants
+    yield* this.oracle.checkLiveResults
+  })
+
+  private readonly withoutChanges = Effect.fnUntraced(
+    { self: this },
+    function* (
+      this: Player,
+      sending: Effect.Effect<Answer>,
+      rule: string,
+      subject: string,
+      intro: string
+    ) {
+      const { kernel } = this.parts.world
+      yield* this.changes
+      const startMs = kernel.nowMs
+      const answer = yield* sending
+      const changes = (yield* this.changes).filter(
+        ({ collection }) => !this.restless.has(collection)
+      )
+      const [first] = changes
+      if (first === undefined) return answer
+      const { collection, id, stored } = first
+      const what = stored ? `written ${show(stored.document)} to` : `deleted ${show(id)} from`
+      const collections = changes.map((each) => each.collection)
+      const changed = { collections, withinMs: kernel.nowMs - startMs }
+      const detail = `${intro} ${what} ${collection}. Make it a Mutation`
+      return yield* new Violation({ rule, subject, detail, changed })
+    }
+  )
+}
+
+const startSeconds = 120
+
+/** Waits until every node has started. */
+export const awaitNodes = ({ nodes }: World): Effect.Effect<void, Violation> =>
+  Effect.suspend(() => {
+    const late = nodes.find(
+      ({ isTerminating, services }) => isTerminating || services === undefined
+    )
+    if (late === undefined) return Effect.void
+    const detail = `${late.name} does not start within ${startSeconds} s, although no fault touches it`
+    return Effect.fail(new Violation({ rule: "Stalled", subject: "", detail }))
+  }).pipe(Effect.retry({ schedule: Schedule.spaced(50), times: startSeconds * 20 }))

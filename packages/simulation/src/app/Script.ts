@@ -1,0 +1,71 @@
+/**
+ * What the client of `Sim.check` did in one run, as plain data: it can be shrunk, printed, and run again.
+ *
+ * Users and payloads are JSON. A value that the program has made up, such as an id, differs once a step is left out,
+ * so the script has a `Reference` in its place.
+ */
+import type { Fault } from "../program/Fault.ts"
+
+export type Path = ReadonlyArray<string | number>
+
+export type Reference =
+  /** A part of the result of the call with this id. */
+  | { readonly $result: number; readonly path: Path }
+  /** A part of a document of this collection: of the `nth` (from 0) that appeared during the step `by`. */
+  | { readonly $stored: string; readonly by: number; readonly nth?: number; readonly path: Path }
+
+export interface Call {
+  readonly id?: number
+  readonly call: string
+  readonly user?: unknown
+  readonly payload?: unknown
+  /** Follows the query until the run ends. */
+  readonly live?: true
+  /** In a `Burst`: the ms from its start. Default 0. */
+  readonly at?: number
+}
+
+/** Repeats the `keyed` call with this id, under the same idempotency key. */
+export interface Again {
+  readonly again: number
+}
+
+/** Calls that do not wait for each other. All faults end with the burst. */
+export interface Burst {
+  readonly id?: number
+  readonly together: ReadonlyArray<Call>
+  readonly faults?: ReadonlyArray<Fault>
+}
+
+export type Step = Call | Again | Burst
+
+export interface Script {
+  readonly seed: number
+  readonly nodes: number
+  readonly steps: ReadonlyArray<Step>
+}
+
+export const callsOf = (step: Step): ReadonlyArray<Call> =>
+  "together" in step ? step.together : "call" in step ? [step] : []
+
+export const isReference = (value: unknown): value is Reference =>
+  typeof Object(value).$result === "number" || typeof Object(value).$stored === "string"
+
+/** Rebuilds a JSON value. A reference counts as a leaf. */
+export const mapLeaves = (
+  json: unknown,
+  change: (leaf: unknown, path: Path) => unknown,
+  path: Path = []
+): unknown => {
+  if (Array.isArray(json)) return json.map((each, at) => mapLeaves(each, change, [...path, at]))
+  if (json === null || typeof json !== "object" || isReference(json)) return change(json, path)
+  return Object.fromEntries(
+    Object.entries(json).map(([key, each]) => [key, mapLeaves(each, change, [...path, key])])
+  )
+}
+
+export const leavesOf = (json: unknown): ReadonlyArray<readonly [unknown, Path]> => {
+  const leaves: Array<readonly [unknown, Path]> = []
+  mapLeaves(json, (leaf, path) => leaves.push([leaf, path]))
+  return leaves
+}

@@ -1,0 +1,104 @@
+/**
+ * Tests an application without a hand-written client. Calls are drawn from the schemas of its services, and what
+ * the program declares is the oracle. `docs/checking.md` lists the rules.
+ *
+ * ```
+ *   drawSteps, Caller --steps--> Player --calls--> the nodes --> Oracle --finding--> shrinkScript --> formatTest
+ *          ^-------------------- Memory <--results and documents--'
+ * ```
+ */
+import * as Console from "effect/Console"
+import * as Effect from "effect/Effect"
+import { InvalidRun } from "../program/Options.ts"
+import { readEnvironmentInt, SimulationFailed } from "../program/SimulationFailed.ts"
+import { type App, type CheckOptions, findIssue } from "./CheckOptions.ts"
+import * as Coverage from "./Coverage.ts"
+import { nodesFor } from "./drawSteps.ts"
+import { formatTest } from "./formatTest.ts"
+import { type Finding, type Outcome, runScript } from "./runScript.ts"
+import { shrinkScript } from "./shrinkScript.ts"
+
+export type { App, CheckOptions }
+
+/** Plain data, so that threads can send it. */
+export interface SeedResult extends Outcome {
+  readonly seed: number
+}
+
+/** @category models */
+export interface CheckReport {
+  /** By service: how many calls have `"succeeded"`, and how many ended in each error. */
+  readonly coverage: Coverage.Coverage
+  readonly neverSucceeded: ReadonlyArray<string>
+}
+
+const defaultSeeds = 10
+
+/**
+ * Runs the application under drawn calls and faults, and prints how many calls succeeded. Fails at the first seed
+ * that breaks a rule, with a test of a few calls that repeats the failure.
+ *
+ * @category constructors
+ */
+export const check = Effect.fnUntraced(function* (
+  app: App,
+  options: CheckOptions = {}
+): Effect.fn.Return<CheckReport, InvalidRun | SimulationFailed> {
+  yield* validate(app, options)
+  const { replay, seeds = defaultSeeds } = options
+  const only = replay?.seed ?? (yield* readEnvironmentInt("SEED"))
+  const all = typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds
+  let coverage = Coverage.empty
+  for (const seed of only === undefined ? all : [only]) {
+    const { finding, ...result } = yield* checkSeed(app, options, seed)
+    coverage = Coverage.merge(coverage, result.coverage)
+    if (finding === undefined) continue
+    const text = replay
+      ? describe(finding)
+      : `seed ${seed}: ${yield* explain(app, options, finding)}`
+    return yield* new SimulationFailed({ text })
+  }
+  if (replay === undefined) yield* Console.log(Coverage.describe(coverage))
+  return { coverage, neverSucceeded: Coverage.neverSucceeded(coverage) }
+})
+
+export const checkSeed = Effect.fnUntraced(function* (
+  app: App,
+  options: CheckOptions,
+  seed: number
+): Effect.fn.Return<SeedResult, InvalidRun> {
+  yield* validate(app, options)
+  return {
+    seed,
+    ...(yield* runScript(app, options, options.replay ?? { seed, nodes: nodesFor(seed) }))
+  }
+})
+
+/** Shrinks a finding, and describes it. `onRun` gets the number of runs so far. */
+export const explain = Effect.fnUntraced(function* (
+  app: App,
+  options: CheckOptions,
+  finding: Finding,
+  onRun: (runs: number) => void = () => {}
+) {
+  // Each run would start real I/O again, or use up its budget.
+  if (["Stray", "BudgetExceeded", "Livelock", "Setup"].includes(finding.rule))
+    return describe(finding)
+  let runs = 0
+  const smallest = yield* shrinkScript(finding, (script) =>
+    Effect.map(Effect.orDie(runScript(app, options, script)), (outcome) => {
+      onRun(++runs)
+      return outcome.finding
+    })
+  )
+  if (smallest === undefined)
+    return `${describe(finding)}\n\nThe same calls do not fail again. The program keeps something between runs, such as a variable of a module; keep it in a layer.`
+  return `${describe(smallest)}\n\nThis test repeats it:\n\n${formatTest(smallest, options)}`
+})
+
+const describe = ({ detail, rule }: Finding) => `${rule}: ${detail}`
+
+const validate = (app: App, options: CheckOptions) => {
+  const problem = findIssue(app, options)
+  return problem === undefined ? Effect.void : Effect.fail(new InvalidRun({ problem }))
+}

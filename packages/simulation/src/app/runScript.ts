@@ -1,0 +1,211 @@
+/** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
+import { Client } from "@distri/core/client/Client"
+import { Database } from "@distri/core/database/Database"
+import type * as Service from "@distri/core/rpc/Service"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as References from "effect/References"
+import { type AnyOptions, InvalidRun } from "../program/Options.ts"
+import { simulate } from "../program/Simulation.ts"
+import type { World } from "../program/World.ts"
+import { Calls, obstacleOf } from "./Calls.ts"
+import type { App, CheckOptions } from "./CheckOptions.ts"
+import * as Coverage from "./Coverage.ts"
+import { layerReportingDefects } from "./defects.ts"
+import { drawSteps } from "./drawSteps.ts"
+import { Memory, setupId } from "./Memory.ts"
+import { awaitNodes, Player } from "./Player.ts"
+import { callsOf, type Script, type Step } from "./Script.ts"
+import { describeCause, Violation } from "./Violation.ts"
+
+/** A broken rule, and the steps up to it. */
+export interface Finding {
+  readonly rule: string
+  readonly subject: string
+  readonly detail: string
+  readonly script: Script
+}
+
+export interface Outcome {
+  readonly coverage: Coverage.Coverage
+  readonly finding?: Finding
+}
+
+/** Without `steps`, they are drawn. */
+export type Plan = Omit<Script, "steps"> & Partial<Script>
+
+/**
+ * If a call seems to have made a change that it must not make, a second run waits in its place. What changes there
+ * too is the work of a consumer, a workflow or a timer, and the first run is repeated without blame for it.
+ */
+export const runScript = Effect.fnUntraced(function* (app: App, options: CheckOptions, plan: Plan) {
+  const restless = new Set<string>()
+  while (true) {
+    const run = new Run(app, options, plan, restless)
+    const outcome = yield* run.start
+    const changed = run.violation?.changed
+    if (changed === undefined) return outcome
+    const earlier = { ...plan, steps: run.steps.slice(0, -1) }
+    const control = new Run(app, options, earlier, restless, changed.withinMs)
+    yield* control.start
+    const excused = changed.collections.filter((name) => control.changedWhileIdle.includes(name))
+    if (excused.length === 0) return outcome
+    for (const name of excused) restless.add(name)
+  }
+})
+
+/** Without the call, the timing of other work differs a little. */
+const idleMarginMs = 2000
+const runMaxMs = 3_600_000
+
+class Run {
+  readonly steps: Array<Step> = []
+  violation: Violation | undefined
+  changedWhileIdle: ReadonlyArray<string> = []
+  private readonly app: App
+  private readonly options: CheckOptions
+  private readonly plan: Plan
+  private readonly restless: ReadonlySet<string>
+  /** Set for a run that only watches, for so long, what changes after its last step. */
+  private readonly idleMs: number | undefined
+  private world!: World
+  private calls: Calls | undefined
+  private problem: string | undefined
+
+  constructor(
+    app: App,
+    options: CheckOptions,
+    plan: Plan,
+    restless: ReadonlySet<string>,
+    idleMs?: number
+  ) {
+    this.app = app
+    this.options = options
+    this.plan = plan
+    this.restless = restless
+    this.idleMs = idleMs
+  }
+
+  get start(): Effect.Effect<Outcome, InvalidRun> {
+    const { nodes, seed } = this.plan
+    return Effect.flatMap(
+      simulate(this.simulation, (world) => this.direct(world)),
+      (report) => {
+        if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
+        const coverage = this.calls?.coverage ?? Coverage.empty
+        // Real I/O explains whatever else went wrong.
+        const { violations } = report
+        const first =
+          violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
+        if (first === undefined) return Effect.succeed({ coverage })
+        const { detail, rule, subject = "" } = first as Violation
+        const script = { seed, nodes, steps: this.steps }
+        return Effect.succeed({ coverage, finding: { rule, subject, detail, script } })
+      }
+    )
+  }
+
+  private get simulation(): AnyOptions {
+    const { fetch } = this.options
+    const observers = Layer.merge(
+      layerReportingDefects(this.report),
+      Layer.succeed(References.TracerEnabled, false)
+    )
+    return {
+      seed: this.plan.seed,
+      nodes: this.plan.nodes,
+      clients: 1,
+      // Only the faults of a burst make the network slow.
+      network: { delayMaxMs: 5, resendMs: 200 },
+      ...(fetch && { fetch }),
+      node: ({ address, name, others }) =>
+        Layer.provide(this.app({ listen: address, seeds: others, name, data: "/data" }), observers),
+      client: ({ nodes }) =>
+        awaitNodes(this.world).pipe(
+          Effect.andThen(Effect.provide(this.playAll(), Client.layer({ seeds: nodes }))),
+          Effect.catchTag("Violation", (violation) => Effect.sync(() => this.report(violation)))
+        )
+    }
+  }
+
+  private readonly report = (violation: Violation): void => {
+    this.violation ??= violation
+    this.world.recordViolation(violation.rule, violation.detail)
+  };
+
+  private *direct(world: World) {
+    this.world = world
+    const client = world.clients[0]!
+    for (const machine of [...world.nodes, client]) machine.boot()
+    yield* world.advance(runMaxMs, () => client.isDone)
+    if (!world.hasFailed && !client.isDone)
+      world.recordViolation("Stalled", "setup or an invariant does not end")
+    return []
+  }
+
+  private readonly playAll = Effect.fnUntraced(
+    { self: this },
+    function* (this: Run) {
+      const { options, plan, world } = this
+      const services = world.nodes[0]!.cloud.services
+      this.problem = findProblem(services, plan)
+      if (services === undefined || this.problem !== undefined) return
+      const [client, memory] = [yield* Client, new Memory()]
+      const calls = (this.calls = new Calls(client, services, memory))
+      const player = new Player({ world, options, client, memory, calls }, this.restless)
+      const { oracle } = player
+      if (options.setup !== undefined)
+        yield* options.setup.pipe(
+          Effect.provideService(Database, oracle.database),
+          Effect.catchCause((cause) => {
+            const detail = `the option setup fails: ${describeCause(cause)}`
+            return new Violation({ rule: "Setup", subject: "", detail })
+          })
+        )
+      yield* oracle.changes(setupId)
+      const drawn = {
+        ...plan,
+        memory,
+        users: options.users,
+        services: this.callable(services, calls)
+      }
+      for (const step of plan.steps ?? drawSteps(drawn)) {
+        this.steps.push(step)
+        yield* player.play(step)
+      }
+      if (this.idleMs !== undefined) {
+        yield* player.changes
+        yield* Effect.sleep(this.idleMs + idleMarginMs)
+        this.changedWhileIdle = (yield* player.changes).map(({ collection }) => collection)
+        return
+      }
+      yield* oracle.checkLiveResults
+      yield* oracle.checkWorkflows
+      yield* player.changes
+      yield* oracle.checkInvariants
+    },
+    Effect.scoped
+  )
+
+  /** Enters all services into the coverage, so that it names those that are never called too. */
+  private callable(services: ReadonlyMap<string, Service.Any>, calls: Calls) {
+    const { except = [] } = this.options
+    return [...services.values()].filter((service) => {
+      if (except.some(({ _tag }) => _tag === service._tag)) return false
+      const obstacle = obstacleOf(service)
+      const endings = obstacle === undefined ? {} : { [obstacle]: 0 }
+      calls.coverage = Coverage.merge(calls.coverage, { [service._tag]: endings })
+      return obstacle === undefined
+    })
+  }
+}
+
+const findProblem = (
+  services: ReadonlyMap<string, Service.Any> | undefined,
+  { steps = [] }: Plan
+) => {
+  if (services === undefined)
+    return "app makes no CloudNode; it must return CloudNode.layer(Services, options), with its handlers"
+  const unknown = steps.flatMap(callsOf).find(({ call }) => !services.has(call))
+  return unknown && `the option replay calls ${unknown.call}, which the node does not offer`
+}
