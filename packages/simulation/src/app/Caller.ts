@@ -17,7 +17,7 @@ import { type Call, leavesOf, mapLeaves } from "./Script.ts"
 const strangers = ["ada", "bob", "eve"]
 const holdsUsers = /user|account|member|people|person|customer|profile|player|author/i
 /** So many sources compete to be the one that a call takes its values from. */
-const contenders = 8
+const contenders = [3, 10, 60]
 
 export class Caller {
   private readonly random: Random
@@ -36,16 +36,16 @@ export class Caller {
     this.oddRatio = random.pick([0, 0.05, 0.3])
   }
 
-  /** Undefined if no payload or user can be drawn. */
-  draw(service: Service.Any): Call | undefined {
+  /** `newRatio`: the chance of new values instead of known ones. Undefined if nothing can be drawn. */
+  draw(service: Service.Any, newRatio = 0.15): Call | undefined {
     const { random } = this
     const { payload: schema } = Parts.of(service)
     const isOdd = random.chance(this.oddRatio)
     const shape = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(shape)) return undefined
-    const { sources } = this.memory
+    const sources = random.chance(0.85) ? this.memory.currentSources : this.memory.sources
     const focus = this.focusFor(shape.value, sources)
-    const knownRatio = random.pick([0.1, 0.9, 1, 1, 1])
+    const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
     const payload = this.fill(schema, shape.value, (name, leaf) => {
       if (isOdd && random.chance(0.5)) return []
       const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
@@ -111,11 +111,9 @@ export class Caller {
   private focusFor(shape: unknown, sources: ReadonlyArray<Source>): Source | undefined {
     const names = [...new Set(leavesOf(shape).map(([, path]) => nameOf(path)))]
     const scoreOf = (source: Source) =>
-      names.filter((name) => named(name, [source]).length > 0).length -
-      (source.isDeleted ? 0.5 : 0) +
-      (hasUser(source) ? 0.25 : 0)
+      names.filter((name) => named(name, [source]).length > 0).length + (hasUser(source) ? 0.25 : 0)
     return this.random
-      .sample(sources, contenders)
+      .sample(sources, this.random.pick(contenders))
       .map((source) => ({ source, score: scoreOf(source) }))
       .toSorted((a, b) => b.score - a.score)[0]?.source
   }

@@ -47,10 +47,23 @@ export class Memory {
   private readonly trees = new Map<string, unknown>()
   /** What the script itself has said. These values are the same in every run. */
   private readonly literals = new Set<unknown>()
+  private readonly everStored = new Set<unknown>()
 
   get sources(): ReadonlyArray<Source> {
     const entries = [...this.collections.values()].flatMap((each) => [...each.values()])
     return [...this.calls, ...entries.map(({ source }) => source)]
+  }
+
+  /** Without the deleted documents, and the calls that name something that is no longer stored. */
+  get currentSources(): ReadonlyArray<Source> {
+    const current = this.sources.filter(({ isDeleted }) => !isDeleted)
+    const stored = new Set(current.flatMap((each) => (each.collection ? textsOf(each) : [])))
+    const isGone = (text: unknown) => this.everStored.has(text) && !stored.has(text)
+    return current.filter((each) => !each.call || !textsOf(each).some(isGone))
+  }
+
+  get documentCount(): number {
+    return this.sources.filter(({ collection, isDeleted }) => collection && !isDeleted).length
   }
 
   /** The documents with this id, in any collection. */
@@ -112,6 +125,7 @@ export class Memory {
     if (by === setupId) for (const [leaf] of leavesOf(json)) this.literals.add(leaf)
     const place = { $stored: collection, by, ...(nth > 0 && { nth }) }
     const values = this.valuesOf(json, (path) => ({ ...place, path }))
+    for (const text of textsOf({ values })) this.everStored.add(text)
     return { by, nth, stored, json, source: { collection, values } }
   }
 
@@ -131,6 +145,9 @@ export class Memory {
     return born[(reference.nth ?? 0) % born.length]?.json
   }
 }
+
+const textsOf = ({ values }: Source): ReadonlyArray<unknown> =>
+  values.flatMap(({ value }) => (typeof value === "string" ? value : []))
 
 const bornIn = (entries: ReadonlyMap<string, Entry>, step: number) =>
   [...entries.values()].filter(({ by }) => by === step)

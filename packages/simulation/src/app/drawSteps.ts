@@ -19,6 +19,7 @@ interface Setting {
 const faultKinds = { partitions: true, slowness: true, resets: true, pauses: true, restarts: true }
 const waveMs = 400
 const subscriptionsMax = 8
+const openingMax = 30
 
 /** A single node is three times as cheap, so it gets more calls, and finds the bugs that need no fault. */
 export const nodesFor = (seed: number): number => (seed % 2 === 0 ? 1 : 3)
@@ -54,14 +55,25 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     return { together, ...(isFaulty && { faults: faultsFor(random, nodes, waves) }), id: ++id }
   }
 
+  // An opening stores some documents. Programs tend to list first the services that others depend on.
+  for (const service of random.chance(0.8) ? services.filter(writes).slice(0, openingMax) : [])
+    for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
+      const before = memory.documentCount
+      yield* numbered(caller.draw(service, 0.5))
+      grew = memory.documentCount > before || (tries === 0 && memory.documentCount === before)
+    }
+
   const keyed: Array<number> = []
-  const count = Math.min(120, (nodes === 1 ? 40 : 16) + (nodes === 1 ? 4 : 2) * services.length)
+  const count = Math.min(120, (nodes === 1 ? 40 : 12) + (nodes === 1 ? 3 : 1) * services.length)
   for (let turn = 1; turn <= count; turn++) {
-    const service = random.pick(turn <= count / 4 ? writing : urn)
+    const service = random.pick(urn)
     const { kind, repeat } = Service.optionsOf(service)
     const isLive = kind === "query" && random.chance(0.4) && subscriptions++ < subscriptionsMax
     for (const call of numbered(caller.draw(service))) {
+      const before = memory.documentCount
       yield isLive ? { ...call, live: true } : call
+      // Without this, the services that delete would leave little to work on.
+      if (memory.documentCount > before) urn.push(service)
       // A mutation is made to take effect once. Another keyed handler has to see to that itself.
       if (repeat !== "keyed" || (kind === "mutation" && random.chance(0.9))) continue
       keyed.push(call.id)

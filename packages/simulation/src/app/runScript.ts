@@ -56,6 +56,8 @@ export const runScript = Effect.fnUntraced(function* (app: App, options: CheckOp
 
 /** Without the call, the timing of other work differs a little. */
 const idleMarginMs = 2000
+/** Small segments make a restart cheap. */
+const storage = { data: "/data", log: { segmentBytes: 128 * 1024 } }
 const runMaxMs = 3_600_000
 
 class Run {
@@ -119,7 +121,7 @@ class Run {
       network: { delayMaxMs: 5, resendMs: 200 },
       ...(fetch && { fetch }),
       node: ({ address, name, others }) =>
-        Layer.provide(this.app({ listen: address, seeds: others, name, data: "/data" }), observers),
+        Layer.provide(this.app({ listen: address, seeds: others, name, ...storage }), observers),
       client: ({ nodes }) =>
         awaitNodes(this.world).pipe(
           Effect.andThen(Effect.provide(this.playAll(), Client.layer({ seeds: nodes }))),
