@@ -6,6 +6,7 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { backup, restore } from "./Backups.ts"
 import { call } from "./Call.ts"
+import { check } from "./check/Check.ts"
 import { client } from "./ClientKey.ts"
 import { compat } from "./Compat.ts"
 import { AddressFlag } from "./Connection.ts"
@@ -67,7 +68,7 @@ export const distri = Command.make("distri").pipe(
   Command.withSubcommands([
     {
       group: "Cloud",
-      commands: [dev, dashboard, nodes, stats, top, ready, services, call, compat]
+      commands: [dev, dashboard, nodes, stats, top, ready, services, call, check, compat]
     },
     { group: "Data", commands: [db, backup, restore, recover, engine] },
     { group: "Work", commands: [workflows, queues, consumers] },

@@ -1,0 +1,191 @@
+/** `distri check`: simulates a project's `app` with drawn calls and faults, on all cores, and shrinks a failure. */
+import * as Command from "effect/cli/Command"
+import * as Flag from "effect/cli/Flag"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { availableParallelism } from "node:os"
+import { AddressFlag } from "../Connection.ts"
+import * as Files from "../Files.ts"
+import { countFlag, durationFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
+import { describe, formatDuration, formatNumber, noteIgnored, plural, report } from "../Output.ts"
+import { failCommand } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import { firstFailure } from "./firstFailure.ts"
+import * as Thread from "./Thread.ts"
+import type { Finding } from "./worker.ts"
+
+const defaults = { seeds: 100, timeoutMs: 60_000 }
+const defaultsWithBackup = { seeds: 4, timeoutMs: 600_000 }
+
+const seedFlag = (name: string, description: string) =>
+  optionalFlag(
+    Flag.Int(name).pipe(
+      Flag.withMetavar("N"),
+      Flag.filter(
+        (seed) => seed >= 0 && seed < 2 ** 32,
+        () => "an integer from 0 to 4294967295"
+      )
+    ),
+    description
+  )
+
+const msFlag = (name: string, description: string) =>
+  optionalFlag(Flag.map(durationFlag(name), Duration.toMillis), description)
+
+const flags = {
+  path: optionalArgument(
+    "PATH",
+    "A folder with app.ts and perhaps check.ts, or a module that exports app. Default: this folder"
+  ),
+  seeds: countFlag(
+    "seeds",
+    `How many seeds to run. Default: those of check.ts, else ${defaults.seeds}, or ${defaultsWithBackup.seeds} with --from`
+  ),
+  firstSeed: seedFlag("first-seed", "The seed to begin with. Default: 1"),
+  seed: seedFlag("seed", "Runs only this seed, and shows what the program prints"),
+  timeMs: msFlag("time", "Starts no seed after this time. Without --seeds, runs until then"),
+  workers: countFlag("workers", "How many seeds run at once. Default: as cores and memory allow"),
+  timeoutMs: msFlag("seed-timeout", "Fails a seed that takes longer. Default: 1m, 10m with --from"),
+  from: optionalFlag(
+    Flag.withMetavar(Flag.File("from", { mustExist: true }), "BACKUP"),
+    "Starts the cloud from this backup"
+  ),
+  previous: textFlag(
+    "previous",
+    "DIR",
+    "A checkout of the release in use. Rehearses the deploy from it, and the rollback"
+  )
+}
+
+type Input = Command.Command.Config.Infer<typeof flags>
+
+interface Failure {
+  readonly seed: number
+  readonly finding: Finding | Thread.ThreadLost
+}
+
+export const check = Command.make(
+  "check",
+  flags,
+  Effect.fnUntraced(function* (input) {
+    const { firstSeed, from, path = ".", previous, seed, seeds, timeMs } = input
+    yield* noteIgnored({ address: (yield* AddressFlag) !== undefined }, "on a simulated cloud")
+    if (seed !== undefined && (seeds ?? firstSeed ?? timeMs) !== undefined)
+      return yield* failCommand("--seed runs one seed; leave out --seeds, --first-seed and --time")
+    const timeoutMs = input.timeoutMs ?? defaultsOf(input).timeoutMs
+    const settings = { path, from, previous, timeoutMs, showsOutput: seed !== undefined }
+    const { failure, summary, text } = yield* Effect.scoped(search(input, settings))
+    if (failure === undefined) return yield* report({ passed: true, ...summary }, text)
+
+    const { detail, rule } = failure.finding
+    const command = commandFor(input, failure.seed)
+    const explanation = yield* Effect.scoped(explain(failure, settings))
+    yield* report(
+      { passed: false, seed: failure.seed, rule, detail, command, explanation },
+      `${command}\n${explanation}`
+    )
+    return yield* failCommand(`seed ${failure.seed} breaks the rule ${rule}`)
+  })
+).pipe(
+  describe(
+    "Tests your program in the simulator, with drawn calls and faults. It needs no cloud and no test. Exit status 1: a seed breaks a rule",
+    "distri check",
+    "distri check --time 10m --first-seed 1000",
+    "distri check --from shop.backup --previous ../deployed"
+  )
+)
+
+const defaultsOf = ({ from }: Input) => (from === undefined ? defaults : defaultsWithBackup)
+
+const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Settings) {
+  const startedMs = performance.now()
+  const elapsedMs = () => Math.round(performance.now() - startedMs)
+  // One thread loads first, since the project may name the seeds.
+  const [first, Coverage] = yield* Effect.all(
+    [Thread.start(settings), Effect.promise(() => import("@distri/simulation/app/Coverage"))],
+    { concurrency: 2 }
+  )
+  const { at, count } = seedsOf(input, first.seeds)
+  const seeds = function* () {
+    for (let place = 0; place < count; place += 1) {
+      yield at(place)
+      if (elapsedMs() >= (input.timeMs ?? Infinity)) return
+    }
+  }
+  let [ran, coverage] = [0, Coverage.empty]
+  const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
+  yield* showProgress(() => `checking: ${plural(ran, "seed")}${ofCount}`)
+
+  const runOn = (thread: Thread.Thread) => (seed: number) =>
+    thread.check(seed).pipe(
+      Effect.map((result): Failure | undefined => {
+        ran += 1
+        coverage = Coverage.merge(coverage, result.coverage)
+        return result.finding && { seed, finding: result.finding }
+      }),
+      Effect.catchTag("ThreadLost", (finding) => Effect.succeed<Failure>({ seed, finding }))
+    )
+  const length = Math.min(count, input.workers ?? (yield* workersFor(input.from)))
+  const workers = Array.from({ length }, (_, index) =>
+    Effect.map(index === 0 ? Effect.succeed(first) : Thread.start(settings), runOn)
+  )
+  const failure = yield* firstFailure(seeds(), workers)
+  const summary = { files: first.files, seeds: ran, ms: elapsedMs(), coverage }
+  const headline = `${first.files.join(" with ")}: ${plural(ran, "seed")} passed in ${formatDuration(summary.ms)}`
+  return { failure, summary, text: `${headline}\n${Coverage.describe(coverage)}` }
+})
+
+/** A flag replaces the seeds of the project's options. */
+const seedsOf = (input: Input, listed: Thread.Thread["seeds"]) => {
+  const { firstSeed, seed, seeds, timeMs } = input
+  if (seed !== undefined) return { count: 1, at: () => seed }
+  if (Array.isArray(listed) && (seeds ?? firstSeed ?? timeMs) === undefined)
+    return { count: listed.length, at: (place: number): number => listed[place] }
+  const usual = typeof listed === "number" ? listed : defaultsOf(input).seeds
+  const count = seeds ?? (timeMs === undefined ? usual : Infinity)
+  return { count, at: (place: number) => (firstSeed ?? 1) + place }
+}
+
+/** A thread holds the database of each node, and their disks. */
+const workersFor = Effect.fnUntraced(function* (backup: string | undefined) {
+  const backupBytes = backup === undefined ? 0 : ((yield* Files.sizeOf(backup)) ?? 0)
+  const fitting = Math.floor(process.availableMemory() / (400e6 + 100 * backupBytes))
+  return Math.max(1, Math.min(availableParallelism(), fitting))
+})
+
+/** In a new thread, so that the text does not depend on the seeds that ran before. */
+const explain = Effect.fnUntraced(function* ({ finding }: Failure, settings: Thread.Settings) {
+  const plain = `${finding.rule}: ${finding.detail}`
+  if (finding instanceof Thread.ThreadLost) return plain
+  let runs = 0
+  yield* showProgress(() => `shrinking: ${plural(runs, "run")} for ${finding.rule}`)
+  return yield* Thread.start({ ...settings, showsOutput: false }).pipe(
+    Effect.flatMap((thread) => thread.explain(finding, (count) => (runs = count))),
+    Effect.catch((error) =>
+      Effect.succeed(`${plain}\n\nNot shrunk: ${"detail" in error ? error.detail : error.message}`)
+    )
+  )
+})
+
+/** Shows `status` with the time taken, until the scope closes. */
+const showProgress = Effect.fnUntraced(function* (status: () => string) {
+  const [show, startedMs] = [yield* Progress.line, performance.now()]
+  yield* Effect.sync(() =>
+    show(`${status()}, ${formatDuration(performance.now() - startedMs)}`)
+  ).pipe(Effect.delay(250), Effect.forever, Effect.forkScoped)
+})
+
+const commandFor = ({ from, path, previous, timeoutMs }: Input, seed: number) =>
+  [
+    "npx distri check",
+    path && quote(path),
+    `--seed ${seed}`,
+    from && `--from ${quote(from)}`,
+    previous && `--previous ${quote(previous)}`,
+    timeoutMs && `--seed-timeout ${timeoutMs / 1000}s`
+  ]
+    .filter(Boolean)
+    .join(" ")
+
+const quote = (word: string) =>
+  /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`

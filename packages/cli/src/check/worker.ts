@@ -1,0 +1,46 @@
+/** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
+import { checkSeed, explain, type SeedResult } from "@distri/simulation/app/check"
+import * as Effect from "effect/Effect"
+import { enableCompileCache } from "node:module"
+import { parentPort } from "node:worker_threads"
+import { lendPackagesOf, load, type Project, requireOwnCopy } from "./project.ts"
+
+export interface Subject {
+  readonly path: string
+  readonly from: string | undefined
+  readonly previous: string | undefined
+}
+
+export type Finding = NonNullable<SeedResult["finding"]>
+export type Requests = typeof requests
+
+/** Any number of `runs`, and then a `result` or an `issue`. `exit` is the stack of a call of `process.exit`. */
+export type Reply = { runs: number } | { result: unknown } | { issue: string } | { exit: string }
+
+const reply = (message: Reply) => parentPort!.postMessage(message, [])
+
+let project: Project
+
+const requests = {
+  load: async ({ from, path, previous }: Subject) => {
+    const { app, files, options } = await load(path)
+    requireOwnCopy(files.at(-1)!)
+    if (previous !== undefined) lendPackagesOf(files.at(-1)!)
+    const old = previous === undefined ? undefined : await load(previous)
+    const deploy = { ...(from !== undefined && { from }), ...(old && { previous: old.app }) }
+    project = { app, files, options: { ...options, ...deploy } }
+    return { files, seeds: options.seeds }
+  },
+  check: (seed: number) => Effect.runPromise(checkSeed(project.app, project.options, seed)),
+  explain: (finding: Finding) =>
+    Effect.runPromise(explain(project.app, project.options, finding, (runs) => reply({ runs })))
+}
+
+enableCompileCache()
+process.on("exit", () => reply({ exit: new Error().stack! }))
+parentPort!.on("message", ([name, input]: [keyof Requests, never]) =>
+  requests[name](input).then(
+    (result) => reply({ result }),
+    (error) => reply({ issue: error instanceof Error ? error.message : String(error) })
+  )
+)
