@@ -89,6 +89,7 @@ export class SimKernel {
   readonly seed: number
   private readonly afterTurn: Array<() => void> = []
   private eventCountAtLastTurn = 0
+  private microtaskCount = 0
   private readonly options: Options
   private readonly realStartMs: number
   private readonly timers = new TimerHeap()
@@ -142,6 +143,17 @@ export class SimKernel {
     else this.recordExternalWakeup(`a task of ${owner.name}`)
   }
 
+  /** Counts a microtask. Returns false, and stops the run, if the current task has caused too many. */
+  admitMicrotask(): boolean {
+    const { instantMax } = this.options.budget
+    if (++this.microtaskCount <= instantMax) return true
+    this.stop(
+      "Livelock",
+      `${instantMax} microtasks in a row at ${this.nowMs} ms, in ${this.currentProcess?.name}`
+    )
+    return false
+  }
+
   /** Calls `callback` once the current task is complete, with all its microtasks. */
   afterMicrotasks(callback: () => void): void {
     if (this.hasMicrotasks || !this.seesPromises) this.afterTurn.push(callback)
@@ -179,6 +191,7 @@ export class SimKernel {
       while (this.drainUntilTurn()) {
         yield
         this.hasMicrotasks = false
+        this.microtaskCount = 0
         this.eventCountAtLastTurn = this.eventCount
         for (const callback of this.afterTurn.splice(0)) this.enter(callback)
       }

@@ -3,6 +3,8 @@ import * as v8 from "node:v8"
 import type { SimProcess } from "../SimProcess.ts"
 import { active, type AnyFunction, replace, type Replacement, replaceValue } from "./replace.ts"
 
+const { nextTick } = process
+
 const owners = new WeakMap<object, SimProcess>()
 
 /** False on a runtime without promise hooks. There, every task may have left microtasks. */
@@ -21,9 +23,27 @@ const hooks: v8.HookCallbacks = {
   settled: touch,
   before: (promise) => {
     const { kernel } = active
-    const owner = kernel === undefined ? undefined : owners.get(promise)
-    if (owner !== undefined && owner.kernel === kernel) kernel.currentProcess = owner
+    if (kernel === undefined) return
+    const owner = owners.get(promise)
+    if (owner?.kernel === kernel) kernel.currentProcess = owner
+    if (!kernel.admitMicrotask()) cutPromises()
   }
+}
+
+let isCut = false
+
+/** Ends an endless loop of promises: until the microtask queue is empty, no promise resumes what awaits it. */
+const cutPromises = (): void => {
+  if (isCut) return
+  isCut = true
+  // `await` calls `then` only if the promise has another constructor than `Promise`.
+  const restorers = ["constructor", "then"].map((key) =>
+    replaceValue(Promise.prototype, key, () => () => {})()
+  )
+  nextTick(() => {
+    for (const restore of restorers) restore()
+    isCut = false
+  })
 }
 
 const watchPromises: Replacement = () => {
@@ -40,7 +60,7 @@ const enqueue = (caller: SimProcess, [callback, ...args]: Array<any>, original: 
   original(() => {
     caller.kernel.currentProcess = caller
     try {
-      callback(...args)
+      if (caller.kernel.admitMicrotask()) callback(...args)
     } catch (cause) {
       caller.kernel.stopThrown(`a task of ${caller.name} threw`, cause)
     }
