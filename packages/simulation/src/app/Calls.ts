@@ -36,6 +36,8 @@ export const obstacleOf = (service: Service.Any): string | undefined => {
 
 export class Calls {
   coverage = Coverage.empty
+  /** The first call that could not be made. */
+  unmade: Call | undefined
   private readonly client: FullClient
   private readonly services: ReadonlyMap<string, Service.Any>
   private readonly memory: Memory
@@ -55,7 +57,10 @@ export class Calls {
     const schema = Service.optionsOf(service).user?.schema
     const user = schema && call.user ? decode(schema, call.user) : Option.some(undefined)
     const both = Option.all({ user, payload: decode(Parts.of(service).payload, call.payload) })
-    if (Option.isNone(both)) return undefined
+    if (Option.isNone(both)) {
+      this.unmade ??= call
+      return undefined
+    }
     this.memory.noteSent(call)
     return { call, service, ...both.value } as Request
   }

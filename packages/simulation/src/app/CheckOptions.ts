@@ -4,7 +4,7 @@ import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import type { Database } from "@distri/core/database/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { Steps } from "@distri/core/functions/Inspection"
-import { callback, issueFinder, list, type Rule } from "@distri/core/Options"
+import { callback, issueFinder, type Rule } from "@distri/core/Options"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as Service from "@distri/core/rpc/Service"
 import type * as Effect from "effect/Effect"
@@ -77,7 +77,11 @@ const findInOptions = issueFinder<CheckOptions>(
     except: listOf(Rpc.isRpc, "a list of services, not of their names"),
     mayWait: listOf((name) => typeof name === "string", "a list of the names of workflows"),
     fetch: callback,
-    replay: { seed: (value) => isSeed(value) || "a seed", nodes: true, steps: list }
+    replay: (value) => {
+      const { nodes, seed, steps } = Object(value)
+      const isScript = isSeed(seed) && [1, 3].includes(nodes) && Array.isArray(steps)
+      return isScript || "{ seed, nodes, steps }, as a failure has printed it"
+    }
   },
   { strict: true, synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }
 )

@@ -20,6 +20,7 @@ const faultKinds = { partitions: true, slowness: true, resets: true, pauses: tru
 const waveMs = 400
 const subscriptionsMax = 8
 const openingMax = 30
+const fewDocuments = 8
 
 /** A single node is three times as cheap, so it gets more calls, and finds the bugs that need no fault. */
 export const nodesFor = (seed: number): number => (seed % 2 === 0 ? 1 : 3)
@@ -73,7 +74,7 @@ export function* drawSteps(setting: Setting): Generator<Step> {
       const before = memory.documentCount
       yield isLive ? { ...call, live: true } : call
       // Without this, the services that delete would leave little to work on.
-      if (memory.documentCount > before) urn.push(service)
+      if (memory.documentCount > before && before < fewDocuments) urn.push(service)
       // A mutation is made to take effect once. Another keyed handler has to see to that itself.
       if (repeat !== "keyed" || (kind === "mutation" && random.chance(0.9))) continue
       keyed.push(call.id)

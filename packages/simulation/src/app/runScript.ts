@@ -15,7 +15,7 @@ import { layerReportingDefects } from "./defects.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { Memory, setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
-import { callsOf, type Script, type Step } from "./Script.ts"
+import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { describeCause, Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
@@ -29,6 +29,7 @@ export interface Finding {
 export interface Outcome {
   readonly coverage: Coverage.Coverage
   readonly finding?: Finding
+  readonly unmade?: Call | undefined
 }
 
 /** Without `steps`, they are drawn. */
@@ -99,7 +100,7 @@ class Run {
         const { violations } = report
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
-        if (first === undefined) return Effect.succeed({ coverage })
+        if (first === undefined) return Effect.succeed({ coverage, unmade: this.calls?.unmade })
         const { detail, rule, subject = "" } = first as Violation
         const script = { seed, nodes, steps: this.steps }
         return Effect.succeed({ coverage, finding: { rule, subject, detail, script } })

@@ -1,0 +1,259 @@
+import { CloudNode, Collection, Database, db, Query, Service } from "@distri/core"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Option, Random, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { checkSeed } from "../../src/app/check.ts"
+import * as Coverage from "../../src/app/Coverage.ts"
+import * as Sim from "../../src/program/Sim.ts"
+import { Add, Carts, carts, itemsOf, Open, Peek, shop, Total, Touch } from "./shop.ts"
+
+/** Even seeds have one node, and no faults. */
+const seeds = [2, 4, 6, 8]
+const timeout = 120_000
+
+const failureOf = (...[app, options]: Parameters<typeof Sim.check>) =>
+  Effect.map(Effect.flip(Sim.check(app, { seeds, ...options })), ({ message }) => message)
+
+const callsIn = (text: string) => Array.from(text.matchAll(/call: "(\w+)"/g), ([, name]) => name)
+
+/** The options of the printed test, as JavaScript reads them. */
+const pasted = (text: string, options = {}): Sim.CheckOptions =>
+  new Function("options", `return ${/Sim\.check\(app, (.*)\)\.pipe/s.exec(text)![1]}`)(options)
+
+const allAddsCount: Sim.CheckOptions = {
+  invariants: {
+    *"every item is counted"({ calls }) {
+      const stored = (yield* db(Carts).find({})).reduce((sum, { items }) => sum + items, 0)
+      return stored >= calls(Add).length
+    }
+  }
+}
+
+const forgetful = Add.toLayer(
+  Effect.fnUntraced(function* ({ cartId }) {
+    const items = yield* itemsOf(cartId)
+    yield* Effect.orDie((yield* carts).update(cartId, { set: { items: items + 1 } }))
+    return items
+  })
+)
+
+const countVisit = Effect.flatMap(carts, ({ update }) =>
+  Effect.orDie(update("visits", { inc: { items: 1 }, set: { owner: "" } }, { upsert: true }))
+)
+
+describe("Sim.check", { timeout }, () => {
+  it.effect(
+    "[SIM36] passes a correct program under faults, with ids that only the database has",
+    () =>
+      Effect.gen(function* () {
+        const report = yield* Sim.check(shop(), { ...allAddsCount, seeds: [1, 2] })
+        assert.deepStrictEqual(report.neverSucceeded, [])
+        assert.isAbove(report.coverage["Add"]![Coverage.succeeded]!, 5)
+      })
+  )
+
+  it.effect("[SIM37] shrinks a lost update to three calls, and prints a test that repeats it", () =>
+    Effect.gen(function* () {
+      const text = yield* failureOf(shop({ add: forgetful }), allAddsCount)
+      assert.include(text, `Invariant: "every item is counted" is false`)
+      assert.deepStrictEqual(callsIn(text), ["Open", "Add", "Add"])
+      const options = pasted(text, allAddsCount)
+      assert.include(yield* failureOf(shop({ add: forgetful }), options), "every item is counted")
+      const { coverage } = yield* Sim.check(shop(), options)
+      assert.deepStrictEqual(coverage["Add"], { succeeded: 2 })
+    })
+  )
+
+  it.effect("[SIM37] draws the same script from one seed, with faults on three nodes", () =>
+    Effect.gen(function* () {
+      const options: Sim.CheckOptions = {
+        invariants: {
+          late: ({ calls }) => Effect.sync(() => calls(Add).length < 1e9 && ++asked < 20)
+        }
+      }
+      let asked = 0
+      const { finding } = yield* checkSeed(shop(), options, 1)
+      asked = 0
+      assert.deepStrictEqual((yield* checkSeed(shop(), options, 1)).finding, finding)
+      assert.isTrue(
+        finding!.script.steps.some((step) => "faults" in step && step.faults!.length > 0)
+      )
+    })
+  )
+
+  it.effect("[SIM38] finds a read that writes, even if only the first time", () =>
+    Effect.gen(function* () {
+      const peek = Peek.toLayer(({ cartId }) =>
+        Effect.tap(itemsOf(cartId), () =>
+          Effect.flatMap(carts, ({ update }) =>
+            Effect.orDie(update(cartId, { set: { owner: "x" } }))
+          )
+        )
+      )
+      const text = yield* failureOf(shop({ peek }))
+      assert.include(text, `ReadWrites: Peek has repeat: "read"`)
+      assert.deepStrictEqual(callsIn(text), ["Open", "Peek"])
+    })
+  )
+
+  it.effect("[SIM38] does not blame a read for what other work writes meanwhile", () =>
+    Effect.gen(function* () {
+      const ticking = Layer.effectDiscard(
+        countVisit.pipe(Effect.delay(40), Effect.forever, Effect.forkScoped)
+      )
+      const report = yield* Sim.check((node) => Layer.provideMerge(ticking, shop()(node)), {
+        seeds: [2]
+      })
+      assert.isAbove(report.coverage["Peek"]![Coverage.succeeded]!, 0)
+    })
+  )
+
+  it.effect("[SIM39] finds a keyed call whose retry writes again, or gives another result", () =>
+    Effect.gen(function* () {
+      const adding = Touch.toLayer(
+        Effect.fnUntraced(function* () {
+          const idempotencyKey = String(yield* Random.nextInt)
+          yield* Effect.orDie((yield* carts).add({ owner: "", items: 0 }, { idempotencyKey }))
+          return 1
+        })
+      )
+      assert.include(yield* failureOf(shop({ touch: adding })), "RetryWrites: Touch")
+      const drawing = Touch.toLayer(() => Random.nextIntBetween(0, 1e9))
+      assert.include(yield* failureOf(shop({ touch: drawing })), "RetryDiffers: Touch")
+    })
+  )
+
+  it.effect("[SIM40] shows the cause of a defect", () =>
+    Effect.gen(function* () {
+      const peek = Peek.toLayer(({ cartId }) =>
+        Effect.map(itemsOf(cartId), (items) =>
+          Option.getOrThrowWith(
+            Option.liftPredicate(items, (count) => count === 0),
+            () => new Error("a full cart")
+          )
+        )
+      )
+      const text = yield* failureOf(shop({ peek }))
+      assert.include(text, "Defect: the handler of Peek ended in a defect: Error: a full cart")
+      assert.deepStrictEqual(callsIn(text), ["Open", "Add", "Peek"])
+    })
+  )
+
+  it.effect("[SIM40] finds a stored document that does not fit", () =>
+    Effect.gen(function* () {
+      class Loose extends Collection.make("carts", {
+        document: Schema.Struct({ _id: Schema.String })
+      }) {}
+      const open = Open.toLayer(function* () {
+        yield* db(Loose).add({})
+      })
+      assert.match(yield* failureOf(shop({ open })), /DocumentMisfit: a document of carts .*owner/s)
+    })
+  )
+
+  it.effect("[SIM41] finds a live result that a call does not give", () =>
+    Effect.gen(function* () {
+      const text = yield* failureOf((node) => {
+        let touches = 0
+        const total = Total.toLayer(() => Effect.sync(() => touches))
+        return shop({ total, touch: Touch.toLayer(() => Effect.sync(() => Math.sign(++touches))) })(node)
+      })
+      assert.include(text, `LiveDiffers: the live result of Total is {"result":`)
+    })
+  )
+
+  it.effect("[SIM41] gives a live query the text that a call gets", () =>
+    Effect.gen(function* () {
+      class Codes extends Query.make("Codes", {
+        payload: Schema.String,
+        success: Schema.Array(Schema.Int)
+      }) {}
+      const codes = Codes.toLayer((text) =>
+        Effect.succeed(Array.from(text, (each) => each.codePointAt(0)!))
+      )
+      const steps = [{ call: "Codes", live: true as const, payload: "\udc00 \\udc00 😀" }]
+      const { coverage } = yield* Sim.check(
+        (node) => Layer.provide(CloudNode.layer(RpcGroup.make(Codes), node), codes),
+        { replay: { seed: 1, nodes: 1, steps } }
+      )
+      assert.deepStrictEqual(coverage, { Codes: { succeeded: 1 } })
+    })
+  )
+
+  it.effect("[SIM42] waits for an invariant that background work restores", () =>
+    Effect.gen(function* () {
+      const empty = Database.use(({ documents }) =>
+        Collection.over(documents, Carts).deleteAll({ items: 0 })
+      ).pipe(Effect.delay("2 seconds"), Effect.forever, Effect.forkScoped)
+      const options: Sim.CheckOptions = {
+        invariants: {
+          "no cart stays": () => Effect.map(db(Carts).count({}), (count) => count === 0)
+        },
+        replay: { seed: 1, nodes: 1, steps: [{ call: "Open", user: { id: "ada" } }] }
+      }
+      yield* Sim.check(
+        (node) => Layer.provideMerge(Layer.effectDiscard(empty), shop()(node)),
+        options
+      )
+      assert.include(yield* failureOf(shop(), options), `"no cart stays" is false`)
+    })
+  )
+
+  it.effect("[SIM43] names the services that never succeeded, and why", () =>
+    Effect.gen(function* () {
+      const { coverage, neverSucceeded } = yield* Sim.check(shop(), { seeds: [2], except: [Open] })
+      assert.deepStrictEqual(neverSucceeded, ["Add", "Peek"])
+      assert.match(Coverage.describe(coverage), /^ {2}Add: \d+ × Missing$/m)
+
+      class Inner extends Service.make("Inner", { callers: "nodes" }) {}
+      const inner = yield* Sim.check(
+        (node) =>
+          Layer.provide(
+            CloudNode.layer(RpcGroup.make(Inner), node),
+            Inner.toLayer(() => Effect.void)
+          ),
+        { seeds: [2] }
+      )
+      assert.include(Coverage.describe(inner.coverage), "Inner: only nodes may call it")
+    })
+  )
+
+  it.effect("calls as the given users, on what setup has stored", () =>
+    Effect.gen(function* () {
+      const setup = Effect.flatMap(carts, ({ add }) => add({ owner: "zoe", items: 0 }))
+      const options: Sim.CheckOptions = {
+        seeds: [2],
+        users: [{ id: "zoe" }],
+        invariants: {
+          zoe: () => Effect.map(db(Carts).distinct("owner"), (owners) => owners.join() === "zoe")
+        }
+      }
+      assert.deepStrictEqual((yield* Sim.check(shop(), { ...options, setup })).neverSucceeded, [])
+    })
+  )
+
+  it.effect.each([
+    [{ invariant: {} }, `did you mean "invariants"?`],
+    [{ seeds: 0 }, "a number above 0"],
+    [{ except: ["Open"] }, "a list of services, not of their names"],
+    [{ replay: { seed: 1, nodes: 1, steps: [{ call: "Opne" }] } }, "calls Opne, which the node"],
+    [{ replay: { seed: 1 } }, "as a failure has printed it"],
+    [{ setup: Effect.fail(new Error("no stock")) }, "the option setup fails: Error: no stock"],
+    [
+      {
+        users: [{ id: "ada" }],
+        replay: { seed: 1, nodes: 1, steps: [{ call: "Add", payload: 1 }] }
+      },
+      "the call of Add in the option replay cannot be made"
+    ]
+  ] as const)("refuses %j", ([options, message]) =>
+    Effect.map(failureOf(shop(), options as never), (text) => assert.include(text, message))
+  )
+
+  it.effect("refuses a function that makes no node", () =>
+    Effect.map(
+      failureOf(() => Layer.empty),
+      (text) => assert.include(text, "makes no CloudNode")
+    )
+  )
+})
