@@ -7,7 +7,7 @@ import { app, gateway } from "../app.ts"
 
 const user = { username: "ada", email: "ada@example.com", password: "secret" }
 
-const signUp = async ({ fetch, url }: Gateway["Service"]) => {
+const signUp = async ({ fetch, url }: Required<Gateway["Service"]>) => {
   const send = (path: string, init?: RequestInit) => fetch(new Request(url + path, init))
   const created = await send("/api/users", {
     method: "POST",

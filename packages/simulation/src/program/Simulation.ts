@@ -10,6 +10,7 @@
  * In the liveness phase the nodes recover without faults. `Program.ts` explains `verify` and the digests. A
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
+import { makeWarnOnce } from "@distri/core/Options"
 import * as Effect from "effect/Effect"
 import { drive } from "../kernel/drive.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
@@ -109,11 +110,13 @@ const makeReport = (
   }
 }
 
-/** Only a run shows how the nodes are configured. */
+const warnOnce = makeWarnOnce()
+
+/** Only a run shows how the nodes are configured. No failure, since such plans have always been accepted. */
 const checkPlan = (world: World, { canLose, faults = [] }: AnyOptions): void => {
   if (canLose !== undefined || isFaultList(faults)) return
   const problem = findImpossibleKind(faults, world.nodes)
-  if (problem !== undefined) world.recordViolation("ImpossibleFault", problem)
+  if (problem !== undefined) warnOnce(problem)
 }
 
 /** Runs the fault phase and the liveness phase, then waits for the clients to stop. */

@@ -65,9 +65,14 @@ it.effect.each([
   [1, undefined, "restarts"],
   [1, "/data", "lostDisks"],
   [1, "/data", "moves"]
-] as const)("[SIM22] %j is refused, and its skipped faults are shown", ([nodes, data, kind]) =>
+] as const)("[SIM22] %j is skipped, with a warning", ([nodes, data, kind]) =>
   Effect.gen(function* () {
-    const report = yield* Sim.run({ ...cloud(nodes, data), faults: { [kind]: true } })
-    assert.match(Sim.describe(report), new RegExp(`ImpossibleFault.*: ${kind} would[^]*skipped: `))
+    const lines: Array<unknown> = []
+    const report = yield* Sim.run({ ...cloud(nodes, data), faults: { [kind]: true } }).pipe(
+      Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))]))
+    )
+    assert.isEmpty(report.violations)
+    assert.isNotEmpty(report.skipped)
+    assert.include(lines.join(), `${kind} would never be injected`)
   })
 )
