@@ -71,6 +71,7 @@ export class Caller {
     const { random, users } = this
     if (users !== undefined) {
       const fitting = users.flatMap((user) => Option.toArray(Json.encode(schema, user)))
+      if (fitting.length === 0) return undefined
       const earlier = JSON.stringify(focus?.call?.user)
       const same = fitting.find((user) => JSON.stringify(user) === earlier)
       return same !== undefined && random.chance(0.6) ? same : random.pick(fitting)

@@ -156,7 +156,9 @@ describe("Sim.check", { timeout }, () => {
       const text = yield* failureOf((node) => {
         let touches = 0
         const total = Total.toLayer(() => Effect.sync(() => touches))
-        return shop({ total, touch: Touch.toLayer(() => Effect.sync(() => Math.sign(++touches))) })(node)
+        return shop({ total, touch: Touch.toLayer(() => Effect.sync(() => Math.sign(++touches))) })(
+          node
+        )
       })
       assert.include(text, `LiveDiffers: the live result of Total is {"result":`)
     })
