@@ -113,6 +113,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     }
   }
   let [ran, coverage] = [0, Coverage.empty]
+  const notes = new Set<string>()
   const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
   yield* showProgress(() => `checking: ${plural(ran, "seed")}${ofCount}`)
 
@@ -121,6 +122,8 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
       Effect.map((result): Failure | undefined => {
         ran += 1
         coverage = Coverage.merge(coverage, result.coverage)
+        // Other seeds would repeat them, with other counts.
+        if (notes.size === 0) for (const note of result.notes ?? []) notes.add(note)
         return result.finding && { seed, finding: result.finding }
       }),
       Effect.catchTag("ThreadLost", (finding) => Effect.succeed<Failure>({ seed, finding }))
@@ -132,7 +135,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   const failure = yield* firstFailure(seeds(), workers)
   const summary = { files: first.files, seeds: ran, ms: elapsedMs(), coverage }
   const headline = `${first.files.join(" with ")}: ${plural(ran, "seed")} passed in ${formatDuration(summary.ms)}`
-  return { failure, summary, text: `${headline}\n${Coverage.describe(coverage)}` }
+  return { failure, summary, text: [headline, Coverage.describe(coverage), ...notes].join("\n") }
 })
 
 /** A flag replaces the seeds of the project's options. */

@@ -50,6 +50,12 @@ export interface CheckOptions {
   readonly mayWait?: ReadonlyArray<string> | undefined
   /** Answers the program's calls of `fetch`, as in `Sim.run`. */
   readonly fetch?: ((request: Request) => Response | Promise<Response>) | undefined
+  /** The path of a backup, from which each seed rehearses a deploy; see `docs/deploying.md`. */
+  readonly from?: string | undefined
+  /** The release that runs now. Each seed starts it, deploys the application, and rolls back. */
+  readonly previous?: App | undefined
+  /** False for a deploy that will never be rolled back. Default true. */
+  readonly rollback?: boolean | undefined
   /** Runs these steps instead of drawn ones. A failure prints them. */
   readonly replay?: Script | undefined
 }
@@ -77,6 +83,9 @@ const findInOptions = issueFinder<CheckOptions>(
     except: listOf(Rpc.isRpc, "a list of services, not of their names"),
     mayWait: listOf((name) => typeof name === "string", "a list of the names of workflows"),
     fetch: callback,
+    from: (value) => typeof value === "string" || "the path of a backup",
+    previous: callback,
+    rollback: (value) => typeof value === "boolean" || "true or false",
     replay: (value) => {
       const { nodes, seed, steps } = Object(value)
       const isScript = isSeed(seed) && [1, 3].includes(nodes) && Array.isArray(steps)

@@ -15,6 +15,7 @@ import { type App, type CheckOptions, findIssue } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { nodesFor } from "./drawSteps.ts"
 import { formatTest } from "./formatTest.ts"
+import { isRehearsal, rehearse } from "./rehearsal.ts"
 import { type Finding, type Outcome, runScript } from "./runScript.ts"
 import { shrinkScript } from "./shrinkScript.ts"
 
@@ -23,6 +24,8 @@ export type { App, CheckOptions }
 /** Plain data, so that threads can send it. */
 export interface SeedResult extends Outcome {
   readonly seed: number
+  /** Of a rehearsal: what is wrong without the deploy too. */
+  readonly notes?: ReadonlyArray<string>
 }
 
 /** @category models */
@@ -57,7 +60,10 @@ export const check = Effect.fnUntraced(function* (
       const problem = `the call of ${result.unmade.call} in the option replay cannot be made: it does not fit its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
       return yield* new InvalidRun({ problem })
     }
-    if (finding === undefined) continue
+    if (finding === undefined) {
+      for (const note of result.notes ?? []) yield* Console.log(note)
+      continue
+    }
     const text = replay
       ? describe(finding)
       : `seed ${seed}: ${yield* explain(app, options, finding)}`
@@ -73,6 +79,7 @@ export const checkSeed = Effect.fnUntraced(function* (
   seed: number
 ): Effect.fn.Return<SeedResult, InvalidRun> {
   yield* validate(app, options)
+  if (isRehearsal(options)) return { seed, ...(yield* rehearse(app, options, seed)) }
   return {
     seed,
     ...(yield* runScript(app, options, options.replay ?? { seed, nodes: nodesFor(seed) }))
@@ -86,6 +93,7 @@ export const explain = Effect.fnUntraced(function* (
   finding: Finding,
   onRun: (runs: number) => void = () => {}
 ) {
+  if (isRehearsal(options)) return describe(finding)
   // Each run would start real I/O again, or use up its budget.
   if (["Stray", "BudgetExceeded", "Livelock", "Setup"].includes(finding.rule))
     return describe(finding)

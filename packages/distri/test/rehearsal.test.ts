@@ -1,0 +1,47 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { afterAll, assert, beforeAll, it } from "@effect/vitest"
+import { checkSeed } from "@distri/simulation/app/check"
+import { Effect } from "effect"
+import { makeBackup } from "./rehearsal/backup.ts"
+import { type Release, shop } from "./rehearsal/shop.ts"
+
+const folder = mkdtempSync(join(tmpdir(), "rehearsal-"))
+const from = join(folder, "shop.backup")
+const timeoutMs = 180_000
+beforeAll(() => Effect.runPromise(makeBackup(from, 20, 2)), timeoutMs)
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const deploy = (previous: Release, next: Release) =>
+  checkSeed(shop(next), { from, previous: shop(previous), rollback: false }, 1)
+
+it.live(
+  "[SIM31] [SIM33] a changed result of an activity is reported, without the result @long",
+  () =>
+    Effect.map(deploy("previous", "activity"), ({ finding }) => {
+      assert.match(finding!.detail, /^after the deploy: the workflow Remind cannot be read.*charge/)
+      assert.notInclude(finding!.detail, "secret")
+    }),
+  timeoutMs
+)
+
+it.live(
+  "[SIM32] an index that the previous release lacks too is only mentioned @long",
+  () =>
+    Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
+      assert.isUndefined(finding)
+      assert.match(notes!.join(), /also without the deploy.*unique index "email"/)
+    }),
+  timeoutMs
+)
+
+it.live("[SIM33] a missing or damaged backup is refused", () =>
+  Effect.gen(function* () {
+    const cut = join(folder, "cut.backup")
+    const refusal = Effect.map(Effect.flip(checkSeed(shop("good"), { from: cut }, 1)), String)
+    assert.include(yield* refusal, "cut.backup cannot be read")
+    writeFileSync(cut, readFileSync(from).subarray(0, -9))
+    assert.include(yield* refusal, "cut.backup is not a readable backup")
+  })
+)

@@ -1,0 +1,57 @@
+/**
+ * Rehearses a deploy: starts the previous release from a backup, replaces it node by node, and rolls back (SIM31).
+ *
+ * If anything goes wrong, a second run replaces the previous release by itself. What goes wrong there too is not
+ * the deploy's fault, and is only mentioned (SIM32). Nothing is shrunk: a finding names its documents or service.
+ */
+import * as Effect from "effect/Effect"
+import { InvalidRun } from "../program/Options.ts"
+import type { App, CheckOptions } from "./CheckOptions.ts"
+import * as BackupFile from "./rehearsalBackup.ts"
+import { describe, type Finding, keyOf } from "./rehearsalFindings.ts"
+import { run } from "./rehearsalRun.ts"
+
+export const isRehearsal = ({ from, previous }: CheckOptions): boolean =>
+  from !== undefined || previous !== undefined
+
+const isEarly = ({ phase }: Finding) => phase === "before the deploy"
+
+const rollbackAdvice =
+  "The deploy works, but cannot be rolled back. Deploy it in two steps, of which the first only learns to read what the second writes. To accept the risk, set the option rollback: false."
+
+/** Returns all findings as one, under the rule of the first. Fails if the backup is missing or damaged. */
+export const rehearse = Effect.fnUntraced(function* (
+  app: App,
+  options: CheckOptions,
+  seed: number
+) {
+  const { from, previous, rollback = true } = options
+  const backup =
+    from === undefined
+      ? undefined
+      : yield* Effect.mapError(
+          BackupFile.read(from),
+          ({ issue }) => new InvalidRun({ problem: issue })
+        )
+  const old = previous ?? app
+  const plan = { ...options, seed, backup, old, new: app, rollback: rollback && !!previous }
+  const { coverage, findings } = yield* run(plan)
+  const all = [...findings.values()]
+  const control =
+    previous === undefined || all.every(isEarly)
+      ? undefined
+      : (yield* run({ ...plan, new: old })).findings
+  // A run that has ended early has shown nothing, so it must not pass.
+  const isOld = (each: Finding) =>
+    previous !== undefined &&
+    each.subject !== "the run" &&
+    (isEarly(each) || control?.has(keyOf(each)) === true)
+  const blamed = all.filter((each) => !isOld(each))
+  const notes = all.filter(isOld).map((each) => `also without the deploy, ${describe(each)}`)
+  const [first] = blamed
+  const advice = first?.phase.endsWith("rollback") ? [rollbackAdvice] : []
+  const detail = [...blamed.map(describe), ...advice, ...notes].join("\n")
+  const script = { seed, nodes: 3, steps: [] }
+  const finding = first && { rule: first.rule, subject: first.subject, detail, script }
+  return { ...(finding && { finding }), notes, coverage }
+})

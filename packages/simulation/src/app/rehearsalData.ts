@@ -1,0 +1,74 @@
+/** Compares what is stored with the collections that a release declares. */
+import * as Collection from "@distri/core/database/Collection"
+import type { Database } from "@distri/core/database/Database"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import * as Schema from "effect/Schema"
+import { pathsIn, type Sighting } from "./rehearsalFindings.ts"
+
+type Documents = Database["Service"]["documents"]
+
+const pageSize = 1000
+const whileUnavailable = {
+  while: ({ _tag }: { readonly _tag: string }) =>
+    ["Unavailable", "Ambiguous", "Overloaded"].includes(_tag),
+  schedule: Schedule.spaced("200 millis")
+}
+
+/** A node only logs that it cannot create a collection or an index, so this tries again to get the error. */
+export const refusedDefinitions = (documents: Documents, collection: Collection.Any) =>
+  Collection.over(documents, collection).create.pipe(
+    Effect.retry(whileUnavailable),
+    Effect.match({
+      onSuccess: (): Array<Sighting> => [],
+      onFailure: ({ _tag, message }): Array<Sighting> => [
+        {
+          rule: "DefinitionRefused",
+          subject: `the collection ${collection.collection}`,
+          what: "cannot be created as it is declared",
+          cause: message,
+          cure:
+            _tag === "DuplicateKey"
+              ? "The nodes would serve without this unique index. Remove the duplicates first."
+              : "The nodes would serve with the stored definition."
+        }
+      ]
+    })
+  )
+
+/** The documents that fit neither the schema nor one of its upgrades. */
+export const misfits = Effect.fnUntraced(function* (
+  documents: Documents,
+  { collection, document: schema, upgrades = [] }: Collection.Any
+) {
+  const decode = Schema.decodeUnknownEffect(schema)
+  const all: Array<Sighting> = []
+  const check = Effect.fnUntraced(function* (document: Parameters<Collection.Upgrade>[0]) {
+    let stored = document
+    if (yield* Effect.isSuccess(decode(stored))) return
+    for (const upgrade of upgrades) stored = yield* upgrade(stored)
+    yield* decode(stored)
+  })
+  let cursor: string | undefined
+  do {
+    const page = yield* Effect.retry(
+      documents.read({ collection }, { limit: pageSize, cursor }),
+      whileUnavailable
+    )
+    for (const { document } of page.found) {
+      const what = yield* check(document).pipe(
+        Effect.as(undefined),
+        Effect.catch(({ message }) =>
+          Effect.succeed(`do not fit the schema at ${pathsIn(message) || "their top"}`)
+        ),
+        Effect.catchDefect(() => Effect.succeed("make an upgrade throw"))
+      )
+      if (what === undefined) continue
+      const cure = "Make the field optional, give it a default, or add a Collection.upgrade."
+      const subject = `documents of ${collection}`
+      all.push({ rule: "DocumentMisfit", subject, what, id: String(document["_id"]), cure })
+    }
+    cursor = page.next
+  } while (cursor !== undefined)
+  return all
+})

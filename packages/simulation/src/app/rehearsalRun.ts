@@ -1,0 +1,260 @@
+/**
+ * Directs one run of a rehearsal: three nodes with disks, a client of the old release, and one of the new.
+ *
+ * ```
+ *   restore, calls | deploy, faults | calls, data, wake workflows, calls | rollback, faults | calls, data, wake
+ * ```
+ */
+import { Client } from "@distri/core/client/Client"
+import type * as Collection from "@distri/core/database/Collection"
+import { Database } from "@distri/core/database/Database"
+import type * as Service from "@distri/core/rpc/Service"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import { epochMs } from "../kernel/simClock.ts"
+import type { Steps } from "../kernel/SimKernel.ts"
+import { FaultInjector } from "../program/FaultInjector.ts"
+import { drawFaults } from "../program/FaultPlan.ts"
+import type { Machine } from "../program/Machine.ts"
+import { type AnyOptions, machineNames } from "../program/Options.ts"
+import { simulate } from "../program/Simulation.ts"
+import type { World } from "../program/World.ts"
+import { Random } from "../random/Random.ts"
+import type { App, CheckOptions } from "./CheckOptions.ts"
+import * as Coverage from "./Coverage.ts"
+import type { BackupFile } from "./rehearsalBackup.ts"
+import { callForEver, sample, type Samples } from "./rehearsalCalls.ts"
+import { misfits, refusedDefinitions } from "./rehearsalData.ts"
+import { Findings, type Sighting, withoutData } from "./rehearsalFindings.ts"
+import { finishWork } from "./workflows.ts"
+
+type Side = "old" | "new"
+
+export interface Plan
+  extends Record<Side, App>, Pick<CheckOptions, "except" | "fetch" | "mayWait" | "users"> {
+  readonly seed: number
+  readonly backup: BackupFile | undefined
+  readonly rollback: boolean
+}
+
+const size = { nodes: 3, clients: 2 }
+const faultKinds = { partitions: true, pauses: true, resets: true }
+const callsMs = 2000
+const faultsMs = 10_000
+const startMs = 180_000
+/** A large index is built in the background, at a seventh of the full speed. */
+const inspectionMs = 900_000
+const budget = { realMs: 1_800_000, eventsMax: 500_000_000, instantMax: 50_000_000 }
+
+/** Never fails: what ends the run early is a finding too. */
+export const run = (plan: Plan) =>
+  Effect.suspend(() => {
+    const director = new Director(plan)
+    const { findings } = director
+    const direct = (world: World) => director.direct(world)
+    return Effect.map(simulate(director.options, direct), ({ violations }) => {
+      for (const { detail, rule } of violations) {
+        const cure = "The rehearsal could not go on."
+        findings.add({
+          rule,
+          subject: "the run",
+          what: "ended",
+          cause: director.shown(detail),
+          cure
+        })
+      }
+      return { findings: findings.byKey, coverage: director.coverage }
+    })
+  })
+
+class Director {
+  readonly findings = new Findings()
+  coverage = Coverage.empty
+  readonly options: AnyOptions
+  private readonly plan: Plan
+  private readonly random: Random
+  /** The release with which each node starts next. Without an entry, it starts from the backup. */
+  private readonly sides = new Map<string, Side>()
+  /** What each client calls now. */
+  private readonly services: Record<Side, ReadonlyArray<Service.Any>> = { old: [], new: [] }
+  /** The documents that did not fit before the deploy. */
+  private readonly oldMisfits = new Set<string>()
+  private samples: Samples = new Map()
+  private world!: World
+
+  constructor(plan: Plan) {
+    const { backup, except = [], fetch, seed, users } = plan
+    this.plan = plan
+    this.random = new Random(seed, "rehearsal")
+    this.options = {
+      ...size,
+      seed,
+      budget,
+      ...(fetch && { fetch }),
+      // A slow network would only make the copies of a large database take longer.
+      network: { delayMaxMs: 5, resendMs: 200 },
+      node: ({ address, name, others }) => {
+        const options = { listen: address, seeds: others, name, data: "/data" }
+        const side = this.sides.get(name)
+        return side === undefined && backup !== undefined
+          ? Layer.provide(plan.old({ ...options, restore: backup.path }), backup.layer)
+          : plan[side ?? "old"](options)
+      },
+      client: ({ nodes, number }) => {
+        const side = number === 0 ? "old" : "new"
+        return callForEver({
+          services: () =>
+            this.services[side].filter(({ _tag }) => !except.some((each) => each._tag === _tag)),
+          users,
+          samples: () => this.samples,
+          onCall: (service, error) => this.noteCall(side, service, error),
+          random: new Random(seed, `calls/${side}`)
+        }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
+      }
+    }
+  }
+
+  *direct(world: World): Steps<[]> {
+    this.world = world
+    const { findings, plan } = this
+    if (plan.backup !== undefined) this.skipAhead(plan.backup.time - epochMs)
+    for (const machine of [...world.nodes, ...world.clients]) machine.boot()
+    for (const node of world.nodes) yield* this.awaitStart(node, 1)
+    for (const { name } of world.nodes) this.sides.set(name, "old")
+    this.services.old = servicesOf(world.nodes[0]!)
+    // Without a backup, these calls store the data.
+    for (let round = 0; round < (plan.backup ? 1 : 4); round++) yield* this.call()
+    for (const misfit of yield* this.inspectData()) this.oldMisfits.add(idOf(misfit))
+
+    findings.phase = "during the deploy"
+    yield* this.replaceNodes("new")
+    findings.phase = "after the deploy"
+    yield* this.inspect()
+    if (!plan.rollback) return []
+    // These calls leave sleeping workflows of the new release.
+    yield* this.call()
+
+    findings.phase = "during the rollback"
+    yield* this.replaceNodes("old")
+    findings.phase = "after the rollback"
+    yield* this.inspect()
+    return []
+  }
+
+  shown(cause: string): string {
+    return this.plan.backup === undefined ? cause.split("\n", 3).join(" ") : withoutData(cause)
+  }
+
+  private readonly skipAhead = (ms: number): void => {
+    for (const machine of [...this.world.nodes, ...this.world.clients]) machine.shiftWallClock(ms)
+  };
+
+  private *awaitStart(node: Machine, life: number): Steps {
+    const isUp = () => node.startCount >= life && node.services !== undefined
+    yield* this.world.advance(startMs, isUp)
+    if (!isUp() && !this.world.hasFailed)
+      this.world.recordViolation("NodeStalled", `Stalled: ${node.name} does not start`)
+  }
+
+  private *call(): Steps {
+    this.samples = (yield* this.onNode(sample)) ?? this.samples
+    yield* this.world.advance(callsMs)
+  }
+
+  /** One node after the other is stopped or killed. New clients call while there is a new node. */
+  private *replaceNodes(side: Side): Steps {
+    const { random, world } = this
+    const { addressPool, clients, journal, net, nodes } = world
+    const machines = new Map([...nodes, ...clients].map((each) => [each.name, each]))
+    const faults = drawFaults(random.below(2 ** 30), faultKinds, machineNames(size), faultsMs)
+    const injector = new FaultInjector(net, journal, machines, addressPool, faults)
+    const order = random.sample(nodes, nodes.length)
+    for (const node of order) {
+      if (world.hasFailed) return
+      if (side === "old" && node === order.at(-1)) this.services.new = []
+      this.sides.set(node.name, side)
+      const [life, downMs] = [node.startCount + 1, random.integer(100, 1000)]
+      if (random.chance(0.7)) node.stop(downMs)
+      else node.crash({ afterTasks: 0, downMs, isSilent: false, losesDisk: false })
+      yield* this.awaitStart(node, life)
+      if (side === "new") this.services.new = servicesOf(node)
+      yield* world.advance(callsMs)
+    }
+    injector.heal()
+  }
+
+  private *inspect(): Steps {
+    yield* this.call()
+    const { services, skipAhead } = this
+    const calling = { ...services }
+    Object.assign(services, { old: [], new: [] })
+    // First the data, because waking the workflows lets documents expire.
+    yield* this.inspectData()
+    const { mayWait = [] } = this.plan
+    const problems = yield* this.onNode((database) => finishWork({ database, skipAhead, mayWait }))
+    for (const { cause, of, ...problem } of problems ?? [])
+      this.findings.add({ ...problem, subject: of, cause: cause && this.shown(cause) })
+    Object.assign(services, calling)
+  }
+
+  private *inspectData(): Steps<ReadonlyArray<Sighting>> {
+    const declared: ReadonlyArray<Collection.Any> = [
+      this.world.nodes[0]!.cloud.options?.collections ?? []
+    ].flat()
+    const found = yield* this.onNode(({ documents }) =>
+      Effect.forEach(declared, (each) =>
+        Effect.all([refusedDefinitions(documents, each), misfits(documents, each)])
+      )
+    )
+    const sightings = (found ?? []).flat(2).filter((each) => !this.oldMisfits.has(idOf(each)))
+    for (const sighting of sightings) this.findings.add(sighting)
+    return sightings.filter(({ id }) => id !== undefined)
+  }
+
+  /** Runs an effect in the first node's process. Returns undefined if the run has failed. */
+  private *onNode<A>(
+    use: (database: Database["Service"]) => Effect.Effect<A, unknown, any>
+  ): Steps<A | undefined> {
+    const { world } = this
+    const node = world.nodes[0]!
+    if (world.hasFailed) return undefined
+    const fiber = node.fork(use(Context.getUnsafe(node.cloud.context!, Database)))!
+    yield* world.advance(inspectionMs, () => fiber.pollUnsafe() !== undefined)
+    const exit = fiber.pollUnsafe()
+    if (exit !== undefined && Exit.isSuccess(exit)) return exit.value
+    const detail = exit ? Cause.pretty(exit.cause) : "Stalled: the database does not answer"
+    if (!world.hasFailed) world.recordViolation("InspectionFailed", detail)
+    return undefined
+  }
+
+  private noteCall(side: Side, service: string, error: unknown): void {
+    const { _tag: tag = "its error", message, reference } = Object(error)
+    const ending = error === undefined ? Coverage.succeeded : tag
+    this.coverage = Coverage.merge(this.coverage, { [service]: { [ending]: 1 } })
+    const add = (cause: string, cure: string) =>
+      this.findings.add({
+        rule: "CallFailed",
+        subject: `calls of ${service} by ${side} clients`,
+        what: `fail with ${tag}`,
+        cause,
+        cure
+      })
+    const compatible = 'See "Changing a service that is in use" in docs/services.md.'
+    if (tag === "VersionMismatch") add(message, compatible)
+    else if (tag === "InvalidPayload") add(this.shown(message), compatible)
+    // Old nodes lack a new service until the deploy has ended.
+    else if (tag === "ServiceNotFound" && side === "old")
+      add("", "Keep a service until its last client is gone.")
+    else if (tag === "ServiceFailed") {
+      const logged = this.world.journal.errors.findLast((line) => line.includes(reference))
+      add(this.shown(logged?.replace(/^.*\n/, "") ?? ""), "Its handler has ended in a defect.")
+    }
+  }
+}
+
+const idOf = ({ id, subject }: Sighting) => `${subject}/${id}`
+
+const servicesOf = ({ cloud }: Machine) => [...(cloud.services?.values() ?? [])]
