@@ -159,6 +159,7 @@ describe("Sim.run", () => {
 })
 
 const waiting = Effect.promise(() => access(fileURLToPath(import.meta.url))).pipe(
+  Effect.as(1),
   Effect.withSpan("Driver.query")
 )
 
