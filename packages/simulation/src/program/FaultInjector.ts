@@ -89,7 +89,11 @@ export class FaultInjector {
   private begin(fault: Fault): void {
     if (this.isHealed) return
     if (this.isVetoed(fault)) return void this.skipped.push(fault)
-    this.journal.add(noMachine, `fault ${describeFault(fault)}`)
+    // The line is hashed. A fault that happens is the same with or without its guard.
+    this.journal.add(
+      noMachine,
+      `fault ${describeFault({ ...fault, ifSurvivable: undefined } as never)}`
+    )
     this.endedAtMs.set(fault, "forMs" in fault ? Infinity : this.kernel.nowMs)
     if ("forMs" in fault) {
       this.activeFaults.add(fault)
