@@ -16,9 +16,9 @@ const { values } = parseArgs({
 })
 const documents = Number(values.documents ?? 100_000)
 const expected = Object.entries({
-  required: "DocumentMisfit",
-  activity: "WorkHeld",
-  unique: "DefinitionRefused",
+  required: "documents of orders do not fit the schema at currency",
+  activity: "the workflow Remind cannot be read",
+  unique: "the collection orders cannot be created as it is declared",
   good: "passed"
 }).filter(([release]) => release === (values.only ?? release))
 const isValid = Number.isInteger(documents) && documents >= 2 && expected.length > 0
