@@ -57,11 +57,10 @@ let good = 0
 for (const bug of chosen) {
   const { explanation, lastLine, passed, rule, seconds, seed } = await check(bug)
   if (passed === (values.unchanged === true)) good += 1
-  const calls = explanation?.match(/[{,] (call: "|again: \d)/g)?.length
+  const calls = explanation?.split(/[{,] (?:call: "|again: \d)/).length - 1
+  const size = explanation?.includes("replay: {") ? `calls: ${calls}` : "not shrunk"
   const outcome =
-    passed === false
-      ? `found: ${rule}, seed ${seed}, ${calls ? `${calls} calls` : "not shrunk"}`
-      : `not found ${lastLine}`
+    passed === false ? `found: ${rule}, seed ${seed}, ${size}` : `not found ${lastLine}`
   print(`${bug.example.padEnd(8)} ${bug.name.padEnd(22)} ${`${seconds} s`.padStart(5)}  ${outcome}`)
   if (values.verbose && explanation) print(`${explanation}\n`)
 }
