@@ -89,11 +89,7 @@ export class FaultInjector {
   private begin(fault: Fault): void {
     if (this.isHealed) return
     if (this.isVetoed(fault)) return void this.skipped.push(fault)
-    // The line is hashed. A fault that happens is the same with or without its guard.
-    this.journal.add(
-      noMachine,
-      `fault ${describeFault({ ...fault, ifSurvivable: undefined } as never)}`
-    )
+    this.journal.add(noMachine, `fault ${describeFault(fault)}`)
     this.endedAtMs.set(fault, "forMs" in fault ? Infinity : this.kernel.nowMs)
     if ("forMs" in fault) {
       this.activeFaults.add(fault)
