@@ -10,7 +10,6 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { SuccessfulCall } from "./CheckOptions.ts"
-import * as Coverage from "./Coverage.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import type { Call } from "./Script.ts"
@@ -26,6 +25,9 @@ export interface Request {
 /** A result or a declared error, as JSON. Undefined if the cloud gave neither. */
 export type Answer = { readonly result: unknown } | { readonly error: unknown } | undefined
 
+/** Gets each first call that has ended, and its error if it has failed. */
+export type OnEnd = (service: string, failure: { readonly error: unknown } | undefined) => void
+
 const timeout = "10 seconds"
 
 /** Why `Sim.check` cannot call a service, if it cannot. */
@@ -35,23 +37,21 @@ export const obstacleOf = (service: Service.Any): string | undefined => {
 }
 
 export class Calls {
-  coverage = Coverage.empty
   /** The first call that could not be made. */
   unmade: Call | undefined
   private readonly client: FullClient
-  private readonly services: ReadonlyMap<string, Service.Any>
+  private readonly onEnd: OnEnd
   private readonly memory: Memory
   private readonly successes: Array<Request & { readonly result: unknown }> = []
 
-  constructor(client: FullClient, services: ReadonlyMap<string, Service.Any>, memory: Memory) {
+  constructor(client: FullClient, memory: Memory, onEnd: OnEnd) {
     this.client = client
-    this.services = services
+    this.onEnd = onEnd
     this.memory = memory
   }
 
   /** Undefined if the call refers to something that this run lacks. */
-  prepare(call: Call): Request | undefined {
-    const service = this.services.get(call.call)!
+  prepare(service: Service.Any, call: Call): Request | undefined {
     const decode = (schema: Schema.Top, json: unknown) =>
       Json.decode(schema, this.memory.resolve(json))
     const schema = Service.optionsOf(service).user?.schema
@@ -70,8 +70,10 @@ export class Calls {
     return Effect.map(this.send(request), (exit) => {
       const { call, service } = request
       const answer = answerOf(service, exit)
-      const ending = Exit.isSuccess(exit) ? Coverage.succeeded : nameOf(Cause.squash(exit.cause))
-      this.coverage = Coverage.merge(this.coverage, { [service._tag]: { [ending]: 1 } })
+      this.onEnd(
+        service._tag,
+        Exit.isSuccess(exit) ? undefined : { error: Cause.squash(exit.cause) }
+      )
       if (Exit.isSuccess(exit)) {
         this.successes.push({ ...request, result: exit.value })
         this.memory.noteSuccess(call, Object(answer).result)
@@ -132,6 +134,3 @@ const answerOf = (service: Service.Any, exit: Exit.Exit<unknown, unknown>): Answ
   const schema = output === undefined ? success : Schema.Array(output)
   return { result: Option.getOrUndefined(Json.encode(schema, exit.value)) }
 }
-
-const nameOf = (error: unknown): string =>
-  typeof error === "string" ? error.slice(0, 40) : (Object(error)._tag ?? "an error")

@@ -18,6 +18,16 @@ export const merge = (a: Coverage, b: Coverage): Coverage => {
   return sum
 }
 
+export const ofCall = (
+  service: string,
+  failure: { readonly error: unknown } | undefined
+): Coverage => ({
+  [service]: { [failure === undefined ? succeeded : nameOf(failure.error)]: 1 }
+})
+
+const nameOf = (error: unknown): string =>
+  typeof error === "string" ? error.slice(0, 40) : (Object(error)._tag ?? "an error")
+
 export const neverSucceeded = (coverage: Coverage): ReadonlyArray<string> =>
   Object.keys(coverage).filter((service) => !coverage[service]![succeeded])
 

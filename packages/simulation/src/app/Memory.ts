@@ -2,6 +2,7 @@
 import { collectionInfos } from "@distri/core/functions/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import * as Iterable from "effect/Iterable"
 import { type Call, isReference, leavesOf, mapLeaves, type Path, type Reference } from "./Script.ts"
 
 /** A text or number, with the name of its field. `written` is how a script gives it. */
@@ -94,8 +95,8 @@ export class Memory {
     this.calls.push({ call, values: [...sent, ...got] })
   }
 
-  /** Takes in the application's documents, and returns what has changed. Expiry is no change. */
-  observe(state: State, step: number): ReadonlyArray<Change> {
+  /** Takes in the first `limit` documents of each collection, and returns what has changed. Expiry is no change. */
+  observe(state: State, step: number, limit = Infinity): ReadonlyArray<Change> {
     const changes: Array<Change> = []
     for (const { name: collection } of collectionInfos(state)) {
       const { documents } = Tree.get(state.collections, collection)!
@@ -103,7 +104,7 @@ export class Memory {
       this.trees.set(collection, documents)
       const entries = this.collections.get(collection) ?? new Map<string, Entry>()
       this.collections.set(collection, entries)
-      for (const [id, stored] of Tree.entries(documents)) {
+      for (const [id, stored] of Iterable.take(Tree.entries(documents), limit)) {
         const known = entries.get(id)
         if (known?.stored.fingerprint === stored.fingerprint && !known.source.isDeleted) continue
         const by = known?.by ?? step

@@ -44,9 +44,14 @@ export class Player {
     return "together" in step ? this.burst(step) : this.call(step)
   }
 
+  private prepare(call: Call): Request | undefined {
+    const { calls, world } = this.parts
+    return calls.prepare(world.nodes[0]!.cloud.services!.get(call.call)!, call)
+  }
+
   private readonly call = Effect.fnUntraced({ self: this }, function* (this: Player, call: Call) {
     const { calls } = this.parts
-    const request = calls.prepare(call)
+    const request = this.prepare(call)
     if (request === undefined) return
     const { _tag: name } = request.service
     const { kind, repeat } = Service.optionsOf(request.service)
@@ -81,7 +86,7 @@ export class Player {
     const { calls, world } = this.parts
     const { faults = [], together } = step
     this.stepId = step.id ?? -1
-    const requests = together.flatMap((call) => calls.prepare(call) ?? [])
+    const requests = together.flatMap((call) => this.prepare(call) ?? [])
     const calling = yield* Effect.forEach(
       requests,
       (request) => Effect.delay(calls.make(request), request.call.at ?? 0),

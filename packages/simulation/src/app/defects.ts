@@ -16,6 +16,8 @@ const ofTheCloud = new Set([
   "UnknownOutcome"
 ])
 
+export const isOfTheCloud = (tag: string | undefined): boolean => ofTheCloud.has(tag!)
+
 export const layerReportingDefects = (report: (violation: Violation) => void) =>
   Logger.layer(
     [
@@ -23,7 +25,7 @@ export const layerReportingDefects = (report: (violation: Violation) => void) =>
         if (logLevel !== "Error") return
         const [, service, words] =
           /^(\S+) failed \([\w-]+\)(?:: (.*))?$/s.exec(String(message)) ?? []
-        if (service === undefined || ofTheCloud.has(Object(Cause.squash(cause))._tag)) return
+        if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return
         const detail = `the handler of ${service} ended in a defect: ${words ?? describeCause(cause)}`
         report(new Violation({ rule: "Defect", subject: service, detail }))
       })

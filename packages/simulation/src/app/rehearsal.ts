@@ -16,6 +16,9 @@ export const isRehearsal = ({ from, previous }: CheckOptions): boolean =>
 
 const isEarly = ({ phase }: Finding) => phase === "before the deploy"
 
+const withoutInvariants =
+  "A rehearsal checks no invariants; a check without from and previous does."
+
 const rollbackAdvice =
   "The deploy works, but cannot be rolled back. Deploy it in two steps, of which the first only learns to read what the second writes. To accept the risk, set the option rollback: false."
 
@@ -25,7 +28,11 @@ export const rehearse = Effect.fnUntraced(function* (
   options: CheckOptions,
   seed: number
 ) {
-  const { from, previous, rollback = true } = options
+  const { from, invariants, previous, replay, rollback = true } = options
+  if (replay !== undefined)
+    return yield* new InvalidRun({
+      problem: "a rehearsal has no steps to replay; repeat it by its seed"
+    })
   const backup =
     from === undefined
       ? undefined
@@ -53,5 +60,9 @@ export const rehearse = Effect.fnUntraced(function* (
   const detail = [...blamed.map(describe), ...advice, ...notes].join("\n")
   const script = { seed, nodes: 3, steps: [] }
   const finding = first && { rule: first.rule, subject: first.subject, detail, script }
-  return { ...(finding && { finding }), notes, coverage }
+  return {
+    ...(finding && { finding }),
+    notes: [...notes, ...(invariants ? [withoutInvariants] : [])],
+    coverage
+  }
 })

@@ -23,10 +23,13 @@ import { type AnyOptions, machineNames } from "../program/Options.ts"
 import { simulate } from "../program/Simulation.ts"
 import type { World } from "../program/World.ts"
 import { Random } from "../random/Random.ts"
+import type { OnEnd } from "./Calls.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
+import { isOfTheCloud } from "./defects.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
-import { callForEver, sample, type Samples } from "./rehearsalCalls.ts"
+import { Memory, setupId } from "./Memory.ts"
+import { callForEver } from "./rehearsalCalls.ts"
 import { misfits, refusedDefinitions } from "./rehearsalData.ts"
 import { Findings, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { finishWork } from "./workflows.ts"
@@ -34,7 +37,9 @@ import { finishWork } from "./workflows.ts"
 type Side = "old" | "new"
 
 export interface Plan
-  extends Record<Side, App>, Pick<CheckOptions, "except" | "fetch" | "mayWait" | "users"> {
+  extends
+    Record<Side, App>,
+    Pick<CheckOptions, "except" | "fetch" | "mayWait" | "setup" | "users"> {
   readonly seed: number
   readonly backup: BackupFile | undefined
   readonly rollback: boolean
@@ -43,6 +48,8 @@ export interface Plan
 const size = { nodes: 3, clients: 2 }
 const faultKinds = { partitions: true, pauses: true, resets: true }
 const callsMs = 2000
+/** Calls take their values from so many documents of each collection. */
+const sampleSize = 20
 const faultsMs = 10_000
 const startMs = 180_000
 /** A large index is built in the background, at a seventh of the full speed. */
@@ -82,11 +89,12 @@ class Director {
   private readonly services: Record<Side, ReadonlyArray<Service.Any>> = { old: [], new: [] }
   /** The documents that did not fit before the deploy. */
   private readonly oldMisfits = new Set<string>()
-  private samples: Samples = new Map()
+  private readonly memory = new Memory()
+  private lastCallId = 0
   private world!: World
 
   constructor(plan: Plan) {
-    const { backup, except = [], fetch, seed, users } = plan
+    const { backup, except, fetch, seed, users } = plan
     this.plan = plan
     this.random = new Random(seed, "rehearsal")
     this.options = {
@@ -106,11 +114,12 @@ class Director {
       client: ({ nodes, number }) => {
         const side = number === 0 ? "old" : "new"
         return callForEver({
-          services: () =>
-            this.services[side].filter(({ _tag }) => !except.some((each) => each._tag === _tag)),
+          services: () => this.services[side],
+          except,
           users,
-          samples: () => this.samples,
-          onCall: (service, error) => this.noteCall(side, service, error),
+          memory: this.memory,
+          nextId: () => ++this.lastCallId,
+          onEnd: (service, failure) => this.noteCall(side, service, failure),
           random: new Random(seed, `calls/${side}`)
         }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
       }
@@ -124,6 +133,7 @@ class Director {
     for (const machine of [...world.nodes, ...world.clients]) machine.boot()
     for (const node of world.nodes) yield* this.awaitStart(node, 1)
     for (const { name } of world.nodes) this.sides.set(name, "old")
+    if (plan.backup === undefined) yield* this.setUp()
     this.services.old = servicesOf(world.nodes[0]!)
     // Without a backup, these calls store the data.
     for (let round = 0; round < (plan.backup ? 1 : 4); round++) yield* this.call()
@@ -159,8 +169,19 @@ class Director {
       this.world.recordViolation("NodeStalled", `Stalled: ${node.name} does not start`)
   }
 
+  private *setUp(): Steps {
+    const { setup } = this.plan
+    if (setup === undefined) return
+    const client = Client.layer({ seeds: [this.world.addressPool.addressOf("n1")] })
+    yield* this.onNode((database) =>
+      Effect.provide(Effect.provideService(setup, Database, database), client)
+    )
+  }
+
   private *call(): Steps {
-    this.samples = (yield* this.onNode(sample)) ?? this.samples
+    yield* this.onNode(({ host }) =>
+      Effect.sync(() => this.memory.observe(host!.current(), setupId, sampleSize))
+    )
     yield* this.world.advance(callsMs)
   }
 
@@ -230,10 +251,9 @@ class Director {
     return undefined
   }
 
-  private noteCall(side: Side, service: string, error: unknown): void {
-    const { _tag: tag = "its error", message, reference } = Object(error)
-    const ending = error === undefined ? Coverage.succeeded : tag
-    this.coverage = Coverage.merge(this.coverage, { [service]: { [ending]: 1 } })
+  private noteCall(side: Side, ...[service, failure]: Parameters<OnEnd>): void {
+    const { _tag: tag, message, reference } = Object(failure?.error)
+    this.coverage = Coverage.merge(this.coverage, Coverage.ofCall(service, failure))
     const add = (cause: string, cure: string) =>
       this.findings.add({
         rule: "CallFailed",
@@ -250,7 +270,8 @@ class Director {
       add("", "Keep a service until its last client is gone.")
     else if (tag === "ServiceFailed") {
       const logged = this.world.journal.errors.findLast((line) => line.includes(reference))
-      add(this.shown(logged?.replace(/^.*\n/, "") ?? ""), "Its handler has ended in a defect.")
+      if (!isOfTheCloud(/\n(\w+):/.exec(logged ?? "")?.[1]))
+        add(this.shown(logged?.replace(/^.*\n/, "") ?? ""), "Its handler has ended in a defect.")
     }
   }
 }

@@ -73,6 +73,7 @@ class Run {
   private readonly idleMs: number | undefined
   private world!: World
   private calls: Calls | undefined
+  private coverage = Coverage.empty
   private problem: string | undefined
 
   constructor(
@@ -93,9 +94,9 @@ class Run {
     const { nodes, seed } = this.plan
     return Effect.flatMap(
       simulate(this.simulation, (world) => this.direct(world)),
-      (report) => {
+      (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
-        const coverage = this.calls?.coverage ?? Coverage.empty
+        const { coverage } = this
         // Real I/O explains whatever else went wrong.
         const { violations } = report
         const first =
@@ -154,7 +155,9 @@ class Run {
       this.problem = findProblem(services, plan)
       if (services === undefined || this.problem !== undefined) return
       const [client, memory] = [yield* Client, new Memory()]
-      const calls = (this.calls = new Calls(client, services, memory))
+      const calls = (this.calls = new Calls(client, memory, (...end) =>
+        this.count(Coverage.ofCall(...end))
+      ))
       const player = new Player({ world, options, client, memory, calls }, this.restless)
       const { oracle } = player
       if (options.setup !== undefined)
@@ -170,7 +173,7 @@ class Run {
         ...plan,
         memory,
         users: options.users,
-        services: this.callable(services, calls)
+        services: this.callable(services)
       }
       for (const step of plan.steps ?? drawSteps(drawn)) {
         this.steps.push(step)
@@ -190,14 +193,18 @@ class Run {
     Effect.scoped
   )
 
+  private count(calls: Coverage.Coverage): void {
+    this.coverage = Coverage.merge(this.coverage, calls)
+  }
+
   /** Enters all services into the coverage, so that it names those that are never called too. */
-  private callable(services: ReadonlyMap<string, Service.Any>, calls: Calls) {
+  private callable(services: ReadonlyMap<string, Service.Any>) {
     const { except = [] } = this.options
     return [...services.values()].filter((service) => {
       if (except.some(({ _tag }) => _tag === service._tag)) return false
       const obstacle = obstacleOf(service)
       const endings = obstacle === undefined ? {} : { [obstacle]: 0 }
-      calls.coverage = Coverage.merge(calls.coverage, { [service._tag]: endings })
+      this.count({ [service._tag]: endings })
       return obstacle === undefined
     })
   }
