@@ -15,7 +15,7 @@ import * as Thread from "./Thread.ts"
 import type { Finding } from "./worker.ts"
 
 const defaults = { seeds: 100, timeoutMs: 60_000 }
-const defaultsWithBackup = { seeds: 4, timeoutMs: 600_000 }
+const defaultsWithBackup = { seeds: 2, timeoutMs: 600_000 }
 
 const seedFlag = (name: string, description: string) =>
   optionalFlag(

@@ -36,7 +36,7 @@ const check = Effect.fnUntraced(function* (folder: string) {
   }
   yield* makeBackup(from, documents, Math.ceil(documents / 200))
   for (const [release, word] of expected) {
-    const flags = ["--from", from, "--previous", moduleOf("previous"), "--seeds", "1"]
+    const flags = ["--from", from, "--previous", moduleOf("previous")]
     const startMs = process.uptime() * 1000
     const { status, stderr, stdout } = spawnSync(
       process.execPath,

@@ -48,6 +48,8 @@ export class Memory {
   private readonly trees = new Map<string, unknown>()
   /** What the script itself has said. These values are the same in every run. */
   private readonly literals = new Set<unknown>()
+  /** Where each other value first appeared. A later place would keep a needless step from being shrunk away. */
+  private readonly origins = new Map<unknown, Reference>()
   private readonly everStored = new Set<unknown>()
 
   get sources(): ReadonlyArray<Source> {
@@ -135,7 +137,9 @@ export class Memory {
       .slice(0, valuesMax)
       .flatMap(([leaf, path]) => {
         const isLiteral = this.literals.has(leaf) || (typeof leaf === "number" && leaf < 1000)
-        return valueAt(path, leaf, isLiteral ? (leaf as string) : referenceTo(path))
+        if (isLiteral) return valueAt(path, leaf, leaf as string)
+        if (!this.origins.has(leaf)) this.origins.set(leaf, referenceTo(path))
+        return valueAt(path, leaf, this.origins.get(leaf)!)
       })
   }
 

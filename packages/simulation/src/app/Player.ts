@@ -19,6 +19,11 @@ type Playing = Effect.Effect<void, Violation, Scope.Scope | SecureRandom>
 /** The faults of a burst last this long after its last call or fault has begun. */
 const aftermathMs = 1000
 
+const cures = {
+  ReadWrites: `Make it a Mutation, or give it repeat: "keyed" or "once"`,
+  RetryWrites: `Make it a Mutation, or give it repeat: "once"`
+}
+
 export class Player {
   readonly oracle: Oracle
   private readonly parts: Parts
@@ -116,7 +121,7 @@ export class Player {
     function* (
       this: Player,
       sending: Effect.Effect<Answer>,
-      rule: string,
+      rule: keyof typeof cures,
       subject: string,
       intro: string
     ) {
@@ -133,7 +138,7 @@ export class Player {
       const what = stored ? `written ${show(stored.document)} to` : `deleted ${show(id)} from`
       const collections = changes.map((each) => each.collection)
       const changed = { collections, withinMs: kernel.nowMs - startMs }
-      const detail = `${intro} ${what} ${collection}. Make it a Mutation`
+      const detail = `${intro} ${what} ${collection}. ${cures[rule]}`
       return yield* new Violation({ rule, subject, detail, changed })
     }
   )

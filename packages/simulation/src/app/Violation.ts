@@ -18,6 +18,7 @@ export const describeCause = (cause: Cause.Cause<unknown>): string =>
     .filter(
       (line) => !/^\s+at .*(node_modules|node:|<anonymous>\)?$|packages\/\w+\/src\/)/.test(line)
     )
+    .filter((line) => line.trim() !== "}")
     .slice(0, 20)
     .join("\n")
 

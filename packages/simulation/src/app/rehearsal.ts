@@ -8,13 +8,14 @@ import * as Effect from "effect/Effect"
 import { InvalidRun } from "../program/Options.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as BackupFile from "./rehearsalBackup.ts"
-import { describe, type Finding, keyOf } from "./rehearsalFindings.ts"
+import { describe, type Finding, isCertain, keyOf } from "./rehearsalFindings.ts"
 import { run } from "./rehearsalRun.ts"
 
 export const isRehearsal = ({ from, previous }: CheckOptions): boolean =>
   from !== undefined || previous !== undefined
 
 const isEarly = ({ phase }: Finding) => phase === "before the deploy"
+const isOfRollback = ({ phase }: Finding) => phase.endsWith("rollback")
 
 const withoutInvariants =
   "A rehearsal checks no invariants; a check without from and previous does."
@@ -45,9 +46,9 @@ export const rehearse = Effect.fnUntraced(function* (
   const { coverage, findings } = yield* run(plan)
   const all = [...findings.values()]
   const control =
-    previous === undefined || all.every(isEarly)
+    previous === undefined || all.every(isEarly) || all.some(isCertain)
       ? undefined
-      : (yield* run({ ...plan, new: old })).findings
+      : (yield* run({ ...plan, new: old, rollback: all.some(isOfRollback) })).findings
   // A run that has ended early has shown nothing, so it must not pass.
   const isOld = (each: Finding) =>
     previous !== undefined &&
@@ -56,7 +57,7 @@ export const rehearse = Effect.fnUntraced(function* (
   const blamed = all.filter((each) => !isOld(each))
   const notes = all.filter(isOld).map((each) => `also without the deploy, ${describe(each)}`)
   const [first] = blamed
-  const advice = first?.phase.endsWith("rollback") ? [rollbackAdvice] : []
+  const advice = first && isOfRollback(first) ? [rollbackAdvice] : []
   const detail = [...blamed.map(describe), ...advice, ...notes].join("\n")
   const script = { seed, nodes: 3, steps: [] }
   const finding = first && { rule: first.rule, subject: first.subject, detail, script }

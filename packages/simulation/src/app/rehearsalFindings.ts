@@ -27,6 +27,10 @@ export interface Finding extends Sighting {
 
 export const keyOf = ({ rule, subject, what }: Sighting) => `${rule}/${subject}/${what}`
 
+/** The data was inspected before the deploy too, so no second run is needed to blame the deploy for this. */
+export const isCertain = ({ phase, rule }: Finding): boolean =>
+  phase === "after the deploy" && ["DefinitionRefused", "DocumentMisfit"].includes(rule)
+
 export class Findings {
   phase: Phase = phases[0]
   readonly byKey = new Map<string, Finding>()

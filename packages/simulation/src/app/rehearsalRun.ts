@@ -31,7 +31,7 @@ import type { BackupFile } from "./rehearsalBackup.ts"
 import { Memory, setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
 import { misfits, refusedDefinitions } from "./rehearsalData.ts"
-import { Findings, type Sighting, withoutData } from "./rehearsalFindings.ts"
+import { Findings, isCertain, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { finishWork } from "./workflows.ts"
 
 type Side = "old" | "new"
@@ -143,7 +143,7 @@ class Director {
     yield* this.replaceNodes("new")
     findings.phase = "after the deploy"
     yield* this.inspect()
-    if (!plan.rollback) return []
+    if (!plan.rollback || [...findings.byKey.values()].some(isCertain)) return []
     // These calls leave sleeping workflows of the new release.
     yield* this.call()
 

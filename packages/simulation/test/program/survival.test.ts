@@ -1,6 +1,7 @@
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Sim from "../../src/program/Sim.ts"
