@@ -7,7 +7,7 @@ import nodeCrypto from "node:crypto"
 import type { SimProcess } from "../SimProcess.ts"
 import { type AnyFunction, replace, type Replacement } from "./replace.ts"
 
-/** A real password hash costs as much as a whole run. */
+/** A real password hash costs as much as a whole run. `pbkdf2Sync` has always run, and keeps its results. */
 const pbkdf2IterationsMax = 100
 
 const capped = (iterations: number): number => Math.min(iterations, pbkdf2IterationsMax)
@@ -79,13 +79,12 @@ export const cryptographyReplacements: ReadonlyArray<Replacement> = [
       high === undefined ? random.below(low) : random.integer(low, high)
     )
   ),
-  replace(nodeCrypto, "pbkdf2Sync", (_, args, original) =>
-    original(...args.with(2, capped(args[2])))
-  ),
   replace(
     nodeCrypto,
     "pbkdf2",
-    withOptionalCallback((_, ...args) => (nodeCrypto.pbkdf2Sync as AnyFunction)(...args))
+    withOptionalCallback((_, ...args) =>
+      (nodeCrypto.pbkdf2Sync as AnyFunction)(...args.with(2, capped(args[2])))
+    )
   ),
   replace(
     nodeCrypto,
