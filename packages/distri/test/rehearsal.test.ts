@@ -26,8 +26,34 @@ it.live(
   timeoutMs
 )
 
+it.live.each([
+  ["required", /^after the deploy: documents of orders do not fit the schema at currency/m],
+  ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
+] as const)(
+  "[SIM31] the deploy %s is reported",
+  ([release, expected]) =>
+    Effect.map(deploy("previous", release), ({ finding }) =>
+      assert.match(finding!.detail, expected)
+    ),
+  timeoutMs
+)
+
 it.live(
-  "[SIM32] an index that the previous release lacks too is only mentioned @long",
+  "[SIM31] a compatible deploy passes, and one that the old release cannot follow fails its rollback @long",
+  () =>
+    Effect.gen(function* () {
+      const both = (next: Release) => checkSeed(shop(next), { from, previous: shop("previous") }, 1)
+      assert.isUndefined((yield* both("good")).finding)
+      assert.match(
+        (yield* both("one-way")).finding!.detail,
+        /^after the rollback: the workflow Remind/
+      )
+    }),
+  timeoutMs
+)
+
+it.live(
+  "[SIM32] an index that the previous release lacks too is only mentioned",
   () =>
     Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
       assert.isUndefined(finding)

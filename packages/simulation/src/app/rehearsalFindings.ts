@@ -58,7 +58,7 @@ export const withoutData = (cause: string): string => {
   const paths = pathsIn(cause)
   return [
     /^(\w+):/m.exec(cause)?.[1],
-    /\bthe (step|deferred) \S+/.exec(cause)?.[0],
+    /\bthe (step|deferred) [^\s:]+/.exec(cause)?.[0],
     paths && `at ${paths}`,
     /^ +at .*?(file:(?!.*node_modules)\S*:\d+):\d+/m.exec(cause)?.[1]
   ]
