@@ -12,7 +12,7 @@ export const options: Sim.CheckOptions = {
         if ((yield* db(Messages).count({ room })) !== messages) return false
       return true
     },
-    *"no two posts in a room get one number"({ calls }) {
+    "no two posts in a room get one number"({ calls }) {
       const posts = calls(Post).map(({ payload, result }) => `${payload.room} ${result}`)
       return new Set(posts).size === posts.length
     },

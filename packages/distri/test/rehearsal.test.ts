@@ -13,6 +13,9 @@ const timeoutMs = 180_000
 beforeAll(() => Effect.runPromise(makeBackup(from, 20, 2)), timeoutMs)
 afterAll(() => rmSync(folder, { recursive: true }))
 
+const thereAndBack = (next: Release) =>
+  checkSeed(shop(next), { from, previous: shop("previous") }, 1)
+
 const deploy = (previous: Release, next: Release) =>
   checkSeed(shop(next), { from, previous: shop(previous), rollback: false }, 1)
 
@@ -42,10 +45,9 @@ it.live(
   "[SIM31] a compatible deploy passes, and one that the old release cannot follow fails its rollback @long",
   () =>
     Effect.gen(function* () {
-      const both = (next: Release) => checkSeed(shop(next), { from, previous: shop("previous") }, 1)
-      assert.isUndefined((yield* both("good")).finding)
+      assert.isUndefined((yield* thereAndBack("good")).finding)
       assert.match(
-        (yield* both("one-way")).finding!.detail,
+        (yield* thereAndBack("one-way")).finding!.detail,
         /^after the rollback: the workflow Remind/
       )
     }),

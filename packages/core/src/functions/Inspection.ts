@@ -10,5 +10,5 @@ export { type DocumentCodec, make as codecOf } from "../database/internal/docume
 export type { Steps } from "./internal/definition.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
-export const query = <A>(host: FunctionHost, body: (payload: A) => unknown, payload: A) =>
-  Effect.provideService(toHandler(body as never)(payload), DbRead, readerOf(host, host.current()))
+export const query = (host: FunctionHost, body: () => unknown) =>
+  Effect.provideService(toHandler(body)(undefined), DbRead, readerOf(host, host.current()))

@@ -30,7 +30,7 @@ export interface SuccessfulCall<S extends Service.Any> {
  */
 export type Invariant = (run: {
   readonly calls: <S extends Service.Any>(service: S) => ReadonlyArray<SuccessfulCall<S>>
-}) => Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
+}) => boolean | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
 
 /** @category models */
 export interface CheckOptions {

@@ -116,7 +116,11 @@ export class Oracle {
   private checkInvariant(name: string): Effect.Effect<void, Violation> {
     const { calls, client, options } = this.parts
     const run = { calls: calls.successesOf }
-    return Inspection.query(this.database.host!, options.invariants![name]!, run).pipe(
+    const body = () => {
+      const steps = options.invariants![name]!(run)
+      return typeof steps === "boolean" ? Effect.succeed(steps) : steps
+    }
+    return Inspection.query(this.database.host!, body).pipe(
       Effect.provideService(Client, client),
       Effect.exit,
       Effect.flatMap((exit) => {

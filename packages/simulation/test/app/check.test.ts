@@ -68,7 +68,7 @@ describe("Sim.check", { timeout }, () => {
     Effect.gen(function* () {
       const options: Sim.CheckOptions = {
         invariants: {
-          late: ({ calls }) => Effect.sync(() => calls(Add).length < 1e9 && ++asked < 20)
+          late: () => ++asked < 20
         }
       }
       let asked = 0
