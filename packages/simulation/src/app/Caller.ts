@@ -6,6 +6,7 @@
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import type * as User from "@distri/core/rpc/User"
+import * as DateTime from "effect/DateTime"
 import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
@@ -15,6 +16,7 @@ import { type Memory, nameOf, type Source, type Value } from "./Memory.ts"
 import { type Call, leavesOf, mapLeaves } from "./Script.ts"
 
 const strangers = ["ada", "bob", "eve"]
+const hoursAhead = [-48, -1, 1, 24, 24 * 7, 24 * 60]
 const holdsUsers = /user|account|member|people|person|customer|profile|player|author/i
 /** So many sources compete to be the one that a call takes its values from. */
 const contenders = [3, 10, 60]
@@ -51,6 +53,7 @@ export class Caller {
       const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
       return [...known, ...this.invent(name, leaf)]
     })
+    if (Json.countIssues(schema, this.memory.resolve(payload)) > 0) return undefined
     return this.withUser(
       service,
       { call: service._tag, ...(payload !== null && { payload }) },
@@ -137,10 +140,20 @@ export class Caller {
 
   private invent(name: string, leaf: unknown): ReadonlyArray<Value["written"]> {
     const { random } = this
+    const soonMs = this.memory.nowMs + random.pick(hoursAhead) * 3_600_000
+    if (/^[+-]?\d+-\d\d-\d\dT/.test(String(leaf)))
+      return [DateTime.formatIso(DateTime.makeUnsafe(soonMs))]
     if (typeof leaf === "number") return [random.pick([1, 1, 2, 3, 5, 10, 100])]
     const word = `${name.replaceAll(/[^a-z]/gi, "").toLowerCase() || "value"}${++this.newValues}`
     const address = `${word}@example.com`
-    return [...(/mail/i.test(name) ? [address] : []), word, word.padEnd(16, "x"), address]
+    return [
+      ...(/mail/i.test(name) ? [address] : []),
+      word,
+      `${word}Aa1`.padEnd(16, "x"),
+      address,
+      `${word}-Aa1!`,
+      `https://example.com/${word}`
+    ]
   }
 
   /** Replaces each text and number of `shape` by the first of its candidates that the schema accepts. */
@@ -149,7 +162,7 @@ export class Caller {
     shape: unknown,
     candidates: (name: string, leaf: unknown) => ReadonlyArray<Value["written"]>
   ): unknown {
-    let filled = shape
+    let [filled, issues] = [shape, Json.countIssues(schema, shape)]
     for (const [leaf, path] of leavesOf(shape).slice(0, 100)) {
       if (typeof leaf !== "string" && typeof leaf !== "number") continue
       const place = JSON.stringify(path)
@@ -157,8 +170,10 @@ export class Caller {
         const next = mapLeaves(filled, (each, at) =>
           JSON.stringify(at) === place ? candidate : each
         )
-        if (Option.isNone(Json.decode(schema, this.memory.resolve(next)))) continue
+        const left = Json.countIssues(schema, this.memory.resolve(next))
+        if (left > 0 && left >= issues) continue
         filled = next
+        issues = left
         break
       }
     }

@@ -28,7 +28,9 @@ export type Answer = { readonly result: unknown } | { readonly error: unknown } 
 /** Gets each first call that has ended, and its error if it has failed. */
 export type OnEnd = (service: string, failure: { readonly error: unknown } | undefined) => void
 
-const timeout = "10 seconds"
+/** As a client has by default. A long poll gets less, since it would use it up. */
+export const timeoutSeconds = 30
+const pollSeconds = 1
 
 /** Why `Sim.check` cannot call a service, if it cannot. */
 export const obstacleOf = (service: Service.Any): string | undefined => {
@@ -57,7 +59,7 @@ export class Calls {
     const schema = Service.optionsOf(service).user?.schema
     const user = schema && call.user ? decode(schema, call.user) : Option.some(undefined)
     const both = Option.all({ user, payload: decode(Parts.of(service).payload, call.payload) })
-    if (Option.isNone(both)) {
+    if (Option.isNone(both) || !this.memory.hasAllOf(call)) {
       this.unmade ??= call
       return undefined
     }
@@ -108,7 +110,9 @@ export class Calls {
 
   private send(request: Request): Effect.Effect<Exit.Exit<unknown, unknown>> {
     const { call, payload, service } = request
-    const isKeyed = Service.optionsOf(service).repeat === "keyed" && call.id !== undefined
+    const { repeat, waits } = Service.optionsOf(service)
+    const isKeyed = repeat === "keyed" && call.id !== undefined
+    const timeout = 1000 * (waits ? pollSeconds : timeoutSeconds)
     const options = { timeout, ...(isKeyed && { idempotencyKey: `call-${call.id}` }) } as const
     const sending =
       Parts.of(service).output === undefined

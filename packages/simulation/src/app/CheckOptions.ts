@@ -30,7 +30,7 @@ export interface SuccessfulCall<S extends Service.Any> {
  */
 export type Invariant = (run: {
   readonly calls: <S extends Service.Any>(service: S) => ReadonlyArray<SuccessfulCall<S>>
-}) => boolean | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
+}) => boolean | void | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
 
 /** @category models */
 export interface CheckOptions {
@@ -46,7 +46,7 @@ export interface CheckOptions {
     | undefined
   /** The services that are not called. */
   readonly except?: ReadonlyArray<Service.Any> | undefined
-  /** The names of the workflows that may wait for ever, as for a person's approval. */
+  /** The names of the workflows and services that may wait for ever, as for a person's approval. */
   readonly mayWait?: ReadonlyArray<string> | undefined
   /** Answers the program's calls of `fetch`, as in `Sim.run`. */
   readonly fetch?: ((request: Request) => Response | Promise<Response>) | undefined
@@ -81,7 +81,10 @@ const findInOptions = issueFinder<CheckOptions>(
     setup: (value) => "~effect/Effect" in Object(value) || "an Effect, which may use Client",
     users: listOf((user) => typeof Object(user).id === "string", `a list such as [{ id: "ada" }]`),
     except: listOf(Rpc.isRpc, "a list of services, not of their names"),
-    mayWait: listOf((name) => typeof name === "string", "a list of the names of workflows"),
+    mayWait: listOf(
+      (name) => typeof name === "string",
+      "a list of the names of workflows and services"
+    ),
     fetch: callback,
     from: (value) => typeof value === "string" || "the path of a backup",
     previous: callback,

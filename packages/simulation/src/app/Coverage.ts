@@ -41,7 +41,7 @@ export const describe = (coverage: Coverage): string => {
   return [
     `${headline}. These never did, and so are hardly tested:`,
     ...never.map((service) => `  ${service}: ${describeEndings(coverage[service]!)}`),
-    "Give them what they need with the options setup and users."
+    "If they lack documents or a role, add those with the options setup and users."
   ].join("\n")
 }
 
@@ -50,7 +50,7 @@ const describeEndings = (endings: Coverage[string]) =>
   Object.entries(endings)
     .toSorted(([, a], [, b]) => b - a)
     .map(([ending, count]) => (count === 0 ? ending : `${count} × ${ending}`))
-    .join(", ") || "no call was drawn"
+    .join(", ") || "no payload or user that fits could be drawn"
 
 const total = (counts: ReadonlyArray<number>) =>
   counts.reduce((sum, count) => sum + count, 0).toLocaleString("en-US")

@@ -3,6 +3,7 @@ import { collectionInfos } from "@distri/core/functions/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Iterable from "effect/Iterable"
+import { epochMs } from "../kernel/simClock.ts"
 import { type Call, isReference, leavesOf, mapLeaves, type Path, type Reference } from "./Script.ts"
 
 /** A text or number, with the name of its field. `written` is how a script gives it. */
@@ -42,6 +43,8 @@ const valuesMax = 60
 export const nameOf = (path: Path): string => path.findLast((key) => typeof key === "string") ?? ""
 
 export class Memory {
+  /** The time of the log when the documents were last taken in. */
+  nowMs = epochMs
   private readonly calls: Array<Source> = []
   private readonly results = new Map<number, unknown>()
   private readonly collections = new Map<string, Map<string, Entry>>()
@@ -83,6 +86,10 @@ export class Memory {
     })
   }
 
+  hasAllOf(json: unknown): boolean {
+    return leavesOf(json).every(([leaf]) => !isReference(leaf) || this.resolve(leaf) !== undefined)
+  }
+
   noteSent({ payload, user }: Call): void {
     for (const [leaf] of leavesOf([user, payload])) this.literals.add(leaf)
   }
@@ -97,12 +104,14 @@ export class Memory {
     this.calls.push({ call, values: [...sent, ...got] })
   }
 
-  /** Takes in the first `limit` documents of each collection, and returns what has changed. Expiry is no change. */
+  /** Takes in up to `limit` documents of each collection of the application, and returns the changes but expiry. */
   observe(state: State, step: number, limit = Infinity): ReadonlyArray<Change> {
     const changes: Array<Change> = []
+    // The log has no time before its first write.
+    if (state.time > 0) this.nowMs = state.time
     for (const { name: collection } of collectionInfos(state)) {
       const { documents } = Tree.get(state.collections, collection)!
-      if (collection.startsWith("distri--") || this.trees.get(collection) === documents) continue
+      if (collection.startsWith("distri-") || this.trees.get(collection) === documents) continue
       this.trees.set(collection, documents)
       const entries = this.collections.get(collection) ?? new Map<string, Entry>()
       this.collections.set(collection, entries)

@@ -118,7 +118,7 @@ export class Oracle {
     const run = { calls: calls.successesOf }
     const body = () => {
       const steps = options.invariants![name]!(run)
-      return typeof steps === "boolean" ? Effect.succeed(steps) : steps
+      return typeof steps === "object" ? steps : Effect.succeed(steps)
     }
     return Inspection.query(this.database.host!, body).pipe(
       Effect.provideService(Client, client),

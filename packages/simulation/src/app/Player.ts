@@ -77,7 +77,8 @@ export class Player {
 
   private readonly again = Effect.fnUntraced({ self: this }, function* (this: Player, step: Again) {
     const [request, first] = this.firstResults.get(step.again) ?? []
-    if (request === undefined) return
+    if (request === undefined)
+      return void (this.parts.calls.unmade ??= { call: `again: ${step.again}` })
     const subject = request.service._tag
     const intro = `${subject} has repeat: "keyed", but a retry with the same key has`
     const sending = this.parts.calls.repeat(request)

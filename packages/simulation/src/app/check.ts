@@ -57,7 +57,7 @@ export const check = Effect.fnUntraced(function* (
     coverage = Coverage.merge(coverage, result.coverage)
     // Otherwise a test that a change of the program has outdated would pass for ever.
     if (replay && result.unmade) {
-      const problem = `the call of ${result.unmade.call} in the option replay cannot be made: it does not fit its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
+      const problem = `the step "${result.unmade.call}" of the option replay cannot be made: it does not fit its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
       return yield* new InvalidRun({ problem })
     }
     if (finding === undefined) {

@@ -1,12 +1,15 @@
 /** Converts between the values of a schema and the JSON of a script, and draws such JSON. */
 import { jsonText } from "@distri/core/rpc/codec/jsonText"
+import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
+import type * as SchemaAST from "effect/SchemaAST"
+import * as SchemaIssue from "effect/SchemaIssue"
 
 /** None if `value` does not fit. */
 export const encode = (schema: Schema.Top, value: unknown): Option.Option<unknown> =>
@@ -15,12 +18,35 @@ export const encode = (schema: Schema.Top, value: unknown): Option.Option<unknow
 export const decode = (schema: Schema.Top, json: unknown): Option.Option<unknown> =>
   Result.getSuccess(jsonText(schema).decode(JSON.stringify(json ?? null)))
 
+const codecOf = memoize(
+  (schema: Schema.Top) => Schema.toCodecJson(schema) as unknown as Schema.Codec<unknown, unknown>
+)
+const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
+
+/** In how many places `json` does not fit. */
+export const countIssues = (schema: Schema.Top, json: unknown): number => {
+  const decoded = Schema.decodeUnknownResult(codecOf(schema))(json ?? null, { errors: "all" })
+  return Result.isSuccess(decoded) ? 0 : formatIssue(decoded.failure.issue).issues.length
+}
+
+const stripChecks = (ast: SchemaAST.AST): SchemaAST.AST =>
+  ast._tag === "String"
+    ? Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, { checks: undefined })
+    : Parts.mapChildren(ast, stripChecks)
+
+const withAnyTexts = memoize((schema: Schema.Top): Schema.Top =>
+  Schema.make(stripChecks(schema.ast))
+)
+
 const arbitraryOf = memoize((schema: Schema.Top) => Arbitrary.schema(schema))
 
-/** None if Effect cannot generate a value of the schema. */
+/** If Effect cannot generate a text, such as one for a pattern with a lookahead, the result has any texts. */
 export const sample = (schema: Schema.Top, size: number, seed: number): Option.Option<unknown> => {
-  const exit = Effect.runSyncExit(
-    Effect.suspend(() => Arbitrary.sampleEffect(arbitraryOf(schema), { count: 1, size, seed }))
-  )
-  return Exit.isSuccess(exit) ? encode(schema, exit.value[0]) : Option.none()
+  const from = (source: Schema.Top) => {
+    const exit = Effect.runSyncExit(
+      Effect.suspend(() => Arbitrary.sampleEffect(arbitraryOf(source), { count: 1, size, seed }))
+    )
+    return Exit.isSuccess(exit) ? encode(source, exit.value[0]) : Option.none()
+  }
+  return Option.orElse(from(schema), () => from(withAnyTexts(schema)))
 }

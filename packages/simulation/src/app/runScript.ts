@@ -1,22 +1,23 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
 import { Database } from "@distri/core/database/Database"
-import type * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as References from "effect/References"
+import * as Schema from "effect/Schema"
 import { type AnyOptions, InvalidRun } from "../program/Options.ts"
 import { simulate } from "../program/Simulation.ts"
 import type { World } from "../program/World.ts"
-import { Calls, obstacleOf } from "./Calls.ts"
+import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
-import { layerReportingDefects } from "./defects.ts"
+import { judgeError, layerReportingDefects } from "./defects.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { Memory, setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
-import { describeCause, Violation } from "./Violation.ts"
+import { describeCause, show, Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
 export interface Finding {
@@ -152,12 +153,10 @@ class Run {
     function* (this: Run) {
       const { options, plan, world } = this
       const services = world.nodes[0]!.cloud.services
-      this.problem = findProblem(services, plan)
+      this.problem = findProblem(services, plan, options)
       if (services === undefined || this.problem !== undefined) return
       const [client, memory] = [yield* Client, new Memory()]
-      const calls = (this.calls = new Calls(client, memory, (...end) =>
-        this.count(Coverage.ofCall(...end))
-      ))
+      const calls = (this.calls = new Calls(client, memory, this.onEnd))
       const player = new Player({ world, options, client, memory, calls }, this.restless)
       const { oracle } = player
       if (options.setup !== undefined)
@@ -193,6 +192,18 @@ class Run {
     Effect.scoped
   )
 
+  private readonly onEnd: OnEnd = (name, failure) => {
+    this.count(Coverage.ofCall(name, failure))
+    if (
+      failure === undefined ||
+      this.steps.some((step) => "together" in step && step.faults?.length)
+    )
+      return
+    const service = this.world.nodes[0]!.cloud.services!.get(name)!
+    const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
+    if (violation !== undefined) this.report(violation)
+  }
+
   private count(calls: Coverage.Coverage): void {
     this.coverage = Coverage.merge(this.coverage, calls)
   }
@@ -212,10 +223,16 @@ class Run {
 
 const findProblem = (
   services: ReadonlyMap<string, Service.Any> | undefined,
-  { steps = [] }: Plan
+  { steps = [] }: Plan,
+  { users = [] }: CheckOptions
 ) => {
   if (services === undefined)
     return "app makes no CloudNode; it must return CloudNode.layer(Services, options), with its handlers"
+  const schemas = [...services.values()].flatMap(
+    (each) => Service.optionsOf(each).user?.schema ?? []
+  )
+  const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
+  if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
   const unknown = steps.flatMap(callsOf).find(({ call }) => !services.has(call))
   return unknown && `the option replay calls ${unknown.call}, which the node does not offer`
 }

@@ -1,6 +1,15 @@
-import { CloudNode, Collection, Database, db, Query, Service } from "@distri/core"
+import {
+  CloudNode,
+  type CloudNodeOptions,
+  Collection,
+  Database,
+  db,
+  Query,
+  Service,
+  User
+} from "@distri/core"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Option, Random, Schema } from "effect"
+import { Effect, Layer, Logger, Option, Random, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { checkSeed } from "../../src/app/check.ts"
 import * as Coverage from "../../src/app/Coverage.ts"
@@ -236,6 +245,8 @@ describe("Sim.check", { timeout }, () => {
 
   it.effect.each([
     [{ invariant: {} }, `did you mean "invariants"?`],
+    [{ users: [{ id: "ada" }, { id: 1 }] }, "a list such as"],
+    [{ replay: { seed: 1, nodes: 1, steps: [{ again: 7 }] } }, "again: 7"],
     [{ seeds: 0 }, "a number above 0"],
     [{ except: ["Open"] }, "a list of services, not of their names"],
     [{ replay: { seed: 1, nodes: 1, steps: [{ call: "Opne" }] } }, "calls Opne, which the node"],
@@ -246,10 +257,56 @@ describe("Sim.check", { timeout }, () => {
         users: [{ id: "ada" }],
         replay: { seed: 1, nodes: 1, steps: [{ call: "Add", payload: 1 }] }
       },
-      "the call of Add in the option replay cannot be made"
+      'the step "Add" of the option replay cannot be made'
     ]
   ] as const)("refuses %j", ([options, message]) =>
     Effect.map(failureOf(shop(), options as never), (text) => assert.include(text, message))
+  )
+
+  it.effect("[SIM40] finds a defect of a program that has its own logger", () =>
+    Effect.gen(function* () {
+      const app = shop({ touch: Touch.toLayer(() => Effect.die("no")) })
+      const text = yield* failureOf((node) => Layer.provide(app(node), Logger.layer([])))
+      assert.include(text, "Defect: the handler of Touch ended in a defect")
+    })
+  )
+
+  it.effect("[SIM44] finds a handler that never answers, unless it may wait", () =>
+    Effect.gen(function* () {
+      const app = shop({ touch: Touch.toLayer(() => Effect.never) })
+      const replay = { seed: 1, nodes: 1, steps: [{ call: "Touch" }] }
+      assert.include(yield* failureOf(app, { replay }), "Stalled: Touch gives no answer")
+      yield* Sim.check(app, { replay, mayWait: ["Touch"] })
+    })
+  )
+
+  it.effect(
+    "[SIM36] draws dates near the present, and texts for patterns that cannot be generated",
+    () =>
+      Effect.gen(function* () {
+        const password = Schema.String.check(Schema.isPattern(/^(?=.*\d)(?=.*[A-Z]).{12,}$/))
+        const email = Schema.String.check(Schema.makeFilter((text) => text.endsWith(".com")))
+        const Member = User.make(
+          "Member",
+          Schema.Struct({ id: Schema.String, role: Schema.String })
+        )
+        class Book extends Service.make("Book", {
+          user: Member,
+          payload: Schema.Struct({ password, email, day: Schema.Date }),
+          error: Schema.Literal("far")
+        }) {}
+        const book = Book.toLayer(({ day }) =>
+          day.getUTCFullYear() === 2026 ? Effect.void : Effect.fail("far" as const)
+        )
+        const app = (node: CloudNodeOptions) =>
+          Layer.provide(CloudNode.layer(RpcGroup.make(Book), node), book)
+        const { coverage } = yield* Sim.check(app, { seeds: [2] })
+        assert.isAbove(coverage["Book"]![Coverage.succeeded]!, 10)
+        assert.include(
+          yield* failureOf(app, { users: [{ id: "ada", rol: "x" }] }),
+          "fits the User of no service"
+        )
+      })
   )
 
   it.effect("refuses a function that makes no node", () =>
