@@ -120,6 +120,8 @@ class Run {
       seed: this.plan.seed,
       nodes: this.plan.nodes,
       clients: 1,
+      // The test or the command limits the real time.
+      budget: { realMs: Infinity },
       // Only the faults of a burst make the network slow.
       network: { delayMaxMs: 5, resendMs: 200 },
       ...(fetch && { fetch }),
