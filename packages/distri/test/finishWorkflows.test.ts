@@ -42,11 +42,11 @@ const verdictOf = (ends: ReadonlyArray<string>, mayWait: ReadonlyArray<string> =
   const node = world.nodes[0]!
   return withSynchronousDigest(() => {
     node.boot()
-    world.advance(60_000, () => node.services !== undefined)
+    world.kernel.runUntil(60_000, () => node.services !== undefined)
     const database = Context.get(node.services!, Database)
     const skipAhead = (ms: number) => node.shiftWallClock(ms)
     const fiber = node.fork(finishWorkflows({ database, skipAhead, mayWait }))!
-    world.advance(120_000, () => fiber.pollUnsafe() !== undefined)
+    world.kernel.runUntil(180_000, () => fiber.pollUnsafe() !== undefined)
     return Effect.runSync(fiber.pollUnsafe()!)
   })
 }

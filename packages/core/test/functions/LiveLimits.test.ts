@@ -140,5 +140,5 @@ test("[FN7] text that is not Unicode breaks no other subscription of its stream"
     follow(client, Top, "a")
   ])
   yield* Effect.timeout(client.synced, "1 second")
-  assert.deepEqual(seen, [[half], ["in"], [[]]])
+  assert.deepEqual(seen, [[yield* client.call(Behind, half)], ["in"], [[]]])
 })

@@ -6,7 +6,9 @@ import { parseArgs } from "node:util"
 import { Console, Effect } from "effect"
 import { makeBackup } from "./backup.ts"
 
-const help = `Runs "distri check" on a backup of a shop. Three bad deploys must be reported, and a good one must pass, each in five minutes.
+const help = `pnpm check-rehearsal
+
+Runs "distri check" on a backup of a shop. Three bad deploys must be reported, and a good one must pass, each in five minutes.
   --documents N   default 100000, and one sleeping workflow for every 200
   --only RELEASE  required, activity, unique or good`
 
