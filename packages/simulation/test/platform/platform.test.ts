@@ -116,7 +116,10 @@ describe("ordinary JavaScript", () => {
           setInterval(() => void Promise.resolve().then(() => times.push(performance.now())), 10)
         )
       )
-    const noDevices = { services: () => Layer.empty, onEnd: () => void (crashedAt = times.length) }
+    const noDevices = {
+      services: () => Layer.empty,
+      onEnd: () => void (crashedAt = Math.min(crashedAt, times.length))
+    }
     await resultOf(() => sleep(900), {
       node,
       hardware: () => noDevices,
