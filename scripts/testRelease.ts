@@ -4,7 +4,7 @@
  *   pnpm test-release             all checks
  *   pnpm test-release upgrade     only the named ones
  *
- *   commands      the commands of README.md and docs/installing.md, in fresh clones on Node.js 20
+ *   commands      the commands of README.md and docs/start/installing.md, in fresh clones on Node.js 20
  *   packages      the tarball with the oldest Effect, the separate packages, and create-distri
  *   runtimes      an esbuild bundle, Bun and Deno
  *   releases      the programs, names and archives of the previous release, against the tarball

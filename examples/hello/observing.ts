@@ -1,6 +1,6 @@
 /**
  * One trace through two nodes into a database write. Prints the metrics, and exports both to the collector
- * that the `OTEL_*` variables name: see docs/observing.md.
+ * that the `OTEL_*` variables name: see docs/operating/observing.md.
  */
 import { Client, CloudNode, Collection, Prometheus, Service } from "distri"
 import { DistriNode } from "distri/node"

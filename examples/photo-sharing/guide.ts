@@ -1,4 +1,4 @@
-/** The program of docs/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
+/** The program of docs/guides/peers.md: `node guide.ts INVITE_OF_ANA INVITE_OF_BEN`, in a folder with lake.jpg. */
 import { eachItem, Peer, PeerIdentity, Service } from "distri"
 import { DistriNode, NodePeer } from "distri/node"
 import * as Console from "effect/Console"

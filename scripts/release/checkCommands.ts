@@ -1,5 +1,5 @@
 /**
- * Types the commands of README.md and docs/installing.md as a newcomer does, on Node.js 20.
+ * Types the commands of README.md and docs/start/installing.md as a newcomer does, on Node.js 20.
  *
  *   node scripts/release/checkCommands.ts [PAGE...]
  *
@@ -97,7 +97,8 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
   for (const server of servers.toReversed()) await server.stop()
 }
 
-const pages = process.argv.length > 2 ? process.argv.slice(2) : ["README.md", "docs/installing.md"]
+const pages =
+  process.argv.length > 2 ? process.argv.slice(2) : ["README.md", "docs/start/installing.md"]
 for (const page of pages) {
   const text = readFileSync(page, "utf8")
   const blocks = [...text.matchAll(/^```sh\n([^]*?)^```/gm)]

@@ -13,7 +13,7 @@ import { answerHelp } from "../help.ts"
 
 answerHelp()
 
-/** docs/runtimes.md names these versions. */
+/** docs/guides/runtimes.md names these versions. */
 const tools = ["esbuild@0.28.2", "bun@1.5.0", "deno@2.9.6"]
 const bundles = {
   "main.mjs": ["--format=esm"],

@@ -21,7 +21,7 @@ const pathsOf = ({ subcommands }: Command.Command.Any): Array<string> =>
 
 it.live("[CM1] every command has --json, an example, completions and a line in the docs", () =>
   Effect.gen(function* () {
-    const docs = fs.readFileSync(`${import.meta.dirname}/../../../docs/cli.md`, "utf8")
+    const docs = fs.readFileSync(`${import.meta.dirname}/../../../docs/reference/cli.md`, "utf8")
     const completions = yield* offline.text("--completions bash")
     for (const path of pathsOf(distri)) {
       assert.match(

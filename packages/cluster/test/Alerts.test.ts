@@ -8,10 +8,13 @@ import { simulated } from "../../core/test/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
 
-const manual = readFileSync(new URL("../../../docs/observing.md", import.meta.url), "utf8")
+const manual = readFileSync(
+  new URL("../../../docs/operating/observing.md", import.meta.url),
+  "utf8"
+)
 
 simulated(
-  "docs/observing.md lists the metrics of a runner, and its alerts use series that exist",
+  "docs/operating/observing.md lists the metrics of a runner, and its alerts use series that exist",
   () =>
     Effect.gen(function* () {
       const Node = CloudNode.layer(RpcGroup.make(), { listen: "127.0.0.1:0" })

@@ -1,5 +1,5 @@
 /**
- * Keeps the log of a cloud on NATS JetStream, instead of in the embedded Raft. See `docs/engines.md`.
+ * Keeps the log of a cloud on NATS JetStream, instead of in the embedded Raft. See `docs/operating/engines.md`.
  *
  * ```ts
  * const engine = JetStreamLog.layer({ servers: "nats-1,nats-2,nats-3", stream: "shop" })

@@ -10,7 +10,7 @@
  * ```
  *
  * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014), cited as
- * "Raft"; Ongaro's dissertation (2014), cited as "Ongaro". docs/raft.md maps each rule of Raft to the code
+ * "Raft"; Ongaro's dissertation (2014), cited as "Ongaro". docs/internals/raft.md maps each rule of Raft to the code
  * that implements it.
  */
 import { campaign } from "./election/campaign.ts"

@@ -1,4 +1,4 @@
-/** Runs the steps of docs/deploying.md, with one network namespace per machine. */
+/** Runs the steps of docs/operating/deploying.md, with one network namespace per machine. */
 import { assert, beforeEach, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
@@ -8,7 +8,10 @@ import * as path from "node:path"
 import { parse, parseAllDocuments } from "yaml"
 import * as Hosts from "./Hosts.ts"
 
-const page = fs.readFileSync(new URL("../../../../docs/deploying.md", import.meta.url), "utf8")
+const page = fs.readFileSync(
+  new URL("../../../../docs/operating/deploying.md", import.meta.url),
+  "utf8"
+)
 const modules = path.resolve(import.meta.dirname, "../../node_modules")
 const distri = path.resolve(import.meta.dirname, "../../src/bin.ts")
 
@@ -102,7 +105,7 @@ const prepare = (folder: string, { DISTRI_KEY = "" }: Variables) => {
   fs.writeFileSync(key, secret, { mode: 0o600 })
 }
 
-describe("docs/deploying.md", () => {
+describe("docs/operating/deploying.md", () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
   it.live.each([

@@ -1,6 +1,6 @@
 /**
  * Reads a backup, or makes one from the data folder of a stopped node, and restores its collections into a
- * running cloud. See `docs/backup.md`.
+ * running cloud. See `docs/operating/backup.md`.
  *
  * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
  * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.

@@ -38,7 +38,7 @@ const checkOptions = Options.checker("bulkLoad", loadOptions, { strict: true })
  *
  * With `replace`, only the end state must satisfy the unique indexes and the limits of the collection. If the
  * order of the input does not, the rest of the input is held in memory, checked, and written in an order that
- * does. Of documents that exchange unique values, one is deleted and added again; see `docs/backup.md`.
+ * does. Of documents that exchange unique values, one is deleted and added again; see `docs/operating/backup.md`.
  *
  * @category combinators
  * @since 0.1.0

@@ -13,7 +13,7 @@ import { makeLoad } from "./load.ts"
 import * as Nginx from "./nginx.ts"
 import { nodeLayer, Notes, token } from "./programs.ts"
 
-const help = `Runs two gateways behind nginx, with the configuration in docs/proxy.md. Restarts them in turn under reads,
+const help = `Runs two gateways behind nginx, with the configuration in docs/operating/proxy.md. Restarts them in turn under reads,
 writes and calls, and then stops both for a while. Checks that no request fails, and that an EventSource in
 Chromium gets every change once.
 

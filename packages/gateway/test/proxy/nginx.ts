@@ -1,4 +1,4 @@
-/** Runs nginx with the configuration in docs/proxy.md. Only its addresses are replaced. */
+/** Runs nginx with the configuration in docs/operating/proxy.md. Only its addresses are replaced. */
 import { Effect, Schedule } from "effect"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -13,14 +13,15 @@ export const missing =
   executable === undefined ? "needs nginx: apt-get install nginx-light" : undefined
 
 const configurationOf = (listen: string, gateways: ReadonlyArray<string>) => {
-  const page = readFileSync(new URL("../../../../docs/proxy.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../../../../docs/operating/proxy.md", import.meta.url), "utf8")
   const replacements = [
     ["listen 80;", `listen ${listen};`],
     ...gateways.map((address, at) => [`10.0.0.${at + 1}:8080`, address])
   ]
   let documented = /```nginx\n([^]*?)```/.exec(page)![1]!
   for (const [example, actual] of replacements) {
-    if (!documented.includes(example!)) throw new Error(`docs/proxy.md no longer has "${example}"`)
+    if (!documented.includes(example!))
+      throw new Error(`docs/operating/proxy.md no longer has "${example}"`)
     documented = documented.replace(example!, actual!)
   }
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]

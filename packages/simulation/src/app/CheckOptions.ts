@@ -50,7 +50,7 @@ export interface CheckOptions {
   readonly mayWait?: ReadonlyArray<string> | undefined
   /** Answers the program's calls of `fetch`, as in `Sim.run`. */
   readonly fetch?: ((request: Request) => Response | Promise<Response>) | undefined
-  /** The path of a backup, from which each seed rehearses a deploy; see `docs/deploying.md`. */
+  /** The path of a backup, from which each seed rehearses a deploy; see `docs/operating/deploying.md`. */
   readonly from?: string | undefined
   /** The release that runs now. Each seed starts it, deploys the application, and rolls back. */
   readonly previous?: App | undefined

@@ -189,7 +189,8 @@ const finishRuns = Effect.fnUntraced(function* (ask: Ask, { mayWait, skipAhead }
   return [...problems.values(), ...stuck, ...(yield* heldWork(ask))]
 })
 
-const heldCure = "Keep what is stored readable: see the table under Deploys in docs/workflows.md."
+const heldCure =
+  "Keep what is stored readable: see the table under Deploys in docs/guides/workflows.md."
 
 const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: boolean) {
   const { cause, id, state, workflow } = run

@@ -1,5 +1,5 @@
 /**
- * Decides whether a cloud promises to survive a crash, restart or move (SIM21); see `docs/consistency.md`. A
+ * Decides whether a cloud promises to survive a crash, restart or move (SIM21); see `docs/concepts/consistency.md`. A
  * node that keeps its state may stop at any time. One that loses it needs a voter to spare.
  */
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"

@@ -1,4 +1,4 @@
-/** Publishes the summary of all work as metrics. `docs/observing.md` lists them. */
+/** Publishes the summary of all work as metrics. `docs/operating/observing.md` lists them. */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import * as Work from "@distri/core/cloud/workflows/Work"
 import * as Instruments from "@distri/core/rpc/Instruments"

@@ -1,4 +1,4 @@
-/** Publishes the state of a node as metrics. `docs/observing.md` lists them. */
+/** Publishes the state of a node as metrics. `docs/operating/observing.md` lists them. */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
