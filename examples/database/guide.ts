@@ -1,5 +1,5 @@
 /**
- * Runs the examples of docs/guides/database.md and docs/guides/queries.md, in order, on two nodes in this process.
+ * Runs the examples of the guides to the database, in order, on two nodes in this process.
  *
  *   node guide.ts
  *   node guide.ts --postgres URL    with the documents in a new schema of that server

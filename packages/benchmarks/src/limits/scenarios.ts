@@ -1,5 +1,5 @@
 /**
- * The costliest operations that the limits in docs/reference/database.md allow. A scenario's operations run
+ * The costliest operations that the limits in docs/reference/limits.md allow. A scenario's operations run
  * in order, and later ones use the data of earlier ones.
  *
  * `fill(batches, size, make)` adds `batches` batches of `size` documents. `update(count, change)` changes the

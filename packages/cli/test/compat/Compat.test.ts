@@ -10,10 +10,10 @@ const compat = (...files: ReadonlyArray<string>) =>
     timeout: 50_000
   })
 
-it("[SC3] distri compat prints what docs/guides/services.md shows, and fails if old clients can", () => {
+it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and fails if old clients can", () => {
   const { status, stdout } = compat("before.ts", "after.ts")
   assert.include(
-    readFileSync(`${cwd}/../../../../docs/guides/services.md`, "utf8"),
+    readFileSync(`${cwd}/../../../../docs/guides/changing-a-service.md`, "utf8"),
     `services.ts\n${stdout}\`\`\``
   )
   assert.strictEqual(status, 0)
@@ -40,7 +40,7 @@ it("[SC3] distri compat compares kinds and users", () => {
 it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good", () => {
   const { status, stderr, stdout } = compat("workBefore.ts", "workAfter.ts")
   assert.include(
-    readFileSync(`${cwd}/../../../../docs/guides/services.md`, "utf8"),
+    readFileSync(`${cwd}/../../../../docs/guides/changing-workflows.md`, "utf8"),
     `work.ts\n${stdout}\`\`\``
   )
   assert.include(stderr, "activity Charge result. Accept the stored form too")

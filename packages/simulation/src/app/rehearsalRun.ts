@@ -262,7 +262,7 @@ class Director {
         cause,
         cure
       })
-    const compatible = 'See "Changing a service that is in use" in docs/guides/services.md.'
+    const compatible = "See docs/guides/changing-a-service.md."
     if (tag === "VersionMismatch") add(message, compatible)
     else if (tag === "InvalidPayload") add(this.shown(message), compatible)
     // Old nodes lack a new service until the deploy has ended.

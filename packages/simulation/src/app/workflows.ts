@@ -189,8 +189,7 @@ const finishRuns = Effect.fnUntraced(function* (ask: Ask, { mayWait, skipAhead }
   return [...problems.values(), ...stuck, ...(yield* heldWork(ask))]
 })
 
-const heldCure =
-  "Keep what is stored readable: see the table under Deploys in docs/guides/workflows.md."
+const heldCure = "Keep what is stored readable: see docs/guides/changing-workflows.md."
 
 const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: boolean) {
   const { cause, id, state, workflow } = run

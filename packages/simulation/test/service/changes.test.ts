@@ -97,7 +97,7 @@ const trial = (name: string, part: (typeof parts)[number], ofCaller: Version, of
 }
 
 it.effect.each(["old client, new node", "new client, old node"])(
-  "[SC1] [SC2] [SC3] calls and the schema comparison both match the table in docs/guides/services.md: %s",
+  "[SC1] [SC2] [SC3] calls and the schema comparison both match the table in docs/guides/changing-a-service.md: %s",
   (title) => {
     const rows = Object.entries(changes).map(([change, after]) => {
       const [caller, node] = title.startsWith("old") ? [before, after] : [after, before]
@@ -117,7 +117,7 @@ it.effect.each(["old client, new node", "new client, old node"])(
       Effect.map(() => {
         const made = table.map((cells) => `| ${cells.join(" | ")} |`).join("\n")
         const page = readFileSync(
-          `${import.meta.dirname}/../../../../docs/guides/services.md`,
+          `${import.meta.dirname}/../../../../docs/guides/changing-a-service.md`,
           "utf8"
         )
         assert.isTrue(
