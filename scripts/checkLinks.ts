@@ -78,7 +78,7 @@ for (const line of git("grep", "--untracked", "-IoE", pathOfPage)) {
 }
 
 const manual = [...pages.keys()].filter((page) => page.startsWith("docs/"))
-const reached = new Set(manual.filter((page) => page === "docs/README.md"))
+const reached = new Set<string>(manual.filter((page) => page === "docs/README.md"))
 for (const page of reached) {
   const paths = new Set(linksOf(page).map((link) => link.replace(/\/?(#.*)?$/, "")))
   // A link to a folder shows its pages.
