@@ -1,40 +1,78 @@
 /** Reads what a module exports from the declarations of `tsc -b`, where each statement begins a line. */
 import { readFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { createRequire } from "node:module"
+import { dirname, join, relative, resolve } from "node:path"
 
-/** A module's exported names, each with its declaration. */
-type Exports = Map<string, string>
-
-const statementsOf = (file: string): ReadonlyArray<string> =>
-  readFileSync(file, "utf8")
-    .replaceAll(/\/\*\*[^]*?\*\/\s*|^\/\/.*/gm, (comment) =>
-      comment.includes("@deprecated") ? "/** @deprecated */ " : ""
-    )
-    .replaceAll(/import\("(?:[^"]*\/)?([^"/.]+)(?:\.\w+)?"\)/g, "$1")
-    .replaceAll(/^ *private .*\n/gm, "")
-    .split(/\n(?=[a-z/])/)
-    .map((statement) => statement.trim())
-
-const declarationsFile = (specifier: string, importer: string) => {
-  const [, name, module = "index"] = /^@distri\/(\w+)(?:\/(.*))?/.exec(specifier) ?? []
-  return name === undefined
-    ? join(dirname(importer), specifier.replace(/\.ts$/, ".d.ts"))
-    : `packages/${name}/dist/${module}.d.ts`
+/** All statements of one file that declare a name, such as a `const` and its `type`. */
+export interface Declaration {
+  readonly file: string
+  readonly name: string
+  readonly comment: string
+  readonly code: string
 }
 
-const declaredName = (statement: string) =>
-  /^(?:\/\*\* @deprecated \*\/ )?(?:export )?(?:declare )?(?:abstract )?(?:const|let|class|function|interface|type|namespace) ([\w$]+)/.exec(
-    statement
-  )?.[1]
+/** A module that is exported or imported under one name. */
+export interface Namespace {
+  readonly file: string
+  readonly members: ReadonlyMap<string, Export>
+}
 
-const asNamespace = (name: string, members: Exports) =>
-  `namespace ${name} {\n${render(members).replaceAll(/^(?=.)/gm, "    ")}\n}`
+export interface Export {
+  readonly target: Declaration | Namespace
+  /** The doc comment of the statement that passes the name on, if it deprecates the name. */
+  readonly comment: string
+}
 
-export const render = (exported: Exports) =>
-  [...exported.keys()]
-    .toSorted()
-    .map((name) => exported.get(name))
-    .join("\n")
+/** Memoizes by file, so that a declaration is one object however it is reached. */
+const perFile = <A>(read: (file: string) => A) => {
+  const known = new Map<string, A>()
+  return (file: string) => known.get(file) ?? known.set(file, read(file)).get(file)!
+}
+
+export const docComment = /\/\*\*(?:(?!\*\/)[^])*\*\//
+const statement = new RegExp(
+  String.raw`^(?:(${docComment.source})\s*)?([a-z].*(?:\n[^a-z/\n].*)*)`,
+  "gm"
+)
+
+const statementsOf = perFile((file) =>
+  [...readFileSync(file, "utf8").matchAll(statement)].map(([, comment = "", code = ""]) => ({
+    comment,
+    code,
+    name: /^(?:export )?(?:declare )?(?:abstract )?(?:const|let|class|function|interface|type|namespace) ([\w$]+)/.exec(
+      code
+    )?.[1]
+  }))
+)
+
+const declarationsOf = perFile((file) => {
+  const declarations = new Map<string, Declaration>()
+  for (const { name } of statementsOf(file)) {
+    if (name === undefined) continue
+    const parts = statementsOf(file).filter((part) => [name, `${name}_base`].includes(part.name!))
+    const comment = [...new Set(parts.map((part) => part.comment))].join("\n")
+    const code = parts.map((part) => part.code.replace(/^(export )?(declare )?/, "")).join("\n")
+    declarations.set(name, { file, name, comment, code: code.replaceAll(/^ *private .*\n/gm, "") })
+  }
+  return declarations
+})
+
+/** The comment at the top of the source of a file of declarations. */
+export const headerOf = (file: string) => {
+  const source = readFileSync(file.replace("/dist/", "/src/").replace(/\.d\.ts$/, ".ts"), "utf8")
+  return source.startsWith("/**") ? docComment.exec(source)![0] : ""
+}
+
+export const isOwn = (specifier: string) => /^(\.|@distri\/)/.test(specifier)
+
+const namespaceOf = perFile((file): Namespace => ({ file, members: exportsOf(file) }))
+
+const imported = (specifier: string, importer: string) => {
+  const source = specifier.startsWith(".")
+    ? join(dirname(importer), specifier)
+    : relative(".", createRequire(resolve(importer)).resolve(specifier)).replace("/src/", "/dist/")
+  return namespaceOf(source.replace(/\.[jt]s$/, ".d.ts"))
+}
 
 /** The items of `{ a, type b as c }`, as pairs of the name inside and the name outside. */
 const itemsOf = (list: string) =>
@@ -42,46 +80,67 @@ const itemsOf = (list: string) =>
     ([, inner, outer]) => [inner!, outer ?? inner!] as const
   )
 
-export const exportsOf = (file: string): Exports => {
-  const statements = statementsOf(file)
-  const from = (specifier: string) => exportsOf(declarationsFile(specifier, file))
-  /** The declaration of `name` in this file or in the one that it is imported from. */
-  const local = (name: string): string => {
-    const own = statements.filter((one) => [name, `${name}_base`].includes(declaredName(one)!))
-    if (own.length > 0) return own.join("\n").replaceAll(/\b(export|declare) /g, "")
-    for (const statement of statements) {
-      const [, whole, list = "", specifier] =
-        /^import (?:type )?(?:\* as (\S+)|\{(.*)\}) from "(.*)"/.exec(statement) ?? []
-      if (whole === name) return asNamespace(name, from(specifier!))
-      const imported = itemsOf(list).find(([, outer]) => outer === name)
-      if (imported !== undefined) return from(specifier!).get(imported[0])!
-    }
-    throw new Error(`${file} exports ${name}, but its declaration was not found`)
+/** What `name` means in a file, if Distri declares it. */
+const lookUp = (file: string, name: string): Export["target"] | undefined => {
+  const own = declarationsOf(file).get(name)
+  if (own !== undefined) return own
+  for (const { code } of statementsOf(file)) {
+    const [, whole, list = "", specifier = ""] =
+      /^import (?:type )?(?:\* as (\S+)|\{(.*)\}) from "(.*)"/.exec(code) ?? []
+    if (!isOwn(specifier)) continue
+    if (whole === name) return imported(specifier, file)
+    const [inner] = itemsOf(list).find(([, outer]) => outer === name) ?? []
+    if (inner !== undefined) return imported(specifier, file).members.get(inner)?.target
   }
+  return undefined
+}
 
-  const exported: Exports = new Map()
-  for (const statement of statements) {
-    const name = declaredName(statement)
+const onlyTypes = ({ file, members }: Namespace): Namespace => ({
+  file,
+  members: new Map(
+    [...members].filter(
+      ([, { target }]) => "members" in target || /^(class|interface|type) /m.test(target.code)
+    )
+  )
+})
+
+export const exportsOf = (file: string): ReadonlyMap<string, Export> => {
+  const exported = new Map<string, Export>()
+  for (const { code, comment: above, name } of statementsOf(file)) {
+    const comment = above.includes("@deprecated") ? above : ""
+    if (name !== undefined && code.startsWith("export "))
+      exported.set(name, { target: lookUp(file, name)!, comment: "" })
     const [isForward, typeOnly, namespace, list, specifier] =
-      /^(?:\/\*.*\*\/ )?export (type )?(?:\*(?: as (\S+))?|\{([^]*)\})(?: from "(.*)")?;/.exec(
-        statement
-      ) ?? []
-    if (name !== undefined && /^(\/\*.*\*\/ )?export /.test(statement))
-      exported.set(name, local(name))
-    else if (isForward === undefined) continue
-    else if (namespace !== undefined)
-      exported.set(namespace, asNamespace(namespace, from(specifier!)))
-    else {
-      const source = specifier === undefined ? undefined : from(specifier)
-      const items =
-        list === undefined ? [...source!.keys()].map((one) => [one, one]) : itemsOf(list)
-      for (const [inner, outer] of items) {
-        const declaration = source?.get(inner!) ?? local(inner!)
-        const isHidden = typeOnly && list === undefined && declaration.startsWith("const ")
-        if (!isHidden)
-          exported.set(outer!, inner === outer ? declaration : `/** as ${outer} */ ${declaration}`)
+      /^export (type )?(?:\*(?: as (\S+))?|\{([^]*)\})(?: from "(.*)")?;/.exec(code) ?? []
+    if (isForward === undefined) continue
+    const source = specifier === undefined ? undefined : imported(specifier, file)
+    if (list === undefined) {
+      const whole = typeOnly ? onlyTypes(source!) : source!
+      if (namespace !== undefined) exported.set(namespace, { target: whole, comment })
+      else for (const [outer, member] of whole.members) exported.set(outer, member)
+    } else
+      for (const [inner, outer] of itemsOf(list)) {
+        const target = source?.members.get(inner)?.target ?? lookUp(file, inner)
+        if (target === undefined) throw new Error(`${file} exports ${inner}, which was not found`)
+        exported.set(outer, { target, comment })
       }
-    }
   }
   return exported
+}
+
+/** The declarations of Distri that a declaration refers to. */
+export const referencesOf = ({ code, file }: Declaration): ReadonlySet<Declaration> => {
+  const references = new Set<Declaration>()
+  // Comments and strings are matched to skip them. The name of a property or parameter has a colon.
+  for (const [, specifier, name, member] of code.matchAll(
+    /\/\*[^]*?\*\/|(?:import\("(.*?)"\)\.|(?<=typeof )|\b(?=[A-Z]))([\w$]+)\b(?!\??:)(?:\.([\w$]+))?|".*?"/g
+  )) {
+    if (name === undefined || (specifier !== undefined && !isOwn(specifier))) continue
+    const found = specifier
+      ? imported(specifier, file).members.get(name)?.target
+      : lookUp(file, name)
+    const target = found && "members" in found ? found.members.get(member!)?.target : found
+    if (target !== undefined && "code" in target) references.add(target)
+  }
+  return references
 }
