@@ -1,0 +1,23 @@
+import { PersistenceDistri, Service } from "distri"
+import { TestCloud } from "distri/simulation"
+import { Effect, Layer, Schema } from "effect"
+import { Persistable, PersistedCache } from "effect/persistence"
+
+class Weather extends Service.make("Weather", { payload: Schema.String, success: Schema.String }) {}
+
+const fetchForecast = (city: string) => Effect.succeed(`Rain in ${city}`)
+
+class Forecast extends Persistable.Class<{ payload: { city: string } }>()("Forecast", {
+  primaryKey: ({ city }) => city,
+  success: Schema.String
+}) {}
+
+const weather = Effect.gen(function* () {
+  const cache = yield* PersistedCache.make(({ city }: Forecast) => fetchForecast(city), {
+    storeId: "forecasts",
+    timeToLive: () => "1 hour"
+  })
+  return Weather.toLayer((city) => Effect.orDie(cache.get(new Forecast({ city }))))
+}).pipe(Layer.unwrap, Layer.provide(PersistenceDistri.layer()))
+
+export const cloud = TestCloud.layer([Weather], weather)

@@ -1,0 +1,59 @@
+import { db, Mutation } from "distri"
+import { TestCloud } from "distri/simulation"
+import { ClusterDistri } from "distri/cluster"
+import { Effect, Schema } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
+import { Workflow } from "effect/workflow"
+import { Orders, People, Products } from "./shop.ts"
+
+class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", {}) {}
+class Buy extends Mutation.make("Buy", {
+  payload: Schema.Struct({ product: Schema.String }),
+  success: Schema.String,
+  error: SoldOut
+}) {}
+
+const buy = Buy.toLayer(function* ({ product }) {
+  const { stock } = yield* db(Products).getOrFail(product)
+  if (stock === 0) return yield* new SoldOut()
+  yield* db(Products).update(product, { set: { stock: stock - 1 } })
+  return yield* db(Orders).add({ product })
+})
+
+class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {}) {}
+class Rename extends Mutation.make("Rename", {
+  payload: Schema.Struct({ id: Schema.String, name: Schema.String }),
+  error: NameInUse
+}) {}
+
+const rename = Rename.toLayer(function* ({ id, name }) {
+  yield* db(People)
+    .update(id, { set: { name } })
+    .pipe(Effect.catchTag("DuplicateKey", () => new NameInUse()))
+})
+
+class Order extends Mutation.make("Order", {
+  payload: Schema.Struct({ product: Schema.String, email: Schema.String }),
+  success: Schema.String
+}) {}
+
+const Fulfil = Workflow.make("Fulfil", {
+  payload: { id: Schema.String },
+  idempotencyKey: ({ id }) => id
+})
+const Warehouse = Entity.make("Warehouse", [
+  Rpc.make("Reserve", { payload: { order: Schema.String } })
+]).annotateRpcs(ClusterSchema.Persisted, true)
+
+const Mails = { name: "mails", schema: Schema.Struct({ to: Schema.String }) }
+
+const order = Order.toLayer(function* ({ product, email }) {
+  const id = yield* db(Orders).add({ product })
+  yield* ClusterDistri.offer(Mails, { to: email }, { delay: "1 minute" })
+  yield* ClusterDistri.start(Fulfil, { id })
+  yield* ClusterDistri.send(Warehouse, product, "Reserve", { order: id })
+  return id
+})
+
+export const cloud = TestCloud.layer([Buy, Rename, Order], buy, rename, order)
