@@ -29,7 +29,7 @@ import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
 import type { Principal } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/DatabaseServices.ts"
 import { coarseSleep } from "../sharedTimer.ts"
-import type { Connection } from "../transport/Transport.ts"
+import { type Connection, offer } from "../transport/Transport.ts"
 import { NodeTable, type NodeView } from "../nodes/NodeTable.ts"
 import { type NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
 
@@ -171,7 +171,7 @@ const makeSender = Effect.fnUntraced(function* (
   const send = (subscriber: Subscriber, { body, head }: { head: Uint8Array; body: Uint8Array }) => {
     const { connection } = subscriber
     // `offer` is the synchronous fast path of `send`.
-    if (connection.offer?.(head, head.length, body) === true) return
+    if (offer(connection, head, head.length, body)) return
     subscriber.isBusy = true
     fork(
       sendOrDisconnect(connection, head, body).pipe(

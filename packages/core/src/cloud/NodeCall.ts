@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { type Caller, CallFailed, RaftTransport } from "../log/RaftTransport.ts"
-import { type Unreachable, ConnectionPool } from "../nodes/ConnectionPool.ts"
+import { type Unreachable, ConnectionPool, keepOnly } from "../nodes/ConnectionPool.ts"
 import { sendRequest, type ClientConnection, type OpenError } from "../rpc/ClientConnection.ts"
 import * as ServiceCodec from "../rpc/codec/ServiceCodec.ts"
 import { type RpcError, VersionMismatch } from "../rpc/RpcError.ts"
@@ -83,7 +83,7 @@ export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPoo
           .get(node as NodeId)
           ?.trySendRaft(frame) === true,
       isConnected: (node) => pool.connected().has(node as NodeId),
-      disconnect: (node) => pool.keepOnly?.((other) => other !== node) ?? Effect.void,
+      disconnect: (node) => keepOnly(pool, (other) => other !== node),
       resetBackoff: (node) => pool.resetBackoff(node)
     })
   )

@@ -5,7 +5,7 @@
  * request with a reply.
  */
 import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Service from "../rpc/Service.ts"
 
@@ -40,7 +40,8 @@ export type Caller = <S extends Service.Any>(
 
 /**
  * Sends requests and Raft messages to other nodes. A `node` parameter is a node's name. Network addresses are
- * needed too, because a node's name is unknown until it has replied.
+ * needed too, because a node's name is unknown until it has replied. Use an optional member through its
+ * function in this module, which supplies the default.
  *
  * @category services
  * @since 0.1.0
@@ -76,9 +77,30 @@ export class RaftTransport extends Context.Service<
 >()("@distri/core/log/RaftTransport") {}
 
 /** Calls whichever node is at `address`. */
-export const callAt = ({ callAddress, call }: RaftTransport["Service"], address: string): Caller =>
-  (callAddress ?? call)(address)
+export const callAt = (transport: RaftTransport["Service"], address: string): Caller =>
+  transport.callAddress?.(address) ?? transport.call(address)
 
 /** The name of the node at `address`, or undefined if it is not known yet. */
-export const nodeAt = ({ nodeAt }: RaftTransport["Service"], address: string): string | undefined =>
-  nodeAt === undefined ? address : nodeAt(address)
+export const nodeAt = (transport: RaftTransport["Service"], address: string): string | undefined =>
+  transport.nodeAt === undefined ? address : transport.nodeAt(address)
+
+/** Whether `frame` was sent synchronously. If not, use `send`. */
+export const trySend = (
+  transport: RaftTransport["Service"],
+  node: string,
+  frame: Uint8Array
+): boolean => transport.trySend?.(node, frame) === true
+
+/** Whether a connection to `node` is known to be open. False if the transport cannot tell. */
+export const isConnected = (transport: RaftTransport["Service"], node: string): boolean =>
+  transport.isConnected?.(node) === true
+
+/** Whether `node` is known to have no open connection. False if the transport cannot tell. */
+export const isDisconnected = (transport: RaftTransport["Service"], node: string): boolean =>
+  transport.isConnected?.(node) === false
+
+/** Makes the next call or frame dial anew, if the transport can. */
+export const disconnect = (
+  transport: RaftTransport["Service"],
+  node: string
+): Effect.Effect<void> => transport.disconnect?.(node) ?? Effect.void

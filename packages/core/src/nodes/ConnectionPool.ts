@@ -83,6 +83,12 @@ export class ConnectionPool extends Context.Service<
     Layer.effect(ConnectionPool, make(options))
 }
 
+/** `pool.keepOnly`. A pool without it keeps all connections. @category combinators */
+export const keepOnly = (
+  pool: ConnectionPool["Service"],
+  isNeeded: (node: NodeId) => boolean
+): Effect.Effect<void> => pool.keepOnly?.(isNeeded) ?? Effect.void
+
 /** If a dial takes longer than this, the next address is dialled in parallel. */
 const nextAddressAfter = "1 second"
 

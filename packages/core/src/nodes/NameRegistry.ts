@@ -18,7 +18,7 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as ClientConnection from "../rpc/ClientConnection.ts"
 import { encodeNode, MalformedFrame } from "../rpc/Wire.ts"
 import * as Address from "../transport/Address.ts"
-import { type ConnectionLost, Transport } from "../transport/Transport.ts"
+import { type ConnectionLost, cut, Transport } from "../transport/Transport.ts"
 import { NodeTable } from "./NodeTable.ts"
 import * as NameConflict from "./pure/NameConflict.ts"
 import type { NodeId, UpdateInfo } from "../rpc/UpdateInfo.ts"
@@ -175,10 +175,7 @@ const makeHolderTable = Effect.fnUntraced(function* (
       holders.set(report.node, { report, connections: new Set([inbound]) })
       // Drop the previous holder's connections, so that it has to reconnect if it resumes. A graceful close
       // would wait for that silent process and delay the new holder.
-      const disconnects = Array.from(
-        holder?.connections ?? [],
-        ({ connection }) => connection.cut ?? connection.close
-      )
+      const disconnects = Array.from(holder?.connections ?? [], ({ connection }) => cut(connection))
       return Effect.all(disconnects, { concurrency: "unbounded", discard: true })
     })
 

@@ -110,3 +110,7 @@ export class NodeTable extends Context.Service<
     })
   )
 }
+
+/** `table.heard`. A table without it ignores heartbeats. @category combinators */
+export const heard = (table: NodeTable["Service"], node: NodeId): Effect.Effect<void> | undefined =>
+  table.heard?.(node)

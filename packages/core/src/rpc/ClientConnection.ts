@@ -19,9 +19,12 @@ import {
   type Connection,
   type ConnectionLost,
   consume,
+  cut,
   type DialFailed,
   type FrameTooLarge,
   type FrameHandler,
+  offer,
+  placeLarge,
   Transport
 } from "../transport/Transport.ts"
 import { Duplex } from "./Duplex.ts"
@@ -169,10 +172,7 @@ export const open = Effect.fnUntraced(function* (
   // If this process is a node, it also disconnects when the remote node is denied later.
   if (hello.node !== undefined)
     yield* Effect.forkScoped(
-      Effect.andThen(
-        denyList.awaitDenied(name, remoteDatabaseVersion),
-        connection.cut ?? connection.close
-      )
+      Effect.andThen(denyList.awaitDenied(name, remoteDatabaseVersion), cut(connection))
     )
   const sendsLog = hello.node !== undefined
   return yield* startConnection(connection, node, negotiated, { onReport, onHeartbeat, sendsLog })
@@ -222,7 +222,7 @@ const startConnection = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const headCodec = Wire.headCodecOf(protocol)
   const push: Push = (head, body = noBytes, headBytes = head.length) => {
-    if (connection.offer?.(head, headBytes, body) === true) return
+    if (offer(connection, head, headBytes, body)) return
     fork(Effect.ignore(connection.send(head.slice(0, headBytes), body)))
   }
   let lastReceivedMs = nowMs()
@@ -250,7 +250,7 @@ const startConnection = Effect.fnUntraced(function* (
     upload: (id, body) => fork(Effect.ignore(sendChunks(connection, pending, id, body)))
   })
   // Lets the transport read a chunk of a large reply directly into that reply's buffer.
-  connection.placeLarge?.((firstPart, restBytes) =>
+  placeLarge(connection, (firstPart, restBytes) =>
     pending.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 
@@ -325,7 +325,7 @@ const make = ({
     sendRaft: (messages) => sendIfOpen(() => connection.send(Wire.encodeLog(), messages)),
     trySendRaft: (messages) => {
       const head = Wire.encodeLog()
-      return connection.offer?.(head, head.length, messages, /* flush */ "now") === true
+      return offer(connection, head, head.length, messages, /* flush */ "now")
     },
     sendReport: (report) =>
       sendIfOpen(() => {

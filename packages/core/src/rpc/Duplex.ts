@@ -18,7 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 import { BodyTooLarge } from "./RpcError.ts"
-import type { Connection } from "../transport/Transport.ts"
+import { type Connection, offer } from "../transport/Transport.ts"
 import * as Window from "./pure/Window.ts"
 import * as Wire from "./Wire.ts"
 
@@ -223,7 +223,7 @@ export class Duplex<E = never> {
 
   /** Ignores send errors, because a lost connection ends the call anyway. */
   #send(head: Uint8Array, body: Uint8Array = noBytes): Effect.Effect<void> {
-    return this.#connection.offer?.(head, head.length, body) === true
+    return offer(this.#connection, head, head.length, body)
       ? Effect.void
       : Effect.ignore(this.#connection.send(head, body))
   }

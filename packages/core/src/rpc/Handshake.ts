@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { NodeId } from "./UpdateInfo.ts"
-import type { Connection } from "../transport/Transport.ts"
+import { type Connection, limitNext } from "../transport/Transport.ts"
 import { VersionMismatch } from "./RpcError.ts"
 
 /**
@@ -196,7 +196,7 @@ export const accept = Effect.fnUntraced(
 
 /** Reads the other side's hello. If the two sides are incompatible, sends the reason and fails. */
 const negotiate = Effect.fnUntraced(function* (connection: Connection, ours: Hello) {
-  connection.limitNext?.(helloMaxBytes)
+  limitNext(connection, helloMaxBytes)
   const [first, ...earlyFrames] = yield* connection.receive
   const theirs = yield* decodeFirstFrame(connection.remote, first)
   if ("refused" in theirs) return yield* failWithRejection(connection, theirs)

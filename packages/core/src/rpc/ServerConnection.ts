@@ -11,13 +11,16 @@ import type { PeerId } from "../transport/PeerId.ts"
 import * as Handshake from "./Handshake.ts"
 import { type Principal, identify, type Identity } from "./Access.ts"
 import type { Caller, Server } from "./Server.ts"
-import { local, type Proof } from "../transport/Proof.ts"
+import type { Proof } from "../transport/Proof.ts"
 import * as Wire from "./Wire.ts"
 import {
   type Connection,
   type ConnectionLost,
   consume,
-  type FrameHandler
+  cut,
+  type FrameHandler,
+  placeLarge,
+  proofOf
 } from "../transport/Transport.ts"
 import {
   failMalformed,
@@ -99,7 +102,7 @@ export const serve = Effect.fnUntraced(function* (
   connection: Connection,
   connectionId: number
 ) {
-  const { proof = local } = connection
+  const proof = proofOf(connection)
   const overQuotaReason = context.quota?.acquire(proof)
   // `passes` marks the rejection as transient.
   if (overQuotaReason !== undefined)
@@ -120,7 +123,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   connectionId: number
 ) {
   const { cluster, node, server } = context
-  const { proof = local } = connection
+  const proof = proofOf(connection)
   const denyList = yield* CurrentDenyList
   // In a hello, `seen` is the database version that the sender has applied. It lets the receiver ignore a
   // stale entry for the sender on its deny list.
@@ -148,8 +151,7 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   // Only narrows the type: a string is a reason for rejection, and the handshake has failed with it.
   if (typeof identity === "string") return
   const name = denyListName(identity)
-  // Aborts the connection if the transport can, and otherwise closes it gracefully.
-  const disconnect = connection.cut ?? connection.close
+  const disconnect = cut(connection)
   const caller = { connection: connectionId, disconnect, identity, isLocal: proof._tag === "Local" }
   const { relay: relaySession } = negotiated.remoteHello
   const serving =
@@ -183,7 +185,7 @@ const readFrames = Effect.fnUntraced(function* (
   })
 
   // Lets the transport read a large `Chunk` frame straight into the request's body, which saves a copy.
-  connection.placeLarge?.((firstPart, restBytes) =>
+  placeLarge(connection, (firstPart, restBytes) =>
     requests.bufferForChunk(Wire.chunkRequestId(firstPart), restBytes)
   )
 

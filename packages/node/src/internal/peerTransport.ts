@@ -6,7 +6,7 @@ import { PeerTransport } from "@distri/core/peer/PeerPlatform"
 import * as Wire from "@distri/core/rpc/Wire"
 import * as Address from "@distri/core/transport/Address"
 import * as FramedSocket from "@distri/core/transport/FramedSocket"
-import { type Connection, ConnectionLost } from "@distri/core/transport/Transport"
+import { type Connection, ConnectionLost, cut } from "@distri/core/transport/Transport"
 import * as TransportLimits from "@distri/core/transport/TransportLimits"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -74,7 +74,7 @@ export const toDuplex = Effect.fnUntraced(function* (relayConnection: Connection
     }
   })
   // Aborting is safe: when the stream closes, TLS has either shut down cleanly or never will.
-  const abort = relayConnection.cut ?? relayConnection.close
+  const abort = cut(relayConnection)
   stream.once("close", () => fork(abort))
   yield* Effect.addFinalizer(() =>
     Effect.andThen(

@@ -15,7 +15,7 @@ import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import { millisOf } from "../../millisOf.ts"
 import { NameRegistry } from "../../nodes/NameRegistry.ts"
-import { NodeTable } from "../../nodes/NodeTable.ts"
+import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type * as Address from "../../transport/Address.ts"
@@ -204,6 +204,6 @@ const makeConnectionContext = Effect.fnUntraced(function* (
         ? Effect.andThen(claimName(inbound, info), acceptReport(sender, info))
         : acceptReport(sender, info),
     onClose: releaseName,
-    onHeartbeat: (sender) => table.heard?.(sender)
+    onHeartbeat: (sender) => heard(table, sender)
   }
 })

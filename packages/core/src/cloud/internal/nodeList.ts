@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { ConnectionPool, keepOnly } from "../../nodes/ConnectionPool.ts"
 import { callNode } from "../NodeCall.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
@@ -24,7 +24,7 @@ import { DescribeCollection } from "../../database/DatabaseServices.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as Sha256 from "../../sha256.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
-import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
+import { heard, NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 
 /** `coarseSleep` adds up to 500 ms, so polls are about a second apart. */
@@ -117,7 +117,7 @@ export const start = Effect.fnUntraced(function* (ownNode: NodeId) {
     // If the leader does not answer, keep all connections: they are needed to find the next leader.
     if (yield* Effect.isFailure(fetchNodeList(status.leader))) return
     // Keep the connections to all members, because a replica may copy entries from any of them.
-    yield* pool.keepOnly?.(mayBeMember(yield* member.status)) ?? Effect.void
+    yield* keepOnly(pool, mayBeMember(yield* member.status))
   })
   yield* poll.pipe(Effect.forever({ disableYield: true }), guard, Effect.forkScoped)
 
@@ -179,7 +179,7 @@ const makeFetchNodeList = (
     for (const { node } of listedNodes) {
       if (nodesWithoutReport.includes(node)) continue
       // Being listed counts as a heartbeat. `heard` returns an effect only if the node was suspect or down.
-      const markUp = table.heard?.(node)
+      const markUp = heard(table, node)
       if (markUp !== undefined) yield* markUp
     }
   })

@@ -9,7 +9,7 @@ import { fullMeshMax } from "../../log/membership/pure/PollTargets.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
 import type { NodeReport } from "../NodeReport.ts"
-import { NodeTable } from "../../nodes/NodeTable.ts"
+import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { UpdateScheduler } from "../UpdateScheduler.ts"
 import type { Recipients } from "./nodeList.ts"
@@ -88,7 +88,7 @@ export const startReporting = Effect.fnUntraced(function* (
     for (const { protocol } of pool.connected().values()) if (protocol === 1) return false
     if (!(yield* source.isCurrent(info))) return false
     // This node is in its own table, so record the heartbeat there too.
-    const statusUpdate = table.heard?.(info.node)
+    const statusUpdate = heard(table, info.node)
     yield* statusUpdate ?? Effect.void
     const sends = yield* prepareSends((connection) =>
       sentTo.has(connection)

@@ -13,7 +13,7 @@ import { coarseSleep } from "../../sharedTimer.ts"
 import { type Health, type HealthRequest, LogHealth } from "../LogServices.ts"
 import type { InjectedBugs } from "../raft/InjectedBugs.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import type { RaftTransport } from "../RaftTransport.ts"
+import { isDisconnected, type RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../ReplicatedLog.ts"
 import { type Discovery, leaderOf } from "./bootstrap.ts"
 import { transferToFirst, unresponsiveAfterMs } from "./leadershipTransfer.ts"
@@ -158,7 +158,7 @@ export class HealthMonitor {
     const { configuration, progress } = raftNode.view
     const dueIndex = this.#logEnds[0]?.index ?? 0
     const isResponsive = (id: IncarnationId) =>
-      transport.isConnected?.(nodeOf(id)) !== false &&
+      !isDisconnected(transport, nodeOf(id)) &&
       nowMs() - (raftNode.lastContactMs.get(id) ?? -Infinity) < unresponsiveAfterMs
     return configuration.voters.map((id) => {
       const hasStored = progress.some((voter) => voter.id === id && voter.match >= dueIndex)

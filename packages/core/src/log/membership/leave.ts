@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { JoinLog, type JoinRequest, LeaveLog } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import { callAt, nodeAt, type RaftTransport } from "../RaftTransport.ts"
+import { callAt, isDisconnected, nodeAt, type RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../ReplicatedLog.ts"
 import type { Autopilot } from "./autopilot.ts"
 import { transferLeadership, unresponsiveAfterMs, pollUntil } from "./leadershipTransfer.ts"
@@ -179,7 +179,7 @@ const announceLeaving = (
   })
 
 const mayBeConnected = (transport: RaftTransport["Service"], address: string) =>
-  transport.isConnected?.(nodeAt(transport, address) ?? address) !== false
+  !isDisconnected(transport, nodeAt(transport, address) ?? address)
 
 const sendLeaveRequest = ({
   cluster,

@@ -10,7 +10,14 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import { type JoinResponse, JoinLog, type JoinRequest } from "../LogServices.ts"
-import { callAt, CallFailed, nodeAt, type RaftTransport } from "../RaftTransport.ts"
+import {
+  callAt,
+  CallFailed,
+  disconnect,
+  isConnected,
+  nodeAt,
+  type RaftTransport
+} from "../RaftTransport.ts"
 import * as PollTargets from "./pure/PollTargets.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
@@ -126,10 +133,10 @@ const prepareRedial = (transport: RaftTransport["Service"], address: string) => 
   const node = nodeAt(transport, address)
   if (node === undefined) return Effect.void
   // A connection that opens only during the request has not had its time.
-  const wasConnected = transport.isConnected?.(node) === true
+  const wasConnected = isConnected(transport, node)
   return Effect.suspend(() => {
     transport.resetBackoff(node)
-    return (wasConnected ? transport.disconnect?.(node) : undefined) ?? Effect.void
+    return wasConnected ? disconnect(transport, node) : Effect.void
   })
 }
 

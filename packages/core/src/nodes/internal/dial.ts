@@ -17,7 +17,7 @@ import type { Hello } from "../../rpc/Handshake.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
 import type { NameRegistry } from "../NameRegistry.ts"
-import { NodeTable } from "../NodeTable.ts"
+import { heard, NodeTable } from "../NodeTable.ts"
 import { type AddressBook, backoffError, type Entry } from "./addressBook.ts"
 
 /** The key of `NameRegistry`. The class would bring its layer into every client, and only a node has one. */
@@ -204,7 +204,9 @@ const makeOpen = Effect.fnUntraced(function* (
       if (info.node !== from || info.state !== "draining") return
       yield* disconnect
     })
-    connection = yield* openConnection(entry.address, hello, onReport, table.heard).pipe(
+    connection = yield* openConnection(entry.address, hello, onReport, (from) =>
+      heard(table, from)
+    ).pipe(
       // Placement cannot choose the node before its first report has arrived.
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),

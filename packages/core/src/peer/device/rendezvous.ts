@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Handshake from "../../rpc/Handshake.ts"
 import * as Address from "../../transport/Address.ts"
-import { type Connection, DialFailed, Transport } from "../../transport/Transport.ts"
+import { type Connection, DialFailed, limitNext, Transport } from "../../transport/Transport.ts"
 import { textOf, utf8 } from "../internal/bytes.ts"
 import type { Path, PeerOptions } from "../Operations.ts"
 import { IdentityMismatch, type PeerUnreachable } from "../PeerError.ts"
@@ -53,7 +53,7 @@ export const make = Effect.fnUntraced(function* ({
 
   const accept = Effect.fnUntraced(function* (connection: Connection) {
     if (connection.proof?._tag !== "Client") return
-    connection.limitNext?.(sessionFrameBytesMax)
+    limitNext(connection, sessionFrameBytesMax)
     const [session, afterSession] = yield* Effect.timeout(readTextFrame(connection), openTimeout)
     const attempt = pendingAttempts.get(session)
     if (attempt !== undefined)

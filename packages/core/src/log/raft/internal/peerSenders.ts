@@ -18,7 +18,7 @@ import type { App, Message } from "@distri/raft/Message"
 import type { RaftView } from "@distri/raft/RaftView"
 import * as Effect from "effect/Effect"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
-import type { RaftTransport } from "../../RaftTransport.ts"
+import { isDisconnected, type RaftTransport, trySend } from "../../RaftTransport.ts"
 import * as Frame from "../pure/Frame.ts"
 
 /** The limits of one outbox. Further messages are dropped, which is safe because Raft resends. */
@@ -87,7 +87,7 @@ export class PeerSenders {
 
   /** Whether the transport reports that it has no connection to `peer`. */
   isDisconnected(peer: IncarnationId): boolean {
-    return this.#options.transport.isConnected?.(nodeOf(peer)) === false
+    return isDisconnected(this.#options.transport, nodeOf(peer))
   }
 
   /**
@@ -179,9 +179,7 @@ export class PeerSenders {
     const { messages, pingTarget } = takeAll(outbox)
     const encoded = Frame.encode(log, messages, frameMaxBytes)
     const frames = pingTarget === undefined ? encoded : [...encoded, Frame.empty(log)]
-    const firstUnsent = frames.findIndex(
-      (frame) => transport.trySend?.(outbox.node, frame) !== true
-    )
+    const firstUnsent = frames.findIndex((frame) => !trySend(transport, outbox.node, frame))
     if (firstUnsent === -1) return
     outbox.isBlocked = true
     const recipients = new Set(messages.map((message) => message.to))
