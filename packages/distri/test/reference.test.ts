@@ -40,7 +40,10 @@ it("the reference lists the environment variables", () => {
 })
 
 it("the reference lists the errors that are exported", () => {
-  const exported = matches("api/*.txt", /(\w+)_base: Schema\.Class<\1, Schema\.TaggedStruct/g)
+  const exported = matches(
+    "docs/reference/api/*.md",
+    /class (\w+) extends Schema\.Class<\s*\1,\s*Schema\.TaggedStruct/g
+  )
   exported.add("AddAllFailed") // it has a type parameter, and so no schema
   const listed = namesIn(read("docs/reference/errors.md")).map((name) => name.split(".").at(-1))
   assert.sameMembers([...new Set(listed)], [...exported])
