@@ -1,5 +1,5 @@
 import { Client, CloudNode, Collection, Database } from "@distri/core"
-import { IndexStats } from "@distri/core/database/IndexStats"
+import { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"

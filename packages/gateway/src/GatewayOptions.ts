@@ -1,5 +1,5 @@
 /** The options of `Gateway.layer`: what it exposes, to which users, and within which limits. */
-import type * as Collection from "@distri/core/database/Collection"
+import type * as Collection from "@distri/core/database/collection/Collection"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"

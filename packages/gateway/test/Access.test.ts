@@ -1,5 +1,5 @@
 import { Execute } from "@distri/core"
-import { Reserve } from "@distri/core/database/DatabaseServicesV2"
+import { Reserve } from "@distri/core/database/node/DatabaseServicesV2"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Stream } from "effect"
 import {

@@ -1,8 +1,8 @@
 /** HTTP and the WebSocket, in front of a collection whose stored documents have more fields than its schema. */
 import { Collection } from "@distri/core"
-import { Preview } from "@distri/core/database/DatabaseServicesV2"
-import { LiveQuery } from "@distri/core/database/QueryServices"
-import { Watch } from "@distri/core/database/WatchService"
+import { Preview } from "@distri/core/database/node/DatabaseServicesV2"
+import { LiveQuery } from "@distri/core/database/node/QueryServices"
+import { Watch } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"
 import { bearer, byToken, startGateway, startNode, test } from "./support.ts"

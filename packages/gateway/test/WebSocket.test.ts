@@ -1,5 +1,5 @@
-import { Preview } from "@distri/core/database/DatabaseServicesV2"
-import { Watch, WatchText } from "@distri/core/database/WatchService"
+import { Preview } from "@distri/core/database/node/DatabaseServicesV2"
+import { Watch, WatchText } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Option, Queue, Stream } from "effect"
 import { once } from "node:events"

@@ -1,6 +1,6 @@
 /** Backs up and restores a database on JetStream, without a node. `distri engine copy` uses this. */
-import * as Backup from "@distri/core/database/Backup"
-import { Database } from "@distri/core/database/Database"
+import * as Backup from "@distri/core/database/node/Backup"
+import { Database } from "@distri/core/database/node/Database"
 import { Halt } from "@distri/core/Halt"
 import { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Context from "effect/Context"

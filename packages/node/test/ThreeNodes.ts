@@ -1,6 +1,6 @@
 /** A cloud of three node processes with data on this machine's disk, and clients that write to it. */
 import { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/database/DatabaseServices"
+import { GetDocument } from "@distri/core/database/node/DatabaseServices"
 import type { Address } from "@distri/core/transport/Address"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

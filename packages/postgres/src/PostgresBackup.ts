@@ -1,5 +1,5 @@
 /** Backs up and restores a database in PostgreSQL as a stream, without a node. `distri engine copy` uses this. */
-import type * as Backup from "@distri/core/database/Backup"
+import type * as Backup from "@distri/core/database/node/Backup"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"

@@ -2,7 +2,7 @@
  * The commands that make a database with one of everything, and the means to apply them to both engines. The dumps in
  * `format/` hold the result of `commands`, so those must stay as they are.
  */
-import * as Backup from "@distri/core/database/Backup"
+import * as Backup from "@distri/core/database/node/Backup"
 import { applyBatch } from "@distri/store/apply/apply"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import { fingerprint } from "@distri/store/command/validate"

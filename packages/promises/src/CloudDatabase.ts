@@ -3,14 +3,21 @@
  * `Transaction`, which describe them. An `Option` is its value or `undefined` here.
  */
 import type { FullClient } from "@distri/core/client/Client"
-import type { Collection, DocumentSchema } from "@distri/core/database/Collection"
-import type { CollectionClient, DecodedPage, QueryOf } from "@distri/core/database/CollectionClient"
-import type { DocumentDecodeError } from "@distri/core/database/CollectionError"
-import type { ReadOptions } from "@distri/core/database/Documents"
-import type { Aggregated, WindowOptions } from "@distri/core/database/Queries"
-import type { Transaction, TransactionCollection } from "@distri/core/database/Transaction"
-import type * as Typed from "@distri/core/database/TypedQueries"
-import type { Returned, Returning } from "@distri/core/database/TypedUpdate"
+import type { Collection, DocumentSchema } from "@distri/core/database/collection/Collection"
+import type {
+  CollectionClient,
+  DecodedPage,
+  QueryOf
+} from "@distri/core/database/collection/CollectionClient"
+import type { DocumentDecodeError } from "@distri/core/database/collection/CollectionError"
+import type { ReadOptions } from "@distri/core/database/protocol/Documents"
+import type { Aggregated, WindowOptions } from "@distri/core/database/protocol/Queries"
+import type {
+  Transaction,
+  TransactionCollection
+} from "@distri/core/database/collection/Transaction"
+import type * as Typed from "@distri/core/database/collection/TypedQueries"
+import type { Returned, Returning } from "@distri/core/database/collection/TypedUpdate"
 import type { Written } from "@distri/store/command/Result"
 import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
 import type * as Effect from "effect/Effect"

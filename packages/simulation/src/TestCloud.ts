@@ -16,8 +16,8 @@
  */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import * as Collection from "@distri/core/database/Collection"
-import { Database } from "@distri/core/database/Database"
+import * as Collection from "@distri/core/database/collection/Collection"
+import { Database } from "@distri/core/database/node/Database"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"

@@ -1,5 +1,5 @@
 /** Distri in the contention benchmarks: three nodes with disks, and the typed client. */
-import * as Collection from "@distri/core/database/Collection"
+import * as Collection from "@distri/core/database/collection/Collection"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

@@ -1,5 +1,5 @@
 /** The benchmark's documents (see `documents.ts`) as a typed collection. */
-import * as Collection from "@distri/core/database/Collection"
+import * as Collection from "@distri/core/database/collection/Collection"
 import * as Schema from "effect/Schema"
 
 export class People extends Collection.make("people", {

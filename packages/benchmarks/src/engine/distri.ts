@@ -1,7 +1,7 @@
 /** Distri in `postgres`: typed calls inside one node, which shares the machine with its server. */
 import { CloudNode } from "@distri/core/cloud/CloudNode"
-import * as Collection from "@distri/core/database/Collection"
-import { Database } from "@distri/core/database/Database"
+import * as Collection from "@distri/core/database/collection/Collection"
+import { Database } from "@distri/core/database/node/Database"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as PostgresEngine from "@distri/postgres/PostgresEngine"
 import * as Effect from "effect/Effect"

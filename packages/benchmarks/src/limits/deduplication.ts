@@ -2,9 +2,9 @@
  * The scenarios at the limits of idempotency keys, sessions and their stored results. A scenario returns its
  * steps by name.
  */
-import { ExecuteAll, OpenSession } from "@distri/core/database/DatabaseServices"
+import { ExecuteAll, OpenSession } from "@distri/core/database/node/DatabaseServices"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
-import type { WriteOptions } from "@distri/core/database/Documents"
+import type { WriteOptions } from "@distri/core/database/protocol/Documents"
 import * as Limits from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import {

@@ -7,8 +7,8 @@
  * arguments of `runTimes` are the count and the concurrency. `deleteAll` deletes at most 10,000 matches.
  * `watch(count, filter, write)` opens `count` watches, runs `write`, and waits until each has seen a change.
  */
-import { DatabaseFull } from "@distri/core/database/DatabaseError"
-import type { ResumeToken } from "@distri/core/database/Documents"
+import { DatabaseFull } from "@distri/core/database/protocol/DatabaseError"
+import type { ResumeToken } from "@distri/core/database/protocol/Documents"
 import * as Limits from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,6 @@
 /** Distri in `lists-pages`: one node with its log in memory, and the typed client. */
-import * as Collection from "@distri/core/database/Collection"
-import type { QueryOf } from "@distri/core/database/CollectionClient"
+import * as Collection from "@distri/core/database/collection/Collection"
+import type { QueryOf } from "@distri/core/database/collection/CollectionClient"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { join } from "node:path"

@@ -5,7 +5,7 @@
  * Each write gives a random document a new value of the indexed field. So the collection keeps its size, and
  * writes land both behind the build and ahead of it.
  */
-import * as Collection from "@distri/core/database/Collection"
+import * as Collection from "@distri/core/database/collection/Collection"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import * as Schema from "effect/Schema"

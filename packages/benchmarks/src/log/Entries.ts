@@ -1,5 +1,5 @@
 /** The collection of the write benchmarks. Its entries are key-value documents, not log entries. */
-import * as Collection from "@distri/core/database/Collection"
+import * as Collection from "@distri/core/database/collection/Collection"
 import * as Schema from "effect/Schema"
 
 export class Entries extends Collection.make("entries", {

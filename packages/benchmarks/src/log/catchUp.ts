@@ -5,7 +5,7 @@
  * The time runs from the start of the node's process until the node has applied all writes acknowledged
  * before that start.
  */
-import * as Collection from "@distri/core/database/Collection"
+import * as Collection from "@distri/core/database/collection/Collection"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"

@@ -3,8 +3,8 @@
  * URL sets the consistency level.
  */
 import type { CallError } from "@distri/core/client/CallError"
-import type { CollectionClient } from "@distri/core/database/CollectionClient"
-import type { Consistency } from "@distri/core/database/Documents"
+import type { CollectionClient } from "@distri/core/database/collection/CollectionClient"
+import type { Consistency } from "@distri/core/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"

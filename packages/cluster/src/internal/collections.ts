@@ -6,10 +6,10 @@
  * are indexed by their hash, so they may have any length.
  */
 import { HeldState } from "@distri/core/cloud/workflows/Work"
-import * as Collection from "@distri/core/database/Collection"
-import { Database } from "@distri/core/database/Database"
-import type { WriteError } from "@distri/core/database/DatabaseError"
-import type { Documents } from "@distri/core/database/Documents"
+import * as Collection from "@distri/core/database/collection/Collection"
+import { Database } from "@distri/core/database/node/Database"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
+import type { Documents } from "@distri/core/database/protocol/Documents"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"

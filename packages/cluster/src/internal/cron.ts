@@ -5,8 +5,8 @@
  * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
  * _receipt_: a document among the run's replies, whose id is a hash of the write.
  */
-import { Database } from "@distri/core/database/Database"
-import type { WriteError } from "@distri/core/database/DatabaseError"
+import { Database } from "@distri/core/database/node/Database"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"

@@ -1,6 +1,6 @@
 /** Deletes requests together with their replies. A request that has changed since it was read stays. */
-import { Database } from "@distri/core/database/Database"
-import type { Found } from "@distri/core/database/Documents"
+import { Database } from "@distri/core/database/node/Database"
+import type { Found } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

@@ -4,7 +4,7 @@
  * The `Inbox` is an in-memory copy of the pending requests in this node's replica of the database. It also
  * records which of them were already delivered (claimed).
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Clock from "effect/Clock"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"

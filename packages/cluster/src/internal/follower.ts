@@ -1,7 +1,7 @@
 /** Keeps something in memory up to date with the requests in this node's replica, and lets fibers wait for it. */
-import { Database } from "@distri/core/database/Database"
-import type { ReadError } from "@distri/core/database/DatabaseError"
-import type { WatchPoll } from "@distri/core/database/WatchPoll"
+import { Database } from "@distri/core/database/node/Database"
+import type { ReadError } from "@distri/core/database/protocol/DatabaseError"
+import type { WatchPoll } from "@distri/core/database/protocol/WatchPoll"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"

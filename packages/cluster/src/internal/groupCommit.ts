@@ -2,8 +2,8 @@
  * Lets the writes of a busy runner share log entries. Much of the cost of a write is for each entry, and replies
  * also share the checks of their fence. A write that finds the runner idle goes at once.
  */
-import { Database } from "@distri/core/database/Database"
-import type { WriteError } from "@distri/core/database/DatabaseError"
+import { Database } from "@distri/core/database/node/Database"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"

@@ -2,7 +2,7 @@
  * Adds jobs and persisted messages to the transaction of a mutation, as the documents that the queue and the
  * message storage would write. Workers and runners follow those collections, so nothing has to notify them.
  */
-import type { Any } from "@distri/core/database/Collection"
+import type { Any } from "@distri/core/database/collection/Collection"
 import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import type { SingleOperation } from "@distri/store/command/Command"

@@ -4,7 +4,7 @@
  * into the job, and the worker's later updates are conditional on it, so a worker cannot change a job that
  * another has taken over.
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import type { Operators } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"

@@ -5,9 +5,9 @@
  * Even a local read fails while an engine that keeps the documents is down. Those reads wait whose failure would
  * lose a claimed message, or end a run as a defect.
  */
-import { Database } from "@distri/core/database/Database"
-import type { ReadError } from "@distri/core/database/DatabaseError"
-import type { Found } from "@distri/core/database/Documents"
+import { Database } from "@distri/core/database/node/Database"
+import type { ReadError } from "@distri/core/database/protocol/DatabaseError"
+import type { Found } from "@distri/core/database/protocol/Documents"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as MessageStorage from "effect/cluster/MessageStorage"

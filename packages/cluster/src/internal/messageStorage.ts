@@ -5,8 +5,8 @@
  * Each request and each reply is one document. `collections.ts` defines their fields, a stored format. A
  * reply is either a `Chunk` of a stream, or the final result (`WithExit`).
  */
-import { Database } from "@distri/core/database/Database"
-import type { WriteError } from "@distri/core/database/DatabaseError"
+import { Database } from "@distri/core/database/node/Database"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"

@@ -1,5 +1,5 @@
 /** Implements Effect's `PersistedQueueStore` on the `Jobs` collection. Its `take` is in `jobClaims.ts`. */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"

@@ -2,7 +2,7 @@
  * Refuses new work once the collections hold `bytesMax` together (WF7). They have no size limit in the
  * database, because accepted work must be able to finish.
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { ClusterStorageFull } from "../ClusterError.ts"
 import { prefix } from "./collections.ts"

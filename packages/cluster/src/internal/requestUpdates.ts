@@ -1,5 +1,5 @@
 /** Updates of stored requests. All keep the order of delivery. */
-import type { Documents, Found } from "@distri/core/database/Documents"
+import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import type { Operators, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"

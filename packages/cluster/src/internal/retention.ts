@@ -1,5 +1,5 @@
 /** Deletes finished work after `keepFinished`, and old cron runs in any case (WF10). One node does it. */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

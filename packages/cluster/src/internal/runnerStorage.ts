@@ -7,7 +7,7 @@
  *
  * In an update, `currentDate: { until: leaseMs }` sets the lease's expiry to the log's time plus `leaseMs`.
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Arr from "effect/Array"

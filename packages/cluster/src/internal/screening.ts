@@ -2,7 +2,7 @@
  * Decides which of the claimed messages may go to their entities now. It parks a request that this release
  * cannot read (WF12), and one that may have ended its process (WF13).
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"

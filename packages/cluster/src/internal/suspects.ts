@@ -4,7 +4,7 @@
  * A first delivery costs no write. Deliveries are counted only for the requests that a runner _inherits_: those
  * that were due in a shard whose owner ended without releasing it, and those that have a count already.
  */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Request } from "./collections.ts"

@@ -1,6 +1,6 @@
 /** Buffers the writes of a handler with `ClusterSchema.WithTransaction`, and commits them as one batch. */
-import type { WriteError } from "@distri/core/database/DatabaseError"
-import type { Documents } from "@distri/core/database/Documents"
+import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
+import type { Documents } from "@distri/core/database/protocol/Documents"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

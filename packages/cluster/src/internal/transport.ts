@@ -11,7 +11,7 @@
  * - `receive`: `key`, answered with a batch of responses as JSON.
  */
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import { CallFailed } from "@distri/core/log/RaftTransport"
 import { RpcClientProtocol } from "effect/cluster/Runners"
 import { SecureRandom } from "effect/crypto/SecureRandom"

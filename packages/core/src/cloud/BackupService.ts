@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { Database } from "../database/Database.ts"
+import { Database } from "../database/node/Database.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"

@@ -7,7 +7,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { Database } from "../database/Database.ts"
+import type { Database } from "../database/node/Database.ts"
 import type { LogMember } from "../log/LogMember.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 

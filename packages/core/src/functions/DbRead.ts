@@ -12,23 +12,23 @@ import * as Selection from "@distri/store/query/Selection"
 import type { Stored } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
-import type { Any, DocumentSchema } from "../database/Collection.ts"
-import type { QueryOf } from "../database/CollectionClient.ts"
+import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
+import type { QueryOf } from "../database/collection/CollectionClient.ts"
 import {
   querySynonyms,
   typedAggregation,
   typedQuery,
   withoutOptions
-} from "../database/internal/checkedDocuments.ts"
-import type { DocumentCodec } from "../database/internal/documentCodec.ts"
-import { pickDefined } from "../database/internal/pickDefined.ts"
+} from "../database/collection/internal/checkedDocuments.ts"
+import type { DocumentCodec } from "../database/collection/internal/documentCodec.ts"
+import { pickDefined } from "../database/protocol/internal/pickDefined.ts"
 import type {
   AccumulatorOf,
   AggregationOf,
   DistinctValue,
   GroupByOf,
   GroupOf
-} from "../database/TypedQueries.ts"
+} from "../database/collection/TypedQueries.ts"
 import * as Options from "../Options.ts"
 import { isSuccessExit } from "../rpc/codec/bodies.ts"
 import { die } from "./internal/die.ts"

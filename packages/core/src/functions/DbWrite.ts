@@ -8,17 +8,17 @@ import {
 } from "@distri/store/command/Command"
 import type { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
 import type { FilterOf } from "@distri/store/filter/TypedFilter"
-import type { Any, DocumentSchema } from "../database/Collection.ts"
-import type { DocumentInput, NewDocument } from "../database/CollectionClient.ts"
-import type { DeleteAllOptions } from "../database/CollectionWrites.ts"
-import type { TransactionWrite } from "../database/Transaction.ts"
+import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
+import type { DocumentInput, NewDocument } from "../database/collection/CollectionClient.ts"
+import type { DeleteAllOptions } from "../database/collection/CollectionWrites.ts"
+import type { TransactionWrite } from "../database/collection/Transaction.ts"
 import type {
   Changes,
   Guard,
   SelectOptions,
   UpdateAllOptions,
   Upsert
-} from "../database/TypedUpdate.ts"
+} from "../database/collection/TypedUpdate.ts"
 
 /**
  * Adds a write to the transaction of a mutation. `db` is built on it, and so is whatever else commits with a

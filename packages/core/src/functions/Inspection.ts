@@ -1,12 +1,15 @@
 /** Lets the simulator read a node's database from outside, as a query would. */
 import * as Effect from "effect/Effect"
-import type { FunctionHost } from "../database/FunctionHost.ts"
+import type { FunctionHost } from "../database/node/FunctionHost.ts"
 import { DbRead } from "./DbRead.ts"
 import { toHandler } from "./internal/definition.ts"
 import { readerOf } from "./internal/reader.ts"
 
-export { collectionInfos } from "../database/internal/descriptions.ts"
-export { type DocumentCodec, make as codecOf } from "../database/internal/documentCodec.ts"
+export { collectionInfos } from "../database/node/internal/descriptions.ts"
+export {
+  type DocumentCodec,
+  make as codecOf
+} from "../database/collection/internal/documentCodec.ts"
 export type { Steps } from "./internal/definition.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */

@@ -20,7 +20,7 @@
 import type * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
-import type { Database } from "../database/Database.ts"
+import type { Database } from "../database/node/Database.ts"
 import * as Options from "../Options.ts"
 import type { DbRead } from "./DbRead.ts"
 import { DbWrite } from "./DbWrite.ts"

@@ -11,8 +11,8 @@
  */
 import * as Schema from "effect/Schema"
 import type { CallError } from "../client/CallError.ts"
-import { DatabaseFull } from "../database/DatabaseError.ts"
-import { ResumeToken } from "../database/Documents.ts"
+import { DatabaseFull } from "../database/protocol/DatabaseError.ts"
+import { ResumeToken } from "../database/protocol/Documents.ts"
 import { Ambiguous, Unavailable } from "../log/ReplicatedLog.ts"
 import type { Identity } from "../rpc/Access.ts"
 import { Overloaded } from "../rpc/RpcError.ts"

@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import * as TestClock from "effect/testing/TestClock"
 import type { Call } from "../../src/client/internal/remoteDocuments.ts"
 import * as ReadBatcher from "../../src/client/internal/readBatcher.ts"
-import type { ReadOptions } from "../../src/database/Documents.ts"
+import type { ReadOptions } from "../../src/database/protocol/Documents.ts"
 import { NotReady, ServiceNotFound } from "../../src/rpc/RpcError.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 

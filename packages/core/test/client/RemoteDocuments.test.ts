@@ -4,7 +4,7 @@ import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
 import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
-import { CursorElsewhere } from "../../src/database/DatabaseError.ts"
+import { CursorElsewhere } from "../../src/database/protocol/DatabaseError.ts"
 import { DeadlineExceeded, Draining, NotReady } from "../../src/rpc/RpcError.ts"
 import { address } from "../cloud/cloud.ts"
 

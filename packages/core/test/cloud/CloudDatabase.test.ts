@@ -8,7 +8,7 @@ import {
   AddDocument,
   CreateCollection,
   ReadCollection
-} from "../../src/database/DatabaseServices.ts"
+} from "../../src/database/node/DatabaseServices.ts"
 import { StatsService } from "../../src/cloud/PublicServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"

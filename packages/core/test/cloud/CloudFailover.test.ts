@@ -1,7 +1,11 @@
 /** Clients do not notice stopped or partitioned nodes, as long as a majority remains. */
 import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { AddDocument, GetDocument, ReadCollection } from "../../src/database/DatabaseServices.ts"
+import {
+  AddDocument,
+  GetDocument,
+  ReadCollection
+} from "../../src/database/node/DatabaseServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient } from "./cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "./network.ts"

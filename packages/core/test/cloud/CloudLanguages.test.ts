@@ -5,10 +5,14 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { CloudNode } from "../../src/cloud/CloudNode.ts"
-import * as Backup from "../../src/database/Backup.ts"
-import { Database } from "../../src/database/Database.ts"
-import { Execute } from "../../src/database/DatabaseServices.ts"
-import { ExecuteV2, languageOfService, Preview } from "../../src/database/DatabaseServicesV2.ts"
+import * as Backup from "../../src/database/node/Backup.ts"
+import { Database } from "../../src/database/node/Database.ts"
+import { Execute } from "../../src/database/node/DatabaseServices.ts"
+import {
+  ExecuteV2,
+  languageOfService,
+  Preview
+} from "../../src/database/node/DatabaseServicesV2.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, NodeOverrides, Services, startClient, startNode } from "./cloud.ts"
 

@@ -10,7 +10,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Client } from "../../src/client/Client.ts"
-import type { ChangeEvent, WatchSpec } from "../../src/database/Documents.ts"
+import type { ChangeEvent, WatchSpec } from "../../src/database/protocol/Documents.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { makeVersionReader } from "../../src/cloud/internal/databaseVersion.ts"
-import { Database } from "../../src/database/Database.ts"
+import { Database } from "../../src/database/node/Database.ts"
 import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 
 it.effect("[LM20] a node reports the log that it follows now, not one that it abandoned", () =>

@@ -6,7 +6,7 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { Client } from "../../src/client/Client.ts"
 import * as Rollout from "../../src/client/Rollout.ts"
-import * as Collection from "../../src/database/Collection.ts"
+import * as Collection from "../../src/database/collection/Collection.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 

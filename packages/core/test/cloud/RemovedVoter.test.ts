@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { CloudNode } from "../../src/cloud/CloudNode.ts"
-import { AddDocument, GetDocument } from "../../src/database/DatabaseServices.ts"
+import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServices.ts"
 import { simulated } from "../simulated.ts"
 import { address, Base, startClient, startNode } from "./cloud.ts"
 

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { servicesIssue } from "../../src/cloud/internal/validation.ts"
-import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
+import { DatabaseServices } from "../../src/database/node/DatabaseServices.ts"
 import * as Service from "../../src/rpc/Service.ts"
 
 const problemOf = (...names: ReadonlyArray<string>) => {

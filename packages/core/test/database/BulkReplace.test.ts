@@ -12,7 +12,7 @@ import { LimitReached } from "@distri/store/command/Refusal"
 import type { Document, Fields } from "@distri/store/value/Value"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import { bulkLoad, type Documents } from "../../src/index.ts"
-import type { Description } from "../../src/database/Documents.ts"
+import type { Description } from "../../src/database/protocol/Documents.ts"
 import { simulated } from "../simulated.ts"
 import { writer } from "./nodes.ts"
 

@@ -6,7 +6,7 @@ import {
   toFieldUpdate,
   declaredFieldsOf,
   schemaAt
-} from "../../src/database/internal/schemaFields.ts"
+} from "../../src/database/collection/internal/schemaFields.ts"
 import type { Fields } from "@distri/store/value/Value"
 
 interface Tree {

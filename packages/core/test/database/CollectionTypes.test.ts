@@ -6,10 +6,10 @@ import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { Written } from "@distri/store/command/Result"
 import type { LogIndex } from "@distri/store/value/LogIndex"
-import * as Collection from "../../src/database/Collection.ts"
-import type { DocumentDecodeError } from "../../src/database/CollectionError.ts"
-import type { ReadError, WriteError } from "../../src/database/DatabaseError.ts"
-import type { Documents, Found } from "../../src/database/Documents.ts"
+import * as Collection from "../../src/database/collection/Collection.ts"
+import type { DocumentDecodeError } from "../../src/database/collection/CollectionError.ts"
+import type { ReadError, WriteError } from "../../src/database/protocol/DatabaseError.ts"
+import type { Documents, Found } from "../../src/database/protocol/Documents.ts"
 
 const UserId = Schema.String.pipe(Schema.brand("UserId"))
 

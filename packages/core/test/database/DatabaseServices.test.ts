@@ -14,8 +14,8 @@ import * as RpcTest from "effect/rpc/RpcTest"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
 import { Load } from "../../src/rpc/Load.ts"
-import { Database } from "../../src/database/Database.ts"
-import type { WriteError } from "../../src/database/DatabaseError.ts"
+import { Database } from "../../src/database/node/Database.ts"
+import type { WriteError } from "../../src/database/protocol/DatabaseError.ts"
 import { Halt } from "../../src/Halt.ts"
 import { Ambiguous, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import {
@@ -31,7 +31,7 @@ import {
   OpenSession,
   ReadCollection,
   UpdateDocument
-} from "../../src/database/DatabaseServices.ts"
+} from "../../src/database/node/DatabaseServices.ts"
 import * as Endpoint from "../../src/rpc/Endpoint.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"

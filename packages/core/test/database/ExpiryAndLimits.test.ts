@@ -9,7 +9,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
-import { dueOperations } from "../../src/database/internal/expiry.ts"
+import { dueOperations } from "../../src/database/node/internal/expiry.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { follower, writer } from "./nodes.ts"
 

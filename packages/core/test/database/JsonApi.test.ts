@@ -8,9 +8,9 @@ import {
   Execute,
   GetDocument,
   ReadCollection
-} from "../../src/database/DatabaseServices.ts"
+} from "../../src/database/node/DatabaseServices.ts"
 import * as Service from "../../src/rpc/Service.ts"
-import { Watch } from "../../src/database/WatchService.ts"
+import { Watch } from "../../src/database/protocol/WatchService.ts"
 
 const encode = (text: string) => new TextEncoder().encode(text)
 

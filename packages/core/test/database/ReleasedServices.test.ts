@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
+import { DatabaseServices } from "../../src/database/node/DatabaseServices.ts"
 import * as Fingerprint from "../../src/rpc/codec/Fingerprint.ts"
 
 /** Nodes and clients of earlier releases refuse a service whose fingerprint has changed. */

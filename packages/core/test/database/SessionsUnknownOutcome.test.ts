@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as WriteSession from "../../src/database/internal/writeSession.ts"
+import * as WriteSession from "../../src/database/caller/internal/writeSession.ts"
 import { Ambiguous } from "../../src/log/ReplicatedLog.ts"
 
 const makeSession = () => {

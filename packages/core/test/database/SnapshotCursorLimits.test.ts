@@ -4,7 +4,7 @@ import { apply } from "@distri/store/apply/apply"
 import type { Operation } from "@distri/store/command/Command"
 import * as State from "@distri/store/state/State"
 import { LogIndex, LogTime } from "@distri/store/value/LogIndex"
-import * as SnapshotCursors from "../../src/database/internal/snapshotCursors.ts"
+import * as SnapshotCursors from "../../src/database/node/internal/snapshotCursors.ts"
 
 const staleBytesMax = 1000
 

@@ -6,8 +6,8 @@ import { digest } from "@distri/store/state/Digest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
-import type { Database } from "../../src/database/Database.ts"
-import type { PageOptions } from "../../src/database/Documents.ts"
+import type { Database } from "../../src/database/node/Database.ts"
+import type { PageOptions } from "../../src/database/protocol/Documents.ts"
 import { follower, writer } from "./nodes.ts"
 
 const ids = Array.from({ length: 9 }, (_, at) => `${at}`)

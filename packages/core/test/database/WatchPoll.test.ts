@@ -8,8 +8,8 @@ import type { Operation, SingleOperation } from "@distri/store/command/Command"
 import { always } from "@distri/store/filter/Matcher"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
-import * as Changes from "../../src/database/internal/changes.ts"
-import type { WatchedChange, WatchPoll, WatchReply } from "../../src/database/WatchPoll.ts"
+import * as Changes from "../../src/database/node/internal/changes.ts"
+import type { WatchedChange, WatchPoll, WatchReply } from "../../src/database/protocol/WatchPoll.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import {
   batch,

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { DatabaseServices } from "../../src/database/DatabaseServices.ts"
+import { DatabaseServices } from "../../src/database/node/DatabaseServices.ts"
 import { databaseKindOf } from "../../src/database/protocol/serviceNames.ts"
 import * as Service from "../../src/rpc/Service.ts"
 

@@ -1,6 +1,6 @@
 /** The JSON that the server sends and the page renders. */
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
-import type { BuildSummary, SlowQuery } from "@distri/core/database/IndexStats"
+import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
 import type { SupervisorStatus } from "../Supervisor.ts"

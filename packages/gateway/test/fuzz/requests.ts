@@ -1,6 +1,6 @@
 /** Generates one request for each way into a node or a gateway. */
 import type { Client } from "@distri/core"
-import { DatabaseServices } from "@distri/core/database/DatabaseServices"
+import { DatabaseServices } from "@distri/core/database/node/DatabaseServices"
 import * as Fingerprint from "@distri/core/rpc/codec/Fingerprint"
 import { Cause, Effect, Exit, Stream } from "effect"
 import * as http from "node:http"

@@ -4,7 +4,7 @@
  *
  * Messages have no `Nats-Msg-Id`: an append may be retried with its id (RL8); the database skips duplicates.
  */
-import { mayGrow } from "@distri/core/database/mayGrow"
+import { mayGrow } from "@distri/core/database/node/mayGrow"
 import {
   Ambiguous,
   type AppendError,

@@ -2,7 +2,7 @@
  * Fills a schema from a backup, in one SQL transaction that also creates the tables and reads them back. So a copy is
  * either whole and verified, or only the mark that `Schema.beginCopy` has left.
  */
-import * as Backup from "@distri/core/database/Backup"
+import * as Backup from "@distri/core/database/node/Backup"
 import * as Sha256 from "@distri/core/sha256"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Summary from "@distri/store/snapshot/Summary"

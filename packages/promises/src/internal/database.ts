@@ -1,6 +1,6 @@
 /** Gives the collections, documents and transactions of a `Client` the methods of `CloudDatabase.ts`. */
 import type { LazyClient } from "@distri/core/client/LazyClient"
-import type { Transaction } from "@distri/core/database/Transaction"
+import type { Transaction } from "@distri/core/database/collection/Transaction"
 import * as Options from "@distri/core/Options"
 import * as Effect from "effect/Effect"
 import { constVoid, identity } from "effect/Function"

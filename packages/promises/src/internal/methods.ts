@@ -1,7 +1,7 @@
 /** The methods of the database, each with the position of its options. A missing one does not compile. */
 import type { FullClient } from "@distri/core/client/Client"
-import type { DocumentSchema } from "@distri/core/database/Collection"
-import type { CollectionClient } from "@distri/core/database/CollectionClient"
+import type { DocumentSchema } from "@distri/core/database/collection/Collection"
+import type { CollectionClient } from "@distri/core/database/collection/CollectionClient"
 
 export const collectionMethods = {
   create: 0,

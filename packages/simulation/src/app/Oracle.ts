@@ -1,7 +1,7 @@
 /** Compares a running cloud with what its program declares: schemas, live queries, invariants and workflows. */
 import { Client, type FullClient } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/Collection"
-import { Database } from "@distri/core/database/Database"
+import type * as Collection from "@distri/core/database/collection/Collection"
+import { Database } from "@distri/core/database/node/Database"
 import * as Inspection from "@distri/core/functions/Inspection"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"

@@ -1,6 +1,6 @@
 /** Reads the backup of a rehearsal once, and shows it to simulated nodes as a file that they cannot change. */
 import { readFile } from "node:fs/promises"
-import * as Backup from "@distri/core/database/Backup"
+import * as Backup from "@distri/core/database/node/Backup"
 import { Disk, type DiskFile } from "@distri/core/log/storage/Disk"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

@@ -1,6 +1,6 @@
 /** Compares what is stored with the collections that a release declares. */
-import * as Collection from "@distri/core/database/Collection"
-import type { Database } from "@distri/core/database/Database"
+import * as Collection from "@distri/core/database/collection/Collection"
+import type { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"

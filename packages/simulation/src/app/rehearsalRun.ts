@@ -6,8 +6,8 @@
  * ```
  */
 import { Client } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/Collection"
-import { Database } from "@distri/core/database/Database"
+import type * as Collection from "@distri/core/database/collection/Collection"
+import { Database } from "@distri/core/database/node/Database"
 import type * as Service from "@distri/core/rpc/Service"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

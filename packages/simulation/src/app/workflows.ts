@@ -10,7 +10,7 @@
 import * as Consumers from "@distri/core/cloud/ConsumerServices"
 import type { Run, RunDetail } from "@distri/core/cloud/workflows/Work"
 import * as Workflows from "@distri/core/cloud/workflows/WorkflowServices"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

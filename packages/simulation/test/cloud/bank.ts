@@ -5,8 +5,8 @@
  * a serial order of them that respects real time, which is strict serializability. It knows only `model`.
  */
 import { Client } from "@distri/core/client/Client"
-import * as Collection from "@distri/core/database/Collection"
-import type { Transaction } from "@distri/core/database/Transaction"
+import * as Collection from "@distri/core/database/collection/Collection"
+import type { Transaction } from "@distri/core/database/collection/Transaction"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -1,4 +1,4 @@
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import { assert, it } from "@effect/vitest"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Context from "effect/Context"

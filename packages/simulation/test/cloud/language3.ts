@@ -6,7 +6,7 @@
  * a node has `language: 2` until it restarts, so mutations run in both languages.
  */
 import { Client } from "@distri/core/client/Client"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"

@@ -3,7 +3,7 @@
  * copy must end up equal to the stored documents, with no missed or repeated event (ST16).
  */
 import { Client } from "@distri/core/client/Client"
-import type { ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
+import type { ChangeEvent, ResumeToken } from "@distri/core/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"

@@ -1,6 +1,6 @@
 /** Serves the operator's services (`WorkflowServices.ts` of core), and the metrics. */
 import { serve } from "@distri/core/cloud/workflows/WorkflowServices"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as Jobs from "./jobs.ts"
 import { describeRun, findRun, listRuns } from "./listRuns.ts"

@@ -1,7 +1,7 @@
 /** Counts, lists and steers the jobs of queues (WF18). A queue whose name no one knows is shown as `#hash`. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListJobs, SteerJobs } from "@distri/core/cloud/workflows/WorkflowServices"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"

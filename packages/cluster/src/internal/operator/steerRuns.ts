@@ -1,5 +1,5 @@
 /** Cancels, retries and deletes runs, and retries and deletes held messages (WF18). */
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Envelope from "effect/cluster/Envelope"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"

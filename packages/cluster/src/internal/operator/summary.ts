@@ -1,6 +1,6 @@
 /** Sums up all work of the cloud, from this node's replica. */
 import * as Work from "@distri/core/cloud/workflows/Work"
-import { Database } from "@distri/core/database/Database"
+import { Database } from "@distri/core/database/node/Database"
 import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as ClusterCron from "effect/cluster/ClusterCron"

@@ -18,9 +18,9 @@ import { matchesMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import type { CallError } from "../CallError.ts"
 import { Client } from "../Client.ts"
-import { Database } from "../../database/Database.ts"
-import type { Documents } from "../../database/Documents.ts"
-import { guardWrite } from "../../database/internal/isolation.ts"
+import { Database } from "../../database/node/Database.ts"
+import type { Documents } from "../../database/protocol/Documents.ts"
+import { guardWrite } from "../../database/caller/internal/isolation.ts"
 import * as Options from "../../Options.ts"
 
 /**

@@ -1,9 +1,9 @@
 /** The members of a client that use the database. */
 import * as Effect from "effect/Effect"
-import * as Collection from "../../database/Collection.ts"
-import { checkedDocuments } from "../../database/internal/checkedDocuments.ts"
-import { guardReads } from "../../database/internal/isolation.ts"
-import { tracedDocuments } from "../../database/internal/tracedDocuments.ts"
+import * as Collection from "../../database/collection/Collection.ts"
+import { checkedDocuments } from "../../database/collection/internal/checkedDocuments.ts"
+import { guardReads } from "../../database/caller/internal/isolation.ts"
+import { tracedDocuments } from "../../database/caller/internal/tracedDocuments.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"

@@ -5,8 +5,8 @@ import { pageMax } from "@distri/store/command/Limits"
 import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
 import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
 import { checkSkipAndLimit } from "@distri/store/query/invalidQuery"
-import { CursorExpired, type ReadError } from "../../database/DatabaseError.ts"
-import type { Documents, ReadOptions } from "../../database/Documents.ts"
+import { CursorExpired, type ReadError } from "../../database/protocol/DatabaseError.ts"
+import type { Documents, ReadOptions } from "../../database/protocol/Documents.ts"
 import {
   CountDocuments,
   DescribeCollection,
@@ -22,7 +22,7 @@ import {
   Find,
   Find2
 } from "../../database/protocol/QueryServices.ts"
-import { pickDefined } from "../../database/internal/pickDefined.ts"
+import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
 import type * as Service from "../../rpc/Service.ts"
 import * as Address from "../../transport/Address.ts"

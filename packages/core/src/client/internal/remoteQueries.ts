@@ -1,16 +1,16 @@
 /** `Queries` for clients. A node computes aggregations; the client maintains its own live queries. */
 import * as Effect from "effect/Effect"
-import type { Documents } from "../../database/Documents.ts"
-import * as LiveQuery from "../../database/internal/liveQuery.ts"
-import * as Pacer from "../../database/internal/pacer.ts"
-import type { Queries } from "../../database/Queries.ts"
+import type { Documents } from "../../database/protocol/Documents.ts"
+import * as LiveQuery from "../../database/caller/internal/liveQuery.ts"
+import * as Pacer from "../../database/caller/internal/pacer.ts"
+import type { Queries } from "../../database/protocol/Queries.ts"
 import {
   Aggregate,
   Aggregate2,
   Distinct,
   Distinct2
 } from "../../database/protocol/QueryServices.ts"
-import { pickDefined } from "../../database/internal/pickDefined.ts"
+import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import type { CallError } from "../CallError.ts"
 import { encodeConsistency } from "./readBatcher.ts"
 import { type Call, callOptions, withValidFilter } from "./remoteDocuments.ts"

@@ -10,18 +10,22 @@ import type * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { NodeTable } from "../../nodes/NodeTable.ts"
-import { type ResumeExpired, SlowConsumer, type WatchError } from "../../database/DatabaseError.ts"
-import type { Documents, WatchSpec } from "../../database/Documents.ts"
-import type { OpenChanges } from "../../database/internal/liveQuery.ts"
+import {
+  type ResumeExpired,
+  SlowConsumer,
+  type WatchError
+} from "../../database/protocol/DatabaseError.ts"
+import type { Documents, WatchSpec } from "../../database/protocol/Documents.ts"
+import type { OpenChanges } from "../../database/caller/internal/liveQuery.ts"
 import {
   graceMsOf,
   makeToEvents,
   progressMs,
   startWatch
-} from "../../database/internal/watchStart.ts"
-import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/WatchPoll.ts"
+} from "../../database/caller/internal/watchStart.ts"
+import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/protocol/WatchPoll.ts"
 import { Unavailable } from "../../log/ReplicatedLog.ts"
-import { serviceFor as watchServiceFor } from "../../database/WatchService.ts"
+import { serviceFor as watchServiceFor } from "../../database/protocol/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"
 import type { CallOptions } from "../Client.ts"

@@ -18,7 +18,7 @@ import * as Language from "@distri/store/command/Language"
 import type { Written } from "@distri/store/command/Result"
 import { isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
-import type { WriteError } from "../../database/DatabaseError.ts"
+import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { Execute, ExecuteAll, OpenSession } from "../../database/protocol/DocumentServices.ts"
 import {
   describeOutdated,
@@ -28,13 +28,16 @@ import {
   servicesByLanguage,
   servicesOf
 } from "../../database/protocol/DatabaseServicesV2.ts"
-import type { WriteOptions } from "../../database/Documents.ts"
-import { requiredLanguage, upgradeNeeded } from "../../database/internal/language.ts"
-import { refuse } from "../../database/internal/refusals.ts"
-import { asCommit, type PreviewRequest } from "../../database/internal/transaction/protocol.ts"
-import * as Transactions from "../../database/internal/transaction/transactions.ts"
-import { withIds } from "../../database/internal/withIds.ts"
-import * as WriteSession from "../../database/internal/writeSession.ts"
+import type { WriteOptions } from "../../database/protocol/Documents.ts"
+import { requiredLanguage, upgradeNeeded } from "../../database/protocol/internal/language.ts"
+import { refuse } from "../../database/protocol/internal/refusals.ts"
+import {
+  asCommit,
+  type PreviewRequest
+} from "../../database/protocol/internal/transaction/protocol.ts"
+import * as Transactions from "../../database/caller/internal/transaction/transactions.ts"
+import { withIds } from "../../database/caller/internal/withIds.ts"
+import * as WriteSession from "../../database/caller/internal/writeSession.ts"
 import { millisOf } from "../../millisOf.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"

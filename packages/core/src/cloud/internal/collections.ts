@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
-import * as Collection from "../../database/Collection.ts"
-import { Database } from "../../database/Database.ts"
+import * as Collection from "../../database/collection/Collection.ts"
+import { Database } from "../../database/node/Database.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 

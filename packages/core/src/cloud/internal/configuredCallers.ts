@@ -1,5 +1,5 @@
 /** The access rules that the options of a node set for its built-in services. */
-import { DatabaseServices } from "../../database/DatabaseServices.ts"
+import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"

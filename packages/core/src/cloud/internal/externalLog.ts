@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { Options as DatabaseOptions } from "../../database/Database.ts"
+import type { Options as DatabaseOptions } from "../../database/node/Database.ts"
 import { consumers } from "../../functions/topics/storage.ts"
 import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { Database } from "../../database/Database.ts"
+import { Database } from "../../database/node/Database.ts"
 import type { EngineServers } from "../../log/LogEngine.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"

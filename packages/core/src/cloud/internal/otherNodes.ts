@@ -7,8 +7,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import { describeOutdated, languageOfNode, Reserve } from "../../database/DatabaseServicesV2.ts"
-import { OtherNodes, type OutdatedNode } from "../../database/internal/otherNodes.ts"
+import {
+  describeOutdated,
+  languageOfNode,
+  Reserve
+} from "../../database/node/DatabaseServicesV2.ts"
+import { OtherNodes, type OutdatedNode } from "../../database/node/internal/otherNodes.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"

@@ -1,7 +1,7 @@
 /** Turns the backup file of a starting node into the initial state of a new log. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import * as Backup from "../../database/Backup.ts"
+import * as Backup from "../../database/node/Backup.ts"
 import { type InitialState, initialStateIdOf } from "../../log/membership/initialState.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { LogStorage } from "../../log/storage/LogStorage.ts"

@@ -14,8 +14,8 @@ import * as FiberSet from "effect/FiberSet"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
-import { Database } from "../../database/Database.ts"
-import { systemPrefix } from "../../database/internal/systemCollections.ts"
+import { Database } from "../../database/node/Database.ts"
+import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
 import * as Tally from "../pure/Tally.ts"
 
 export const collection = `${systemPrefix}limits`

@@ -17,17 +17,17 @@ import { WrittenV2 } from "@distri/store/command/Result"
 import { ZeroCopyBytes } from "../../rpc/codec/CompactCodec.ts"
 import * as Service from "../../rpc/Service.ts"
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
-import { WriteError } from "../DatabaseError.ts"
-import * as JsonApi from "../internal/jsonApi.ts"
-import { checkLanguage } from "../internal/language.ts"
+import { WriteError } from "./DatabaseError.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
+import { checkLanguage } from "./internal/language.ts"
 import {
   languageOfPreview,
   PreviewReply,
   PreviewRequest,
   Reservation
-} from "../internal/transaction/protocol.ts"
-import { writeOptions } from "../internal/writeSchemas.ts"
-import { packed } from "../Packed.ts"
+} from "./internal/transaction/protocol.ts"
+import { writeOptions } from "./internal/writeSchemas.ts"
+import { packed } from "./Packed.ts"
 
 /**
  * A request of a transaction mostly waits for other transactions to finish. The concurrency is high, so that

@@ -22,18 +22,18 @@ import * as Language from "@distri/store/command/Language"
 import { Found, Written } from "@distri/store/command/Result"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
-import { DescribeError, WriteError } from "../DatabaseError.ts"
-import { BuildStatus, Description } from "../Documents.ts"
-import { checkLanguage, requiredLanguage } from "../internal/language.ts"
-import { writeOptions } from "../internal/writeSchemas.ts"
-import { packed } from "../Packed.ts"
-import * as JsonApi from "../internal/jsonApi.ts"
+import { DescribeError, WriteError } from "./DatabaseError.ts"
+import { BuildStatus, Description } from "./Documents.ts"
+import { checkLanguage, requiredLanguage } from "./internal/language.ts"
+import { writeOptions } from "./internal/writeSchemas.ts"
+import { packed } from "./Packed.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
 import {
   consistencyFields,
   pageFields,
   PageReply,
   readServiceOptions
-} from "../internal/readSchemas.ts"
+} from "./internal/readSchemas.ts"
 import { ZeroCopyBytes } from "../../rpc/codec/CompactCodec.ts"
 import * as Service from "../../rpc/Service.ts"
 

@@ -16,16 +16,16 @@ import { Aggregation } from "@distri/store/query/Aggregation"
 import { Explained, Query } from "@distri/store/query/Query"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Service from "../../rpc/Service.ts"
-import { ReadError, WatchError } from "../DatabaseError.ts"
-import * as JsonApi from "../internal/jsonApi.ts"
+import { ReadError, WatchError } from "./DatabaseError.ts"
+import * as JsonApi from "./internal/jsonApi.ts"
 import {
   consistencyFields,
   pageFields,
   PageReply,
   readServiceOptions
-} from "../internal/readSchemas.ts"
-import { packed } from "../Packed.ts"
-import { Watch2, WatchText } from "../WatchService.ts"
+} from "./internal/readSchemas.ts"
+import { packed } from "./Packed.ts"
+import { Watch2, WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
 

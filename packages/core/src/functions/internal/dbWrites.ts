@@ -1,15 +1,15 @@
 /** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
 import * as Effect from "effect/Effect"
-import type { Any, DocumentSchema } from "../../database/Collection.ts"
-import type { DocumentCodec } from "../../database/internal/documentCodec.ts"
-import * as TypedOperations from "../../database/internal/typedOperations.ts"
+import type { Any, DocumentSchema } from "../../database/collection/Collection.ts"
+import type { DocumentCodec } from "../../database/collection/internal/documentCodec.ts"
+import * as TypedOperations from "../../database/collection/internal/typedOperations.ts"
 import {
   dieWith,
   guard,
   ofAdd,
   ofMutation,
   type Tables
-} from "../../database/internal/writeOptions.ts"
+} from "../../database/collection/internal/writeOptions.ts"
 import { type DbOperation, DbWrite, type DbWrites } from "../DbWrite.ts"
 
 const guardWrites = guard(

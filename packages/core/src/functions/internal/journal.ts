@@ -6,7 +6,7 @@
  */
 import type { Batch, SingleOperation } from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
-import { eventsCollection } from "../../database/internal/systemCollections.ts"
+import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 
 /** `position` is the number of writes that the read has seen. */
 export type RecordedRead = NonNullable<(typeof Batch.Type)["reads"]>[number]

@@ -16,7 +16,7 @@ import type { Written } from "@distri/store/command/Result"
 import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { systemPrefix } from "../../database/internal/systemCollections.ts"
+import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
 import type { CallId, Outcome, Status } from "./outcomes.ts"
 
 const collection = `${systemPrefix}outcomes`

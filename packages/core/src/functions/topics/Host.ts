@@ -3,7 +3,7 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { SingleOperation } from "@distri/store/command/Command"
-import { Database } from "../../database/Database.ts"
+import { Database } from "../../database/node/Database.ts"
 
 export type Host = Effect.Success<ReturnType<typeof make>>
 

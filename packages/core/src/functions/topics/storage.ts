@@ -14,8 +14,8 @@ import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { date } from "@distri/store/value/Compare"
 import * as Work from "@distri/store/Work"
-import * as Collection from "../../database/Collection.ts"
-import { eventsCollection, systemPrefix } from "../../database/internal/systemCollections.ts"
+import * as Collection from "../../database/collection/Collection.ts"
+import { eventsCollection, systemPrefix } from "../../database/node/internal/systemCollections.ts"
 import { compare, type Consumer, type Position } from "../pure/Consumer.ts"
 
 export class Events extends Collection.make(eventsCollection, {

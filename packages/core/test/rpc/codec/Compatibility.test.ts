@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import { compare } from "../../../src/rpc/codec/Compatibility.ts"
-import { DatabaseServices } from "../../../src/database/DatabaseServices.ts"
+import { DatabaseServices } from "../../../src/database/node/DatabaseServices.ts"
 import * as Service from "../../../src/rpc/Service.ts"
 import * as Shape from "../../../src/rpc/codec/Shape.ts"
 

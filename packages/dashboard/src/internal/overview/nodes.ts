@@ -2,7 +2,7 @@
 import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
-import type { IndexStats } from "@distri/core/database/IndexStats"
+import type { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { duration } from "../../page/format.ts"

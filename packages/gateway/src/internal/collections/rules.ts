@@ -4,7 +4,7 @@
  *
  * The gateway's schema is the whole collection to a user: stored fields that it lacks are *hidden*.
  */
-import type * as Collection from "@distri/core/database/Collection"
+import type * as Collection from "@distri/core/database/collection/Collection"
 import { operatorNames, type UpdateDocument } from "@distri/store/command/Command"
 import {
   BatchRefused,

@@ -4,9 +4,9 @@
  * and `undecodable` have no event id.
  */
 import type { Client } from "@distri/core/client/Client"
-import { type ChangeEvent, ResumeToken } from "@distri/core/database/Documents"
-import { WatchedChange } from "@distri/core/database/WatchPoll"
-import { serviceFor } from "@distri/core/database/WatchService"
+import { type ChangeEvent, ResumeToken } from "@distri/core/database/protocol/Documents"
+import { WatchedChange } from "@distri/core/database/protocol/WatchPoll"
+import { serviceFor } from "@distri/core/database/protocol/WatchService"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"

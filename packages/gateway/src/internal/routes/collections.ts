@@ -1,8 +1,8 @@
 /** Serves the documents of a collection under `/collections/NAME`. A document's `ETag` is its revision. */
 import type { CallError } from "@distri/core/client/CallError"
 import type { Client } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/Collection"
-import { Consistency } from "@distri/core/database/Documents"
+import type * as Collection from "@distri/core/database/collection/Collection"
+import { Consistency } from "@distri/core/database/protocol/Documents"
 import { pageMax } from "@distri/store/command/Limits"
 import { DocumentNotFound } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"

@@ -3,8 +3,8 @@
  * schema, because code in a browser cannot be trusted to have used it.
  */
 import type { CallOptions, Client } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/Collection"
-import { previewServiceFor } from "@distri/core/database/DatabaseServicesV2"
+import type * as Collection from "@distri/core/database/collection/Collection"
+import { previewServiceFor } from "@distri/core/database/node/DatabaseServicesV2"
 import {
   type Batch,
   type Operation,

@@ -6,22 +6,22 @@
  */
 import { UnknownOutcome } from "@distri/core/client/CallError"
 import type { CallOptions, Client } from "@distri/core/client/Client"
-import { WriteError } from "@distri/core/database/DatabaseError"
+import { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import {
   DatabaseServices,
   Execute,
   ExecuteAll,
   ListBuilds,
   OpenSession
-} from "@distri/core/database/DatabaseServices"
+} from "@distri/core/database/node/DatabaseServices"
 import {
   DatabaseServicesV2,
   type Preview,
   Reserve,
   servicesByLanguage
-} from "@distri/core/database/DatabaseServicesV2"
-import { Aggregate, Aggregate2 } from "@distri/core/database/QueryServices"
-import { watchServices } from "@distri/core/database/WatchService"
+} from "@distri/core/database/node/DatabaseServicesV2"
+import { Aggregate, Aggregate2 } from "@distri/core/database/node/QueryServices"
+import { watchServices } from "@distri/core/database/protocol/WatchService"
 import { NotAuthorized } from "@distri/core/rpc/RpcError"
 import * as Service from "@distri/core/rpc/Service"
 import * as CommandCodec from "@distri/store/command/CommandCodec"

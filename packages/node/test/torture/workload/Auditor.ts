@@ -3,7 +3,7 @@
  * deleted.
  */
 import type { Client } from "@distri/core/client/Client"
-import { GetDocument } from "@distri/core/database/DatabaseServices"
+import { GetDocument } from "@distri/core/database/node/DatabaseServices"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"

@@ -1,0 +1,117 @@
+/**
+ * Executes the writes that have a validator (`validators.ts`), outside a transaction.
+ *
+ * A validator is application code that checks the documents that an update produces. The writer gets those
+ * documents from a preview (a dry run). The commit carries the preview's hash, and the store refuses it with
+ * a conflict if the outcome has changed since.
+ */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Hash from "effect/Hash"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
+import type { UserOperation } from "@distri/store/command/Command"
+import { Refusal } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import { conflict, isConflict } from "@distri/store/command/retries"
+import * as Validate from "@distri/store/command/validate"
+import { Overloaded } from "../../../../rpc/RpcError.ts"
+import type { WriteError } from "../../../protocol/DatabaseError.ts"
+import type { WriteOptions } from "../../../protocol/Documents.ts"
+import { TransactionTimedOut } from "../../../collection/Transaction.ts"
+import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
+import { tryReplace } from "../../../collection/internal/migration.ts"
+import { refuse } from "../../../protocol/internal/refusals.ts"
+import { withIds } from "../withIds.ts"
+import * as Attempts from "./attempts.ts"
+import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
+import {
+  findPendingUpgrades,
+  validate
+} from "../../../collection/internal/transaction/validators.ts"
+
+/**
+ * The number of striped locks. A write takes the lock of the first document that it updates (of the
+ * collection, if the update names no id), so that such writes run in turn instead of conflicting. The number
+ * also bounds the writes in flight.
+ */
+const lockCount = 128
+
+/**
+ * No preview has this hash, so a write that carries it cannot take effect. Such a write only asks the store
+ * for its verdict: the stored result of the write's idempotency key if there is one, otherwise the write's
+ * refusal, or else a conflict.
+ */
+const noMatchHash = 0
+
+const isRefusal = Schema.is(Refusal)
+
+/**
+ * Makes the function that executes such a write. Each attempt previews the write, validates the outcome, and
+ * commits with the preview's hash. Special cases:
+ *
+ * - A document has an earlier schema: the attempt upgrades it, and fails with a conflict to be retried.
+ * - The cloud's language has no previews: the write is committed without validation.
+ * - The outcome is invalid, but the write has an idempotency key: an earlier call with that key may have
+ *   succeeded, and then its stored result is returned.
+ */
+export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
+  const random = yield* SecureRandom.SecureRandom
+  const runAttempts = yield* Attempts.make(backend)
+  const locks: Array<Semaphore.Semaphore> = []
+
+  /** Runs an attempt up to its commit, and returns the function that commits. */
+  const prepare = Effect.fnUntraced(function* (
+    write: UserOperation,
+    idempotencyKey: string | undefined,
+    preview: Attempts.Preview<E>
+  ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
+    const makeCommit = (previewHash?: number) => (timeout: Duration.Duration) =>
+      backend.execute(
+        { ...write, ...(previewHash !== undefined && { previewed: previewHash }) },
+        { idempotencyKey, timeout }
+      )
+
+    const upgrades = yield* findPendingUpgrades(write, (read) =>
+      Effect.map(preview({ read }), ({ found }) => found)
+    )
+    yield* Effect.forEach(upgrades, (each) => tryReplace(backend.execute, each), {
+      concurrency: 100
+    })
+    if (upgrades.length > 0) return yield* refuse(conflict)
+
+    const outcome = yield* Effect.result(preview({ write }))
+    if (outcome._tag === "Failure") {
+      if (isLanguageTooOld(outcome.failure)) return makeCommit()
+      // The preview's refusal is not final: the write may be a retry, or a document may have expired.
+      return isRefusal(outcome.failure)
+        ? makeCommit(noMatchHash)
+        : yield* Effect.fail(outcome.failure)
+    }
+    const validation = yield* Effect.result(validate(write, outcome.success))
+    if (validation._tag === "Success") return makeCommit(outcome.success.hash)
+    if (idempotencyKey === undefined) return yield* validation.failure
+    return (timeout) =>
+      Effect.mapError(makeCommit(noMatchHash)(timeout), (error) =>
+        isConflict(error) ? validation.failure : error
+      )
+  })
+
+  return (write: UserOperation, { idempotencyKey, timeout }: WriteOptions = {}) =>
+    Effect.flatMap(withIds(random, write), (writeWithIds) => {
+      const refusal = Validate.check(writeWithIds)
+      if (refusal !== undefined) return refuse(refusal)
+      // Only updates have validators, and `keysOf` has a key for each update.
+      const lockKey = keysOf({ write })[0]!
+      const stripe = Math.abs(Hash.string(lockKey)) % lockCount
+      const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
+      return Effect.mapError(
+        runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), timeout, lock),
+        (error) =>
+          error instanceof TransactionTimedOut
+            ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
+            : error
+      )
+    })
+})

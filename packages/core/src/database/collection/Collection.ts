@@ -1,0 +1,296 @@
+/**
+ * A collection with a schema, defined once and used by nodes and clients alike.
+ *
+ * ```ts
+ * class Users extends Collection.make("users", {
+ *   document: Schema.Struct({
+ *     _id: Schema.String,
+ *     name: Schema.String,
+ *     age: Schema.Int,
+ *     joined: Schema.Date
+ *   }),
+ *   indexes: [{ name: "age", keys: ["age"] }]
+ * }) {}
+ *
+ * const users = Collection.over(documents, Users)
+ * ```
+ */
+import * as Arbitrary from "effect/Arbitrary"
+import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
+import * as Option from "effect/Option"
+import * as Record from "effect/Record"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import type { IndexSchema } from "@distri/store/command/Command"
+import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
+import type * as TextIndex from "@distri/store/text/TextIndex"
+import * as Canonical from "@distri/store/value/Canonical"
+import { normalize } from "@distri/store/value/Normal"
+import type { Fields } from "@distri/store/value/Value"
+import * as Checked from "../../Options.ts"
+import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
+import type { Documents } from "../protocol/Documents.ts"
+import { decoding } from "./internal/checkedDocuments.ts"
+import { make as makeClient } from "./internal/collectionClient.ts"
+import { pickDefined } from "../protocol/internal/pickDefined.ts"
+import { declaredFieldsOf } from "./internal/schemaFields.ts"
+import { indexFields } from "./internal/writeOptions.ts"
+import type { PathTo } from "./TypedPath.ts"
+
+/**
+ * The types that a field may be encoded as. Other Effect types need a schema that encodes to one of these:
+ * `DateTimeUtcFromDate` for a `DateTime.Utc`, `OptionFromOptionalKey` for an `Option`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Storable =
+  | null
+  | boolean
+  | number
+  | string
+  | Date
+  | Uint8Array
+  | ReadonlyArray<Storable>
+  | { readonly [field: string]: Storable | undefined }
+
+/**
+ * The schema of a collection's documents. It must not require Effect services. `_id` may have a brand and
+ * checks, but no transformation.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type DocumentSchema = Schema.Codec<
+  { readonly _id: string },
+  { readonly _id: string; readonly [field: string]: Storable | undefined }
+>
+
+/**
+ * An index on one to four paths of the encoded document. With `unique`, no two documents may have the same
+ * values at these paths; documents that lack all of the paths are exempt.
+ *
+ * For text search, the key `<path>.$folded` speeds up `$startsWith`, and `<path>.$suffixes` also `$contains`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface IndexOf<Encoded> {
+  readonly name: string
+  readonly keys: readonly [KeyOf<Encoded>, KeyOf<Encoded>?, KeyOf<Encoded>?, KeyOf<Encoded>?]
+  readonly unique?: boolean
+}
+
+type KeyOf<Encoded> = PathOf<Encoded> | `${PathOf<Encoded>}.${TextIndex.Kind}`
+
+/**
+ * @category models
+ * @since 0.1.0
+ */
+export interface Options<S extends DocumentSchema> {
+  readonly document: S & NeverUndefined<S["Encoded"]>
+  /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
+  readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
+  /**
+   * A date field. A document expires when the log time, which comes from the leader's clock, reaches that
+   * date.
+   */
+  readonly expires?: PathTo<S["Encoded"], Date | null>
+  /** A write beyond this many documents fails with `CollectionFull`. Default: only the database's limit. */
+  readonly documentsMax?: number
+  /** The most bytes of encoded documents and index entries. Default: only the database's limit. */
+  readonly bytesMax?: number
+  /** How to read documents of earlier schemas, oldest first; see `upgrade`. */
+  readonly upgrades?: ReadonlyArray<Upgrade>
+}
+
+/** The name, schema, indexes and limits of a collection. @category models @since 0.1.0 */
+export interface Definition<S extends DocumentSchema> {
+  readonly collection: string
+  readonly document: S
+  readonly indexes: ReadonlyArray<typeof IndexSchema.Type>
+  readonly expires?: string
+  readonly documentsMax?: number
+  readonly bytesMax?: number
+  readonly upgrades?: ReadonlyArray<Upgrade>
+}
+
+/** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
+export interface Collection<Name extends string, S extends DocumentSchema> extends Definition<S> {
+  new (_: never): {}
+  readonly collection: Name
+}
+
+/** @category models @since 0.1.0 */
+export type Any = Collection<string, DocumentSchema>
+
+/** A document of a collection. @category models @since 0.1.0 */
+export type Type<C extends Any> = C["document"]["Type"]
+
+/**
+ * A document as it is stored. Filters, sorts and updates refer to this form.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Encoded<C extends Any> = C["document"]["Encoded"]
+
+/** A filter on the documents of a collection. @category models */
+export type Filter<C extends Any> = FilterOf<Encoded<C>>
+
+/** @category models @since 0.1.0 */
+export type Client<C extends Any, E = never> = CollectionClient<C["document"], E>
+
+const checkOptions = Checked.checker<Options<DocumentSchema>>(
+  "Collection.make",
+  {
+    document: true,
+    indexes: Checked.list,
+    expires: Checked.text,
+    documentsMax: Checked.nonNegative,
+    bytesMax: Checked.nonNegative,
+    upgrades: Checked.list
+  },
+  {
+    synonyms: {
+      schema: "document",
+      indices: "indexes",
+      ttl: "expires",
+      expiry: "expires",
+      expiresAt: "expires",
+      expireAfter: "expires",
+      migrations: "upgrades",
+      unique: `write indexes: [{ name: "email", keys: ["email"], unique: true }]`
+    }
+  }
+)
+
+const checkIndex = Checked.checker<IndexOf<{}>>("an index", indexFields, {
+  synonyms: {
+    fields: "keys",
+    isUnique: "unique",
+    expireAfter: "use the option expires of the collection"
+  }
+})
+
+const checkDefaults = Checked.checker("Collection.over", decoding)
+
+/**
+ * Defines a collection. Nothing is created before `CollectionClient.create`.
+ *
+ * `name`: a letter, then up to 63 letters, digits, `_` or `-`.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const make = <const Name extends string, S extends DocumentSchema>(
+  name: Name,
+  options: Options<S>
+): Collection<Name, S> => {
+  checkOptions(options)
+  // JavaScript callers may omit `options`. `over` then reports the missing schema.
+  const { indexes: given, ...rest } = options ?? {}
+  const indexes = (given ?? []).map((index) => {
+    checkIndex(index)
+    return pickDefined(index, Object.keys(indexFields))
+  })
+  // A function, so that a class can extend it and inherit these fields as static members.
+  return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
+}
+
+/**
+ * Converts a stored document from one earlier schema to the next. If the document does not fit that earlier
+ * schema, returns it unchanged.
+ *
+ * @category models
+ */
+export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
+
+/**
+ * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
+ *
+ * A document that does not fit the collection's schema passes through each upgrade that it fits, in order.
+ * Its `_id` is kept. If `from` has a fixed set of fields, as a struct does, the top-level fields outside
+ * that set are kept too.
+ *
+ * @category constructors
+ */
+export const upgrade = <From extends DocumentSchema>(
+  from: From,
+  convert: (document: From["Type"]) => { readonly [field: string]: Storable | undefined }
+): Upgrade => {
+  const decode = Schema.decodeUnknownEffect(from)
+  const declared = declaredFieldsOf(from.ast)
+  return (stored) =>
+    Effect.match(decode(stored), {
+      onFailure: () => stored,
+      onSuccess: (document) => {
+        const undeclared = Record.filter(stored, (_, name) => declared?.has(name) === false)
+        return normalize({ ...undeclared, ...convert(document), _id: document["_id"] } as Fields)
+      }
+    })
+}
+
+/**
+ * Returns a typed client for the collection, on top of `Database.documents` (on a node) or
+ * `Client.documents`. Sends no request. `defaults` apply to every read and watch of that client.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const over = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  collection: Collection<string, S>,
+  defaults?: DecodeOptions
+): CollectionClient<S, E> => {
+  const { collection: name, document } = collection
+  if (name === undefined || !Schema.isSchema(document))
+    throw new TypeError(
+      `a collection has a name and a schema: class Notes extends Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) }) {}. Without a schema, use documents`
+    )
+  checkDefaults(defaults)
+  return makeClient(documents, collection, defaults)
+}
+
+/**
+ * Generates documents for property tests, all of which can be stored.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const arbitrary = <S extends DocumentSchema>(
+  collection: Collection<string, S>
+): Arbitrary.Arbitrary<S["Type"]> => {
+  const encode = Schema.encodeUnknownOption(collection.document)
+  const decode = Schema.decodeUnknownOption(collection.document)
+  const generated = Arbitrary.all({
+    document: Arbitrary.schema(collection.document),
+    _id: Arbitrary.schema(Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(32)))
+  })
+  return Arbitrary.filterMap(generated, ({ _id, document }) => {
+    if (Option.exists(encode(document), isStorable)) return Result.succeed(document)
+    // Small generated documents have an empty _id. Give them a valid one instead of discarding them.
+    const withValidId = Option.map(encode(document), (fields) => ({ ...fields, _id }))
+    return Result.fromOption(
+      Option.flatMap(Option.filter(withValidId, isStorable), decode),
+      constVoid
+    )
+  })
+}
+
+const isStorable = ({ _id, ...fields }: { readonly _id: string }) =>
+  Canonical.isId(_id) && Canonical.of(fields)._tag === "Canonical"
+
+// `undefined` is not stored, so a required field with that value would be missing when read back.
+type NeverUndefined<Doc> = [RequiredKeysWithUndefined<Doc>] extends [never]
+  ? unknown
+  : {
+      readonly "use Schema.optional, since undefined cannot be stored": RequiredKeysWithUndefined<Doc>
+    }
+
+type RequiredKeysWithUndefined<Doc> = Doc extends unknown
+  ? {
+      [K in keyof Doc]-?: undefined extends Doc[K] ? ({} extends Pick<Doc, K> ? never : K) : never
+    }[keyof Doc]
+  : never

@@ -1,0 +1,242 @@
+/** The interface of a typed collection: reads, writes, watches and their options. */
+import type * as Effect from "effect/Effect"
+import type * as Option from "effect/Option"
+import type * as Stream from "effect/Stream"
+import type { Written } from "@distri/store/command/Result"
+import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
+import type { Explained } from "@distri/store/query/Query"
+import type { DocumentSchema } from "./Collection.ts"
+import type { AddAllFailed, DocumentDecodeError } from "./CollectionError.ts"
+import type { CollectionWrites } from "./CollectionWrites.ts"
+import type { ReadError, WatchError, WriteError } from "../protocol/DatabaseError.ts"
+import type {
+  ChangeEvent,
+  FollowOptions,
+  Found,
+  Page,
+  PageOptions,
+  ReadOptions,
+  ResumeToken,
+  WriteOptions
+} from "../protocol/Documents.ts"
+import type { TypedQueries } from "./TypedQueries.ts"
+
+export type { DeleteAllOptions, IfRevision, Operations, UpdateOptions } from "./CollectionWrites.ts"
+export type { Changes } from "./TypedUpdate.ts"
+
+/**
+ * A document to add. As in the schema's constructor, fields with a default may be omitted. If `_id` is
+ * omitted, the document gets a new ULID.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type NewDocument<S extends DocumentSchema> = WithoutId<S["~type.make.in"]> & {
+  readonly _id?: S["Type"]["_id"]
+}
+
+/** A document for `replace`: like `NewDocument`, but `_id` is required. @category models @since 0.1.0 */
+export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
+  readonly _id: S["Type"]["_id"]
+}
+
+/**
+ * A query on the stored fields, that is, on the encoded side of the schema.
+ *
+ * - `filter`: default all.
+ * - `sort`: paths, each `1` (ascending) or `-1`; `_id` breaks ties. Default by `_id`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface QueryOf<Encoded> {
+  readonly filter?: FilterOf<Encoded>
+  readonly sort?: ReadonlyArray<readonly [path: PathOf<Encoded>, direction: 1 | -1]>
+}
+
+/**
+ * What a read or watch does about a stored document that does not fit the schema.
+ *
+ * - `skip`: leaves it out, and logs a warning that names it.
+ * - a function: leaves it out, and runs the function's effect instead of the warning.
+ * - `fail`: fails with `DocumentDecodeError`. Use it if a skipped document must not be mistaken for a missing
+ *   one.
+ *
+ * @category models
+ */
+export type OnUndecodable =
+  | "skip"
+  | "fail"
+  | ((error: DocumentDecodeError) => Effect.Effect<unknown>)
+
+/** @category models */
+export interface DecodedPage<D> extends Page<D> {
+  /** The documents of this page that do not fit the schema; absent if all fit. They count towards `limit`. */
+  readonly undecodable?: ReadonlyArray<DocumentDecodeError>
+}
+
+/** @category models */
+export interface DecodeOptions {
+  /** Default: the `onUndecodable` that was passed to `Collection.over`, else `skip`. */
+  readonly onUndecodable?: OnUndecodable | undefined
+}
+
+/** @category models @since 0.1.0 */
+export interface WatchOptions<Encoded> extends DecodeOptions, FollowOptions {
+  /** Default: all documents. */
+  readonly filter?: FilterOf<Encoded>
+  /**
+   * Where the watch begins.
+   *
+   * - `start`: the current documents, then a `ready` event, then changes, without a gap.
+   * - `now` (default): `ready`, then changes.
+   * - the `token` of an event: the changes after that event.
+   */
+  readonly from?: "start" | "now" | ResumeToken | undefined
+}
+
+/**
+ * A typed collection. `E` is the additional error type of the underlying `Documents`.
+ *
+ * Writes are validated and encoded with the schema first: an invalid value fails with `InvalidDocument` and
+ * its path before it reaches the log. Reads are decoded. If a stored document does not fit the schema,
+ * `get` fails with `DocumentDecodeError`; by default, other reads skip that document (see `OnUndecodable`).
+ *
+ * **Gotchas**
+ *
+ * A `Date` or `Uint8Array` in a document may be shared with this node's copy of the database. Do not mutate
+ * it.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface CollectionClient<S extends DocumentSchema, E = never>
+  extends CollectionWrites<S, E>, TypedQueries<S, E> {
+  /**
+   * Creates the collection and any missing indexes. Safe to repeat, even from several nodes at once. Never
+   * drops or changes anything. If the collection exists with a different `expires`, `documentsMax` or
+   * `bytesMax`, fails with `InvalidCommand`; if only indexes differ, with `IndexExists`. Either message lists
+   * every difference.
+   *
+   * Not atomic: after a failure, the next call creates what is still missing.
+   */
+  readonly create: Effect.Effect<void, WriteError | E>
+
+  /**
+   * Makes the stored definition equal to this one, atomically: sets `expires` and the limits, builds new and
+   * changed indexes, and drops the others. If the documents violate the new definition, nothing is changed.
+   *
+   * On a large collection, this and `create` build in the background, log the progress, and wait for the end
+   * (see `IndexBuilds.ts`).
+   */
+  readonly alter: Effect.Effect<Written, WriteError | E>
+
+  /**
+   * Rewrites the documents of earlier schemas (see `Collection.upgrade`) in the current one, while other
+   * writes go on. Emits the progress after each page. Safe to interrupt and to repeat.
+   */
+  readonly migrate: Stream.Stream<MigrationProgress, ReadError | WriteError | E>
+
+  /** Deletes the collection with all documents. Fails with `CollectionNotFound` if it does not exist. */
+  readonly drop: Effect.Effect<Written, WriteError | E>
+
+  /**
+   * Fails with `DuplicateKey` if the `_id`, or a key of a unique index, is already taken.
+   *
+   * A retry with the same `idempotencyKey` must produce the same document, or it fails with
+   * `IdempotencyKeyReused`. So pass a value for each field whose default varies, such as a timestamp or a
+   * random id. `_id` is the exception: it may still be omitted.
+   */
+  readonly add: (
+    document: NewDocument<S>,
+    options?: WriteOptions
+  ) => Effect.Effect<Added<S>, WriteError | E>
+
+  /**
+   * Adds documents in order and returns their count. All are validated first, then written in atomic
+   * batches of up to 100 documents and 512 KiB.
+   *
+   * The call as a whole is not atomic: `AddAllFailed` reports how many were added. A retry with the same
+   * `idempotencyKey` resumes after the failure and adds no document twice; as with `add`, defaults that
+   * vary need values. Each batch uses the key `<idempotencyKey>/<batch number>`, which must fit into 128
+   * bytes.
+   */
+  readonly addAll: (
+    documents: Iterable<NewDocument<S>>,
+    options?: WriteOptions
+  ) => Effect.Effect<number, AddAllFailed<E>>
+
+  /** The document and its revision, or none. */
+  readonly get: (
+    id: S["Type"]["_id"],
+    options?: ReadOptions
+  ) => Effect.Effect<Option.Option<Found<S["Type"]>>, ReadError | DocumentDecodeError | E>
+
+  /** Reads one page. Pass `next` as `cursor` for the next page. `undecodable` lists skipped documents. */
+  readonly read: {
+    (
+      query: QueryOf<S["Encoded"]>,
+      options: PageOptions & DecodeOptions & { readonly total: true }
+    ): Effect.Effect<
+      DecodedPage<S["Type"]> & { readonly total: number },
+      ReadError | DocumentDecodeError | E
+    >
+    (
+      query?: QueryOf<S["Encoded"]>,
+      options?: PageOptions & DecodeOptions
+    ): Effect.Effect<DecodedPage<S["Type"]>, ReadError | DocumentDecodeError | E>
+  }
+
+  /**
+   * Streams all matches, reading pages on demand; `limit` is the page size. With `mode: "snapshot"` all
+   * pages show one version of the database, and a consumer that is idle for 60 s gets `CursorExpired`.
+   */
+  readonly stream: (
+    query?: QueryOf<S["Encoded"]>,
+    options?: PageOptions & DecodeOptions
+  ) => Stream.Stream<Found<S["Type"]>, ReadError | DocumentDecodeError | E>
+
+  /** Counts the matching documents, or all documents if there is no filter. */
+  readonly count: (
+    filter?: FilterOf<S["Encoded"]>,
+    options?: ReadOptions
+  ) => Effect.Effect<number, ReadError | E>
+
+  /** Reports whether a query uses an index, and how many documents it examines. */
+  readonly explain: (
+    query?: QueryOf<S["Encoded"]>,
+    options?: ReadOptions
+  ) => Effect.Effect<Explained, ReadError | E>
+
+  /**
+   * Streams the collection's changes in log order. Ends only by failing.
+   *
+   * If the document of an event does not fit the schema, the watch by default skips the event (see
+   * `onUndecodable`), so the consumer keeps its previous copy. If that event is `left` (the document no
+   * longer matches), the watch delivers it without `after`. A `before` that does not fit is omitted.
+   *
+   * To continue after a `DocumentDecodeError`, pass its `resume` as `from`. An `initial` event has no token,
+   * so its error has no `resume`.
+   */
+  readonly watch: (
+    options?: WatchOptions<S["Encoded"]>
+  ) => Stream.Stream<ChangeEvent<S["Type"]>, WatchError | DocumentDecodeError | E>
+}
+
+/** @category models @since 0.1.0 */
+export interface Added<S extends DocumentSchema> extends Written {
+  readonly id: S["Type"]["_id"]
+}
+
+/** The progress of `migrate`, counted in documents. @category models */
+export interface MigrationProgress {
+  /** In the collection when the migration began. */
+  readonly total: number
+  readonly scanned: number
+  readonly rewritten: number
+  /** These fit no schema, and were left as they are. A warning names each. */
+  readonly undecodable: number
+}
+
+// Distributes over a union, which a plain `Omit` would collapse.
+type WithoutId<D> = D extends unknown ? Omit<D, "_id"> : never

@@ -1,0 +1,177 @@
+/** Implements `CollectionClient` on untyped `Documents`: encodes writes, decodes reads and events. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Stream from "effect/Stream"
+import type { Query } from "@distri/store/query/Query"
+import type { Fields } from "@distri/store/value/Value"
+import type { Definition, DocumentSchema } from "../Collection.ts"
+import type { Added, CollectionClient, DecodeOptions, OnUndecodable } from "../CollectionClient.ts"
+import { DocumentDecodeError } from "../CollectionError.ts"
+import type { ChangeEvent, Documents, Found, PageOptions } from "../../protocol/Documents.ts"
+import * as IndexBuilds from "../IndexBuilds.ts"
+import { addAll } from "./addAll.ts"
+import { checked, findInTyped } from "./checkedDocuments.ts"
+import * as CollectionWrites from "./collectionWrites.ts"
+import { create, storedDefinition } from "./createCollection.ts"
+import * as DocumentCodec from "./documentCodec.ts"
+import { migrate } from "./migration.ts"
+import * as TypedQueries from "./typedQueries.ts"
+
+export const make = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  definition: Definition<S>,
+  { onUndecodable: defaultPolicy = "skip" }: DecodeOptions = {}
+): CollectionClient<S, E> => {
+  type Client = CollectionClient<S, E>
+  const { collection } = definition
+  const codec = DocumentCodec.make(definition)
+  const writes = CollectionWrites.make(documents, definition, codec)
+  const { operations } = writes
+  const reportUndecodable = (errors: ReadonlyArray<DocumentDecodeError>, policy = defaultPolicy) =>
+    applyPolicy(policy, errors)
+
+  const read = Effect.fnUntraced(function* (
+    query?: Parameters<Client["read"]>[0],
+    options?: PageOptions & DecodeOptions
+  ) {
+    const page = yield* checked(findInTyped.read, query, options, () =>
+      readPage(documents, untypedQuery(collection, query), options)
+    )
+    const found: Array<Found<S["Type"]>> = []
+    const undecodable: Array<DocumentDecodeError> = []
+    for (const stored of page.found) {
+      const decoded = yield* Effect.result(codec.decode(stored))
+      if (decoded._tag === "Success") found.push(decoded.success)
+      else undecodable.push(decoded.failure)
+    }
+    if (undecodable.length === 0) return { ...page, found }
+    yield* reportUndecodable(undecodable, options?.onUndecodable)
+    return { ...page, found, undecodable }
+  })
+
+  return {
+    ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
+    ...writes,
+    create: create(documents, definition),
+    alter: Effect.suspend(() =>
+      IndexBuilds.run(documents, { _tag: "AlterCollection", ...storedDefinition(definition) })
+    ),
+    migrate: migrate(documents, codec),
+    drop: documents.execute({ _tag: "DeleteCollection", collection }),
+    // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
+    add: (document, options) =>
+      Effect.flatMap(operations.add(document), (operation) =>
+        documents.execute(operation, options)
+      ) as Effect.Effect<Added<S>, never>,
+    addAll: (all, options) => addAll(documents.execute, operations.add, all, options),
+    get: (id, options) =>
+      Effect.flatMap(documents.get(collection, id, options), (found) =>
+        Option.isNone(found) ? Effect.succeedNone : codec.decodeSome(found.value)
+      ),
+    read: read as Client["read"],
+    stream: (query, options) =>
+      Stream.paginate(options?.cursor, (cursor) =>
+        Effect.map(read(query, { ...options, cursor, total: false }), ({ found, next }) => [
+          found,
+          next === undefined ? Option.none() : Option.some<string | undefined>(next)
+        ])
+      ),
+    count: (filter, options) => documents.count(collection, asFilter(filter), options),
+    explain: (query, options) =>
+      checked(findInTyped.explain, query, options, () =>
+        documents.explain(untypedQuery(collection, query), options)
+      ),
+    watch: ({ filter, onUndecodable = defaultPolicy, ...options } = {}) =>
+      documents
+        .watch({ ...options, collection, filter: asFilter(filter) })
+        .pipe(
+          Stream.mapEffect(decodeOrReport(decodeEvent(codec), onUndecodable)),
+          Stream.filter(Predicate.isNotUndefined)
+        )
+  }
+}
+
+/** A `Documents` that was written for an earlier release ignores `total`. */
+const readPage = <E>(documents: Documents<E>, query: Query, options?: PageOptions) => {
+  const read = documents.read(query, options)
+  if (options?.total !== true) return read
+  return Effect.tap(read, ({ total }) =>
+    total === undefined ? TypedQueries.failUnsupported("total") : Effect.void
+  )
+}
+
+const loggedIdsMax = 10
+
+const warnSkipped = ([first, ...more]: ReadonlyArray<DocumentDecodeError>) => {
+  const ids = more
+    .slice(0, loggedIdsMax)
+    .map(({ id }) => `"${id}"`)
+    .join(", ")
+  const others =
+    more.length === 0
+      ? ""
+      : `\n${more.length} more on this page: ${ids}${more.length > loggedIdsMax ? ", ..." : ""}`
+  return Effect.logWarning(`skipped a document: ${first!.message}${others}`)
+}
+
+/** Applies the caller's `onUndecodable` policy to one or more decode errors. */
+const applyPolicy = (
+  policy: OnUndecodable,
+  errors: ReadonlyArray<DocumentDecodeError>
+): Effect.Effect<void, DocumentDecodeError> => {
+  if (policy === "fail") return Effect.fail(errors[0]!)
+  return policy === "skip"
+    ? warnSkipped(errors)
+    : Effect.forEach(errors, (error) => policy(error), { discard: true })
+}
+
+// TypeScript cannot compare the path types of a generic schema, so the cast goes through `unknown`.
+const asFilter = (filter: unknown) => filter as Fields | undefined
+
+const untypedQuery = (
+  collection: string,
+  { filter, sort }: { readonly filter?: unknown; readonly sort?: unknown } = {}
+): Query => ({
+  collection,
+  ...(filter === undefined ? {} : { filter: filter as Fields }),
+  ...(sort === undefined ? {} : { sort: sort as NonNullable<Query["sort"]> })
+})
+
+const decodeEvent = <D>(codec: DocumentCodec.DocumentCodec<D>) =>
+  Effect.fnUntraced(function* (event: ChangeEvent) {
+    if (event.kind === "ready") return event
+    if (event.kind === "initial") return { ...event, ...(yield* codec.decode(event)) }
+    const { after, before, ...rest } = event
+    const { token, version: rev } = event
+    const decodedAfter =
+      after === undefined
+        ? undefined
+        : yield* Effect.mapError(
+            codec.decode({ document: after, rev }),
+            (error) => new DocumentDecodeError({ ...error, resume: token })
+          )
+    // An undecodable `before` is omitted, so that the change that repairs a document is still delivered.
+    const decodedBefore =
+      before === undefined
+        ? undefined
+        : yield* Effect.option(codec.decode({ document: before, rev }))
+    return {
+      ...rest,
+      ...(decodedBefore?._tag === "Some" ? { before: decodedBefore.value.document } : {}),
+      ...(decodedAfter === undefined ? {} : { after: decodedAfter.document })
+    }
+  })
+
+/** Returns undefined for an event that is skipped. */
+const decodeOrReport =
+  <D>(decode: ReturnType<typeof decodeEvent<D>>, policy: OnUndecodable) =>
+  (event: ChangeEvent): Effect.Effect<ChangeEvent<D> | undefined, DocumentDecodeError> =>
+    Effect.catchTag(decode(event), "DocumentDecodeError", (error) => {
+      const reported = applyPolicy(policy, [error])
+      if (event.kind !== "left") return Effect.as(reported, undefined)
+      // `left` means that the document no longer matches the filter, which the consumer must still learn.
+      // Only `after` can fail decoding, so the event is delivered without it.
+      const { after: _, ...withoutAfter } = event
+      return Effect.andThen(reported, Effect.orDie(decode(withoutAfter)))
+    })

@@ -1,0 +1,79 @@
+/**
+ * Enforces the parts of a schema that only the application's code can check, such as `from <= to`.
+ *
+ * The writer previews an update (a dry run), validates the resulting documents, and commits the update on the
+ * condition that it still has the same outcome.
+ */
+import * as Effect from "effect/Effect"
+import {
+  Read,
+  type SingleOperation,
+  type Update,
+  type UpdateDocument,
+  type UserOperation
+} from "@distri/store/command/Command"
+import type { Preview } from "@distri/store/command/Result"
+import type { Found } from "../../../protocol/Documents.ts"
+import type { DocumentCodec } from "../documentCodec.ts"
+import { replacementOf } from "../migration.ts"
+import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
+
+type Validator = DocumentCodec<unknown>
+
+/** A symbol, so that the validator survives a spread of the operation but is not encoded with the command. */
+const validatorKey = Symbol("validator")
+
+export const withValidator = (update: Update, validator: Validator): Update =>
+  Object.assign({ [validatorKey]: validator }, update)
+
+export const validatorOf = (operation: object) =>
+  (operation as { [validatorKey]?: Validator })[validatorKey]
+
+export const hasValidator = (operation: UserOperation): boolean =>
+  operation._tag === "Batch"
+    ? operation.operations.some(hasValidator)
+    : validatorOf(operation) !== undefined
+
+const operationsOf = (operation: UserOperation) =>
+  operation._tag === "Batch" ? operation.operations : [operation]
+
+/** Validates each document that `operation` would write, if it has a validator for that collection. */
+export const validate = (operation: UserOperation, { written }: Preview) => {
+  const validators = operationsOf(operation).map(validatorOf)
+  return Effect.forEach(
+    written,
+    ({ collection, document }) =>
+      validators.find((each) => each?.collection === collection)?.check(document) ?? Effect.void,
+    { discard: true }
+  )
+}
+
+/** The read that selects the same documents as `update`. */
+export const selectionOf = (update: SingleOperation): Read => {
+  const read = pickDefined(update, Object.keys(Read.fields)) as Read
+  return "id" in update ? { ...read, filter: { _id: update.id } } : read
+}
+
+/**
+ * Finds the documents that `operation` would update and that are stored under an earlier schema. Returns the
+ * writes that upgrade them, which must run first because an update assumes the current schema.
+ */
+export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
+  operation: UserOperation,
+  find: (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
+) {
+  const replacements: Array<typeof UpdateDocument.Type> = []
+  for (const update of operationsOf(operation)) {
+    const validator = validatorOf(update)
+    if (validator?.hasUpgrades !== true) continue
+    for (const found of yield* find(selectionOf(update))) {
+      // Skip a document that fits no schema: the update may repair it.
+      const replacement = yield* Effect.orElseSucceed(
+        replacementOf(validator, found),
+        () => undefined
+      )
+      if (replacement !== undefined) replacements.push(replacement)
+    }
+  }
+  return replacements
+})

@@ -1,0 +1,150 @@
+/**
+ * Builds the operations of `@distri/store` for a typed collection's writes. Its schema encodes whole
+ * documents. Filters and update operands arrive in encoded form, and the schema only validates the operands.
+ * Callers first check the names of operators and options, with `writeOptions.ts`.
+ */
+import * as Clock from "effect/Clock"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
+import * as Language from "@distri/store/command/Language"
+import type { InvalidDocument } from "@distri/store/command/Refusal"
+import { checkFields } from "@distri/store/command/validate"
+import { elementsOf } from "@distri/store/update/arrayOperators"
+import { update as applyUpdate } from "@distri/store/update/Update"
+import { isObject } from "@distri/store/value/Compare"
+import type { Value } from "@distri/store/value/Value"
+import { parseDuration } from "../../../millisOf.ts"
+import type { Definition, DocumentSchema } from "../Collection.ts"
+import type { Operations } from "../CollectionWrites.ts"
+import { constraintsOf } from "./constraints.ts"
+import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
+import { pickDefined } from "../../protocol/internal/pickDefined.ts"
+import * as ReplaceDocument from "./replaceDocument.ts"
+import { declaredFieldsOf, toFieldUpdate, schemaAt } from "./schemaFields.ts"
+import { withValidator } from "./transaction/validators.ts"
+
+export const make = <S extends DocumentSchema>(
+  { collection, document: schema }: Definition<S>,
+  codec: DocumentCodec<S["Type"]>
+): Operations<S> => {
+  const declaredFields = declaredFieldsOf(schema.ast)
+  // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
+  const build = (_tag: string, fields: object, options: object | undefined) =>
+    ({ _tag, collection, ...fields, ...pickDefined(options, operationOptions) }) as never
+  const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
+
+  const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
+    withSchemaEnforced(build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options))
+  const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
+    Effect.succeed(build("DeleteDocuments", { filter }, options))
+
+  return {
+    add: (document) =>
+      Effect.map(codec.encodeNew(document), (fields) => ({
+        _tag: "AddDocument",
+        collection,
+        document: fields
+      })),
+    update: (id, changes, options) =>
+      withSchemaEnforced(build("UpdateDocument", { id, ...operatorsOf(changes) }, options)),
+    updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
+    updateAll,
+    replace: (document, options) =>
+      Effect.map(codec.encode(document), (encoded) => {
+        // If the schema lists its fields, change only those, so that the stored document keeps its others.
+        const changes =
+          declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, encoded)
+        return ReplaceDocument.buildOperation(collection, encoded, changes, options)
+      }),
+    delete: (id, options) =>
+      Effect.succeed(
+        build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))
+      ),
+    // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with
+    // a limit of 1. An empty `sort` keeps the default order, and marks the command as language 2.
+    deleteOne: (filter, options) =>
+      deleteAll(filter, { ...options, sort: options?.sort ?? [], limit: 1 }),
+    deleteAll
+  }
+}
+
+/** The options that become fields of an operation. */
+const operationOptions = ["if", "ifRev", "upsert", "returning", "sort", "due", "limit", "cursor"]
+
+const operatorsOf = (changes: object): Operators => {
+  const operators: Operators = pickDefined(changes, operatorNames)
+  const { currentDate } = operators
+  return !isObject(currentDate)
+    ? operators
+    : { ...operators, currentDate: Record.map(currentDate, toMillis) }
+}
+
+/** Converts an offset of `currentDate` to milliseconds if it is a duration. The store checks the rest. */
+const toMillis = (offset: Value): Value => {
+  const duration = parseDuration(offset)
+  if (duration === undefined) return offset
+  // Effect reads an object without amounts as zero.
+  return Duration.isZero(duration) && !isExplicitZero(offset) ? offset : Duration.toMillis(duration)
+}
+
+const isExplicitZero = (offset: unknown): boolean => {
+  if (typeof offset !== "object" || Duration.isDuration(offset)) return true
+  const amounts = Object.values(offset!)
+  return amounts.length > 0 && amounts.every((amount) => amount === 0)
+}
+
+/**
+ * Ensures that the updated documents fit the schema (WR5). This function checks the operands. For what
+ * depends on the stored document, it attaches constraints: filters that the store tests. If filters cannot
+ * express the check, it attaches a validator, which checks a dry run (`transaction/validators.ts`).
+ */
+const enforceSchema = Effect.fnUntraced(function* (
+  update: Update,
+  schema: DocumentSchema,
+  codec: DocumentCodec<unknown>
+): Effect.fn.Return<Update, InvalidDocument> {
+  // Pass a malformed update on: `Documents.execute` rejects it.
+  if (checkFields(update) !== undefined) return update
+  for (const [path, value] of Object.entries(update.set ?? {}))
+    yield* checkValue(schema, path, value)
+  if (update._tag === "UpdateDocument" && update.upsert === true) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const inserted = applyUpdate({ _id: update.id }, update, {
+      nowMs,
+      isInsert: true,
+      language: Language.latest
+    })
+    // If the update fails here, leave it to the store to reject it with the full error.
+    if (inserted._tag === "Updated") yield* codec.check(inserted.document)
+  }
+  const isUpsertByFilter = update._tag === "UpdateDocuments" && update.upsert === true
+  // Constraints assume that the stored document fits the current schema. One that still needs an upgrade (a
+  // migration on read) does not, and neither does the new document of an upsert by filter.
+  const constraints =
+    codec.hasUpgrades || isUpsertByFilter ? undefined : constraintsOf(schema.ast, update)
+  if (constraints === undefined) return withValidator(update, codec)
+  for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
+    const elements = operand === undefined ? [] : elementsOf(operand)
+    // The path of position 0 selects the schema of the array's elements.
+    if (Array.isArray(elements))
+      for (const element of elements) yield* checkValue(schema, `${path}.0`, element, `${path}[]`)
+  }
+  return constraints.length === 0 ? update : { ...update, constraints }
+})
+
+const checkValue = (
+  schema: DocumentSchema,
+  path: string,
+  value: unknown,
+  pathInError = path
+): Effect.Effect<unknown, InvalidDocument> => {
+  const field = schemaAt(schema.ast, path)
+  return field === undefined
+    ? Effect.void
+    : Effect.mapError(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
+        toInvalidDocument(issue, pathInError)
+      )
+}

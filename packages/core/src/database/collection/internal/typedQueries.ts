@@ -1,0 +1,76 @@
+/** Implements `aggregate`, `distinct` and `live` of a typed collection, on untyped `Documents`. */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Stream from "effect/Stream"
+import { InvalidQuery } from "@distri/store/command/Refusal"
+import type { Fields } from "@distri/store/value/Value"
+import type { DocumentSchema } from "../Collection.ts"
+import type { OnUndecodable } from "../CollectionClient.ts"
+import type { DocumentDecodeError } from "../CollectionError.ts"
+import type { Documents, Found } from "../../protocol/Documents.ts"
+import type { LiveResult } from "../../protocol/Queries.ts"
+import type { TypedQueries } from "../TypedQueries.ts"
+import type { DocumentCodec } from "./documentCodec.ts"
+
+/** Applies the `onUndecodable` policy to documents that do not match the schema. */
+type HandleUndecodable = (
+  errors: ReadonlyArray<DocumentDecodeError>,
+  policy: OnUndecodable | undefined
+) => Effect.Effect<void, DocumentDecodeError>
+
+// TypeScript cannot compare the path types of a generic schema, so queries and filters are typed as `object`.
+export const make = <S extends DocumentSchema, E>(
+  documents: Documents<E>,
+  collection: string,
+  codec: DocumentCodec<S["Type"]>,
+  handleUndecodable: HandleUndecodable
+): TypedQueries<S, E> => ({
+  aggregate: (aggregation: object, options) =>
+    (documents.aggregate?.({ ...aggregation, collection }, options) ??
+      failUnsupported("aggregate")) as Effect.Effect<never>,
+  distinct: (path, filter: object | undefined, options) =>
+    (documents.distinct?.(collection, path, filter as Fields, options) ??
+      failUnsupported("distinct")) as Effect.Effect<never>,
+  live: (query: object = {}, { onUndecodable, ...options } = {}) =>
+    documents
+      .live?.({ ...query, collection }, options)
+      .pipe(Stream.mapEffect(makeLiveDecoder(codec, handleUndecodable, onUndecodable))) ??
+    Stream.fromEffect(failUnsupported("live"))
+})
+
+/**
+ * Decodes a live query's results. An unchanged document is decoded once: it stays the same object, or, if it
+ * is undecodable, `policy` is applied to it only once.
+ */
+const makeLiveDecoder = <D>(
+  codec: DocumentCodec<D>,
+  handleUndecodable: HandleUndecodable,
+  policy?: OnUndecodable
+) => {
+  const cache = new WeakMap<Found, Result.Result<Found<D>, DocumentDecodeError>>()
+  return Effect.fnUntraced(function* (result: LiveResult) {
+    const found: Array<Found<D>> = []
+    const undecodable: Array<DocumentDecodeError> = []
+    const newlyUndecodable: Array<DocumentDecodeError> = []
+    for (const stored of result.found) {
+      let decoded = cache.get(stored)
+      if (decoded === undefined) {
+        decoded = yield* Effect.result(codec.decode(stored))
+        cache.set(stored, decoded)
+        if (Result.isFailure(decoded)) newlyUndecodable.push(decoded.failure)
+      }
+      if (Result.isSuccess(decoded)) found.push(decoded.success)
+      else undecodable.push(decoded.failure)
+    }
+    if (newlyUndecodable.length > 0) yield* handleUndecodable(newlyUndecodable, policy)
+    return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }
+  })
+}
+
+export const failUnsupported = (method: string) =>
+  Effect.fail(
+    new InvalidQuery({
+      path: "",
+      issue: `the Documents given to Collection.over do not implement ${method}; pass Client.documents or Database.documents`
+    })
+  )

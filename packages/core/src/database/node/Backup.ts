@@ -1,0 +1,302 @@
+/**
+ * Reads a backup, or makes one from the data folder of a stopped node, and restores its collections into a
+ * running cloud. See `docs/operating/backup.md`.
+ *
+ * A backup is a snapshot of the database, in the format that nodes send each other. The service `TakeBackup`
+ * and `Database.backup` produce one. The option `restore` of `CloudNode` bootstraps a new cloud from one.
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { applyBatch } from "@distri/store/apply/apply"
+import type { CreateCollection } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import { forgetMax } from "@distri/store/command/Limits"
+import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import * as Base from "@distri/store/state/Base"
+import { definitionOf } from "@distri/store/state/Builds"
+import { digest } from "@distri/store/state/Digest"
+import { empty, type State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
+import type { Document } from "@distri/store/value/Value"
+import { toLogEntry } from "../../log/raft/internal/committedEntries.ts"
+import { Disk } from "../../log/storage/Disk.ts"
+import { inspectFolder } from "../../log/storage/Recovery.ts"
+import * as Options from "../../Options.ts"
+import * as Sha256 from "../../sha256.ts"
+import { bulkLoad, type LoadOptions, loadOptions } from "../caller/BulkLoad.ts"
+import type { Documents } from "../protocol/Documents.ts"
+import { decodeAll } from "./internal/replica.ts"
+import * as Snapshots from "./internal/snapshots.ts"
+import { isSystemCollection } from "./internal/systemCollections.ts"
+
+/**
+ * A backup cannot be read or restored, and nothing was changed. `issue` has the cause and the fix.
+ *
+ * @category errors
+ * @since 0.1.0
+ */
+export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
+  issue: Schema.String
+}) {
+  override get message() {
+    return this.issue
+  }
+}
+
+type Definition = Omit<typeof CreateCollection.Type, "_tag" | "collection">
+
+/** @category models @since 0.1.0 */
+export interface Collection<E = never> {
+  readonly name: string
+  readonly definition: Definition
+  readonly count: number
+  /** In the order of their ids. */
+  readonly documents: Stream.Stream<Document, E>
+}
+
+/** What a verified backup holds. @category models @since 0.1.0 */
+export interface Summary {
+  /** The name of the cloud that it was taken from. */
+  readonly cluster: string
+  readonly version: LogIndex
+  /** The timestamp of its last log entry, in ms since 1970. */
+  readonly time: number
+  /** The hash of the database's state at `version`, as the service `Stats` reports it. */
+  readonly digest: string
+  /** All collections except the system collections. */
+  readonly collections: ReadonlyArray<Omit<Collection, "documents">>
+}
+
+/** A verified backup, in memory. @category models @since 0.1.0 */
+export interface Backup extends Summary {
+  readonly collections: ReadonlyArray<Collection>
+  /** The backup, encoded as a file. */
+  readonly bytes: Stream.Stream<Uint8Array>
+  /** The database as a value of `@distri/store`. */
+  readonly state: State
+}
+
+/**
+ * Decodes a backup, and verifies its checksums and its digest. `source` names it in errors. `checkMemory` gets the
+ * bytes of heap that the backup takes so far, and may fail before it has filled the heap.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const read = Effect.fnUntraced(function* <E, R, E2 = never>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source = "the input",
+  checkMemory: (bytes: number) => Effect.Effect<void, E2> = () => Effect.void
+): Effect.fn.Return<Backup, BackupError | E | E2, R> {
+  const decoder = Snapshot.makeDecoder(Sha256.make)
+  const afterChunk = Effect.andThen(Effect.yieldNow, () => checkMemory(decoder.footprint()))
+  const { header, state } = yield* decode(bytes, source, decoder, afterChunk)
+  return fromState(state, header.cluster)
+})
+
+/**
+ * Like `read`, but keeps no documents, so the backup may be larger than the memory.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const verify = <E, R>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source = "the input"
+): Effect.Effect<Summary, BackupError | E, R> =>
+  Effect.map(
+    Effect.suspend(() => decode(bytes, source, Snapshot.makeVerifier(Sha256.make))),
+    summaryOf
+  )
+
+/** Runs `bytes` through the decoder, and calls `afterChunk` between them. @internal */
+export const decode = Effect.fnUntraced(function* <
+  A extends Snapshot.Loaded | Snapshot.Verified,
+  E,
+  R,
+  E2 = never
+>(
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  source: string,
+  decoder: Snapshot.Decoder<A>,
+  afterChunk: Effect.Effect<void, E2> = Effect.yieldNow
+): Effect.fn.Return<A, BackupError | E | E2, R> {
+  yield* Stream.runForEachWhile(bytes, (chunk) =>
+    decoder.push(chunk) === undefined ? Effect.as(afterChunk, true) : Effect.succeed(false)
+  )
+  const decoded = decoder.finish()
+  if (decoded._tag !== "SnapshotRefused") return decoded
+  return yield* new BackupError({
+    issue: `${source} is not a readable backup (${decoded.where}: ${decoded.issue}); use a complete, uncompressed file from "distri backup", and a release at least as new as the cloud's`
+  })
+})
+
+/** @internal */
+export const summaryOf = ({
+  digest,
+  header,
+  state
+}: Pick<Snapshot.Verified, "digest" | "state"> & {
+  readonly header: { readonly cluster: string }
+}): Summary => ({
+  cluster: header.cluster,
+  version: state.index,
+  time: state.time,
+  digest,
+  collections: Array.from(Tree.entries(state.collections), ([name, collection]) => {
+    const { indexes, options } = definitionOf(collection)
+    return { name, definition: { ...options, indexes }, count: Base.size(collection) }
+  }).filter(({ name }) => !isSystemCollection(name))
+})
+
+const fromState = (state: State, cluster: string): Backup => {
+  const summary = summaryOf({ digest: digest(state), header: { cluster }, state })
+  const documentsOf = (name: string) =>
+    Stream.suspend(() =>
+      Stream.fromIterable(Tree.entries(Tree.get(state.collections, name)!.documents))
+    ).pipe(Stream.map(([, { document }]) => document))
+  return {
+    ...summary,
+    collections: summary.collections.map((each) => ({
+      ...each,
+      documents: documentsOf(each.name)
+    })),
+    // The format requires `term` and `members`, but a restore does not read them.
+    bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
+    state
+  }
+}
+
+/**
+ * The commands with which a cloud that starts from a backup ends the sessions of the original cloud (BK4).
+ * Idempotency keys stay (`keysBefore: 0`), because the writes that they stand for are in the backup. One
+ * command deletes about `forgetMax` sessions and results.
+ */
+export const expireAllSessions = ({
+  language,
+  sessions,
+  time
+}: State): ReadonlyArray<Uint8Array> => {
+  let sessionsAndResults = 0
+  for (const [, { results }] of Tree.entries(sessions)) sessionsAndResults += 1 + results.size
+  return Array.from({ length: Math.ceil(sessionsAndResults / forgetMax) }, () =>
+    CommandCodec.encode({
+      language,
+      sender: { _tag: "System" },
+      operation: { _tag: "ExpireSessions", sessionsBefore: time, keysBefore: 0 as LogTime }
+    })
+  )
+}
+
+/**
+ * Opens the data folder of a stopped node, without changing its log, and locks it until the scope closes.
+ *
+ * `term` and `version` are those of the last entry: to find the newest of several folders with the same
+ * `log` id, compare their terms, then their versions. `backup` replays all entries, including those after the
+ * commit index `committed`, because the leader may have acknowledged them without this node learning of it.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const openFolder = Effect.fnUntraced(function* (directory: string) {
+  const folderOrIssue = yield* inspectFolder({ disk: yield* Disk, directory })
+  if (typeof folderOrIssue === "string")
+    return yield* new BackupError({ issue: `${directory} ${folderOrIssue}` })
+  const { cluster, log, node, restored: raftState, snapshot: snapshotBytes } = folderOrIssue
+  const { entries, hardState, snapshot } = raftState
+  const last = entries.at(-1) ?? snapshot
+  const backup = Effect.gen(function* () {
+    // An empty `reference` means that the snapshot has no data.
+    const snapshotState =
+      snapshot.reference === ""
+        ? { ...empty, index: snapshot.index as LogIndex }
+        : (yield* read(snapshotBytes, `the snapshot in ${directory}`)).state
+    const { issue, supported: decodedEntries } = decodeAll(
+      entries
+        .filter(({ index }) => index > snapshotState.index)
+        .map((entry) => toLogEntry(entry, entry.index))
+    )
+    if (issue !== undefined)
+      return yield* new BackupError({ issue: `${directory}: ${issue}; use a newer release` })
+    return fromState(applyBatch(snapshotState, decodedEntries).state, cluster)
+  })
+  return { node, log, term: last.term, version: last.index, committed: hardState.commit, backup }
+})
+
+/** @category models @since 0.1.0 */
+export interface RestoreOptions extends LoadOptions {
+  /** Deletes each collection first, so that it ends up exactly as in the backup. Default false. */
+  readonly drop?: boolean | undefined
+}
+
+const checkRestoreOptions = Options.checker<RestoreOptions>(
+  "Backup.restore",
+  { ...loadOptions, drop: Options.boolean },
+  { strict: true }
+)
+
+/**
+ * Writes collections of a backup into a running cloud. A missing collection is created with the definition in
+ * the backup; an existing one keeps its own. To restore under another name, pass `{ ...collection, name }`.
+ *
+ * With `onConflict: "fail"` and without `drop`, nothing is written if any of the collections has a document.
+ * The restore is not atomic; to continue an interrupted one, repeat it, with `keep` in place of `fail`.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const restore = Effect.fnUntraced(function* <E, E2 = never>(
+  target: Documents<E>,
+  collections: ReadonlyArray<Collection<E2>>,
+  options: RestoreOptions = {}
+) {
+  checkRestoreOptions(options)
+  const { drop = false, ...loading } = options
+  const onConflict = loading.onConflict ?? "fail"
+  if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
+  return yield* Effect.forEach(
+    collections,
+    Effect.fnUntraced(function* ({ definition, documents, name }) {
+      const created = yield* createCollection(target, name, definition, drop)
+      return { collection: name, created, ...(yield* bulkLoad(target, name, documents, loading)) }
+    })
+  )
+})
+
+const requireEmpty = Effect.fnUntraced(function* <E>(
+  target: Documents<E>,
+  collections: Summary["collections"]
+) {
+  const nonEmpty = yield* Effect.filter(collections, ({ name }) =>
+    target.count(name).pipe(
+      Effect.map((count) => count > 0),
+      Effect.catchIf(Schema.is(CollectionNotFound), () => Effect.succeed(false))
+    )
+  )
+  if (nonEmpty.length > 0)
+    return yield* new BackupError({
+      issue: `the cloud already has documents in ${nonEmpty.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
+    })
+})
+
+/** Returns false if the collection exists and stays. Dropping and creating are one atomic write. */
+const createCollection = <E>(
+  { execute }: Documents<E>,
+  collection: string,
+  definition: Definition,
+  drop: boolean
+) => {
+  const creation = { _tag: "CreateCollection", collection, ...definition } as const
+  const dropAndCreate = [{ _tag: "DeleteCollection", collection }, creation] as const
+  return execute(creation).pipe(
+    Effect.as(true),
+    Effect.catchIf(Schema.is(CollectionExists), () =>
+      drop
+        ? Effect.as(execute({ _tag: "Batch", operations: dropAndCreate }), true)
+        : Effect.succeed(false)
+    )
+  )
+}

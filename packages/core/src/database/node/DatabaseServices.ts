@@ -1,0 +1,129 @@
+/** The group of all RPC services of the database, with their handlers. Clients import only `protocol/`. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import type { UserOperation } from "@distri/store/command/Command"
+import type { Found } from "@distri/store/command/Result"
+import { Database } from "./Database.ts"
+import { DatabaseServicesV2 } from "../protocol/DatabaseServicesV2.ts"
+import {
+  AddDocument,
+  CountDocuments,
+  CreateCollection,
+  DeleteCollection,
+  DeleteDocument,
+  DescribeCollection,
+  Execute,
+  ExecuteAll,
+  ExplainQuery,
+  GetDocument,
+  GetDocuments,
+  ListBuilds,
+  OpenSession,
+  ReadCollection,
+  UpdateDocument
+} from "../protocol/DocumentServices.ts"
+import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
+import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
+import { hideSystemCollections } from "./internal/systemCollections.ts"
+import { makeWriteHandlers } from "./internal/writeHandlers.ts"
+import type { Principal } from "../../rpc/Access.ts"
+import * as JsonApi from "../protocol/internal/jsonApi.ts"
+import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
+import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import { QueryServices } from "../protocol/QueryServices.ts"
+import { Watch } from "../protocol/WatchService.ts"
+
+export * from "../protocol/DocumentServices.ts"
+export { isWrite } from "../protocol/serviceNames.ts"
+
+/**
+ * @category protocols
+ * @since 0.1.0
+ */
+export class DatabaseServices extends RpcGroup.make(
+  CreateCollection,
+  DeleteCollection,
+  AddDocument,
+  UpdateDocument,
+  DeleteDocument,
+  OpenSession,
+  Execute,
+  ExecuteAll,
+  ReadCollection,
+  GetDocument,
+  GetDocuments,
+  CountDocuments,
+  ExplainQuery,
+  DescribeCollection,
+  ListBuilds,
+  Watch
+).merge(QueryServices, DatabaseServicesV2) {
+  /** Serves this node's database. */
+  static readonly layer = DatabaseServices.toLayer(
+    Effect.gen(function* () {
+      const database = hideSystemCollections(yield* Database)
+      const { documents, getAll, getNow, poll: pollWatch } = database
+      const { execute, executeAll, openSession } = makeWriteHandlers(database)
+
+      const executeReturningId = (operation: UserOperation) =>
+        Effect.map(execute(operation), ({ id = "", version }) => ({ _id: id, version }))
+      return DatabaseServices.of({
+        ...makeHandlersV2(database),
+        ...(yield* makeQueryHandlers(database)),
+        CreateCollection: (payload) => execute({ _tag: "CreateCollection", ...payload }),
+        DeleteCollection: (payload) => execute({ _tag: "DeleteCollection", ...payload }),
+        AddDocument: (payload) => executeReturningId({ _tag: "AddDocument", ...payload }),
+        UpdateDocument: ({ collection, document }) =>
+          executeReturningId(JsonApi.upsertOperation(collection, document)),
+        DeleteDocument: (payload) => execute({ _tag: "DeleteDocuments", ...payload }),
+        OpenSession: openSession,
+        ExecuteAll: executeAll,
+        Execute: ({ operation }) => execute(operation),
+        ReadCollection: ({ query, ...options }) =>
+          serveRead(({ timeout }) => documents.read(query, { ...options, timeout })),
+        GetDocument: ({ collection, id, ...options }, { client }) => {
+          const request = Context.getOrUndefined(client.annotations, CurrentRequest)
+          // Fast path: `getNow` answers synchronously, unless the read has to wait.
+          const immediate = request && getNow?.(collection, id, options, request)
+          if (immediate !== undefined) return Effect.mapEager(immediate, toGetDocumentReply)
+          return Effect.map(
+            serveRead(({ timeout }) => documents.get(collection, id, { ...options, timeout })),
+            toGetDocumentReply
+          )
+        },
+        "distri/GetDocuments": ({ collection, ids, ...options }) =>
+          serveRead(({ timeout }) => getAll(collection, ids, { ...options, timeout })),
+        CountDocuments: ({ collection, filter, ...options }) =>
+          serveRead(({ timeout }) => documents.count(collection, filter, { ...options, timeout })),
+        ExplainQuery: ({ query, ...options }) =>
+          serveRead(({ timeout }) => documents.explain(query, { ...options, timeout })),
+        // These two are optional in `Documents`, but `hideSystemCollections` always defines them.
+        "distri/DescribeCollection": ({ collection }) =>
+          serveRead((options) => documents.describe!(collection, options)),
+        "distri/ListBuilds": (options) =>
+          serveRead(({ timeout }) => documents.builds!({ ...options, timeout })),
+        Watch: (request) =>
+          Effect.tapErrorTag(pollWatch(request), "Unavailable", redirectUnavailable)
+      })
+    })
+  )
+}
+
+/**
+ * Whether a caller may see the list of collections: true for nodes, and for callers that `mayCall` (the
+ * node's access check) allows to use `ReadCollection`.
+ *
+ * @category predicates
+ */
+export const maySeeCollections = (
+  mayCall: (service: string, caller: Principal) => boolean,
+  caller: Principal
+): boolean => caller.identity._tag === "Node" || mayCall(ReadCollection._tag, caller)
+
+const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
+  Option.isSome(found) ? { found: found.value } : {}
+
+/** @deprecated Use `maySeeCollections`. */
+export const knowsCollections = maySeeCollections

@@ -1,0 +1,56 @@
+/** What a node's database offers to the queries and mutations that run on it (`functions/`). */
+import type * as Effect from "effect/Effect"
+import type { Batch, CommitMutations, Sender } from "@distri/store/command/Command"
+import type { Written } from "@distri/store/command/Result"
+import type { State } from "@distri/store/state/State"
+import type { ExternalDocuments, Run } from "../../log/ExternalDocuments.ts"
+import type { Unavailable } from "../../log/ReplicatedLog.ts"
+import type { WriteError } from "../protocol/DatabaseError.ts"
+import type { GroupAt } from "./internal/aggregations.ts"
+import type { Pacer } from "../caller/internal/pacer.ts"
+import type { ReadConsistency } from "./internal/readConsistency.ts"
+import type { ChangeListener } from "./internal/replica.ts"
+import type { Observe } from "./internal/slowQueries.ts"
+import type { Reservation, TransactionHost } from "../protocol/internal/transaction/protocol.ts"
+
+export interface Commit {
+  /** Its writes have been validated. */
+  readonly operation: typeof Batch.Type | typeof CommitMutations.Type
+  readonly sender: Sender
+  /** Differs for each commit, because a log engine may drop an append whose id it has seen. */
+  readonly id: string
+  /** Whether a dry run of the writes made the database larger. If not, a full database accepts it. */
+  readonly grows: boolean
+  readonly timeoutMs: number
+}
+
+export interface FunctionHost {
+  /** Whether an engine keeps the documents. A read may then wait for a round trip, or fail. */
+  readonly isExternal: boolean
+  /** The latest applied state, which may be behind the leader's. */
+  readonly current: () => State
+  /** Calls `listener` with the current state, and then with each published state. */
+  readonly onState: (listener: (state: State) => void) => void
+  /** `listener` gets the changes of each entry, before the state that contains them is published. */
+  readonly onChanges: (listener: ChangeListener) => void
+  /** Asks the leader to delay no entry or commit index for this node, for a second (LM26). */
+  readonly hurry: () => void
+  readonly stateFor: ReadConsistency["stateFor"]
+  readonly stateNow: ReadConsistency["stateNow"]
+  /** A state with every write that was acknowledged before this began to run. Gives up after 5 s. */
+  readonly latest: Effect.Effect<State, Unavailable>
+  readonly groupAt: GroupAt
+  /** For work that reads no documents. */
+  readonly pace: Pacer["run"]
+  /** For work that may read documents. Only an engine that keeps them lets it fail. */
+  readonly run: Run
+  /** Present if the states have no keys, because an engine keeps them. */
+  readonly recall: ExternalDocuments["recall"] | undefined
+  readonly observe: Observe
+  readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
+  /** Enables the language, unless a node does not support it. Gives up after 5 s. */
+  readonly enableLanguage: (language: number) => Effect.Effect<unknown, Unavailable>
+  readonly reserve: TransactionHost["reserve"]
+  /** `listener` gets each reservation that joins the queue of this node. */
+  readonly onReserve: (listener: (reservation: Reservation) => void) => void
+}

@@ -1,0 +1,94 @@
+/**
+ * Lets the leader propose the steps of the running builds (`store/apply/builds.ts`), one at a time.
+ *
+ * Every node applies every step, and no write meanwhile. So a step is short, and while others write, the leader
+ * rests after each for six times as long as it took.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Operation } from "@distri/store/command/Command"
+import * as Base from "@distri/store/state/Base"
+import * as Builds from "@distri/store/state/Builds"
+import type { RunningBuild, State } from "@distri/store/state/State"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import type { Limits } from "./limits.ts"
+import { proposeAsLeader } from "./proposeAsLeader.ts"
+import type { Replica } from "./replica.ts"
+
+/** Steps grow with the build, so that the first do not delay writes by much while their code is still cold. */
+const stepMin = 16
+const stepMax = 1024
+const restMaxMs = 500
+const idleMs = 250
+/** A build stops below the limits of the database, because it must not be the reason why a write is refused. */
+const utilizationMax = 0.98
+/** A full heap may only be garbage, so a build waits this long for room before it fails. */
+const roomWaitMs = 5000
+
+const noRoom =
+  "the database has no room for the new index; delete documents, raise databaseLimits, or give each node more memory, and run it again"
+
+/** Forks the loop into the scope. */
+export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits) {
+  const log = yield* ReplicatedLog
+  const propose = yield* proposeAsLeader(replica)
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const hasBuilds = Latch.makeUnsafe(false)
+  let roomAtMs = 0
+  replica.subscribe(({ builds }) => {
+    if (!builds.some(isRunning)) hasBuilds.closeUnsafe()
+    else if (!hasBuilds.isOpen()) {
+      roomAtMs = nowMs()
+      hasBuilds.openUnsafe()
+    }
+  })
+  // An engine that keeps the documents applies a step once, and no node stops reading meanwhile.
+  const restRatio = log.documents === undefined ? 6 : 0.5
+  let turn = 0
+  let lastIndex = 0
+
+  /** Returns how long to rest. */
+  const step = Effect.gen(function* () {
+    const leads = yield* log.leads
+    const state = replica.current()
+    const running = state.builds.filter(isRunning)
+    const build = running[turn++ % running.length]
+    const startMs = nowMs()
+    const isFull = leads && !hasRoom(state, limits)
+    if (!isFull) roomAtMs = startMs
+    if (!leads || build === undefined || (isFull && startMs - roomAtMs < roomWaitMs)) return idleMs
+    const index = yield* propose(isFull ? abortOf(build) : stepOf(build))
+    if (isFull) roomAtMs = nowMs()
+    const isAlone = index === build.id + 1 || index === lastIndex + 1
+    lastIndex = index
+    return isAlone ? 0 : Math.min(restRatio * (nowMs() - startMs), restMaxMs)
+  })
+
+  yield* hasBuilds.whenOpen(step).pipe(
+    // A step that was lost is not needed, and one that arrives late is just another step.
+    Effect.orElseSucceed(() => idleMs),
+    Effect.flatMap((restMs) => (restMs === 0 ? Effect.yieldNow : Effect.sleep(restMs))),
+    Effect.forever({ disableYield: true }),
+    Effect.forkScoped
+  )
+})
+
+const isRunning = (build: State["builds"][number]) => build._tag === "Running"
+
+const hasRoom = (state: State, { heap, maxBytes }: Limits) =>
+  Math.max((state.bytes + Builds.bytes(state)) / maxBytes, heap.utilization(state)) < utilizationMax
+
+const stepOf = ({ collection, partial }: RunningBuild): Operation => ({
+  _tag: "ContinueBuild",
+  collection,
+  limit: Math.min(Math.max(stepMin, Base.size(partial)), stepMax)
+})
+
+const abortOf = ({ collection, id }: RunningBuild): Operation => ({
+  _tag: "AbortBuild",
+  collection,
+  build: id,
+  issue: noRoom
+})

@@ -1,0 +1,129 @@
+/**
+ * Expires documents, idle sessions and old idempotency keys. Once a second, the leader proposes (appends to
+ * the log) commands that remove what has expired.
+ *
+ * Only logged commands remove data, never a node's own clock, so all copies of the database stay equal. The
+ * age of sessions and keys is measured on the leader's monotonic clock. A wall clock that jumps ahead
+ * therefore cannot expire a stored write result that a retry may still need.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { dueMs } from "@distri/store/apply/expiry"
+import type { Operation } from "@distri/store/command/Command"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { LogTime } from "@distri/store/value/LogIndex"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { proposeAsLeader } from "./proposeAsLeader.ts"
+import type { Replica } from "./replica.ts"
+
+/** A session expires after being idle for this long. */
+const sessionIdleMs = 60 * 60_000
+/** How long the result for an idempotency key is kept. */
+const keyLifetimeMs = 24 * 60 * 60_000
+/**
+ * The lifetime while there are more than `manyKeysThreshold` keys. It outlasts the retries of any call,
+ * whose timeout is at most 10 minutes.
+ */
+const shortKeyLifetimeMs = 11 * 60_000
+const manyKeysThreshold = 100_000
+const checkEveryMs = 1000
+/** The most rounds of proposals in one check. A round removes up to 1,000 documents. */
+const roundsMax = 50
+
+/** Forks the loop of checks into the scope. `sweep` is local cleanup, run before each check on every node. */
+export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
+  const log = yield* ReplicatedLog
+  const propose = yield* proposeAsLeader(replica)
+  const history = makeLogTimeHistory(keyLifetimeMs)
+
+  const check = Effect.gen(function* () {
+    const monotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    history.record(monotonicMs, (yield* replica.state).time)
+    const logTimeAgo = (ms: number) => history.timeBefore(monotonicMs - ms)
+    // A command removes a bounded amount so as not to delay other writes, so several may be needed.
+    for (let round = 0; round < roundsMax; round += 1) {
+      if (!(yield* log.leads)) return
+      const [state, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
+      const findDue = () => dueOperations(state, nowMs, logTimeAgo)
+      const operations = log.documents ? yield* log.documents.run(findDue) : findDue()
+      if (operations.length === 0) return
+      for (const operation of operations) yield* propose(operation)
+      // The clock of an engine's server may be behind this node's.
+      if (log.documents && replica.current().documents === state.documents) return
+    }
+  })
+  yield* Effect.andThen(sweep, check).pipe(
+    // After a failure, the next check finds the same work and retries.
+    Effect.ignore,
+    Effect.andThen(Effect.sleep(checkEveryMs)),
+    Effect.forever({ disableYield: true }),
+    Effect.forkScoped
+  )
+})
+
+/**
+ * The operations to propose at the wall-clock time `nowMs`. `logTimeAgo(ms)` returns a log time whose entries
+ * are all at least `ms` old, or `undefined` if this node has not observed the log for that long.
+ */
+export const dueOperations = (
+  state: State,
+  nowMs: number,
+  logTimeAgo: (ms: number) => LogTime | undefined
+): ReadonlyArray<Operation> => {
+  const operations: Array<Operation> = []
+  if (dueMs(state) <= nowMs) operations.push({ _tag: "ExpireDocuments" })
+  const sessionsBefore = logTimeAgo(sessionIdleMs) ?? beforeAnyEntry
+  const keysBefore =
+    logTimeAgo(state.keys.size > manyKeysThreshold ? shortKeyLifetimeMs : keyLifetimeMs) ??
+    beforeAnyEntry
+  if (hasIdleSession(state, sessionsBefore) || oldestKeyTime(state) <= keysBefore)
+    operations.push({ _tag: "ExpireSessions", sessionsBefore, keysBefore })
+  return operations
+}
+
+/** Earlier than any timestamp in a log, so nothing expires. */
+const beforeAnyEntry = LogTime.make(-1)
+
+const hasIdleSession = ({ sessions }: State, cutoff: LogTime) => {
+  const scan = Tree.scan(sessions)
+  while (scan.next()) if (scan.value.seen <= cutoff) return true
+  return false
+}
+
+const oldestKeyTime = ({ keyOrder, keys }: State): number => {
+  const oldestKey = Tree.first(keyOrder)?.[1]
+  const storedResult = oldestKey === undefined ? undefined : Tree.get(keys, oldestKey)
+  return storedResult === undefined ? Infinity : storedResult.time
+}
+
+/** One sample a minute is precise enough for the lifetimes above. */
+const sampleEveryMs = 60_000
+
+/**
+ * Samples the log's time against this node's monotonic clock, and keeps the samples for `keepMs`.
+ *
+ * The log's time comes from the leader's wall clock and jumps with it. So the difference between two log
+ * timestamps is not a reliable duration.
+ */
+const makeLogTimeHistory = (keepMs: number) => {
+  const samples: Array<{ readonly atMs: number; readonly time: LogTime }> = []
+  return {
+    /** Records that the log had reached `time` at the monotonic time `atMs`. */
+    record: (atMs: number, time: LogTime): void => {
+      const last = samples.at(-1)
+      if (last !== undefined && atMs - last.atMs < sampleEveryMs) return
+      samples.push({ atMs, time })
+      while (samples.length > 1 && samples[1]!.atMs <= atMs - keepMs) samples.shift()
+    },
+    /**
+     * Returns 1 ms less than the log time of the last sample up to `atMs`, or `undefined` if no sample is
+     * that old. The 1 ms matters if the leader's clock was set back: new entries may then carry the same
+     * timestamp for hours, and must not count as old.
+     */
+    timeBefore: (atMs: number): LogTime | undefined => {
+      const reached = samples.findLast((sample) => sample.atMs <= atMs)
+      return reached === undefined ? undefined : LogTime.make(reached.time - 1)
+    }
+  }
+}

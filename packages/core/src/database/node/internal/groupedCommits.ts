@@ -1,0 +1,68 @@
+/** Proposes the commits that mutations make in one tick together, with one append, one fiber and no timer. */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FiberSet from "effect/FiberSet"
+import * as Result from "effect/Result"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
+import type { Written } from "@distri/store/command/Result"
+import { Ambiguous } from "../../../log/ReplicatedLog.ts"
+import type { WriteError } from "../../protocol/DatabaseError.ts"
+import type { FunctionHost } from "../FunctionHost.ts"
+import type { Pacer } from "../../caller/internal/pacer.ts"
+import { decode, type Proposal, type Propose } from "./propose.ts"
+import type { Replica } from "./replica.ts"
+
+interface Waiting {
+  readonly proposal: Proposal
+  readonly timeoutMs: number
+  readonly resume: (result: Effect.Effect<Written, WriteError>) => void
+}
+
+export const make = Effect.fnUntraced(function* (replica: Replica, propose: Propose, pacer: Pacer) {
+  // Not in the fiber of the first mutation, whose caller may give up.
+  const fork = yield* FiberSet.makeRuntime()
+  let gathering: Array<Waiting> | undefined
+
+  const proposeGroup = (group: ReadonlyArray<Waiting>) =>
+    Effect.andThen(Effect.yieldNow, () => {
+      gathering = undefined
+      return propose.all(
+        group.map(({ proposal }) => proposal),
+        group.reduce((longest, { timeoutMs }) => Math.max(longest, timeoutMs), 0)
+      )
+    })
+
+  const join = (waiting: Waiting) => {
+    if (gathering !== undefined) return void gathering.push(waiting)
+    const group = (gathering = [waiting])
+    fork(proposeGroup(group)).addObserver((exit) => {
+      // If the node is stopping, the fiber may not have begun.
+      if (gathering === group) gathering = undefined
+      for (const [at, { proposal, resume }] of group.entries())
+        resume(
+          Exit.hasInterrupts(exit)
+            ? Effect.fail(new Ambiguous({ id: proposal.id }))
+            : Effect.flatMap(exit, (results) => Effect.fromResult(results[at]!))
+        )
+    })
+  }
+
+  const commit: FunctionHost["commit"] = ({ grows, id, operation, sender, timeoutMs }) =>
+    Effect.suspend(() => {
+      const data = CommandCodec.encode({ language: Language.of(operation), sender, operation })
+      // An entry that does not decode would stop every replica.
+      return Effect.flatMap(
+        pacer.start(() => decode(data)),
+        (decoded) => {
+          if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
+          const command = decoded.success
+          replica.cacheDecoded(data, command)
+          return Effect.callback<Written, WriteError>((resume) =>
+            join({ proposal: { id, command, data, grows }, timeoutMs, resume })
+          )
+        }
+      )
+    })
+  return commit
+})

@@ -1,0 +1,156 @@
+/**
+ * Keeps commands out of the log that an older node would not understand (WR10). The language is the version
+ * of the commands.
+ *
+ * If every node supports a language, the first write that uses it enables it, by proposing the command
+ * `SetLanguage`. Until then, the cloud can roll back to an earlier release, so a write never enables a later
+ * language than it uses (WR14).
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import type { Command, Operation } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
+import type { InvalidCommand } from "@distri/store/command/Refusal"
+import { parsePath, step } from "@distri/store/filter/Path"
+import { get } from "@distri/store/query/locate"
+import type { State } from "@distri/store/state/State"
+import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
+import type { FunctionHost } from "../FunctionHost.ts"
+import { requiredLanguage, upgradeNeeded } from "../../protocol/internal/language.ts"
+import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
+import { type Proposal, type Propose, proposeValid } from "./propose.ts"
+import type { Replica } from "./replica.ts"
+import { retryTransient } from "./retryPolicy.ts"
+
+export interface Gate extends Propose {
+  readonly enable: FunctionHost["enableLanguage"]
+}
+
+/**
+ * Wraps `propose` to enable a language before a write that uses it. If outdated nodes prevent that, the
+ * wrapper downgrades the write to language 1, or refuses it if language 1 cannot express it.
+ */
+export const withLanguageGate = Effect.fnUntraced(function* (
+  propose: Propose,
+  replica: Replica
+): Effect.fn.Return<Gate, never, ReplicatedLog> {
+  const log = yield* ReplicatedLog
+  const nodes = yield* OtherNodes
+  const enabled = () => replica.current().language
+  /** Unlike `requiredLanguage`, this is also 2 if language 1 can run the command, but with fewer checks. */
+  const usedBy = ({ language, operation }: Omit<Command, "sender">) =>
+    language === 1 && enabled() === 1 && mayBeInexact(replica.current(), operation) ? 2 : language
+
+  /**
+   * Enables the highest of the `used` languages that all nodes support. Returns the nodes that prevent the
+   * others.
+   */
+  const tryEnable = Effect.fnUntraced(function* (
+    used: ReadonlyArray<number>,
+    operations: ReadonlyArray<Operation>,
+    timeout: Duration.Duration
+  ) {
+    const outdated = yield* nodes.outdatedFor(Math.max(...used))
+    const supported = Math.min(...outdated.map((node) => node.language))
+    const language = Math.max(...used.filter((each) => each <= supported))
+    if (language > enabled()) {
+      const operation = { _tag: "SetLanguage", language } as const
+      // With "remote", a node without a leader may give up before the timeout (`retryPolicy.ts`).
+      yield* propose.one(operation, { _tag: "System" }, `language/${language}`, timeout, "remote")
+    } else if (operations.some((operation) => requiredLanguage(operation) > enabled())) {
+      // The write is about to be refused with "Nothing was written". But another node may have enabled the
+      // language and run an earlier attempt of this write, so this node first catches up with the log.
+      yield* Effect.flatMap(retryTransient(log.barrier, timeout), replica.awaitApplied)
+    }
+    // A language that is enabled stays usable, whatever a node reports.
+    return outdated.map((node) => ({ ...node, language: Math.max(node.language, enabled()) }))
+  })
+
+  const tryEnableWithin = (
+    used: ReadonlyArray<number>,
+    operations: ReadonlyArray<Operation>,
+    timeoutInput: Duration.Input
+  ) => {
+    const timeout = Duration.fromInputUnsafe(timeoutInput)
+    return tryEnable(used, operations, timeout).pipe(
+      Effect.timeout(timeout),
+      // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
+      Effect.mapError((error) =>
+        error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })
+      ),
+      Effect.timed,
+      Effect.map(([elapsed, outdated]) => ({
+        outdated,
+        remaining: Duration.subtract(timeout, elapsed)
+      }))
+    )
+  }
+
+  return {
+    enable: (language) => tryEnableWithin([language], [], "5 seconds"),
+    one: (operation, sender, id, timeout, caller, owner) => {
+      const used =
+        enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })
+      if (used <= enabled()) return propose.one(operation, sender, id, timeout, caller, owner)
+      return Effect.flatMap(
+        tryEnableWithin([used], [operation], timeout),
+        ({ remaining, outdated }) =>
+          Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
+            propose.one(downgraded, sender, id, remaining, caller, owner)
+          )
+      )
+    },
+    all: (proposals, timeout) => {
+      if (proposals.every(({ command }) => usedBy(command) <= enabled()))
+        return propose.all(proposals, timeout)
+      const used = proposals.map(({ command }) => usedBy(command))
+      const operations = proposals.map(({ command }) => command.operation)
+      return Effect.flatMap(tryEnableWithin(used, operations, timeout), ({ remaining, outdated }) =>
+        proposeValid(propose, proposals.map(downgradeProposal(outdated)), remaining)
+      )
+    }
+  }
+})
+
+/**
+ * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
+ * loss, but enabling it prevents a rollback, so ordinary increments must not enable it. The thresholds leave
+ * a margin for the increments that are still in flight.
+ */
+const mayBeInexact = (state: State, operation: Operation): boolean => {
+  if (operation._tag === "Batch")
+    return operation.operations.some((each) => mayBeInexact(state, each))
+  if (operation._tag !== "UpdateDocument" || operation.inc === undefined) return false
+  const found = get(state, operation.collection, operation.id)
+  const document = found._tag === "Got" ? found.stored?.document : undefined
+  return Object.entries(operation.inc).some(([pathText, operand]) => {
+    const path = parsePath(pathText)
+    const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
+    // An operand of 0 counts as 1, so that `valueMax` is not 0.
+    const amount = Math.abs(Number(operand)) || 1
+    // A fractional amount is lost in rounding at a proportionally smaller value.
+    const valueMax = 2 ** 50 * Math.min(1, amount)
+    return amount > 2 ** 40 || (typeof value === "number" && Math.abs(value) > valueMax)
+  })
+}
+
+/** If a node lacks the operation's language, converts it to language 1, or fails if that is impossible. */
+const downgrade = (
+  operation: Operation,
+  outdated: ReadonlyArray<OutdatedNode>
+): Result.Result<Operation, InvalidCommand> => {
+  const language = Language.of(operation)
+  const reasons = outdated.filter((node) => node.language < language).map(({ reason }) => reason)
+  if (reasons.length === 0) return Result.succeed(operation)
+  return requiredLanguage(operation) > 1
+    ? Result.fail(upgradeNeeded(operation, reasons))
+    : Result.succeed(Language.withoutSchemaChecks(operation))
+}
+
+const downgradeProposal = (outdated: ReadonlyArray<OutdatedNode>) => (proposal: Proposal) =>
+  Result.map(downgrade(proposal.command.operation, outdated), (operation): Proposal => {
+    const command = { ...proposal.command, language: Language.of(operation), operation }
+    return { ...proposal, command, data: CommandCodec.encode(command) }
+  })

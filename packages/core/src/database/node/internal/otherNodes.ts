@@ -1,0 +1,30 @@
+/** What the database needs from the other nodes of its cloud, apart from the log. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Reservation } from "../../protocol/internal/transaction/protocol.ts"
+
+/** A node that is not known to support some language. */
+export interface OutdatedNode {
+  /** The highest language that it is known to support. */
+  readonly language: number
+  /** The node's name, and why it supports no more. */
+  readonly reason: string
+}
+
+export interface OtherNodes {
+  /** The nodes, this one included, that keep the cloud from enabling `language`. */
+  readonly outdatedFor: (language: number) => Effect.Effect<ReadonlyArray<OutdatedNode>>
+  /**
+   * Waits for a transaction's advisory lock (reservation) on the leader. Returns true once it is granted, and
+   * false if this node leads or knows no leader, if the call fails, or if the leader changes.
+   */
+  readonly reserveOnLeader: (reservation: Reservation) => Effect.Effect<boolean>
+}
+
+/** `CloudNode` provides this. The default is for a database outside a cloud. */
+export const OtherNodes = Context.Reference<OtherNodes>("@distri/core/database/OtherNodes", {
+  defaultValue: () => ({
+    outdatedFor: () => Effect.succeed([]),
+    reserveOnLeader: () => Effect.succeed(false)
+  })
+})

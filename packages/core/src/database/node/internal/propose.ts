@@ -1,0 +1,392 @@
+/**
+ * Appends validated commands to the replicated log, waits until this node's replica (its copy of the
+ * database) has applied them, and returns their results.
+ *
+ * Once an attempt may be in the log, a failure to append or apply is reported as `Ambiguous`: the outcome is
+ * unknown.
+ */
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import * as Result from "effect/Result"
+import { findStoredResult } from "@distri/store/apply/deduplication"
+import type { Command, Operation, Sender } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import * as Language from "@distri/store/command/Language"
+import { commandMaxBytes } from "@distri/store/command/Limits"
+import type { Result as StoreResult, Written } from "@distri/store/command/Result"
+import { transientRefusals } from "@distri/store/command/retries"
+import type { State } from "@distri/store/state/State"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import * as Work from "@distri/store/Work"
+import {
+  Ambiguous,
+  TooLarge,
+  type Unavailable,
+  type AppendError,
+  ReplicatedLog
+} from "../../../log/ReplicatedLog.ts"
+import type { WriteError } from "../../protocol/DatabaseError.ts"
+import { limitError, type Limits, isExemptFromLimits } from "./limits.ts"
+import type { Pacer } from "../../caller/internal/pacer.ts"
+import { reject } from "../../protocol/internal/refusals.ts"
+import type { Replica } from "./replica.ts"
+import {
+  type Caller,
+  makePlan,
+  type RetryPlan,
+  retryRejected,
+  retryUnknown
+} from "./retryPolicy.ts"
+
+/**
+ * A validated command, and its encoding for the log. The log may hold it several times after retries. It
+ * still takes effect once, because the store deduplicates by `command.sender`: a session or idempotency key.
+ */
+export interface Proposal {
+  /** Names the write in errors. A log engine may also use it to drop a repeated append. */
+  readonly id: string
+  readonly command: Command
+  readonly data: Uint8Array
+  /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
+  readonly grows?: boolean
+  /** The remote caller that must own the command's session, which an engine with `documents` checks. */
+  readonly owner?: string | undefined
+}
+
+export interface Propose {
+  /** Proposes one operation. Fails with `Ambiguous` if its outcome is still unknown near the timeout. */
+  readonly one: (
+    operation: Operation,
+    sender: Sender,
+    id: string,
+    timeout: Duration.Input,
+    caller: Caller,
+    owner?: string
+  ) => Effect.Effect<Written, WriteError>
+  /** Proposes a remote caller's commands together, and returns their results in the same order. */
+  readonly all: (
+    proposals: ReadonlyArray<Proposal>,
+    timeout: Duration.Input
+  ) => Effect.Effect<Results, Unavailable>
+}
+
+export const make = Effect.fnUntraced(function* (
+  replica: Replica,
+  limits: Limits,
+  pacer: Pacer
+): Effect.fn.Return<Propose, never, ReplicatedLog> {
+  const appender = makeAppender(yield* ReplicatedLog, replica, limits)
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+
+  /** The result of the entry at `index`, which the replica has applied. */
+  const resultOf = (state: State, index: LogIndex, proposal: Proposal, mayBeDuplicate: boolean) =>
+    toResult(
+      replica.resultAt(index) ?? findStoredResult(state, proposal.command.sender),
+      proposal.id,
+      mayBeDuplicate
+    )
+
+  const proposeOne = Effect.fnUntraced(function* (
+    operation: Operation,
+    sender: Sender,
+    id: string,
+    plan: RetryPlan,
+    owner: string | undefined
+  ): Effect.fn.Return<Written, WriteError> {
+    yield* replica.ensureRunning
+    const encoded = yield* pacer.start(() =>
+      encode({ language: Language.of(operation), sender, operation }, id, replica)
+    )
+    const proposal = { ...(yield* Effect.fromResult(encoded)), owner }
+    const { mayBeDuplicate, indexOrResult } = yield* appender.one(proposal, plan)
+    if (typeof indexOrResult !== "number")
+      return yield* Effect.fromResult(toResult(indexOrResult, id))
+    // The command is in the log, so from here on any failure means that the outcome is unknown.
+    const state = yield* Effect.mapError(
+      awaitApplied(replica, indexOrResult, plan),
+      () => new Ambiguous({ id })
+    )
+    return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayBeDuplicate))
+  })
+
+  return {
+    one: (operation, sender, id, timeout, caller, owner) => {
+      const plan = makePlan(timeout, caller)
+      return Effect.timeoutOrElse(proposeOne(operation, sender, id, plan, owner), {
+        duration: plan.giveUpMs,
+        orElse: () => Effect.fail(new Ambiguous({ id }))
+      })
+    },
+    all: makeProposeAll(replica, appender, nowMs, resultOf)
+  }
+})
+
+type Results = ReadonlyArray<Result.Result<Written, WriteError>>
+
+/** Proposes the commands that passed validation. The others keep their error, and their position. */
+export const proposeValid = (
+  propose: Propose,
+  commands: ReadonlyArray<Result.Result<Proposal, WriteError>>,
+  timeout: Duration.Input
+): Effect.Effect<Results, Unavailable> => {
+  const proposals = commands.filter(Result.isSuccess).map(({ success }) => success)
+  return Effect.map(propose.all(proposals, timeout), (results) => {
+    let next = 0
+    return commands.map((command) => Result.flatMap(command, () => results[next++]!))
+  })
+}
+
+const makeProposeAll = (
+  replica: Replica,
+  appender: Appender,
+  nowMs: () => number,
+  resultOf: (
+    state: State,
+    index: LogIndex,
+    proposal: Proposal,
+    mayBeDuplicate: boolean
+  ) => Result.Result<Written, WriteError>
+) => {
+  const resultsOf = (
+    proposals: ReadonlyArray<Proposal>,
+    appended: ReadonlyArray<Result.Result<Appended, WriteError>>
+  ): Results => {
+    const state = replica.current()
+    return appended.map((each, at): Result.Result<Written, WriteError> => {
+      if (Result.isFailure(each)) return Result.fail(each.failure)
+      const { mayBeDuplicate, indexOrResult } = each.success
+      const proposal = proposals[at]!
+      if (typeof indexOrResult !== "number") return toResult(indexOrResult, proposal.id)
+      return indexOrResult <= state.index
+        ? resultOf(state, indexOrResult, proposal, mayBeDuplicate)
+        : Result.fail(new Ambiguous({ id: proposal.id }))
+    })
+  }
+
+  const proposeAll = (
+    proposals: ReadonlyArray<Proposal>,
+    plan: RetryPlan,
+    withRetryTimeout: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
+  ): Effect.Effect<Results> =>
+    Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
+      // Fast path, usual on the leader: the entries are already applied when the append returns.
+      if (attempts.every(isSettled) && highestIndex(attempts) <= replica.current().index)
+        return Effect.succeed(resultsOf(proposals, attempts))
+      return withRetryTimeout(
+        Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
+          Effect.map(Effect.ignore(awaitApplied(replica, highestIndex(appended), plan)), () =>
+            resultsOf(proposals, appended)
+          )
+        )
+      )
+    })
+
+  return (
+    proposals: ReadonlyArray<Proposal>,
+    timeout: Duration.Input
+  ): Effect.Effect<Results, Unavailable> => {
+    const plan = makePlan(timeout, "remote")
+    const startMs = nowMs()
+    const withTimeout = (results: Effect.Effect<Results>) =>
+      Effect.timeoutOrElse(results, {
+        duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
+        orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
+      })
+    // The log ends the first attempt at `giveUpMs`, or up to one tick later. With a long timeout that is
+    // still in time, so only what follows that attempt needs a timer.
+    const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
+    return Effect.andThen(
+      replica.ensureRunning,
+      reliesOnLogTimer
+        ? proposeAll(proposals, plan, withTimeout)
+        : withTimeout(proposeAll(proposals, plan, identity))
+    )
+  }
+}
+
+/** From this value on, a timeout exceeds its `giveUpMs` by at least 200 ms: two default ticks of the log. */
+const logTimerSufficesFromMs = 4000
+
+const highestIndex = (appended: ReadonlyArray<Result.Result<Appended, WriteError>>): LogIndex =>
+  appended.reduce<number>((last, each) => {
+    const indexOrResult = Result.isSuccess(each) ? each.success.indexOrResult : 0
+    return typeof indexOrResult === "number" ? Math.max(last, indexOrResult) : last
+  }, 0) as LogIndex
+
+/** Waits until `index` is applied. If the caller can try another node, fails when the replica stalls. */
+const awaitApplied = (replica: Replica, index: LogIndex, { redirectAfterMs }: RetryPlan) => {
+  const applied = replica.awaitApplied(index)
+  return redirectAfterMs === undefined
+    ? applied
+    : Effect.raceFirst(applied, failOnStall(replica, redirectAfterMs))
+}
+
+/** Fails once the replica has made no progress for `ms`, for example because its disk hangs. */
+const failOnStall = (replica: Replica, ms: number): Effect.Effect<never, Cause.TimeoutError> =>
+  Effect.suspend(() => {
+    const before = replica.progress()
+    const check = Effect.suspend(() =>
+      replica.progress() === before
+        ? Effect.fail(new Cause.TimeoutError())
+        : failOnStall(replica, ms)
+    )
+    return Effect.andThen(Effect.sleep(ms), check)
+  })
+
+const encode = (
+  command: Command,
+  id: string,
+  replica: Replica
+): Work.Work<Result.Result<Proposal, WriteError>> => {
+  const data = CommandCodec.encode(command)
+  // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
+  return Work.andThen(decode(data), (parsed) =>
+    Result.map(parsed, (decoded) => {
+      replica.cacheDecoded(data, decoded)
+      return { id, command, data }
+    })
+  )
+}
+
+/** Decodes a command. Fails if the bytes are malformed or too large for the log. */
+export const decode = (data: Uint8Array): Work.Work<Result.Result<Command, WriteError>> =>
+  Work.atomic(data.length, () => decodeNow(data))
+
+const decodeNow = (data: Uint8Array): Result.Result<Command, WriteError> => {
+  if (data.length > commandMaxBytes)
+    return Result.fail(new TooLarge({ bytes: data.length, maxBytes: commandMaxBytes }))
+  const decoded = CommandCodec.decode(data)
+  return decoded._tag === "Known"
+    ? Result.succeed(decoded.command)
+    : reject({ _tag: "InvalidCommand", path: "", issue: decoded.issue })
+}
+
+/** Converts the store's result into the caller's. `mayBeDuplicate`: an earlier attempt may be in the log. */
+const toResult = (
+  storeResult: StoreResult | undefined,
+  id: string,
+  mayBeDuplicate = false
+): Result.Result<Written, WriteError> => {
+  if (storeResult === undefined) return Result.fail(new Ambiguous({ id }))
+  // Some refusals, such as `SessionExpired`, concern this attempt only. The earlier one may still have run.
+  if (mayBeDuplicate && transientRefusals.includes(storeResult._tag))
+    return Result.fail(new Ambiguous({ id }))
+  return storeResult._tag === "Written" ? Result.succeed(storeResult) : reject(storeResult)
+}
+
+/** A command that is in the log. */
+interface Appended {
+  /** The index of its entry, or its stored result if it was applied earlier. */
+  readonly indexOrResult: LogIndex | StoreResult
+  /** An earlier attempt may be in the log as well. */
+  readonly mayBeDuplicate: boolean
+}
+
+/** The result of a first append: final, an error that may be retried, or `undefined` if not attempted. */
+type FirstAttempt = Result.Result<Appended, WriteError> | AppendError | undefined
+
+const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appended, WriteError> =>
+  Result.isResult(attempt)
+
+/** Appends commands to the log, unless they were already applied or exceed a limit. */
+interface Appender {
+  readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
+  /**
+   * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
+   * most one tick of the log's timer after the timeout.
+   */
+  readonly tryAll: (
+    proposals: ReadonlyArray<Proposal>,
+    timeoutMs: number
+  ) => Effect.Effect<ReadonlyArray<FirstAttempt>>
+  /** Appends individually the proposals that `tryAll` did not settle. */
+  readonly retryRest: (
+    proposals: ReadonlyArray<Proposal>,
+    attempts: ReadonlyArray<FirstAttempt>,
+    plan: RetryPlan
+  ) => Effect.Effect<ReadonlyArray<Result.Result<Appended, WriteError>>>
+}
+
+const makeAppender = (
+  log: ReplicatedLog["Service"],
+  replica: Replica,
+  limits: Limits
+): Appender => {
+  /** Returns the result if it is known without appending. */
+  const knownResult = ({
+    command,
+    grows
+  }: Proposal): Result.Result<Appended, WriteError> | undefined => {
+    const state = replica.current()
+    // A retry of an applied command gets the stored result.
+    const known = findStoredResult(state, command.sender)
+    if (known !== undefined) return Result.succeed({ indexOrResult: known, mayBeDuplicate: false })
+    const error = limitError(state, command, limits, grows)
+    if (error === undefined) return undefined
+    // A mutation that writes only its outcome, to a system collection, still takes a key.
+    const isExempt = grows === undefined && isExemptFromLimits(command.operation)
+    return isExempt ? undefined : Result.fail(error)
+  }
+
+  const one: Appender["one"] = (proposal, plan) => {
+    const known = knownResult(proposal)
+    return known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
+  }
+
+  const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
+    const known = proposals.map(knownResult)
+    const toAppend = proposals.filter((_, at) => known[at] === undefined)
+    const append = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
+    if (append === undefined) return Effect.succeed(known)
+    return Effect.map(append, (appendResults) => {
+      let next = 0
+      return known.map((result): FirstAttempt => {
+        if (result !== undefined) return result
+        const appendResult = appendResults[next++]
+        return typeof appendResult === "number"
+          ? Result.succeed({ indexOrResult: appendResult, mayBeDuplicate: false })
+          : appendResult
+      })
+    })
+  }
+
+  const retryRest: Appender["retryRest"] = (proposals, attempts, plan) =>
+    Effect.forEach(
+      attempts,
+      (first, at) =>
+        isSettled(first)
+          ? Effect.succeed(first)
+          : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
+      { concurrency: "unbounded" }
+    )
+  return { one, tryAll, retryRest }
+}
+
+/** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
+const appendWithRetries = (
+  log: ReplicatedLog["Service"],
+  { data, id, owner }: Proposal,
+  plan: RetryPlan,
+  firstError?: AppendError
+): Effect.Effect<Appended, WriteError> => {
+  // The option `deadline` takes a duration. The caller stops waiting a little earlier, at `plan.giveUpMs`.
+  const appendOnce = log.append(data, { id, owner, deadline: plan.timeoutMs })
+  return retryRejected(
+    plan,
+    appendOnce,
+    firstError === undefined ? appendOnce : Effect.fail(firstError)
+  ).pipe(
+    Effect.map((indexOrResult): Appended => ({ indexOrResult, mayBeDuplicate: false })),
+    Effect.catchTag("Ambiguous", () =>
+      retryUnknown(plan, appendOnce).pipe(
+        Effect.map((indexOrResult): Appended => ({ indexOrResult, mayBeDuplicate: true })),
+        // Even if the retry was rejected, the earlier attempt may be in the log.
+        Effect.mapError(() => new Ambiguous({ id }))
+      )
+    )
+  )
+}

@@ -1,0 +1,375 @@
+/**
+ * This node's replica: its copy of the database, whatever its role in the log. One fiber applies committed
+ * log entries and publishes each new state.
+ *
+ * If continuing would make this node diverge from the others, the fiber stops and logs the remedy. The last
+ * state stays readable, and writes are rejected.
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { applyInSteps, type AppliedBatch, type Entry } from "@distri/store/apply/apply"
+import type { LargeSearch } from "@distri/store/apply/Draft"
+import type { Command } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import type { Result } from "@distri/store/command/Result"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import { type State, empty } from "@distri/store/state/State"
+import { next, type LogIndex } from "@distri/store/value/LogIndex"
+import type { Change, Dropped } from "@distri/store/watch/Change"
+import * as Work from "@distri/store/Work"
+import { Halt } from "../../../Halt.ts"
+import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
+import { CurrentInjectedBugs, type InjectedBugs } from "../../../log/raft/InjectedBugs.ts"
+import {
+  consume,
+  Corrupt,
+  entryBytes,
+  ReplicatedLog,
+  type LogEntry,
+  Unavailable
+} from "../../../log/ReplicatedLog.ts"
+import * as Sha256 from "../../../sha256.ts"
+import * as Pacer from "../../caller/internal/pacer.ts"
+
+/** Receives changes before the state that contains them is published. */
+export interface ChangeListener {
+  readonly push: (index: LogIndex, changes: ReadonlyArray<Change | Dropped>) => void
+  /** Called when the replica is restored from the snapshot at `index`. */
+  readonly reset: (index: LogIndex, collections: State["collections"]) => void
+  /** Called for each write by filter that has examined many documents. */
+  readonly searched?: (search: LargeSearch, timeMs: number) => void
+}
+
+/** Holds the latest applied state. One fiber publishes states; all others read them or wait. */
+export interface AppliedState {
+  readonly state: Effect.Effect<State>
+  /** Reads the state synchronously. */
+  readonly current: () => State
+  readonly publish: (state: State) => void
+  /** Calls `subscriber` with the current state, and then with each published state. */
+  readonly subscribe: (subscriber: (state: State) => void) => void
+  /** Fails the caller, and all waits for entries not yet applied. If called twice, keeps the first reason. */
+  readonly stop: (reason: Unavailable["reason"]) => Effect.Effect<never, Unavailable>
+  /** Succeeds until `stop` is called, and then fails with its reason. */
+  readonly ensureRunning: Effect.Effect<void, Unavailable>
+  readonly isRunning: () => boolean
+  /** Waits until all entries up to `index` are applied. */
+  readonly awaitApplied: (index: number) => Effect.Effect<State, Unavailable>
+}
+
+export interface Replica extends AppliedState {
+  /** A counter that grows while entries or a snapshot are applied, even within one long entry. */
+  readonly progress: () => number
+  /** The result of a recently applied entry. */
+  readonly resultAt: (index: LogIndex) => Result | undefined
+  /** Caches the decoded form of bytes that are about to be appended, to avoid decoding them twice. */
+  readonly cacheDecoded: (data: Uint8Array, command: Command) => void
+}
+
+/**
+ * Starts the apply fiber. `onApplied` is called after each batch, and its effect runs before the next batch.
+ * `bytes` is the size of the batch's entries, and `pauses` is how often the batch yielded to other fibers.
+ */
+export const make = Effect.fnUntraced(function* (
+  listener: ChangeListener,
+  onApplied: (state: State, bytes: number, pauses: number) => Effect.Effect<unknown> | undefined
+): Effect.fn.Return<Replica, never, ReplicatedLog | Halt | Scope.Scope> {
+  const log = yield* ReplicatedLog
+  const halt = yield* Halt
+  // When a fiber waits for an index, `hurry` requests the leader's commit index without the usual delay.
+  const appliedState = yield* makeAppliedState(log.hurry)
+  if (log.documents !== undefined) return yield* follow(log.documents, listener, appliedState)
+  const pacer = yield* Pacer.make
+  const results = makeRecentResults()
+  const decodedCommands = new WeakMap<Uint8Array, Command>()
+  const bugs = yield* CurrentInjectedBugs
+
+  /** Applies a batch. May return an effect that must finish before the next batch. */
+  const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
+    const { issue, supported } = decodeAll(entries, decodedCommands, bugs)
+    const stopIfUnsupported = issue === undefined ? undefined : logAndStop("Unsupported", issue)
+    const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
+      const effects = recordApplied(supported, applied, results, listener)
+      appliedState.publish(state)
+      const followUp = stopIfUnsupported ?? onApplied(state, bytesOf(entries), pauses)
+      if (followUp !== undefined) effects.push(followUp)
+      return effects.length === 0 ? undefined : Effect.all(effects, { discard: true })
+    }
+    const startApply = () => applyInSteps(appliedState.current(), supported)
+    // Decoding a large entry has used up a step of work, so the fiber yields before it applies the batch.
+    const work = entries.some(isLarge) ? new Work.Paused(startApply) : pacer.slice(startApply)
+    return Work.isPaused(work)
+      ? Effect.flatMap(runToEnd(pacer, work), ({ pauses, result }) =>
+          Effect.andThen(finishBatch(result, pauses) ?? Effect.void, Effect.yieldNow)
+        )
+      : finishBatch(work, 0)
+  }
+
+  /** Restores the latest snapshot, if it is ahead of the replica. */
+  const restore = Effect.gen(function* () {
+    const latest = yield* log.snapshots.latest
+    const { index } = yield* appliedState.state
+    if (Option.isNone(latest) || latest.value.index <= index) return
+    const state = yield* decodeSnapshot(pacer, log.snapshots.read(latest.value))
+    listener.reset(state.index, state.collections)
+    appliedState.publish(state)
+  }).pipe(
+    Effect.tapErrorTag("Corrupt", ({ message }) => Effect.logError(`${message}; retrying`)),
+    retryWithBackoff
+  )
+
+  const logAndStop = (reason: Unavailable["reason"], detail: string) =>
+    Effect.andThen(Effect.logError(stopMessage(reason, detail)), appliedState.stop(reason))
+
+  yield* Effect.gen(function* () {
+    yield* restore
+    const { index } = yield* appliedState.state
+    yield* consume(log, next(index), applyBatch)
+  }).pipe(
+    // The next entries were compacted away. Loop to restore the snapshot that covers them.
+    Effect.catchTag("Compacted", () => Effect.void),
+    Effect.forever,
+    Effect.catchTags({
+      LogRegressed: ({ _tag, message }) => logAndStop(_tag, message),
+      WrongCluster: ({ _tag, theirs }) =>
+        logAndStop(_tag, `the log belongs to the cloud "${theirs}"`),
+      Unavailable: ({ reason }) => appliedState.stop(reason)
+    }),
+    // A defect of this fiber stops the whole node. An error has stopped only the replica, above.
+    halt.guard,
+    Effect.ignore,
+    Effect.forkScoped
+  )
+  return {
+    ...appliedState,
+    progress: pacer.sliceCount,
+    resultAt: results.at,
+    cacheDecoded: (data: Uint8Array, command: Command) => void decodedCommands.set(data, command)
+  }
+})
+
+/** The engine has applied the entries. */
+const follow = Effect.fnUntraced(function* (
+  documents: ExternalDocuments,
+  listener: ChangeListener,
+  appliedState: AppliedState
+) {
+  const { guard } = yield* Halt
+  yield* documents.follow({ ...listener, publish: appliedState.publish }).pipe(
+    Effect.catch(({ reason }) => appliedState.stop(reason)),
+    guard,
+    Effect.ignore,
+    Effect.forkScoped({ startImmediately: true })
+  )
+  const { cacheDecoded, resultAt } = documents
+  return { ...appliedState, progress: () => appliedState.current().index, resultAt, cacheDecoded }
+})
+
+const isLarge = ({ data }: LogEntry) => data.length > Work.stepCost
+
+const bytesOf = (entries: ReadonlyArray<LogEntry>) =>
+  entries.reduce((sum, { data }) => sum + entryBytes(data), 0)
+
+/** Records the entries' results and passes their changes to `listener`. Returns effects that log defects. */
+const recordApplied = (
+  entries: ReadonlyArray<Entry>,
+  applied: AppliedBatch["applied"],
+  results: RecentResults,
+  listener: ChangeListener
+) => {
+  const effects: Array<Effect.Effect<unknown, Unavailable>> = []
+  for (const [offset, { changes, defect, largeSearches, result }] of applied.entries()) {
+    const { index, time } = entries[offset]!
+    // The store has refused this entry with `ApplyFailed`, as it does on every node of this release.
+    if (defect !== undefined)
+      effects.push(Effect.logError(`applying entry ${index} hit a bug in this release`, defect))
+    if (result !== undefined) results.put(index, result)
+    if (changes.length > 0) listener.push(index, changes)
+    largeSearches?.forEach((search) => listener.searched?.(search, time))
+  }
+  return effects
+}
+
+/** Runs the rest of `work`, yielding to other fibers before each time slice. */
+const runToEnd = Effect.fnUntraced(function* <A>(pacer: Pacer.Pacer, work: Work.Paused<A>) {
+  let result: Work.Work<A> = work
+  let pauses = 0
+  for (; Work.isPaused(result); pauses += 1) {
+    yield* Effect.yieldNow
+    result = pacer.slice<A>(result.resume)
+  }
+  return { result, pauses }
+})
+
+const decodeSnapshot = Effect.fnUntraced(function* <E>(
+  pacer: Pacer.Pacer,
+  chunks: Stream.Stream<Uint8Array, E>
+) {
+  const decoder = Snapshot.makeDecoder(Sha256.make)
+  yield* Stream.runForEach(chunks, (chunk) =>
+    Effect.flatMap(
+      runToEnd(pacer, new Work.Paused(() => decoder.pushInSteps(chunk))),
+      ({ result }) =>
+        result === undefined ? Effect.void : Effect.fail(corruptSnapshotError(result))
+    )
+  )
+  const decoded = decoder.finish()
+  return decoded._tag === "State" ? decoded.state : yield* corruptSnapshotError(decoded)
+})
+
+/** Applies the deliberate bugs that a test has switched on. */
+const withInjectedBugs = (
+  command: Command,
+  { skipRangeChecks, skipSessions }: InjectedBugs
+): Command => {
+  if (skipSessions === true) return { ...command, sender: { _tag: "System" } }
+  const { operation } = command
+  if (skipRangeChecks !== true || operation._tag !== "Batch") return command
+  const readsById = operation.reads?.filter(({ filter }) => typeof filter["_id"] === "string") ?? []
+  return { ...command, operation: { ...operation, reads: readsById } }
+}
+
+/**
+ * Decodes entries up to the first that this release does not support. `issue` describes that entry.
+ * `decodedCommands` is the cache that `Replica.cacheDecoded` fills.
+ */
+export const decodeAll = (
+  entries: ReadonlyArray<LogEntry>,
+  decodedCommands = new WeakMap<Uint8Array, Command>(),
+  bugs: InjectedBugs = {}
+) => {
+  const supported: Array<Entry> = []
+  for (const { data, index, kind, time } of entries) {
+    if (kind === "internal") supported.push({ index, time })
+    else {
+      let command = decodedCommands.get(data)
+      if (command === undefined) {
+        const decoded = CommandCodec.decode(data)
+        if (decoded._tag === "Unsupported")
+          return { supported, issue: `entry ${index} is unknown: ${decoded.issue}` }
+        command = decoded.command
+      } else decodedCommands.delete(data)
+      supported.push({ index, time, command: withInjectedBugs(command, bugs) })
+    }
+  }
+  return { supported, issue: undefined }
+}
+
+const corruptSnapshotError = ({ issue, where }: Snapshot.SnapshotRefused) =>
+  new Corrupt({ what: "a snapshot", where: `${where}: ${issue}` })
+
+const isTransient = (error: Corrupt | Unavailable): boolean =>
+  error._tag === "Corrupt" || !permanentReasons.includes(error.reason)
+
+const permanentReasons: ReadonlyArray<Unavailable["reason"]> = [
+  "Stopping",
+  "LogRegressed",
+  "WrongCluster"
+]
+
+const stopMessage = (reason: Unavailable["reason"], detail: string) =>
+  `the database rejects writes and serves reads from its last version: ${detail}. ${
+    reason === "Unsupported"
+      ? "Run the newer release on this node, and restart it."
+      : "Restart this node to follow the current log, with a new data folder if it uses one. Data that only this node holds stays in the old folder, or is lost if the node runs in memory."
+  }`
+
+/** A fiber that waits until `index` is applied. */
+interface Waiter {
+  readonly index: number
+  readonly resume: (result: Effect.Effect<State, Unavailable>) => void
+}
+
+/** `onWait` is called whenever a fiber starts waiting for an index. */
+export const makeAppliedState = Effect.fnUntraced(function* (
+  onWait: () => void = () => {}
+): Effect.fn.Return<AppliedState, never, Scope.Scope> {
+  let current = empty
+  const waiters = new Set<Waiter>()
+  let stopped: Unavailable | undefined
+  const subscribers = new Set<(state: State) => void>()
+
+  const stop = (reason: Unavailable["reason"]): Effect.Effect<never, Unavailable> =>
+    Effect.suspend(() => {
+      const error = stopped ?? new Unavailable({ reason })
+      stopped = error
+      for (const { resume } of waiters) resume(Effect.fail(error))
+      return Effect.fail(error)
+    })
+  yield* Effect.addFinalizer(() => Effect.ignore(stop("Stopping")))
+
+  return {
+    state: Effect.sync(() => current),
+    current: () => current,
+    publish: (state: State): void => {
+      current = state
+      for (const { index, resume } of waiters)
+        if (index <= state.index) resume(Effect.succeed(state))
+      for (const subscriber of subscribers) subscriber(state)
+    },
+    subscribe: (subscriber: (state: State) => void): void => {
+      subscribers.add(subscriber)
+      subscriber(current)
+    },
+    stop,
+    ensureRunning: Effect.suspend(() =>
+      stopped === undefined ? Effect.void : Effect.fail(stopped)
+    ),
+    isRunning: () => stopped === undefined,
+    // Checks and registers in one step: a fiber can be preempted between two steps, and would miss a state.
+    awaitApplied: (index: number) =>
+      Effect.callback<State, Unavailable>((resume) => {
+        if (current.index >= index) return resume(Effect.succeed(current))
+        if (stopped !== undefined) return resume(Effect.fail(stopped))
+        const waiter: Waiter = { index, resume: (exit) => waiters.delete(waiter) && resume(exit) }
+        waiters.add(waiter)
+        // A wait for `Infinity` ends only when the replica stops.
+        if (index !== Infinity) onWait()
+        return Effect.sync(() => waiters.delete(waiter))
+      })
+  }
+})
+
+/**
+ * The size of `RecentResults`. It is enough because only about one batch of entries is applied between a
+ * write and the lookup of its result.
+ */
+const resultsMax = 8192
+
+/**
+ * A ring buffer of the latest results, by log index. A write checks this buffer first: the state keeps
+ * results for longer, but only of writes with a session or an idempotency key.
+ */
+interface RecentResults {
+  readonly put: (index: LogIndex, result: Result) => void
+  readonly at: (index: LogIndex) => Result | undefined
+}
+
+const makeRecentResults = (): RecentResults => {
+  const indices = new Float64Array(resultsMax)
+  const results: Array<Result | undefined> = Array.from({ length: resultsMax })
+  return {
+    put: (index: LogIndex, result: Result) => {
+      indices[index % resultsMax] = index
+      results[index % resultsMax] = result
+    },
+    at: (index: LogIndex): Result | undefined =>
+      indices[index % resultsMax] === index ? results[index % resultsMax] : undefined
+  }
+}
+
+/** From 100 ms up to 2 s. Jitter keeps nodes that lost the same leader from retrying in lockstep. */
+const backoff = Schedule.min([
+  Schedule.exponential("100 millis"),
+  Schedule.spaced("2 seconds")
+]).pipe(Schedule.jittered)
+
+const retryWithBackoff = <A>(load: Effect.Effect<A, Corrupt | Unavailable>) =>
+  load.pipe(
+    Effect.retry({ schedule: backoff, while: isTransient }),
+    // The schedule never ends, so only a permanent `Unavailable` can get here.
+    Effect.catchTag("Corrupt", Effect.die)
+  )

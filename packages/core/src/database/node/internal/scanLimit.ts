@@ -1,0 +1,112 @@
+/**
+ * Enforces `databaseLimits.maxScanned`: runs the searches of a command on this node's replica before the command is
+ * appended, and refuses it if one examines too many documents. The log has no such limit, so replicas agree.
+ *
+ * An engine that keeps the documents enforces a limit from `scanMaxDefault` on by itself. A lower one is enforced
+ * here too, because it must not hold for Distri's own writes, such as expiry and the steps of a build.
+ */
+import * as Effect from "effect/Effect"
+import * as Tally from "@distri/store/advice/Tally"
+import { applyOperation } from "@distri/store/apply/apply"
+import { runRead } from "@distri/store/apply/conflicts"
+import * as Draft from "@distri/store/apply/Draft"
+import { findStoredResult } from "@distri/store/apply/deduplication"
+import {
+  type Command,
+  isUserOperation,
+  type Read,
+  type SingleOperation
+} from "@distri/store/command/Command"
+import { scanMaxDefault, ScanTooLong } from "@distri/store/state/Base"
+import { keyName } from "@distri/store/state/resultFingerprints"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { next } from "@distri/store/value/LogIndex"
+import * as Work from "@distri/store/Work"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import type { WriteError } from "../../protocol/DatabaseError.ts"
+import type { Pacer } from "../../caller/internal/pacer.ts"
+import { type Propose, proposeValid } from "./propose.ts"
+import { refuse } from "../../protocol/internal/refusals.ts"
+import type { Replica } from "./replica.ts"
+import { isSystemCollection } from "./systemCollections.ts"
+import { selectionOf } from "../../collection/internal/transaction/validators.ts"
+
+export const withScanLimit = Effect.fnUntraced(function* (
+  propose: Propose,
+  replica: Replica,
+  pacer: Pacer,
+  max: number | undefined
+): Effect.fn.Return<Propose, never, ReplicatedLog> {
+  const { documents } = yield* ReplicatedLog
+  if (max === undefined || (documents !== undefined && max >= scanMaxDefault)) return propose
+  const run = documents?.run ?? pacer.run
+
+  const isTooLong = Effect.fnUntraced(function* ({ operation, sender }: Omit<Command, "language">) {
+    const [state, steps] = [replica.current(), stepsOf(operation)]
+    if (!steps.some(isSearch) || !(yield* run(() => scansTooMuch(state, steps, max)))) return false
+    // A retry gets the result of its first attempt.
+    const keys =
+      documents && sender._tag === "Key" ? yield* documents.recall([keyName(sender)]) : state.keys
+    return findStoredResult({ ...state, keys }, sender) === undefined
+  })
+  /** While an engine is down, the append tells what became of the command. */
+  const check = (command: Omit<Command, "language">): Effect.Effect<void, WriteError> =>
+    Effect.flatMap(
+      Effect.orElseSucceed(isTooLong(command), () => false),
+      (is) => (is ? refuse(new ScanTooLong("documents", max).refusal) : Effect.void)
+    )
+  return {
+    one: (operation, sender, ...rest) =>
+      Effect.andThen(check({ operation, sender }), () => propose.one(operation, sender, ...rest)),
+    all: (proposals, timeout) =>
+      Effect.flatMap(
+        Effect.forEach(proposals, (each) => Effect.result(Effect.as(check(each.command), each))),
+        (checked) => proposeValid(propose, checked, timeout)
+      )
+  }
+})
+
+type Step = Read | SingleOperation
+
+/** The reads and writes of an operation, in the order in which its commit runs them. */
+const stepsOf = (operation: Command["operation"]): ReadonlyArray<Step> => {
+  if (operation._tag === "CommitMutations")
+    return operation.mutations.flatMap(({ batch }) => stepsOf(batch))
+  if (operation._tag !== "Batch") return isUserOperation(operation) ? [operation] : []
+  const { operations, reads = [] } = operation
+  const readsAt = (at: number) => reads.filter(({ position }) => position === at)
+  return [
+    ...operations.flatMap((each, at) => [...readsAt(at), each]),
+    ...readsAt(operations.length)
+  ]
+}
+
+const isSearch = (step: Step) => "filter" in step && !isSystemCollection(step.collection)
+
+const scansTooMuch = Work.fn(function* (
+  state: State,
+  steps: ReadonlyArray<Step>,
+  max: number
+): Work.Steps<boolean> {
+  const draft = Draft.make(state, { index: next(state.index), time: state.time }, Tree.makeEdit())
+  let isTooLong = false
+  for (const step of steps) {
+    if (isSearch(step)) {
+      const read = "_tag" in step ? selectionOf(step) : step
+      const measured = Tally.measure(
+        () => runRead(draft, read),
+        () => (isTooLong = true),
+        max + 1
+      )
+      const result = yield* Work.wait(measured)
+      // An index counts its entries without examining them, but an engine visits each.
+      const isRangeCount = read.count === true && Object.keys(read.filter).length > 0
+      if (isTooLong || (isRangeCount && result._tag === "ReadResult" && result.hash > max))
+        return true
+    }
+    // The commit will be refused here too.
+    if ("_tag" in step && (yield* Work.wait(applyOperation(draft, step)))._tag !== "Written") break
+  }
+  return false
+})

@@ -1,0 +1,214 @@
+/**
+ * Decides when to compact the log and when to write a snapshot. Only voters and learners do either.
+ *
+ * `log.forget` compacts in memory only, and needs no snapshot; only the embedded engine has it. `log.trim`
+ * compacts the stored log after a snapshot.
+ *
+ * Each compaction discards the entries before the previous compaction, so a follower that lags a little can
+ * still catch up from the log. A small database is compacted more often: a follower can fetch its snapshot
+ * cheaply, whereas small entries use three times their size in memory.
+ *
+ * A snapshot takes time proportional to the database, so one is written only if:
+ *
+ * - another node needs it;
+ * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by
+ *   half its size if that is more. So the snapshots written while a database fills take time linear in its
+ *   size (LI15). Jitter keeps the nodes from all writing at once;
+ * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
+ * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
+ * - the log is in memory, and cannot discard entries without one.
+ */
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import type * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import type { State } from "@distri/store/state/State"
+import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
+import { ReplicatedLog, type Unavailable } from "../../../log/ReplicatedLog.ts"
+import * as Sha256 from "../../../sha256.ts"
+
+const mebibyte = 1024 * 1024
+const pageBytes = 4096
+/** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
+const sliceBytes = mebibyte / 2
+
+export interface Snapshots {
+  /** Called when the replica is restored from the snapshot at `index`. */
+  readonly restored: (index: LogIndex) => void
+  /**
+   * Called after a batch of `bytes` produced `state`. Returns an effect if a snapshot is due. A batch that
+   * yielded to other fibers (`pauses` times) counts as larger, because without a snapshot every restart would
+   * repeat its work.
+   */
+  readonly applied: (
+    state: State,
+    bytes: number,
+    pauses?: number
+  ) => Effect.Effect<unknown> | undefined
+  /** Makes room whenever the log is full. A full log takes no entries, so `applied` is no longer called. */
+  readonly makeRoomWhenFull: (state: Effect.Effect<State>) => Effect.Effect<never>
+  /** Writes a snapshot whenever another node needs one that does not exist yet. */
+  readonly writeWhenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
+}
+
+/** A compaction in memory is due at the latest after `compactAfterBytes` bytes of entries were applied. */
+export const make = Effect.fnUntraced(function* (
+  compactAfterBytes: number
+): Effect.fn.Return<Snapshots, never, ReplicatedLog | Scope.Scope> {
+  const log = yield* ReplicatedLog
+  const scope = yield* Effect.scope
+  const writeLock = yield* Semaphore.make(1)
+  const isOnDisk = log.info.durability !== "memory"
+  const jitter = 1 + (yield* Random.next) / 2
+  const growth = makeGrowthTracker(compactAfterBytes, jitter)
+  /** The index of the snapshot being written. Entries after it must not be compacted. */
+  let writingIndex: LogIndex | undefined
+  /**
+   * Whether another node requested a snapshot, and may still need the entries after it: the log's tail. The
+   * next `compactInMemory` clears it.
+   */
+  let isTailNeeded = false
+  /** The index through which `makeRoom` last compacted the log. */
+  let freedThrough = logStart
+  /**
+   * The next compaction discards the entries up to this index: the applied index at the last
+   * `compactInMemory`, or the index of the last snapshot written or restored.
+   */
+  let nextCompactionIndex = logStart
+
+  /**
+   * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
+   * another snapshot is being written.
+   */
+  const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
+    Effect.gen(function* () {
+      writingIndex = state.index
+      growth.recordSnapshot()
+      nextCompactionIndex = yield* writeAndCompact(log, state, through)
+      isTailNeeded ||= isRequested
+    }).pipe(
+      Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
+      Effect.catchTag("Unavailable", warnAndBackOff),
+      writeLock.withPermitsIfAvailable(1),
+      // Start immediately, so that entries that must follow the snapshot are not compacted first.
+      Effect.forkIn(scope, { startImmediately: true })
+    )
+
+  const compactInMemory = (state: State) => {
+    if (writingIndex !== undefined) return
+    log.forget?.(nextCompactionIndex)
+    nextCompactionIndex = state.index
+    growth.recordCompaction()
+    isTailNeeded = false
+  }
+
+  /**
+   * Compacts a full log in memory: up to `nextCompactionIndex`, or if that is done already, all applied
+   * entries. Writes a snapshot instead if that would free nothing, or discard a tail that is needed.
+   */
+  const makeRoom = (state: State) => {
+    const target = nextCompactionIndex > freedThrough ? nextCompactionIndex : state.index
+    const through = Math.min(target, writingIndex ?? Infinity)
+    const mustKeepTail = isTailNeeded && writingIndex === undefined
+    if (log.forget === undefined || through <= freedThrough || mustKeepTail)
+      return takeSnapshot(state, state.index)
+    freedThrough = through as LogIndex
+    log.forget(freedThrough)
+    return Effect.void
+  }
+
+  return {
+    restored: (index: LogIndex) => {
+      growth.recordSnapshot()
+      nextCompactionIndex = index
+    },
+    applied: (state: State, bytes: number, pauses = 0) => {
+      growth.recordBatch(bytes, pauses)
+      if (isOnDisk && growth.isSnapshotDue(state)) return takeSnapshot(state, nextCompactionIndex)
+      if (!growth.isCompactionDue(state)) return undefined
+      if (log.forget === undefined)
+        return isOnDisk ? undefined : takeSnapshot(state, nextCompactionIndex)
+      compactInMemory(state)
+      return undefined
+    },
+    makeRoomWhenFull: (state: Effect.Effect<State>): Effect.Effect<never> =>
+      log.full.pipe(Effect.andThen(state), Effect.flatMap(makeRoom), Effect.forever),
+    writeWhenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
+      (log.wanted ?? Effect.never).pipe(
+        Effect.andThen(state),
+        Effect.flatMap((current) =>
+          takeSnapshot(current, nextCompactionIndex, /* isRequested */ true)
+        ),
+        Effect.forever
+      )
+  }
+})
+
+/** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
+const makeGrowthTracker = (compactAfterBytes: number, jitter: number) => {
+  // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
+  // `compactAfterBytes`, which scales with the available memory (LI29).
+  const logGrowthMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
+  let bytesSinceCompaction = 0
+  let bytesSinceSnapshot = 0
+  /** The size of the disk pages that the entries since the last snapshot occupy. */
+  let diskBytesSinceSnapshot = 0
+  return {
+    recordBatch: (bytes: number, pauses: number) => {
+      bytesSinceCompaction += bytes
+      // The first pause does not count: a large entry causes one, however quickly it is applied.
+      bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
+      // A batch is assumed to occupy at least one page, as a single small write does.
+      diskBytesSinceSnapshot += Math.max(bytes, pageBytes)
+    },
+    recordCompaction: () => {
+      bytesSinceCompaction = 0
+    },
+    recordSnapshot: () => {
+      bytesSinceCompaction = bytesSinceSnapshot = diskBytesSinceSnapshot = 0
+    },
+    isCompactionDue: (state: State) =>
+      bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
+    isSnapshotDue: (state: State) =>
+      bytesSinceSnapshot >=
+        jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
+      diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+  }
+}
+
+/** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
+const writeAndCompact = Effect.fnUntraced(function* (
+  log: ReplicatedLog["Service"],
+  state: State,
+  through: LogIndex
+) {
+  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
+  const header = { cluster: log.info.cluster, term: 0, members: [] }
+  const { index } = yield* log.snapshots.write(state.index, encode(state, header))
+  yield* log.trim(through)
+  return index
+})
+
+/** Back off: a full disk stays full for a while, and followers ask for a snapshot several times a second. */
+const retryDelay = "5 seconds"
+
+/** `NotWriter` is normal: with an external engine, only the leading node writes snapshots. */
+const warnAndBackOff = ({ message, reason }: Unavailable) =>
+  reason === "NotWriter" || reason === "Stopping"
+    ? Effect.void
+    : Effect.andThen(
+        Effect.logWarning(`no snapshot was written: ${message}`),
+        Effect.sleep(retryDelay)
+      )
+
+/** Twice the size of the database in bytes, clamped to a range given in MiB. */
+const twiceSizeClamped = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
+  Math.min(Math.max(minMiB * mebibyte, 2 * bytes), maxMiB * mebibyte)
+
+/** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */
+export const encode = (state: State, header: Snapshot.Header): Stream.Stream<Uint8Array> =>
+  Stream.fromIterable(Snapshot.encode(state, header, Sha256.make), { chunkSize: 1 }).pipe(
+    Stream.tap(() => Effect.yieldNow)
+  )
