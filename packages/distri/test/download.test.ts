@@ -3,7 +3,7 @@ import { measureDownload } from "../../benchmarks/src/download.ts"
 
 /** What only a node runs. */
 const ofNode =
-  /store\/src\/(apply|snapshot|advice)\/|raft\/src\/|core\/src\/(database\/(Database|internal\/replica)\.ts|functions\/internal\/run|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
+  /store\/src\/(apply|snapshot|advice)\/|raft\/src\/|core\/src\/(database\/node\/|functions\/internal\/run|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
 /** A live query of a collection keeps its documents in a B+tree, so this is a part of the database's client. */
 const ofDatabase = /store\/src\/(tree|query|filter|update)\/|core\/src\/client\/internal\/remote/
 

@@ -18,7 +18,7 @@ import { matchesMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import type { CallError } from "../CallError.ts"
 import { Client } from "../Client.ts"
-import { Database } from "../../database/node/Database.ts"
+import { databaseKey } from "../../database/protocol/internal/databaseKey.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { guardWrite } from "../../database/caller/internal/isolation.ts"
 import * as Options from "../../Options.ts"
@@ -73,6 +73,8 @@ export const open = Effect.fnUntraced(function* <A>(
   })
   return guardWrite(() => find)
 })
+
+const Database = Context.Service<{ readonly documents: Documents }>(databaseKey)
 
 const documentsIn = (context: Context.Context<never>): Documents<CallError> | undefined =>
   (Context.getOrUndefined(context, Database) ?? Context.getOrUndefined(context, Client))?.documents

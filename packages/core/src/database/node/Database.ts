@@ -32,6 +32,7 @@ import { memoryBudgets } from "../../memoryBudgets.ts"
 import type { Memory } from "../../rpc/Load.ts"
 import type { Request } from "../../rpc/RequestContext.ts"
 import { hasTracer } from "../../rpc/Tracing.ts"
+import { databaseKey } from "../protocol/internal/databaseKey.ts"
 import type { ReadError, WatchError, WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents, Found, ReadOptions } from "../protocol/Documents.ts"
 import type { FunctionHost } from "./FunctionHost.ts"
@@ -221,8 +222,7 @@ export class Database extends Context.Service<
     /** A hash of the database. Equal on all nodes at the same version; if not, they have diverged. */
     readonly digest: Effect.Effect<{ readonly version: LogIndex; readonly digest: string }>
   }
-  // Effect prints this key when the service is missing, so the key includes the remedy.
->()("@distri/core/database/Database, which CloudNode.layer(services, { listen }) provides") {
+>()(databaseKey) {
   static readonly layer = (
     options: Options = {}
   ): Layer.Layer<Database, never, ReplicatedLog | Halt | SecureRandom.SecureRandom> =>
@@ -332,7 +332,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
           Effect.flatMap(reads.stateFor(readOptions), describeCollection(name)),
         builds: (readOptions = {}) => Effect.map(reads.stateFor(readOptions), buildStatuses),
         ...aggregations,
-        live: LiveQuery.make({ ...reads, openChanges: LiveQuery.localChanges(watches.poll) }),
+        live: LiveQuery.make({ ...reads, openChanges: Watch.localChanges(watches.poll) }),
         watch: watches.watch
       })
     ),

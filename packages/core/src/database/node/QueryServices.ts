@@ -11,10 +11,10 @@ import {
 } from "../protocol/QueryServices.ts"
 import type { WatchPoll } from "../protocol/WatchPoll.ts"
 import { livePoll } from "./internal/livePoll.ts"
-import { localChanges } from "../caller/internal/liveQuery.ts"
 import * as Pacer from "../caller/internal/pacer.ts"
 import { pickDefined } from "../protocol/internal/pickDefined.ts"
 import { redirectUnavailable, serveRead } from "./internal/redirect.ts"
+import { localChanges } from "./internal/watch.ts"
 
 export * from "../protocol/QueryServices.ts"
 

@@ -19,19 +19,12 @@ import { equals } from "@distri/store/value/Compare"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Token from "@distri/store/watch/Token"
 import * as Work from "@distri/store/Work"
-import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import type { WatchError } from "../../protocol/DatabaseError.ts"
 import type { Documents, Found, ReadOptions } from "../../protocol/Documents.ts"
 import type { LiveError, LiveResult, Queries } from "../../protocol/Queries.ts"
-import {
-  waitMaxMs,
-  type WatchedChange,
-  type WatchPoll,
-  type WatchReply
-} from "../../protocol/WatchPoll.ts"
+import type { WatchedChange, WatchReply } from "../../protocol/WatchPoll.ts"
 import type { Pacer } from "./pacer.ts"
 import { refuseRead } from "../../protocol/internal/refusals.ts"
-import type { Watches } from "../../node/internal/watch.ts"
 import { graceMsOf } from "./watchStart.ts"
 
 /**
@@ -50,20 +43,6 @@ export interface Source<E> {
   readonly openChanges: OpenChanges<E>
   readonly pacer: Pacer
 }
-
-/** The changes of this node's own copy of the database. */
-export const localChanges =
-  (poll: Watches["poll"]): OpenChanges<never> =>
-  ({ collection, filter }, version, graceMs) => {
-    const watched = { collection, ...(filter !== undefined && { filter }) }
-    let after: NonNullable<WatchPoll["after"]> = { version }
-    return (wait) =>
-      Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 }, graceMs)).pipe(
-        Effect.tap(({ token }) => Effect.sync(() => (after = token))),
-        // Ignore the request's deadline. Near it a poll returns at once, so the caller would spin.
-        Effect.updateService(CurrentRequest, (request) => ({ ...request, deadlineMs: Infinity }))
-      )
-  }
 
 const documentsMax = 10_000
 const viewMaxBytes = 64 * 1024 * 1024

@@ -39,6 +39,7 @@ import {
   type WatchPoll,
   type WatchReply
 } from "../../protocol/WatchPoll.ts"
+import type { OpenChanges } from "../../caller/internal/liveQuery.ts"
 import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
@@ -286,6 +287,20 @@ const catchUpTimeout = "5 seconds"
 const chunkEventsMax = 100
 /** Time reserved for sending the reply before the caller's deadline. */
 const replyMarginMs = 500
+
+/** The changes of this node's own copy of the database, for a live query. */
+export const localChanges =
+  (poll: Watches["poll"]): OpenChanges<never> =>
+  ({ collection, filter }, version, graceMs) => {
+    const watched = { collection, ...(filter !== undefined && { filter }) }
+    let after: NonNullable<WatchPoll["after"]> = { version }
+    return (wait) =>
+      Effect.suspend(() => poll({ ...watched, after, waitMs: wait ? waitMaxMs : 0 }, graceMs)).pipe(
+        Effect.tap(({ token }) => Effect.sync(() => (after = token))),
+        // Ignore the request's deadline. Near it a poll returns at once, so the caller would spin.
+        Effect.updateService(CurrentRequest, (request) => ({ ...request, deadlineMs: Infinity }))
+      )
+  }
 
 /** Limits the wait of a long poll, so that the reply arrives before the deadline. */
 export const capWaitMs = (waitMs: number) =>
