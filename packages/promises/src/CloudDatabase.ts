@@ -10,8 +10,11 @@ import type {
   QueryOf
 } from "@distri/core/database/collection/CollectionClient"
 import type { DocumentDecodeError } from "@distri/core/database/collection/CollectionError"
-import type { ReadOptions } from "@distri/core/database/protocol/Documents"
-import type { Aggregated, WindowOptions } from "@distri/core/database/protocol/Queries"
+import type {
+  Aggregated,
+  ReadOptions,
+  WindowOptions
+} from "@distri/core/database/protocol/Documents"
 import type {
   Transaction,
   TransactionCollection

@@ -9,8 +9,11 @@ import {
 import type { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
 import type { FilterOf } from "@distri/store/filter/TypedFilter"
 import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
-import type { DocumentInput, NewDocument } from "../database/collection/CollectionClient.ts"
-import type { DeleteAllOptions } from "../database/collection/CollectionWrites.ts"
+import type {
+  DeleteAllOptions,
+  DocumentInput,
+  NewDocument
+} from "../database/collection/CollectionClient.ts"
 import type { TransactionWrite } from "../database/collection/Transaction.ts"
 import type {
   Changes,

@@ -5,7 +5,6 @@ import * as Stream from "effect/Stream"
 import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
-import * as RemoteQueries from "../../src/client/internal/remoteQueries.ts"
 import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../simulated.ts"
 import { Base, startClient, startNode } from "./cloud.ts"
@@ -148,8 +147,9 @@ simulated(
         used.add(service._tag)
         return client.call(service, ...rest)
       }
-      const { count, explain, read } = yield* RemoteDocuments.make(call, () => Effect.succeed(true))
-      const { aggregate, distinct } = yield* RemoteQueries.make(call, read, undefined as never)
+      const { aggregate, count, distinct, explain, read } = yield* RemoteDocuments.make(call, () =>
+        Effect.succeed(true)
+      )
       const others = Array.from({ length: 9998 }, (_, n) => `${n}`.padStart(36, "0"))
       const query = { collection, filter: { _id: { $in: ["a", "c", ...others] } } }
       assert.strictEqual((yield* read({ collection }, { total: true })).total, 3)

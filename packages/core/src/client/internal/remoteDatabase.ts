@@ -3,13 +3,14 @@ import * as Effect from "effect/Effect"
 import * as Collection from "../../database/collection/Collection.ts"
 import { checkedDocuments } from "../../database/collection/internal/checkedDocuments.ts"
 import { guardReads } from "../../database/caller/internal/isolation.ts"
+import * as LiveQuery from "../../database/caller/internal/liveQuery.ts"
+import * as Pacer from "../../database/caller/internal/pacer.ts"
 import { tracedDocuments } from "../../database/caller/internal/tracedDocuments.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"
 import type { DatabaseMembers, MakeOthers } from "./members.ts"
 import * as RemoteDocuments from "./remoteDocuments.ts"
-import * as RemoteQueries from "./remoteQueries.ts"
 import * as RemoteWatch from "./remoteWatch.ts"
 import * as RemoteWrites from "./remoteWrites.ts"
 
@@ -23,17 +24,17 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
     Effect.map(pool.addresses, (known: ReadonlySet<string>) => known.has(address))
   const remoteDocuments = yield* RemoteDocuments.make(call, isKnownAddress)
   const { execute, transaction } = yield* RemoteWrites.make(call, callDetailed)
+  const { read } = remoteDocuments
+  const openChanges = RemoteWatch.openChanges(call, table)
   const documents = tracedDocuments(
     checkedDocuments(
       guardReads<CallError>({
         ...remoteDocuments,
         execute,
-        ...(yield* RemoteQueries.make(
-          call,
-          remoteDocuments.read,
-          RemoteWatch.openChanges(call, table)
-        )),
-        watch: RemoteWatch.watch(call, remoteDocuments.read, table)
+        live: yield* Effect.map(Pacer.make, (pacer) =>
+          LiveQuery.make({ read, openChanges, pacer })
+        ),
+        watch: RemoteWatch.watch(call, read, table)
       })
     )
   )

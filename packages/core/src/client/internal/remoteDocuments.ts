@@ -6,7 +6,7 @@ import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
 import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
 import { checkSkipAndLimit } from "@distri/store/query/invalidQuery"
 import { CursorExpired, type ReadError } from "../../database/protocol/DatabaseError.ts"
-import type { Documents, ReadOptions } from "../../database/protocol/Documents.ts"
+import type { Documents, Queries, ReadOptions } from "../../database/protocol/Documents.ts"
 import {
   CountDocuments,
   DescribeCollection,
@@ -17,6 +17,8 @@ import {
 import {
   Aggregate,
   Aggregate2,
+  Distinct,
+  Distinct2,
   Explain,
   Explain2,
   Find,
@@ -58,9 +60,10 @@ export const make = Effect.fnUntraced(function* (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   // Reads prefer the services that earlier releases offer too. `skip` and text search need the newer
   // `Find`, `Aggregate` and `Explain`, and `total` and long lists their second names (QA10).
-  const documents: Omit<Documents<CallError>, "execute" | "watch"> = {
+  const documents: Omit<Documents<CallError> & Queries<CallError>, "execute" | "watch" | "live"> = {
     read: makeRead(call, isKnownAddress, nowMs),
     get: ReadBatcher.make(call, nowMs),
+    ...makeAggregations(call),
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const payload = { collection, ...consistency, ...pickDefined({ filter }) }
@@ -101,6 +104,22 @@ export const make = Effect.fnUntraced(function* (
     }
   }
   return documents
+})
+
+const makeAggregations = (call: Call): Omit<Queries<CallError>, "live"> => ({
+  aggregate: ({ collection, ...rest }, options = {}) => {
+    const payload = { collection, ...pickDefined(rest), ...ReadBatcher.encodeConsistency(options) }
+    return withValidFilter(payload.filter, (hasLongLists) =>
+      call(hasLongLists ? Aggregate2 : Aggregate, payload, callOptions(options.timeout))
+    )
+  },
+  distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
+    const optional = pickDefined({ filter, limit, skip })
+    const payload = { collection, path, ...optional, ...ReadBatcher.encodeConsistency(options) }
+    return withValidFilter(payload.filter, (hasLongLists) =>
+      call(hasLongLists ? Distinct2 : Distinct, payload, callOptions(options.timeout))
+    ).pipe(Effect.map(({ values }) => values))
+  }
 })
 
 const makeRead = (
@@ -159,7 +178,7 @@ const makeRead = (
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
  */
-export const withValidFilter = <A, E>(
+const withValidFilter = <A, E>(
   filter: unknown,
   read: (hasLongLists: boolean) => Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
@@ -200,6 +219,6 @@ export const snapshotNodeGoneErrors = [
 
 const defaultTimeout = "10 seconds"
 
-export const callOptions = (timeout: ReadOptions["timeout"] = defaultTimeout): CallOptions => ({
+const callOptions = (timeout: ReadOptions["timeout"] = defaultTimeout): CallOptions => ({
   timeout
 })

@@ -1,5 +1,5 @@
 /**
- * The aggregations, distinct values and live queries of a typed collection. `Queries.ts` describes them.
+ * The aggregations, distinct values and live queries of a typed collection. `Documents.ts` describes them.
  *
  * Aggregations and `distinct` work on documents as they are stored (the encoded side of the schema), as
  * filters do. Their results are not decoded or validated.
@@ -11,8 +11,13 @@ import type { DocumentSchema } from "./Collection.ts"
 import type { DecodedPage, DecodeOptions, QueryOf } from "./CollectionClient.ts"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { ReadError } from "../protocol/DatabaseError.ts"
-import type { ReadOptions } from "../protocol/Documents.ts"
-import type { Aggregated, LiveError, LiveOptions, WindowOptions } from "../protocol/Queries.ts"
+import type {
+  Aggregated,
+  LiveError,
+  LiveOptions,
+  ReadOptions,
+  WindowOptions
+} from "../protocol/Documents.ts"
 import type { FieldPath, FieldValue, PathTo } from "./TypedPath.ts"
 
 /** An implementation adds the errors `E`, such as a client's `CallError`. @category models */

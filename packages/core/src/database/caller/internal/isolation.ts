@@ -8,8 +8,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Documents } from "../../protocol/Documents.ts"
-import type { Queries } from "../../protocol/Queries.ts"
+import type { Documents, Queries } from "../../protocol/Documents.ts"
 import { isWrite } from "../../protocol/serviceNames.ts"
 
 export type Kind = "query" | "mutation" | "transaction"

@@ -20,8 +20,14 @@ import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Token from "@distri/store/watch/Token"
 import * as Work from "@distri/store/Work"
 import type { WatchError } from "../../protocol/DatabaseError.ts"
-import type { Documents, Found, ReadOptions } from "../../protocol/Documents.ts"
-import type { LiveError, LiveResult, Queries } from "../../protocol/Queries.ts"
+import type {
+  Documents,
+  Found,
+  LiveError,
+  LiveResult,
+  Queries,
+  ReadOptions
+} from "../../protocol/Documents.ts"
 import type { WatchedChange, WatchReply } from "../../protocol/WatchPoll.ts"
 import type { Pacer } from "./pacer.ts"
 import { refuseRead } from "../../protocol/internal/refusals.ts"

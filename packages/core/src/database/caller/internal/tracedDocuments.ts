@@ -4,8 +4,7 @@
  */
 import type * as Effect from "effect/Effect"
 import { withChildSpan } from "../../../rpc/Tracing.ts"
-import type { Documents } from "../../protocol/Documents.ts"
-import type { Queries } from "../../protocol/Queries.ts"
+import type { Documents, Queries } from "../../protocol/Documents.ts"
 
 export const tracedDocuments = <E>(
   documents: Documents<E> & Queries<E>

@@ -10,11 +10,13 @@ import type { DecodeOptions, QueryOf } from "../CollectionClient.ts"
 import {
   Consistency,
   type Documents,
+  type LiveOptions,
   type PageOptions,
+  type Queries,
   type ReadOptions,
-  type WatchSpec
+  type WatchSpec,
+  type WindowOptions
 } from "../../protocol/Documents.ts"
-import type { LiveOptions, Queries, WindowOptions } from "../../protocol/Queries.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import { refusalOf } from "./writeOptions.ts"
 
