@@ -3,9 +3,9 @@ import { measureDownload } from "../../benchmarks/src/download.ts"
 
 /** What only a node runs. */
 const ofNode =
-  /store\/src\/(apply|snapshot|advice)\/|raft\/src\/|core\/src\/(database\/node\/|functions\/internal\/run|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
-/** A live query of a collection keeps its documents in a B+tree, so this is a part of the database's client. */
-const ofDatabase = /store\/src\/(tree|query|filter|update)\/|core\/src\/client\/internal\/remote/
+  /store\/src\/(apply|snapshot|advice|tree)\/|raft\/src\/|core\/src\/(database\/node\/|functions\/internal\/run|rpc\/Server|log\/\w+\/)|effect\/dist\/persistence\//
+/** The database's client, which checks filters and updates, and keeps the results of live queries. */
+const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/internal\/remote/
 
 // If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
 it.each([

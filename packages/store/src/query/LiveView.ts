@@ -4,8 +4,9 @@
  * The view holds every match up to a boundary in the sort order: those of the result, and some spare ones
  * that move up when a document leaves. It ignores documents beyond the boundary, because unknown ones may
  * precede them. When the spare documents are used up, the view is exhausted, and the caller fills a new one.
+ *
+ * The matches are in a sorted array: a view is small, and a page that runs one then needs no B+tree.
  */
-import * as Tree from "../tree/Tree.ts"
 import { jsonBytes } from "../value/Canonical.ts"
 import type { Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -15,6 +16,12 @@ import type { Page } from "./Query.ts"
 
 type Found = Page["found"][number]
 
+interface Entry {
+  readonly key: OrderKey.OrderKey
+  readonly bytes: number
+  readonly found: Found
+}
+
 /** @category models */
 export class LiveView {
   /** The JSON size of the view's documents before projection, plus the size of their sort keys. */
@@ -22,22 +29,19 @@ export class LiveView {
 
   private readonly query: Prepared
   private readonly capacity: number
-  /** Lets `Tree` update the nodes of `sorted` in place. */
-  private readonly edit = Tree.makeEdit()
-  private readonly byId = new Map<string, { key: OrderKey.OrderKey; bytes: number }>()
-  private sorted: Tree.Tree<OrderKey.OrderKey, Found>
+  private readonly byId = new Map<string, Entry>()
+  private readonly sorted: Array<Entry> = []
   /** The view holds exactly the matches that sort at or before this key. Undefined: it holds all matches. */
   private boundary: OrderKey.OrderKey | undefined
 
   constructor(query: Prepared, capacity: number) {
     this.query = query
     this.capacity = capacity
-    this.sorted = Tree.empty((a, b) => OrderKey.compare(query.sort, a, b))
   }
 
   /** How many more documents the view can hold. */
   get freeSlots(): number {
-    return this.capacity - this.sorted.size
+    return this.capacity - this.sorted.length
   }
 
   /** Adds or replaces a matching document. If that exceeds the capacity, evicts the last document. */
@@ -48,13 +52,12 @@ export class LiveView {
       this.remove(idOf(document))
       if (this.boundary !== undefined && OrderKey.compare(sort, key, this.boundary) > 0) return
       const bytes = documentBytes + OrderKey.size(key)
-      const found = { document: project?.(document) ?? document, rev }
-      this.sorted = Tree.set(this.sorted, key, found, this.edit)
-      this.byId.set(idOf(document), { key, bytes })
+      const entry = { key, bytes, found: { document: project?.(document) ?? document, rev } }
+      this.sorted.splice(this.positionOf(key), 0, entry)
+      this.byId.set(idOf(document), entry)
       this.bytes += bytes
-      if (this.sorted.size <= this.capacity) return
-      const last = Tree.get(this.sorted, OrderKey.last(this.sorted))!
-      this.remove(idOf(last.document))
+      if (this.sorted.length <= this.capacity) return
+      this.remove(idOf(this.sorted.at(-1)!.found.document))
       this.markHasMore()
     })
   }
@@ -63,7 +66,7 @@ export class LiveView {
     const entry = this.byId.get(id)
     if (entry === undefined) return
     this.byId.delete(id)
-    this.sorted = Tree.remove(this.sorted, entry.key, this.edit)
+    this.sorted.splice(this.positionOf(entry.key), 1)
     this.bytes -= entry.bytes
   }
 
@@ -72,7 +75,7 @@ export class LiveView {
    * not be empty.
    */
   markHasMore(): void {
-    this.boundary = OrderKey.last(this.sorted)
+    this.boundary = this.sorted.at(-1)!.key
   }
 
   /** @deprecated Use `markHasMore`. */
@@ -82,11 +85,19 @@ export class LiveView {
 
   /** The first `count` matches, or all if there are fewer. Undefined if the view is exhausted. */
   first(count: number): ReadonlyArray<Found> | undefined {
-    if (this.boundary !== undefined && this.sorted.size < count) return undefined
-    const found: Array<Found> = []
-    const scan = Tree.scan(this.sorted)
-    while (found.length < count && scan.next()) found.push(scan.value)
-    return found
+    if (this.boundary !== undefined && this.sorted.length < count) return undefined
+    return this.sorted.slice(0, count).map(({ found }) => found)
+  }
+
+  /** The number of entries that sort before `key`. */
+  private positionOf(key: OrderKey.OrderKey): number {
+    let [low, high] = [0, this.sorted.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (OrderKey.compare(this.query.sort, this.sorted[middle]!.key, key) < 0) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 }
 

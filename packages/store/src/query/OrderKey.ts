@@ -3,7 +3,6 @@
  * traverses a nested value, so it never has to pause (`Work.ts`).
  */
 import * as KeyText from "../state/KeyText.ts"
-import { byText } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document, Fields } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -33,7 +32,7 @@ export const compare = (
   b: OrderKey
 ): number => {
   for (let at = 0; at < a.length; at += 1) {
-    const order = byText(a[at]!, b[at]!)
+    const order = KeyText.byText(a[at]!, b[at]!)
     // The last string is `_id`, which has no entry in `sortFields`.
     if (order !== 0) return order * (sortFields[at]?.sign ?? idSign)
   }

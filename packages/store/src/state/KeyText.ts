@@ -21,6 +21,9 @@ export const of = (value: Value): string => {
   return value === null ? nullTag : ofNonPrimitive(value)
 }
 
+/** Compares strings by UTF-16 code unit. */
+export const byText = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
+
 /**
  * The bytes that a string takes in memory: one per character, or two if any character is above U+00FF.
  *

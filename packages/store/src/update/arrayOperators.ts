@@ -7,7 +7,6 @@ import * as Matcher from "../filter/Matcher.ts"
 import { parsePath, step as resolveSegment, type Segment } from "../filter/Path.ts"
 import * as ValueSet from "../filter/ValueSet.ts"
 import * as KeyText from "../state/KeyText.ts"
-import { byText } from "../state/State.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -162,5 +161,7 @@ const sortBy = (keys: ReadonlyArray<SortKey>, elements: Elements): Work.Work<Ele
       Work.spend(Work.entryCost + sortableText.length)
       return { element, key: sortableText }
     })
-    return keyed.toSorted((a, b) => sign * byText(a.key, b.key)).map(({ element }) => element)
+    return keyed
+      .toSorted((a, b) => sign * KeyText.byText(a.key, b.key))
+      .map(({ element }) => element)
   })
