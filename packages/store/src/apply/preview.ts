@@ -9,16 +9,12 @@ import type { Refused } from "../command/Refusal.ts"
 import type { Found, Preview } from "../command/Result.ts"
 import { checkInSteps } from "../command/validate.ts"
 import type { State, Stored } from "../state/State.ts"
-import * as Tree from "../tree/Tree.ts"
-import { next as nextIndex } from "../value/LogIndex.ts"
 import * as Work from "../Work.ts"
 import { applyOperation } from "./apply.ts"
 import { hashOfWrites, runRead } from "./conflicts.ts"
 import * as Draft from "./Draft.ts"
 
 export { Preview } from "../command/Result.ts"
-
-/** @category models */
 
 /** The update operator `currentDate` writes `nowMs`. The log time stays that of `state`. @category getters */
 export const preview = Work.fn(function* (
@@ -27,8 +23,7 @@ export const preview = Work.fn(function* (
   write: UserOperation,
   read?: Read
 ): Work.Steps<Preview | Refused> {
-  const entry = { index: nextIndex(state.index), time: state.time }
-  const draft = { ...Draft.make(state, entry, Tree.makeEdit()), nowMs }
+  const draft = { ...Draft.dryRun(state), nowMs }
   const refused = yield* Work.wait(checkInSteps(write))
   const writeResult = refused ?? (yield* Work.wait(applyOperation(draft, write)))
   if (writeResult._tag !== "Written") return writeResult

@@ -1,9 +1,7 @@
 /** Serves the reads of a query from one state of the database, and records them for a live query. */
 import * as Effect from "effect/Effect"
+import { countMatches } from "@distri/store/apply/conflicts"
 import type { Read } from "@distri/store/command/Command"
-import { countMatches } from "@distri/store/query/count"
-import { searchOf } from "@distri/store/query/locate"
-import { plan } from "@distri/store/query/plan"
 import * as Selection from "@distri/store/query/Selection"
 import * as Base from "@distri/store/state/Base"
 import type { Collection, State, Stored } from "@distri/store/state/State"
@@ -82,8 +80,7 @@ export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): R
         const collection = open(name)
         readSet?.addRange(name, selection, [])
         if (collection === undefined) return Effect.succeed(0)
-        const count = () =>
-          observe("count", state, read, () => countIn(collection, selection, state))
+        const count = () => observe("count", state, read, () => countIn(state, read))
         return Effect.andThen(untilNextExpiry(collection), run(count))
       }),
     group: ({ collection: name }, query, grouping) =>
@@ -97,11 +94,4 @@ export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): R
   }
 }
 
-const countIn = Work.fn(function* (
-  collection: Collection,
-  { filter }: Selection.Selection,
-  { time }: State
-): Work.Steps<number> {
-  const search = searchOf(collection, filter, time)
-  return (yield* countMatches(search, plan(collection, search.clauses))).matched
-})
+const countIn = Work.fn(countMatches)

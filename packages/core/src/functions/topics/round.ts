@@ -6,23 +6,18 @@
  * of the entry commits (EV3). After an unknown outcome, the position therefore tells how to go on.
  */
 import type * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
+import type * as Context from "effect/Context"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { isConflict } from "@distri/store/apply/conflicts"
-import type { Draft } from "@distri/store/apply/Draft"
+import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
-import { create } from "../../database/collection/internal/createCollection.ts"
-import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
-import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
-import { DbRead } from "../DbRead.ts"
-import { DbWrite } from "../DbWrite.ts"
-import { Attempt, draftOf } from "../internal/attempt.ts"
+import { Attempt, isFault } from "../internal/attempt.ts"
 import { toBatch, writesTime } from "../internal/journal.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
@@ -68,7 +63,7 @@ export const run = Effect.fnUntraced(function* (
   const { host } = runner
   const endMs = host.elapsedMs() + roundMaxMs
   const done: Array<Handled> = []
-  let draft = draftOf(state, host.nowMs())
+  let draft = dryRun(state, host.nowMs())
   for (const event of events) {
     const { attempt, exit } = yield* handle(runner, draft, event)
     if (attempt.isUnavailable) return { _tag: "Interrupted" }
@@ -78,7 +73,10 @@ export const run = Effect.fnUntraced(function* (
       if (before._tag !== "Advanced") return before
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
-        : yield* createMissing(host, attempt)
+        : yield* Effect.match(attempt.createMissing(host.documents), {
+            onSuccess: () => advanced,
+            onFailure: afterError
+          })
     }
     done.push({ attempt, mutation: toMutation(host, consumer, handled, event, attempt) })
     draft = attempt.draft
@@ -98,18 +96,13 @@ interface Handled {
 
 const handle = ({ context, handler, host, schema }: Runner, draft: Draft, event: Event) => {
   const attempt = new Attempt(host, host.random, draft)
-  const inside = context.pipe(
-    Context.add(DbRead, attempt.read),
-    Context.add(DbWrite, attempt.write),
-    Context.add(Isolation, inMutation)
-  )
   const handling = Effect.suspend(() => {
     const value = jsonText(schema).decodeStored(event.json)
     return Result.isSuccess(value)
       ? handler(value.success, { id: event.id, time: DateTime.makeUnsafe(event.atMs) })
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
-  return Effect.setContext(handling, inside).pipe(
+  return attempt.provide(handling, context).pipe(
     Effect.timeoutOrElse({ duration: handlerTimeout, orElse: tookTooLong }),
     Effect.exit,
     Effect.map((exit) => ({ attempt, exit: attempt.end(exit) }))
@@ -160,17 +153,5 @@ const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) =
   })
 }
 
-/** No commit can validate a read of a collection that does not exist. */
-const createMissing = (host: Host, { missing }: Attempt) =>
-  Effect.match(
-    Effect.forEach(missing, (definition) => create(host.documents, definition)),
-    { onSuccess: () => advanced, onFailure: (error) => afterError(error as WriteError) }
-  )
-
 const afterError = (error: WriteError): Outcome =>
-  error._tag === "Ambiguous" ||
-  error._tag === "Unavailable" ||
-  error._tag === "Overloaded" ||
-  isLanguageTooOld(error)
-    ? { _tag: "Interrupted" }
-    : { _tag: "Refused", error }
+  isFault(error) ? { _tag: "Interrupted" } : { _tag: "Refused", error }

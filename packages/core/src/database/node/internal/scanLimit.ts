@@ -20,8 +20,6 @@ import {
 import { scanMaxDefault, ScanTooLong } from "@distri/store/state/Base"
 import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
-import { next } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
@@ -89,7 +87,7 @@ const scansTooMuch = Work.fn(function* (
   steps: ReadonlyArray<Step>,
   max: number
 ): Work.Steps<boolean> {
-  const draft = Draft.make(state, { index: next(state.index), time: state.time }, Tree.makeEdit())
+  const draft = Draft.dryRun(state)
   let isTooLong = false
   for (const step of steps) {
     if (isSearch(step)) {
