@@ -6,6 +6,7 @@ import type { Options } from "../../src/database/node/Database.ts"
 import type { Documents, LiveResult } from "../../src/database/protocol/Documents.ts"
 import * as LiveQuery from "../../src/database/caller/internal/liveQuery.ts"
 import * as Pacer from "../../src/database/caller/internal/pacer.ts"
+import { localChanges } from "../../src/database/node/internal/watch.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { simulated } from "../simulated.ts"
 import { writer } from "./nodes.ts"
@@ -163,7 +164,7 @@ const setUp = Effect.fnUntraced(function* (count: number, options?: Options) {
       calls.reads += 1
       return documents.read(query, options)
     },
-    openChanges: LiveQuery.localChanges((request) => {
+    openChanges: localChanges((request) => {
       calls.polls += 1
       return poll({ ...request, limit: 2 })
     })

@@ -80,8 +80,8 @@ export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): R
         const collection = open(name)
         readSet?.addRange(name, selection, [])
         if (collection === undefined) return Effect.succeed(0)
-        const count = () => observe("count", state, read, () => countIn(state, read))
-        return Effect.andThen(untilNextExpiry(collection), run(count))
+        const count = run(() => observe("count", state, read, () => countIn(state, read)))
+        return Effect.andThen(untilNextExpiry(collection), count)
       }),
     group: ({ collection: name }, query, grouping) =>
       select({ collection: name, filter: query.filter ?? {} }, (selection) => {
