@@ -226,7 +226,8 @@ const startProcess = (
 ): ChildProcess =>
   fork(fileURLToPath(new URL("contenderProcess.ts", import.meta.url)), args, {
     execArgv: profileFolder === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileFolder}`],
-    stdio: ["ignore", "inherit", "inherit", "ipc"]
+    // What a contender logs goes to the standard error, so that `--json` prints only JSON.
+    stdio: ["ignore", 2, 2, "ipc"]
   })
 
 type ReplyKind = "port" | "usage" | "run"
