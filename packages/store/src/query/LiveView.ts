@@ -16,12 +16,6 @@ import type { Page } from "./Query.ts"
 
 type Found = Page["found"][number]
 
-interface Entry {
-  readonly key: OrderKey.OrderKey
-  readonly bytes: number
-  readonly found: Found
-}
-
 /** @category models */
 export class LiveView {
   /** The JSON size of the view's documents before projection, plus the size of their sort keys. */
@@ -29,8 +23,10 @@ export class LiveView {
 
   private readonly query: Prepared
   private readonly capacity: number
-  private readonly byId = new Map<string, Entry>()
-  private readonly sorted: Array<Entry> = []
+  private readonly byId = new Map<string, { key: OrderKey.OrderKey; bytes: number }>()
+  private readonly sorted: Array<Found> = []
+  /** The key of each match in `sorted`. */
+  private readonly keys: Array<OrderKey.OrderKey> = []
   /** The view holds exactly the matches that sort at or before this key. Undefined: it holds all matches. */
   private boundary: OrderKey.OrderKey | undefined
 
@@ -52,12 +48,13 @@ export class LiveView {
       this.remove(idOf(document))
       if (this.boundary !== undefined && OrderKey.compare(sort, key, this.boundary) > 0) return
       const bytes = documentBytes + OrderKey.size(key)
-      const entry = { key, bytes, found: { document: project?.(document) ?? document, rev } }
-      this.sorted.splice(this.positionOf(key), 0, entry)
-      this.byId.set(idOf(document), entry)
+      const at = this.positionOf(key)
+      this.keys.splice(at, 0, key)
+      this.sorted.splice(at, 0, { document: project?.(document) ?? document, rev })
+      this.byId.set(idOf(document), { key, bytes })
       this.bytes += bytes
       if (this.sorted.length <= this.capacity) return
-      this.remove(idOf(this.sorted.at(-1)!.found.document))
+      this.remove(idOf(this.sorted.at(-1)!.document))
       this.markHasMore()
     })
   }
@@ -66,7 +63,9 @@ export class LiveView {
     const entry = this.byId.get(id)
     if (entry === undefined) return
     this.byId.delete(id)
-    this.sorted.splice(this.positionOf(entry.key), 1)
+    const at = this.positionOf(entry.key)
+    this.keys.splice(at, 1)
+    this.sorted.splice(at, 1)
     this.bytes -= entry.bytes
   }
 
@@ -75,7 +74,7 @@ export class LiveView {
    * not be empty.
    */
   markHasMore(): void {
-    this.boundary = this.sorted.at(-1)!.key
+    this.boundary = this.keys.at(-1)
   }
 
   /** @deprecated Use `markHasMore`. */
@@ -86,15 +85,15 @@ export class LiveView {
   /** The first `count` matches, or all if there are fewer. Undefined if the view is exhausted. */
   first(count: number): ReadonlyArray<Found> | undefined {
     if (this.boundary !== undefined && this.sorted.length < count) return undefined
-    return this.sorted.slice(0, count).map(({ found }) => found)
+    return this.sorted.slice(0, count)
   }
 
-  /** The number of entries that sort before `key`. */
+  /** The number of matches that sort before `key`. */
   private positionOf(key: OrderKey.OrderKey): number {
     let [low, high] = [0, this.sorted.length]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (OrderKey.compare(this.query.sort, this.sorted[middle]!.key, key) < 0) low = middle + 1
+      if (OrderKey.compare(this.query.sort, this.keys[middle]!, key) < 0) low = middle + 1
       else high = middle
     }
     return low
