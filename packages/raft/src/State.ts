@@ -1,7 +1,6 @@
 /** Holds the mutable state of one Raft node. `RaftView.ts` explains the fields that callers can see. */
 import type { HardState } from "./HardState.ts"
 import type { IncarnationId } from "./IncarnationId.ts"
-import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import { Log } from "./log/Log.ts"
 import type { LogIndex, Term } from "./LogIndex.ts"
 import type { Configuration } from "./membership/Configuration.ts"
@@ -31,8 +30,6 @@ export interface BatchInFlight {
  */
 export class State implements RaftView {
   readonly config: RaftConfig
-  /** Deliberate bugs, which only tests enable. */
-  readonly injectedBugs: InjectedBugs
   readonly id: IncarnationId
 
   role: Role = "follower"
@@ -70,20 +67,15 @@ export class State implements RaftView {
   constructor(config: RaftConfig, restored: Restored) {
     checkConfig(config)
     this.config = config
-    // `breaks` is the deprecated name of `injectedBugs`.
-    this.injectedBugs = config.injectedBugs ?? config.breaks ?? {}
     this.id = config.id
     this.term = restored.hardState.term
     this.vote = restored.hardState.vote
-    this.log = new Log(
-      {
-        snapshot: restored.snapshot,
-        entries: restored.entries,
-        commit: restored.hardState.commit
-      },
-      this.injectedBugs
-    )
-    this.tracker = new Tracker(restored.snapshot.configuration, config, this.injectedBugs)
+    this.log = new Log({
+      snapshot: restored.snapshot,
+      entries: restored.entries,
+      commit: restored.hardState.commit
+    })
+    this.tracker = new Tracker(restored.snapshot.configuration, config)
     this.tracker.reset(this.log.lastIndex, this.id)
     this.lastOutputHardState = this.hardState
     this.lastOutputStatus = { role: this.role, leader: this.leader, term: this.term }

@@ -88,10 +88,7 @@ const acceptTerm = (state: State, message: Message): boolean => {
  */
 const onLowerTerm = (state: State, message: Message): void => {
   const { id, term, config } = state
-  if (message._tag === "App" && state.injectedBugs.acceptStaleAppend === true) {
-    // A deliberate bug, which only tests enable.
-    if (state.role === "follower") onAppend(state, message)
-  } else if (message._tag === "App" || message._tag === "Heartbeat") {
+  if (message._tag === "App" || message._tag === "Heartbeat") {
     if (!config.checkQuorum && !config.preVote) return
     const to = message.from
     // Index 0 acknowledges nothing: the response only carries the term.

@@ -11,14 +11,19 @@ import type { ConfChange, ConfChangeStep } from "../src/membership/ConfChange.ts
 import { withVoters, type Configuration } from "../src/membership/Configuration.ts"
 import type { Message } from "../src/Message.ts"
 import type { Batch, Output, Role } from "../src/Output.ts"
-import { hasOutput, make, type Raft, step, take, view } from "../src/Raft.ts"
+import * as Raft from "../src/Raft.ts"
 import { defaults, type RaftConfig } from "../src/RaftConfig.ts"
 import type { ProgressView, RaftView } from "../src/RaftView.ts"
 import type { Restored } from "../src/Restored.ts"
+import type { BugName } from "../../simulation/test/mutants/bugs.ts"
+import { withBugs } from "../../simulation/test/mutants/withBugs.ts"
 
 export type Tag = Message["_tag"]
 export type Of<T extends Tag> = Extract<Message, { readonly _tag: T }>
-export type Options = Partial<Omit<RaftConfig, "id">>
+export type Options = Partial<Omit<RaftConfig, "id">> & { readonly build?: typeof Raft }
+
+/** The build of a node that has this bug. */
+export const buildWith = (bug: BugName) => withBugs([bug], () => import("../src/Raft.ts"))
 
 /** Neither pre-vote nor check-quorum: the Raft of the paper. */
 export const plain: Options = { preVote: false, checkQuorum: false }
@@ -96,7 +101,7 @@ const write = (image: Restored, batch: Batch): Restored => {
 export class Node {
   readonly id: string
   readonly config: RaftConfig
-  raft: Raft
+  raft: Raft.Raft
   /** The durable state, which survives a crash. */
   disk: Restored
   /** Batches that are not durable yet, oldest first. */
@@ -114,18 +119,21 @@ export class Node {
   appliesAtOnce = true
   random: () => number = () => 0
   private tokens = 0
+  private readonly build: typeof Raft
   private readonly ledger: Ledger
 
   constructor(id: string, restored: Restored, options: Options = {}, ledger: Ledger = new Map()) {
+    const { build = Raft, ...config } = options
     this.id = id
-    this.config = { ...defaults, id, ...options }
+    this.build = build
+    this.config = { ...defaults, id, ...config }
     this.disk = restored
     this.ledger = ledger
-    this.raft = make(this.config, restored)
+    this.raft = this.build.make(this.config, restored)
   }
 
   get view(): RaftView {
-    return view(this.raft)
+    return this.build.view(this.raft)
   }
 
   get role(): Role {
@@ -218,7 +226,7 @@ export class Node {
     this.commits = []
     this.applied = []
     this.outbox = []
-    this.raft = make(this.config, this.disk)
+    this.raft = this.build.make(this.config, this.disk)
   }
 
   /** Empties the outgoing messages and returns them, filtered by tag if tags are given. */
@@ -238,12 +246,12 @@ export class Node {
   }
 
   private stepOnly(event: Event): void {
-    step(this.raft, event, { random: this.random })
+    this.build.step(this.raft, event, { random: this.random })
   }
 
   private drain(): void {
-    while (hasOutput(this.raft)) {
-      const output = take(this.raft)
+    while (this.build.hasOutput(this.raft)) {
+      const output = this.build.take(this.raft)
       this.outbox.push(...output.messages)
       this.proposed.push(...output.proposed)
       this.reads.push(...output.reads)

@@ -4,7 +4,7 @@ import type { State } from "../src/State.ts"
 import { Schedule } from "./fuzz/Schedule.ts"
 
 /** Fields that are not encoded, because they are constant, derived, or not state. */
-const left = new Set(["config", "injectedBugs", "random", "latest"])
+const left = new Set(["config", "random", "latest"])
 
 const changed = (value: unknown): unknown => {
   switch (typeof value) {

@@ -2,8 +2,7 @@
  * Searches for every injected bug within its seed budget, and prints a Markdown table of the rules that
  * detected them. Exits with 1 if a bug goes undetected, or is detected by an unexpected rule.
  */
-import { isBugName } from "../src/consensus/InjectedBugs.ts"
-import { builds, find, type Switch, switches } from "./consensus/builds.ts"
+import { builds, find, isSwitch, type Switch, switches } from "./consensus/builds.ts"
 import { complain, parsed, wholeOf } from "./simulate/commandLine.ts"
 
 const help = `Searches seeds until each build with one rule broken is found.
@@ -39,10 +38,10 @@ const rules = [...new Set(Object.values(builds).flatMap((build) => build.rules))
   (left, right) => Number(left.slice(2)) - Number(right.slice(2))
 )
 
-const row = (name: Switch): boolean => {
+const row = async (name: Switch): Promise<boolean> => {
   const { budget, schedule } = builds[name]
   const seeds = Math.min(budget, seedsMax)
-  const found = find(name, from, seeds, only)
+  const found = await find(name, from, seeds, only)
   if (found === undefined) {
     print(`| ${name} | ${schedule.name} | not found | ${seeds} | ${budget} | |`)
     return false
@@ -53,12 +52,12 @@ const row = (name: Switch): boolean => {
   return builds[name].rules.includes(rule) || only !== undefined
 }
 
-const main = (): void => {
+const main = async (): Promise<void> => {
   if (values.help) {
     print(help)
     return
   }
-  const unknown = values.break.find((name) => !isBugName(name))
+  const unknown = values.break.find((name) => !isSwitch(name))
   if (unknown !== undefined) complain(`no break is called ${unknown}; simulate.ts --help lists all`)
   const unchecked = only?.find((rule) => !rules.includes(rule))
   if (unchecked !== undefined) {
@@ -67,9 +66,9 @@ const main = (): void => {
     )
   }
   const wanted = switches.filter((name) => values.break.length === 0 || values.break.includes(name))
-  print("| switch | schedule | rule that fired | seeds needed | budget | what it said |")
+  print("| bug | schedule | rule that fired | seeds needed | budget | what it said |")
   print("|---|---|---|---|---|---|")
-  if (!wanted.map(row).every(Boolean)) process.exitCode = 1
+  for (const name of wanted) if (!(await row(name))) process.exitCode = 1
 }
 
-main()
+await main()

@@ -1,6 +1,9 @@
 /**
  * Searches seeds for broken rules, or repeats one seed. See `--help`.
  */
+import { parseArgs } from "node:util"
+import { isBugName } from "./mutants/bugs.ts"
+import { withBugs } from "./mutants/withBugs.ts"
 import { complain } from "./simulate/commandLine.ts"
 import type { Task } from "./simulate/search.ts"
 
@@ -37,9 +40,18 @@ const withoutAsyncContext = async <A>(load: () => Promise<A>): Promise<A> => {
   }
 }
 
+/** The values of `--break`, which change the source that is loaded. The subject refuses those that it lacks. */
+const { values } = parseArgs({
+  options: { break: { type: "string", multiple: true } },
+  strict: false
+})
+const bugs = [...new Set(values.break)].filter(isBugName)
+
 const subjectOf = (name: string) =>
   isSubject(name)
-    ? withoutAsyncContext<Awaited<ReturnType<(typeof subjects)[typeof name]>>>(subjects[name])
+    ? withoutAsyncContext(() =>
+        withBugs<Awaited<ReturnType<(typeof subjects)[typeof name]>>>(bugs, subjects[name])
+      )
     : complain(
         `what to simulate is "raft", "cloud" or "events", not ${JSON.stringify(name)}; each has --help`
       )

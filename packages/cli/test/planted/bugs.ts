@@ -1,10 +1,10 @@
 /** Ordinary mistakes, as patches of the examples. The list was written before the checker, and keeps its misses. */
+import type { Patch } from "../../../simulation/test/mutants/patch.ts"
 
 export interface Bug {
   readonly name: string
   readonly example: "chat" | "conduit" | "orders"
-  /** `before` must occur exactly once in the file. */
-  readonly patches: ReadonlyArray<readonly [file: string, before: string, after: string]>
+  readonly patches: ReadonlyArray<Patch>
   /** The body of a query that returns true. It sees `db`, `Client`, `Effect`, and the exports of `modules`. */
   readonly invariant?: string
 }

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
 import { bugs } from "./bugs.ts"
-import { patched } from "./plant.ts"
+import { textsOf } from "./plant.ts"
 
-it.each(bugs)("the patches of $name match their example", (bug) => assert.isNotEmpty(patched(bug)))
+it.each(bugs)("the patches of $name match their example", (bug) => assert.isNotEmpty(textsOf(bug)))

@@ -1,28 +1,20 @@
 /** Copies an example, with one of `bugs.ts` in it. */
-import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { type Bug, modules } from "./bugs.ts"
+import { patched } from "../../../simulation/test/mutants/patch.ts"
 
 const folderOf = ({ example }: Bug) => join(import.meta.dirname, "../../../../examples", example)
 
 /** The text of each file that the bug changes. Throws if a patch no longer matches. */
-export const patched = (bug: Bug) => {
-  const texts = new Map<string, string>()
-  for (const [file, before, after] of bug.patches) {
-    const parts = (texts.get(file) ?? readFileSync(join(folderOf(bug), file), "utf8")).split(before)
-    if (parts.length !== 2)
-      throw new Error(`${bug.name}: ${file} has this ${parts.length - 1} times:\n${before}`)
-    texts.set(file, parts.join(after))
-  }
-  return texts
-}
+export const textsOf = (bug: Bug) => patched(folderOf(bug), bug.patches)
 
 /** Returns the module to check. Its only invariant is that of the bug. */
 export const plant = async (bug: Bug, folder: string, hasBug: boolean) => {
   const source = folderOf(bug)
   cpSync(source, folder, { recursive: true, filter: (file) => basename(file) !== "node_modules" })
   symlinkSync(join(source, "node_modules"), join(folder, "node_modules"))
-  if (hasBug) for (const [file, text] of patched(bug)) writeFileSync(join(folder, file), text)
+  if (hasBug) for (const [file, text] of textsOf(bug)) writeFileSync(join(folder, file), text)
   const imports = modules[bug.example].map(async (file) => {
     const names = Object.keys(await import(join(source, file))).filter((name) => name !== "app")
     return `import { ${names.join(", ")} } from "./${file}"`

@@ -22,7 +22,7 @@
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { isOnlyVoter } from "@distri/raft/membership/Configuration"
-import type { RaftConfig } from "@distri/raft/RaftConfig"
+import { type RaftConfig, refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import type { Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -57,7 +57,6 @@ import * as LogClient from "./raft/internal/logClient.ts"
 import { isOutsideQuorum, PeerSenders } from "./raft/internal/peerSenders.ts"
 import * as Log from "./raft/internal/replicatedLog.ts"
 import * as SnapshotTransfer from "./raft/internal/snapshotTransfer.ts"
-import { CurrentInjectedBugs } from "./raft/InjectedBugs.ts"
 import { LogClock } from "./raft/pure/LogClock.ts"
 import { staleFolderError } from "./raft/pure/staleFolder.ts"
 import { RaftNode } from "./raft/RaftNode.ts"
@@ -119,6 +118,7 @@ const mebibyte = 1024 * 1024
 const heartbeatTicks = 3
 
 const make = Effect.fnUntraced(function* (options: Options) {
+  refuseInjectedBugs(options.raft ?? {})
   const { cluster, node } = options
   const storage = yield* LogStorage
   const transport = yield* RaftTransport
@@ -184,7 +184,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const log = Log.make({ ...shared, discovery, local, remote, random })
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const membership = { ...shared, discovery, autopilot, isIsolated, setLeaving, local }
-  const health = new HealthMonitor(membership, yield* CurrentInjectedBugs)
+  const health = new HealthMonitor(membership)
   const member = Member.make({ ...membership, health })
 
   // `begun` is the log that the storage recovered. Without one, `bootstrap.run` creates or joins a log.
@@ -227,7 +227,6 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
   const { id, state, remote, ...config } = options
   const storage = yield* LogStorage
   const halt = yield* Halt
-  const injectedBugs = yield* CurrentInjectedBugs
   const scope = yield* Effect.scope
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const platform = yield* makePlatform(config.nowMs)
@@ -266,7 +265,6 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       restored,
       storage,
       senders,
-      injectedBugs,
       checkOrFetchSnapshot,
       defer: platform.defer,
       random: platform.random,

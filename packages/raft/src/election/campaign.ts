@@ -22,7 +22,7 @@ export const isPromotable = (state: State): boolean => {
 export const campaign = (state: State, isTransfer: boolean): void => {
   if (state.role === "leader" || !isPromotable(state)) return
   // RA16: until a committed membership change is applied, this node would ask the wrong voters.
-  if (state.log.hasUnappliedConfChange() && state.injectedBugs.campaignUnapplied !== true) return
+  if (state.log.hasUnappliedConfChange()) return
   if (state.config.preVote && !isTransfer) {
     becomePreCandidate(state)
     requestVotes(state, "PreVote")
@@ -61,8 +61,8 @@ const requestVotes = (state: State, tag: "Vote" | "PreVote", transfer = false): 
       })
     } else {
       const request = { _tag: tag, from, to, term, lastIndex, lastTerm, transfer, ...commitFields }
-      if (!isPreVote && state.injectedBugs.askVoteEarly !== true) outbox.sendAfterPersist(request)
-      else outbox.send(request)
+      if (isPreVote) outbox.send(request)
+      else outbox.sendAfterPersist(request)
     }
   }
 }

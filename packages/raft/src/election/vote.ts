@@ -1,4 +1,4 @@
-/** The voter's side of an election (Raft §5.2, §5.4.1). Only tests set `injectedBugs`. */
+/** The voter's side of an election (Raft §5.2, §5.4.1). */
 import type { LogIndex, Term } from "../LogIndex.ts"
 import type { Vote, VoteResp } from "../Message.ts"
 import type { State } from "../State.ts"
@@ -24,11 +24,8 @@ export const onVoteRequest = (state: State, message: Vote): void => {
   const mayVote =
     state.vote === message.from ||
     (state.vote === undefined && state.leader === undefined) ||
-    (message._tag === "PreVote" && message.term > state.term) ||
-    state.injectedBugs.voteTwice === true
-  const isLogUpToDate =
-    state.log.isUpToDate(message.lastIndex, message.lastTerm) ||
-    state.injectedBugs.voteForStaleLog === true
+    (message._tag === "PreVote" && message.term > state.term)
+  const isLogUpToDate = state.log.isUpToDate(message.lastIndex, message.lastTerm)
   const granted = mayVote && isLogUpToDate
   if (granted && message._tag === "Vote") {
     state.electionElapsed = 0
@@ -49,8 +46,7 @@ export const respondToVote = (state: State, message: Vote, term: Term, granted: 
     granted,
     ...(granted ? noCommit : commitPosition(state))
   }
-  if (state.injectedBugs.answerVoteEarly === true) state.outbox.send(response)
-  else state.outbox.sendAfterPersist(response)
+  state.outbox.sendAfterPersist(response)
 }
 
 /** A granted vote needs no commit index: the winner commits earlier entries along with its first entry. */

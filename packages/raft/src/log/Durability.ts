@@ -4,7 +4,6 @@
  * A batch is one disk write. `take` in `Raft.ts` hands it to the calling code, which confirms it with a
  * `Persisted` event.
  */
-import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import type { Batch } from "../Output.ts"
@@ -43,12 +42,10 @@ export class Durability {
   snapshot: SnapshotMeta | undefined = undefined
   /** In batch order. `lastIndex` never decreases from one batch to the next. */
   readonly inFlight: Array<BatchInFlight> = []
-  private readonly injectedBugs: InjectedBugs
 
-  constructor(lastIndexOnDisk: LogIndex, injectedBugs: InjectedBugs) {
+  constructor(lastIndexOnDisk: LogIndex) {
     this.durableIndex = lastIndexOnDisk
     this.submittedIndex = lastIndexOnDisk
-    this.injectedBugs = injectedBugs
   }
 
   /** Whether a log that ends at `lastIndex` has changes that are not in a batch yet. */
@@ -96,8 +93,7 @@ export class Durability {
     for (;;) {
       const oldest = this.inFlight.shift()
       invariant(oldest !== undefined, "RA11: only a batch that is in flight becomes durable")
-      // `lastIndex` exceeds `submittedIndex` only with the injected bug `staleStorageAnswer`.
-      this.durableIndex = Math.min(oldest.lastIndex, this.submittedIndex)
+      this.durableIndex = oldest.lastIndex
       snapshot = oldest.snapshot ?? snapshot
       if (oldest.batch === batch) return snapshot
     }
@@ -105,7 +101,6 @@ export class Durability {
 
   private capDurableAt(lastIndex: LogIndex): void {
     this.durableIndex = Math.min(this.durableIndex, lastIndex)
-    if (this.injectedBugs.staleStorageAnswer === true) return
     for (const batch of this.inFlight) batch.lastIndex = Math.min(batch.lastIndex, lastIndex)
   }
 }

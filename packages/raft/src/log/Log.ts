@@ -1,6 +1,5 @@
 /** Implements the in-memory Raft log: append, commit, compact and restore from a snapshot. */
 import type { Entry } from "../Entry.ts"
-import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import { invariant } from "../invariant.ts"
 import type { LogIndex, LogTime, Term } from "../LogIndex.ts"
 import type { LogView } from "../RaftView.ts"
@@ -29,17 +28,13 @@ export class Log extends EntryBuffer implements LogView {
   pendingSnapshot: SnapshotMeta | undefined = undefined
   /** The index of the latest received snapshot that is durable. */
   installedSnapshotIndex: LogIndex = 0
-  private readonly injectedBugs: InjectedBugs
 
   /** Builds the log from the contents of the disk. The entries after the snapshot will be applied again. */
-  constructor(
-    stored: {
-      readonly snapshot: SnapshotMeta
-      readonly entries: ReadonlyArray<Entry>
-      readonly commit: LogIndex
-    },
-    injectedBugs: InjectedBugs
-  ) {
+  constructor(stored: {
+    readonly snapshot: SnapshotMeta
+    readonly entries: ReadonlyArray<Entry>
+    readonly commit: LogIndex
+  }) {
     const { snapshot, entries } = stored
     const first = entries[0]
     // If the entries overlap the snapshot, the first entry only supplies the index and term that precede
@@ -54,8 +49,7 @@ export class Log extends EntryBuffer implements LogView {
     invariant(this.commit <= this.lastIndex, "RA7: commit <= last")
     this.handedOut = snapshot.index
     this.applied = snapshot.index
-    this.durability = new Durability(this.lastIndex, injectedBugs)
-    this.injectedBugs = injectedBugs
+    this.durability = new Durability(this.lastIndex)
   }
 
   /** The time of the last entry, or of the snapshot. */
@@ -95,21 +89,15 @@ export class Log extends EntryBuffer implements LogView {
     if (!this.matches(prevIndex, prevTerm)) return undefined
     const lastNewIndex = prevIndex + entries.length
     let matchCount = 0
-    // Tests inject this bug, which treats even a matching entry as a conflict.
-    if (this.injectedBugs.truncateOnEveryAppend !== true) {
-      while (
-        matchCount < entries.length &&
-        this.matches(prevIndex + 1 + matchCount, entries[matchCount]!.term)
-      ) {
-        matchCount++
-      }
-      if (matchCount === entries.length) return lastNewIndex
-      invariant(
-        prevIndex + 1 + matchCount > this.commit,
-        "RA4: a committed entry is never replaced"
-      )
+    while (
+      matchCount < entries.length &&
+      this.matches(prevIndex + 1 + matchCount, entries[matchCount]!.term)
+    ) {
+      matchCount++
     }
+    if (matchCount === entries.length) return lastNewIndex
     const firstNewIndex = prevIndex + 1 + matchCount
+    invariant(firstNewIndex > this.commit, "RA4: a committed entry is never replaced")
     if (firstNewIndex <= this.lastIndex) {
       this.truncateFrom(firstNewIndex)
       this.durability.truncate(firstNewIndex)

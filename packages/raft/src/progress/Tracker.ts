@@ -7,7 +7,6 @@
  * member that a later change adds again starts with new progress.
  */
 import type { IncarnationId } from "../IncarnationId.ts"
-import type { InjectedBugs } from "../internal/injectedBugs.ts"
 import type { LogIndex } from "../LogIndex.ts"
 import { type Configuration, isLearner, members } from "../membership/Configuration.ts"
 import * as Joint from "../quorum/Joint.ts"
@@ -23,16 +22,14 @@ export interface Tally {
 
 export class Tracker {
   readonly #limits: InflightLimits
-  readonly #injectedBugs: InjectedBugs
   readonly #byId = new Map<IncarnationId, Progress>()
   readonly #votes = new Map<IncarnationId, boolean>()
   #configuration: Configuration
   #progress: ReadonlyArray<Progress> = []
   #voterSets: Joint.VoterSets<Progress> = { voters: [], votersOutgoing: [] }
 
-  constructor(configuration: Configuration, limits: InflightLimits, injectedBugs: InjectedBugs) {
+  constructor(configuration: Configuration, limits: InflightLimits) {
     this.#limits = limits
-    this.#injectedBugs = injectedBugs
     this.#configuration = configuration
     this.reconfigure(configuration, 0)
   }
@@ -119,11 +116,7 @@ export class Tracker {
 
   #voterSetsOf({ voters, votersOutgoing }: Configuration): Joint.VoterSets<Progress> {
     return {
-      voters: this.#progress.filter(
-        (progress) =>
-          voters.includes(progress.id) ||
-          (progress.isLearner && this.#injectedBugs.countLearners === true)
-      ),
+      voters: this.#progress.filter(({ id }) => voters.includes(id)),
       votersOutgoing: this.#progress.filter(({ id }) => votersOutgoing.includes(id))
     }
   }

@@ -38,12 +38,8 @@ export const onReadResponse = (state: State, message: ReadIndexResp): void => {
 const hasCommitInTerm = ({ log, term }: State): boolean => log.term(log.commit) === term
 
 const enqueueRead = (state: State, read: PendingRead): void => {
-  const { log, reads, injectedBugs } = state
-  // Only tests set `injectedBugs`.
-  if (!hasCommitInTerm(state) && injectedBugs.readBeforeOwnCommit !== true)
-    reads.deferredReads.push(read)
-  else if (injectedBugs.readWithoutRound === true) respondToRead(state, read, log.commit)
-  else reads.add(read, log.commit)
+  if (hasCommitInTerm(state)) state.reads.add(read, state.log.commit)
+  else state.reads.deferredReads.push(read)
 }
 
 /** Once an entry of the current term is committed, queues the reads that were deferred until then. */

@@ -18,9 +18,7 @@ import { broadcastAppend, sendAppend, sendTimeoutNow } from "./send.ts"
 export const advanceCommit = (state: State): boolean => {
   const index = state.tracker.quorumIndex()
   if (index <= state.log.commit) return false
-  // Tests inject this bug to check that the simulation finds it.
-  if (state.injectedBugs.commitEarlierTerms === true) state.log.commitTo(index)
-  else if (!state.log.maybeCommit(index, state.term)) return false
+  if (!state.log.maybeCommit(index, state.term)) return false
   releaseDeferredReads(state)
   return true
 }

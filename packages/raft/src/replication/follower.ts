@@ -24,9 +24,7 @@ const respond = (
     index,
     hint
   }
-  // Tests inject this bug to prove that their checks find it.
-  if (state.injectedBugs.answerAppendEarly === true) state.outbox.send(response)
-  else state.outbox.sendAfterPersist(response)
+  state.outbox.sendAfterPersist(response)
 }
 
 /**

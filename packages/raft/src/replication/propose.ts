@@ -62,11 +62,10 @@ export const propose = (
  */
 const isChangePending = (state: State): boolean => state.pendingConfIndex > state.log.applied
 
-/** Allows one change at a time (RA10), unless a mutation test has injected the bug that breaks this rule. */
+/** Allows one change at a time (RA10). */
 const changeRefusalReason = (state: State, change: ConfChange): RefusalReason | undefined => {
   // While a change is pending, the next change cannot be validated: its starting configuration is unknown.
-  if (isChangePending(state))
-    return state.injectedBugs.changeWhilePending === true ? undefined : "ConfChangePending"
+  if (isChangePending(state)) return "ConfChangePending"
   const configurationOrError = applyChange(state.configuration, change)
   return typeof configurationOrError === "string" ? "InvalidChange" : undefined
 }

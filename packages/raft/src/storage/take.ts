@@ -45,9 +45,7 @@ const takeBatch = (state: State): Batch => {
   const batchNumber = ++state.lastBatch
   const { truncateFrom, entries, snapshot } = state.log.submitBatch(batchNumber)
   const hasTermOrVoteChanged = previous.term !== state.term || previous.vote !== state.vote
-  const current = state.hardState
-  const dropsCommit = state.injectedBugs.dropCommitFromBatch === true && entries.length > 0
-  const hardState = dropsCommit ? { ...current, commit: previous.commit } : current
+  const { hardState } = state
   state.lastOutputHardState = hardState
   // The node's messages to itself, such as its own vote, are delivered once this batch is durable.
   state.batchesInFlight.push({ batch: batchNumber, responsesToSelf: outbox.responsesToSelf.take() })

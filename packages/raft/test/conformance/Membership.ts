@@ -16,7 +16,7 @@ import { describeConfiguration, describeProgress } from "./interaction/describe.
 
 export const makeMembership = (): ((directive: Directive) => string) => {
   const limits = { inflightMax: 10, inflightMaxBytes: Infinity }
-  const tracker = new Tracker(emptyConfiguration, limits, {})
+  const tracker = new Tracker(emptyConfiguration, limits)
   let lastIndex = 0
   return (directive) => {
     const next = change(tracker.configuration, directive)

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
 import type { Role } from "../../src/Output.ts"
-import { Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
+import { buildWith, Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
 import { app, following, heartbeat, leading, snap, vote, voteResp } from "../messages.ts"
 
 const members = ["a", "b", "c"]
@@ -113,8 +113,8 @@ describe("a voter", () => {
     assert.deepEqual(node.answer(), voteResp("a", "b", 1, false))
   })
 
-  it("[RA8] a build that votes twice elects two leaders in a term", () => {
-    const cluster = new Cluster(members, { ...plain, injectedBugs: { voteTwice: true } })
+  it("[RA8] a build that votes twice elects two leaders in a term", async () => {
+    const cluster = new Cluster(members, { ...plain, build: await buildWith("voteTwice") })
     cluster.cut("a", "c")
     cluster.loses = ({ _tag }) => _tag === "App"
     cluster.campaign("a")

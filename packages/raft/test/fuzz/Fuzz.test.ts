@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { Schedule } from "./Schedule.ts"
+import type { BugName } from "../../../simulation/test/mutants/bugs.ts"
+import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
 
 // SEED=7 repeats one run, RUNS=100000 searches longer.
 const seeds =
@@ -18,9 +19,9 @@ const explain = (seed: number): string => {
   return (schedule.trace ?? []).slice(-40).join("\n")
 }
 
-const problemOf = (seed: number, injectedBugs: InjectedBugs): string | undefined => {
+const problemOf = (schedule: Schedule): string | undefined => {
   try {
-    new Schedule(seed, { injectedBugs }).run(steps)
+    schedule.run(steps)
     return undefined
   } catch (error) {
     return (error as Error).message
@@ -64,21 +65,18 @@ describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered 
     }
   })
 
-  it.each<readonly [what: string, rules: RegExp, injectedBugs: InjectedBugs]>([
-    ["[RA6] earlier terms committed by counting", /^RA(4|6)/, { commitEarlierTerms: true }],
-    ["[RA8] a second vote in a term", /^RA(1|7|8)/, { voteTwice: true }],
-    ["[RA11] append answers before they are durable", /^RA(4|9|11)/, { answerAppendEarly: true }],
-    ["[RA9] learners counted as voters", /^RA(1|4|9)/, { countLearners: true }],
-    [
-      "[RA10] a change of membership while one is pending",
-      /^RA(1|4|9|10)/,
-      { changeWhilePending: true }
-    ],
-    ["[RA4] votes for candidates that are behind", /^RA(4|5)/, { voteForStaleLog: true }],
-    ["[RA7] truncation without a conflict", /^RA(4|7|9)/, { truncateOnEveryAppend: true }]
-  ])("finds %s", (_, rules, injectedBugs) => {
+  it.each<readonly [what: string, rules: RegExp, bug: BugName]>([
+    ["[RA6] earlier terms committed by counting", /^RA(4|6)/, "commitEarlierTerms"],
+    ["[RA8] a second vote in a term", /^RA(1|7|8)/, "voteTwice"],
+    ["[RA11] append answers before they are durable", /^RA(4|9|11)/, "answerAppendEarly"],
+    ["[RA9] learners counted as voters", /^RA(1|4|9)/, "countLearners"],
+    ["[RA10] a change of membership while one is pending", /^RA(1|4|9|10)/, "changeWhilePending"],
+    ["[RA4] votes for candidates that are behind", /^RA(4|5)/, "voteForStaleLog"],
+    ["[RA7] truncation without a conflict", /^RA(4|7|9)/, "truncateOnEveryAppend"]
+  ])("finds %s", async (_, rules, bug) => {
+    const broken = await withBugs([bug], () => import("./Schedule.ts"))
     for (let seed = 0; seed < 500; seed++) {
-      const problem = problemOf(seed, injectedBugs)
+      const problem = problemOf(new broken.Schedule(seed, {}))
       if (problem === undefined) continue
       assert.match(problem, rules)
       return

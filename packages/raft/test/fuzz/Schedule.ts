@@ -8,7 +8,6 @@
  */
 import { encodeState } from "../../src/encodeState.ts"
 import type { Event } from "../../src/Event.ts"
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { withVoters } from "../../src/membership/Configuration.ts"
 import type { Message } from "../../src/Message.ts"
 import { hasOutput, step, take } from "../../src/Raft.ts"
@@ -36,15 +35,12 @@ export class Schedule {
   private stalled: string | undefined = undefined
   private count = 0
 
-  constructor(
-    seed: number,
-    options: { readonly injectedBugs?: InjectedBugs; readonly trace?: boolean }
-  ) {
+  constructor(seed: number, options: { readonly trace?: boolean }) {
     const random = (this.random = new Random(seed))
     this.trace = options.trace === true ? [] : undefined
     const ids = ["a/1", "b/1", "c/1", "d/1", "e/1"].slice(0, random.pick([3, 3, 4, 5]))
     const voters = ids.slice(0, random.chance(0.7) ? ids.length : 3)
-    const config = drawConfig(random, options.injectedBugs)
+    const config = drawConfig(random)
     const first = bootstrapState(withVoters(voters))
     this.nodes = ids.map((id) => new Node({ ...config, id }, voters.includes(id) ? first : joining))
     this.oracle = new Oracle(this.nodes)

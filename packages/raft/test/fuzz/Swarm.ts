@@ -1,5 +1,4 @@
 /** Draws each run's action frequencies and node options (Groce, "Swarm testing"). */
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { defaults, type RaftConfig } from "../../src/RaftConfig.ts"
 import type { Random } from "./Random.ts"
 
@@ -39,10 +38,7 @@ export const drawWeights = (random: Random): Record<Action, number> => {
   return weights
 }
 
-export const drawConfig = (
-  random: Random,
-  injectedBugs: InjectedBugs = {}
-): Omit<RaftConfig, "id"> => ({
+export const drawConfig = (random: Random): Omit<RaftConfig, "id"> => ({
   ...defaults,
   electionTicks: random.pick([3, 5, 10]),
   checkQuorum: random.chance(0.7),
@@ -51,6 +47,5 @@ export const drawConfig = (
   messageMaxBytes: random.pick([1, 100, 1000]),
   inflightMax: random.pick([1, 2, 100]),
   inflightMaxBytes: random.pick([1000, 100_000]),
-  uncommittedMaxBytes: random.pick([300, 100_000]),
-  injectedBugs
+  uncommittedMaxBytes: random.pick([300, 100_000])
 })

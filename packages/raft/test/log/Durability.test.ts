@@ -1,14 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { InvariantViolation } from "../../src/invariant.ts"
 import { Log } from "../../src/log/Log.ts"
 import { entries, logOf, snapshot } from "./entries.ts"
+import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
 
 const fresh = snapshot(0, 0)
 
 /** Index 5 holds an entry of leader A, then of C, then A's again; each is a batch in flight. */
-const returningTerms = (injectedBugs: InjectedBugs): Log => {
-  const log = new Log({ snapshot: snapshot(4, 1), entries: [], commit: 0 }, injectedBugs)
+const returningTerms = (Build: typeof Log): Log => {
+  const log = new Build({ snapshot: snapshot(4, 1), entries: [], commit: 0 })
   log.maybeAppend(4, 1, entries(5, 2))
   log.submitBatch(1)
   log.maybeAppend(4, 1, entries(5, 3))
@@ -20,7 +20,7 @@ const returningTerms = (injectedBugs: InjectedBugs): Log => {
 
 describe("Durability", () => {
   it("[RA9] confirming a write of replaced entries does not make them durable, even if the terms match again", () => {
-    const log = returningTerms({})
+    const log = returningTerms(Log)
     const seen = [1, 2, 3].map((batch) => {
       log.onPersisted(batch)
       return log.durable
@@ -28,8 +28,9 @@ describe("Durability", () => {
     assert.deepStrictEqual(seen, [4, 4, 5])
   })
 
-  it("[RA9] the broken build accepts the stale confirmation", () => {
-    const log = returningTerms({ staleStorageAnswer: true })
+  it("[RA9] the broken build accepts the stale confirmation", async () => {
+    const broken = await withBugs(["staleStorageAnswer"], () => import("../../src/log/Log.ts"))
+    const log = returningTerms(broken.Log)
     log.onPersisted(1)
     assert.strictEqual(log.durable, 5)
   })

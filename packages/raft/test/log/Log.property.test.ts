@@ -1,10 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { entryBytes } from "../../src/Entry.ts"
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import type { Log } from "../../src/log/Log.ts"
 import { LogModel } from "./LogModel.ts"
 import { common } from "./Plain.ts"
+import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
 
 const numRuns = Number(process.env["RUNS"] ?? 200)
 
@@ -37,12 +37,7 @@ const schedules = fc.array(
 
 type Schedule = typeof schedules extends fc.Arbitrary<infer S> ? S : never
 
-const play = (
-  schedule: Schedule,
-  check: (model: LogModel) => void,
-  injectedBugs: InjectedBugs = {}
-) => {
-  const model = new LogModel(injectedBugs)
+const play = (schedule: Schedule, check: (model: LogModel) => void, model = new LogModel()) => {
   const commands: Record<Command, (a: number, b: number, c: number) => void> = model.commands
   for (const [command, a, b, c] of schedule) {
     commands[command](a, b, c)
@@ -111,13 +106,13 @@ describe("Log, compared with a model of plain lists and a disk", () => {
     )
   }, 60_000)
 
-  it("[RA9] these schedules detect the bug staleStorageAnswer", () => {
-    const injectedBugs = { staleStorageAnswer: true }
+  it("[RA9] these schedules detect the bug staleStorageAnswer", async () => {
+    const broken = await withBugs(["staleStorageAnswer"], () => import("./LogModel.ts"))
     const found = fc.check(
-      fc.property(schedules, (schedule) => void play(schedule, survives, injectedBugs)),
+      fc.property(schedules, (schedule) => void play(schedule, survives, new broken.LogModel())),
       { numRuns: 5000, seed: 1 }
     )
-    assert.isTrue(found.failed)
+    assert.propertyVal(found.errorInstance, "name", "AssertionError")
   }, 60_000)
 })
 

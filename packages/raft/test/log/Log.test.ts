@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { InvariantViolation } from "../../src/invariant.ts"
-import { Log } from "../../src/log/Log.ts"
 import { entries, logOf, snapshot, termsOf } from "./entries.ts"
+import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
 
 const fresh = snapshot(0, 0)
 
@@ -35,15 +35,13 @@ describe("Log, entries of a leader", () => {
     }
   })
 
-  it("[RA7] an old message with fewer entries deletes nothing", () => {
+  it("[RA7] an old message with fewer entries deletes nothing", async () => {
     const log = logOf(fresh, 1, 1)
     log.maybeAppend(2, 1, entries(3, 1, 1, 1))
     assert.strictEqual(log.maybeAppend(2, 1, entries(3, 1)), 3)
     assert.strictEqual(log.lastIndex, 5)
-    const broken = new Log(
-      { snapshot: fresh, entries: entries(1, 1, 1, 1), commit: 0 },
-      { truncateOnEveryAppend: true }
-    )
+    const build = await withBugs(["truncateOnEveryAppend"], () => import("./entries.ts"))
+    const broken = build.logOf(fresh, 1, 1, 1)
     broken.maybeAppend(1, 1, [])
     assert.strictEqual(broken.lastIndex, 1)
     assert.deepStrictEqual(broken.submitBatch(1), {

@@ -1,5 +1,4 @@
 import { assert } from "@effect/vitest"
-import type { InjectedBugs } from "../../src/internal/injectedBugs.ts"
 import { Log } from "../../src/log/Log.ts"
 import type { SnapshotMeta } from "../../src/SnapshotMeta.ts"
 import { entry, snapshot } from "./entries.ts"
@@ -13,13 +12,13 @@ import { common, type Image, type Plain } from "./Plain.ts"
  * Each command maps random numbers to arguments that are valid in the current state.
  */
 export class LogModel {
-  log: Log
   plain: Plain = []
   first = 1
   commit = 0
   handedOut = 0
   applied = 0
   snapshot = snapshot(0, 0)
+  log = new Log({ snapshot: this.snapshot, entries: [], commit: 0 })
   pending: SnapshotMeta | undefined = undefined
   /** The disk at the last start, and after each batch since. */
   images: ReadonlyArray<Image> = [{ held: [], commit: 0, received: undefined }]
@@ -30,12 +29,6 @@ export class LogModel {
   private committed: Plain = []
   private leaders: Array<Plain> = [[]]
   private readonly contents = new Map<SnapshotMeta, Plain>()
-  private readonly injectedBugs: InjectedBugs
-
-  constructor(injectedBugs: InjectedBugs) {
-    this.injectedBugs = injectedBugs
-    this.log = new Log({ snapshot: this.snapshot, entries: [], commit: 0 }, injectedBugs)
-  }
 
   get batches(): number {
     return this.images.length - 1
@@ -158,7 +151,7 @@ export class LogModel {
       const from = received.index > taken.index ? received : taken
       const first = from.index + 1 - (keep % (from.index + 1))
       const kept = image.held.slice(first - 1)
-      this.log = new Log({ snapshot: from, entries: kept, commit: image.commit }, this.injectedBugs)
+      this.log = new Log({ snapshot: from, entries: kept, commit: image.commit })
       this.plain = image.held
       // The first of the entries only supplies its term.
       this.first = first <= from.index ? first + 1 : first

@@ -93,7 +93,7 @@ describe("Log, snapshots", () => {
 
 describe("Log, after a restart", () => {
   it("begins with the snapshot, and hands out again what is committed after it", () => {
-    const log = new Log({ snapshot: snapshot(5, 2), entries: entries(6, 2, 3), commit: 6 }, {})
+    const log = new Log({ snapshot: snapshot(5, 2), entries: entries(6, 2, 3), commit: 6 })
     assert.deepStrictEqual(
       [log.firstIndex, log.lastIndex, log.commit, log.applied, log.durable],
       [6, 7, 6, 5, 7]
@@ -103,15 +103,12 @@ describe("Log, after a restart", () => {
   })
 
   it("the snapshot is committed, even if the stored commit index is lower", () => {
-    const log = new Log({ snapshot: snapshot(5, 2), entries: [], commit: 3 }, {})
+    const log = new Log({ snapshot: snapshot(5, 2), entries: [], commit: 3 })
     assert.deepStrictEqual([log.commit, log.lastTerm, log.lastTime], [5, 2, 25])
   })
 
   it("keeps entries from before the snapshot, for lagging followers", () => {
-    const log = new Log(
-      { snapshot: snapshot(5, 2), entries: entries(3, 1, 1, 2, 3), commit: 5 },
-      {}
-    )
+    const log = new Log({ snapshot: snapshot(5, 2), entries: entries(3, 1, 1, 2, 3), commit: 5 })
     assert.deepStrictEqual([log.firstIndex, log.term(3), log.term(2)], [4, 1, undefined])
     assert.deepStrictEqual(log.slice(4, Infinity), entries(4, 1, 2, 3))
     assert.deepStrictEqual([log.applied, log.hasCommittedEntries(false)], [5, false])
@@ -122,7 +119,7 @@ describe("Log, after a restart", () => {
     assert.throws(restored(5, 2, 4, 2, 3), InvariantViolation, "RA3")
     assert.throws(restored(5, 2, 3, 2, 2), InvariantViolation, "RA3")
     assert.throws(
-      () => new Log({ snapshot: fresh, entries: entries(1, 1), commit: 2 }, {}),
+      () => new Log({ snapshot: fresh, entries: entries(1, 1), commit: 2 }),
       InvariantViolation,
       "RA7"
     )
@@ -132,4 +129,4 @@ describe("Log, after a restart", () => {
 const restored =
   (index: number, term: number, first: number, ...terms: ReadonlyArray<number>) =>
   () =>
-    new Log({ snapshot: snapshot(index, term), entries: entries(first, ...terms), commit: 0 }, {})
+    new Log({ snapshot: snapshot(index, term), entries: entries(first, ...terms), commit: 0 })

@@ -33,7 +33,7 @@ export const snapshot = (index: number, term: number): SnapshotMeta => ({
 
 /** A log that begins after `before`, and whose disk holds entries of these terms. */
 export const logOf = (before: SnapshotMeta, ...terms: ReadonlyArray<number>): Log =>
-  new Log({ snapshot: before, entries: entries(before.index + 1, ...terms), commit: 0 }, {})
+  new Log({ snapshot: before, entries: entries(before.index + 1, ...terms), commit: 0 })
 
 export const termsOf = (log: Log): ReadonlyArray<number> =>
   Array.from({ length: log.lastIndex - log.firstIndex + 1 }, (_, at) =>

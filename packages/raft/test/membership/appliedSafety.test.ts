@@ -5,7 +5,7 @@
  * committed but unapplied change, (c) a commit index is written with the entries that it arrived with.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { change, Cluster, disk, type Options, plain } from "../Cluster.ts"
+import { buildWith, change, Cluster, disk, type Options, plain } from "../Cluster.ts"
 
 const founders = ["a", "b", "c"]
 
@@ -145,8 +145,8 @@ describe("(b) no campaign with a committed change that is not applied", () => {
     assert.deepEqual(b.view.configuration.voters, ["a", "b", "c", "d"])
   })
 
-  it("[RA16] a build that campaigns anyway commits two histories", () => {
-    const cluster = twoChanges({ injectedBugs: { campaignUnapplied: true } }, slowly)
+  it("[RA16] a build that campaigns anyway commits two histories", async () => {
+    const cluster = twoChanges({ build: await buildWith("campaignUnapplied") }, slowly)
     assert.throws(() => cluster.campaign("b"), /RA5: two histories at 4/)
   })
 })
@@ -160,8 +160,8 @@ describe("(c) entries and the commit index that came with them are one write", (
     assert.strictEqual(b.role, "follower")
   })
 
-  it("[RA16] a build that writes them separately forgets in a crash that the change is committed", () => {
-    const cluster = crashed({ injectedBugs: { dropCommitFromBatch: true } })
+  it("[RA16] a build that writes them separately forgets in a crash that the change is committed", async () => {
+    const cluster = crashed({ build: await buildWith("dropCommitFromBatch") })
     const b = cluster.node("b")
     assert.strictEqual(b.disk.entries.length, 3)
     assert.isBelow(b.disk.hardState.commit, 2)

@@ -5,7 +5,7 @@
  * Our (c) differs in one place: S1 does not reach S2 again, which has the entry since (a), but S4.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Cluster, disk, type Options, plain } from "../Cluster.ts"
+import { buildWith, Cluster, disk, type Options, plain } from "../Cluster.ts"
 
 const servers = ["s1", "s2", "s3", "s4", "s5"]
 
@@ -100,8 +100,8 @@ describe("figure 8", () => {
     )
   })
 
-  it("[RA6] a build that commits by counting has two histories after (d)", () => {
-    const cluster = figure({ injectedBugs: { commitEarlierTerms: true } })
+  it("[RA6] a build that commits by counting has two histories after (d)", async () => {
+    const cluster = figure({ build: await buildWith("commitEarlierTerms") })
     upToC(cluster)
     assert.strictEqual(cluster.node("s1").view.log.commit, 2)
     assert.throws(() => s5Returns(cluster), /RA5: two histories at 2/)

@@ -1,13 +1,13 @@
 /** §5.4 of the paper: which nodes may be elected, and which entries may be committed. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cluster, disk, Node, plain } from "../Cluster.ts"
+import { buildWith, Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
 import { accepted, app, following, leading, vote, voteResp } from "../messages.ts"
 
 const members = ["a", "b", "c"]
 
 /** Runs an election in which c lacks a committed entry and can reach only b. */
-const roleWithout2 = (injectedBugs: { readonly voteForStaleLog?: boolean }) => {
-  const cluster = new Cluster(members, { ...plain, injectedBugs })
+const roleWithout2 = (options: Options) => {
+  const cluster = new Cluster(members, { ...plain, ...options })
   cluster.campaign("a")
   cluster.isolate("c")
   cluster.propose("a", "x")
@@ -60,9 +60,10 @@ describe("§5.4.1, elections", () => {
     }
   })
 
-  it("[RA4] a build that votes for stale logs loses what is committed", () => {
+  it("[RA4] a build that votes for stale logs loses what is committed", async () => {
     assert.notStrictEqual(roleWithout2({}), "leader")
-    assert.throws(() => roleWithout2({ voteForStaleLog: true }), /RA4/)
+    const build = await buildWith("voteForStaleLog")
+    assert.throws(() => roleWithout2({ build }), /RA4/)
   })
 })
 

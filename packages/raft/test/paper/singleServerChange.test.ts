@@ -11,7 +11,7 @@
  *     c       noop1   +d     noop2   +e     noop3: what c and a commit
  */
 import { assert, describe, it } from "@effect/vitest"
-import { change, Cluster, disk, type Options, plain } from "../Cluster.ts"
+import { buildWith, change, Cluster, disk, type Options, plain } from "../Cluster.ts"
 
 const founders = ["a", "b", "c"]
 
@@ -76,8 +76,8 @@ describe("single-server changes by two leaders", () => {
     for (const node of cluster.nodes.values()) assert.deepEqual(node.commands, ["x"])
   })
 
-  it("[RA10] without the guard two quorums do not overlap, and two histories are committed", () => {
-    const cluster = secondLeader({ injectedBugs: { changeWhilePending: true } })
+  it("[RA10] without the guard two quorums do not overlap, and two histories are committed", async () => {
+    const cluster = secondLeader({ build: await buildWith("changeWhilePending") })
     const b = cluster.node("b")
     cluster.heal()
     cluster.isolate("a")

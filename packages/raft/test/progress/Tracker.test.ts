@@ -9,11 +9,11 @@ import {
 import { Tracker } from "../../src/progress/Tracker.ts"
 import * as Joint from "../../src/quorum/Joint.ts"
 import { matches, runs, voters } from "../quorum/quorums.ts"
+import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
 
 const limits = { inflightMax: 4, inflightMaxBytes: 100 }
 
-const tracked = (configuration: Configuration, injectedBugs = {}) =>
-  new Tracker(configuration, limits, injectedBugs)
+const tracked = (configuration: Configuration) => new Tracker(configuration, limits)
 
 const abc = withVoters(["a/1", "b/1", "c/1"])
 const withLearner: Configuration = { ...abc, learners: ["d/1"] }
@@ -175,9 +175,10 @@ describe("a quorum", () => {
   })
 })
 
-describe("with the switch countLearners", () => {
-  it("learners commit and vote", () => {
-    const tracker = tracked(withLearner, { countLearners: true })
+describe("with the bug countLearners", () => {
+  it("learners commit and vote", async () => {
+    const broken = await withBugs(["countLearners"], () => import("../../src/progress/Tracker.ts"))
+    const tracker = new broken.Tracker(withLearner, limits)
     reach(tracker, { "a/1": 9, "b/1": 8, "d/1": 7 })
     assert.strictEqual(tracker.quorumIndex(), 7)
     for (const id of ["a/1", "b/1", "d/1"]) tracker.recordVote(id, true)

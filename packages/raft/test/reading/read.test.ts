@@ -1,6 +1,6 @@
 /** Linearizable reads without log entries (Ongaro §6.4): an index that a quorum confirmed. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
+import { buildWith, Cluster, disk, Node, type Options, plain } from "../Cluster.ts"
 import { accepted, app, established, following, heartbeatResp, leading } from "../messages.ts"
 
 const members = ["a", "b", "c"]
@@ -160,9 +160,9 @@ describe("a read at a new leader", () => {
     assert.deepEqual(cluster.node("b").reads, [{ token: 1, index: 3 }])
   })
 
-  it("[RA13] a build that does not wait returns an index below what was acknowledged", () => {
+  it("[RA13] a build that does not wait returns an index below what was acknowledged", async () => {
     assert.deepEqual(indexesAtB(plain), [])
-    assert.deepEqual(indexesAtB({ ...plain, injectedBugs: { readBeforeOwnCommit: true } }), [1])
+    assert.deepEqual(indexesAtB({ ...plain, build: await buildWith("readBeforeOwnCommit") }), [1])
   })
 })
 
@@ -215,8 +215,8 @@ describe("a read that cannot be served", () => {
     assert.strictEqual(cluster.node("a").refused.length, 1)
   })
 
-  it("[RA13] a build without the heartbeat round returns a stale index at a replaced leader", () => {
-    const cluster = new Cluster(members, { ...plain, injectedBugs: { readWithoutRound: true } })
+  it("[RA13] a build without the heartbeat round returns a stale index at a replaced leader", async () => {
+    const cluster = new Cluster(members, { ...plain, build: await buildWith("readWithoutRound") })
     cluster.campaign("a")
     cluster.isolate("a")
     cluster.campaign("b")

@@ -1,6 +1,15 @@
 /** How fast a leader sends to one follower: probes, the stream of entries, and its windows. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cluster, disk, type Node, type Of, type Options, plain, textOf } from "../Cluster.ts"
+import {
+  buildWith,
+  Cluster,
+  disk,
+  type Node,
+  type Of,
+  type Options,
+  plain,
+  textOf
+} from "../Cluster.ts"
 import {
   acceptance,
   accepted,
@@ -123,11 +132,9 @@ describe("a stream", () => {
     assert.deepInclude(leader.progress("b"), { state: "replicate", match: 3, next: 4 })
   })
 
-  it("[RA7] a late message does not delete the entries of a newer one", () => {
+  it("[RA7] a late message does not delete the entries of a newer one", async () => {
     assert.strictEqual(entriesAfterBoth({}), 3)
-    assert.strictEqual(entriesAfterBoth({ injectedBugs: { truncateOnEveryAppend: true } }), 1)
-    // The deprecated name of the option.
-    assert.strictEqual(entriesAfterBoth({ breaks: { truncateOnEveryAppend: true } }), 1)
+    assert.strictEqual(entriesAfterBoth({ build: await buildWith("truncateOnEveryAppend") }), 1)
   })
 })
 

@@ -1,7 +1,7 @@
 /** Tests that votes and acknowledgements, including a node's own, wait for the local disk. */
 import { assert, describe, it } from "@effect/vitest"
 import type { Message } from "../../src/Message.ts"
-import { disk, Node, type Options, plain } from "../Cluster.ts"
+import { buildWith, disk, Node, type Options, plain } from "../Cluster.ts"
 import {
   accepted,
   app,
@@ -80,8 +80,8 @@ describe("answers", () => {
   it.each([
     ["answerVoteEarly", vote("b", "a", 3, [9, 2], "Vote", true)],
     ["answerAppendEarly", app("b", "a", 2, [2, 1], [2])]
-  ] as const)("[RA11] a build with %s does not wait", (name, message) => {
-    const node = follower({ injectedBugs: { [name]: true } })
+  ] as const)("[RA11] a build with %s does not wait", async (name, message) => {
+    const node = follower({ build: await buildWith(name) })
     node.receive(message)
     assert.strictEqual(node.sent().length, 1)
     assert.strictEqual(node.writes.length, 1)
@@ -182,8 +182,8 @@ describe("an entry that is replaced and then restored", () => {
     assert.strictEqual(node.applied.length, 2)
   })
 
-  it("[RA9] a build that treats it as durable applies an entry that a crash then loses", () => {
-    const node = returning({ injectedBugs: { staleStorageAnswer: true } })
+  it("[RA9] a build that treats it as durable applies an entry that a crash then loses", async () => {
+    const node = returning({ build: await buildWith("staleStorageAnswer") })
     node.persist(2)
     assert.strictEqual(node.applied.length, 2)
     assert.deepEqual(

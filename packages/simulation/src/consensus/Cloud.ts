@@ -6,7 +6,6 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { Message, Snap } from "@distri/raft/Message"
 import type { Restored } from "@distri/raft/Restored"
 import { Random } from "../random/Random.ts"
-import type { InjectedBugs } from "./InjectedBugs.ts"
 import { EventHeap } from "./EventHeap.ts"
 import { initialVoterState } from "./bootstrap.ts"
 import { History } from "./History.ts"
@@ -24,7 +23,6 @@ export interface CloudOptions {
   readonly spareCount: number
   readonly profile: Profile
   readonly config: NodeConfig
-  readonly injectedBugs: InjectedBugs
   readonly journal: Journal
 }
 
@@ -32,7 +30,6 @@ export class Cloud implements World {
   readonly seed: number
   readonly profile: Profile
   readonly config: NodeConfig
-  readonly injectedBugs: InjectedBugs
   readonly timers = new EventHeap()
   readonly history = new History()
   readonly network: Network<Message>
@@ -56,7 +53,6 @@ export class Cloud implements World {
     this.seed = seed
     this.profile = profile
     this.config = options.config
-    this.injectedBugs = options.injectedBugs
     this.journal = options.journal
     this.bootstrapState = initialVoterState(voterCount, profile.bootstrapIndex)
     const nodeIndexes = Array.from({ length: voterCount + spareCount }, (_, nodeIndex) => nodeIndex)
@@ -83,9 +79,9 @@ export class Cloud implements World {
     return this.nodes.find((node) => node.name === name)
   }
 
-  /** Registers the node under its current id, and unregisters `oldId` if its id has changed. */
-  updateId(node: Process, oldId: IncarnationId | undefined): void {
-    if (oldId !== undefined) this.byId.delete(oldId)
+  /** Registers the node under its current id, in place of `oldId`. */
+  updateId(node: Process, oldId: IncarnationId): void {
+    this.byId.delete(oldId)
     this.byId.set(node.id, node)
   }
 

@@ -10,7 +10,6 @@ import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { IoBugs } from "./InjectedBugs.ts"
 import type { DiskView } from "./Invariant.ts"
 import type { SnapshotData } from "./StateMachine.ts"
 
@@ -18,7 +17,7 @@ import type { SnapshotData } from "./StateMachine.ts"
 interface CrashOutcome {
   /** The fraction of the unsynced batches that survives, from 0 to 1. */
   readonly keepRatio: number
-  /** Whether the batch after those is partly written. */
+  /** Whether the batch after those is partly written. Recovery drops it. */
   readonly isTorn: boolean
 }
 
@@ -32,14 +31,12 @@ export class Disk implements DiskView {
   private unsyncedBatches: Array<Batch> = []
   /** The contents of the stored snapshots, by `SnapshotMeta.reference`. */
   private readonly snapshotContents = new Map<string, SnapshotData>()
-  private readonly injectedBugs: IoBugs
 
   /** The log starts empty: `initial.entries` is ignored. */
-  constructor(initial: Restored, snapshotData: SnapshotData, injectedBugs: IoBugs) {
+  constructor(initial: Restored, snapshotData: SnapshotData) {
     this.hardState = initial.hardState
     this.snapshot = initial.snapshot
     this.indexBeforeFirst = initial.snapshot.index
-    this.injectedBugs = injectedBugs
     this.storeSnapshot(initial.snapshot, snapshotData)
   }
 
@@ -102,27 +99,17 @@ export class Disk implements DiskView {
     this.indexBeforeFirst = keepFrom - 1
   }
 
-  crash({ keepRatio, isTorn }: CrashOutcome): void {
+  crash({ keepRatio }: CrashOutcome): void {
     // Of n batches, 0 to n can survive. Each of these n + 1 counts gets an equal range of `keepRatio`.
     const survivorCount = Math.floor(keepRatio * (this.unsyncedBatches.length + 1))
     const survivors = this.unsyncedBatches.slice(0, survivorCount)
-    const torn = isTorn ? this.unsyncedBatches[survivorCount] : undefined
     this.unsyncedBatches = []
     for (const batch of survivors) this.persist(batch)
-    // A correct recovery drops the torn batch. The injected bug keeps it, with the first half of its entries.
-    if (torn !== undefined && this.injectedBugs.acceptTornBatch === true)
-      this.persist({ ...torn, entries: torn.entries.slice(0, torn.entries.length >> 1) })
   }
 
   /** The state that a node restores when it starts from this disk. */
   restore(): Restored {
-    const { hardState, snapshot, entries, injectedBugs } = this
-    return {
-      hardState:
-        injectedBugs.forgetVoteOnRestart === true ? { ...hardState, vote: undefined } : hardState,
-      snapshot,
-      entries: [...entries]
-    }
+    return { hardState: this.hardState, snapshot: this.snapshot, entries: [...this.entries] }
   }
 
   private persist(batch: Batch): void {
@@ -131,7 +118,7 @@ export class Disk implements DiskView {
       this.snapshot = batch.snapshot
       this.indexBeforeFirst = batch.snapshot.index
       this.entries = []
-    } else if (batch.truncateFrom !== undefined && this.injectedBugs.losesTruncation !== true) {
+    } else if (batch.truncateFrom !== undefined) {
       this.entries.length = batch.truncateFrom - this.firstIndex
     }
     for (const entry of batch.entries) this.entries[entry.index - this.firstIndex] = entry

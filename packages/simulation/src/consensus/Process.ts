@@ -16,7 +16,6 @@ import type { RaftConfig } from "@distri/raft/RaftConfig"
 import type { RaftView } from "@distri/raft/RaftView"
 import { joining, type Restored } from "@distri/raft/Restored"
 import { Random } from "../random/Random.ts"
-import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { Cloud } from "./Cloud.ts"
 import { Disk } from "./Disk.ts"
 import type { Task } from "./EventHeap.ts"
@@ -32,7 +31,6 @@ export class Process implements SimNode {
   readonly name: string
   readonly nodeIndex: number
   readonly cloud: Cloud
-  readonly injectedBugs: InjectedBugs
   id: IncarnationId
   /** A read-only view of `core`. Undefined while the process is down. */
   raft: RaftView | undefined = undefined
@@ -70,10 +68,9 @@ export class Process implements SimNode {
     this.cloud = cloud
     this.nodeIndex = nodeIndex
     this.name = `n${nodeIndex + 1}`
-    this.injectedBugs = cloud.injectedBugs
     this.id = `${this.name}/1`
     this.isProvisioned = restored !== undefined
-    this.config = { ...cloud.config, id: this.id, injectedBugs: cloud.injectedBugs }
+    this.config = { ...cloud.config, id: this.id }
     this.disk = this.makeDisk(restored)
     this.stateMachine = new StateMachine(emptySnapshotData(this.disk.snapshot.index))
     this.applier = new Applier(this)
@@ -165,12 +162,8 @@ export class Process implements SimNode {
     this.bufferedTasks = []
     const missedTicks = this.missedTicks
     this.missedTicks = 0
-    const replaysEveryTick = this.injectedBugs.catchUpMissedTicks === true
-    if (replaysEveryTick)
-      for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" })
     for (const task of bufferedTasks) if (generation === this.generation) task()
-    if (missedTicks > 0 && !replaysEveryTick && generation === this.generation)
-      this.step({ _tag: "Ticked" })
+    if (missedTicks > 0 && generation === this.generation) this.step({ _tag: "Ticked" })
   }
 
   /** Schedules a task. A crash cancels the task, and a pause defers it. */
@@ -217,21 +210,18 @@ export class Process implements SimNode {
 
   private loseDisk(): void {
     const { id: oldId, disk: lostDisk, cloud } = this
-    const keepsId = this.injectedBugs.memoryKeepsId === true
-    if (!keepsId) {
-      this.incarnation++
-      this.id = `${this.name}/${this.incarnation}`
-      this.config = { ...this.config, id: this.id }
-    }
-    this.disk = this.makeDisk(keepsId ? cloud.bootstrapState : undefined)
+    this.incarnation++
+    this.id = `${this.name}/${this.incarnation}`
+    this.config = { ...this.config, id: this.id }
+    this.disk = this.makeDisk(undefined)
     this.stateMachine = new StateMachine(emptySnapshotData(this.disk.snapshot.index))
-    cloud.updateId(this, keepsId ? undefined : oldId)
+    cloud.updateId(this, oldId)
     cloud.emit({ _tag: "DiskLost", node: this, id: oldId, disk: lostDisk })
   }
 
   private makeDisk(restored: Restored | undefined): Disk {
     const initial = restored ?? joining
-    return new Disk(initial, emptySnapshotData(initial.snapshot.index), this.injectedBugs)
+    return new Disk(initial, emptySnapshotData(initial.snapshot.index))
   }
 
   private scheduleTick(delayMs: number): void {

@@ -6,7 +6,7 @@
 import { defaults, type RaftConfig } from "@distri/raft/RaftConfig"
 import { Random } from "../random/Random.ts"
 
-export type NodeConfig = Omit<RaftConfig, "id" | "injectedBugs">
+export type NodeConfig = Omit<RaftConfig, "id">
 
 export interface Profile {
   readonly tickMs: number

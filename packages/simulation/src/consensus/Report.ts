@@ -1,6 +1,5 @@
 /** The options and the result of one run of the Raft simulator. */
-import type { RaftConfig } from "@distri/raft/RaftConfig"
-import type { InjectedBugs } from "./InjectedBugs.ts"
+import type { InjectedBugs, RaftConfig } from "@distri/raft/RaftConfig"
 import type { Fault } from "./Fault.ts"
 import type { Invariant } from "./Invariant.ts"
 
@@ -18,10 +17,10 @@ export interface RunOptions {
    * that may join later.
    */
   readonly faults?: ReadonlyArray<Fault>
-  /** Deliberate bugs to switch on. */
+  /** @deprecated A value that switches a bug on is refused. */
   readonly injectedBugs?: InjectedBugs
   /** Overrides Raft's defaults and the values drawn from the seed. */
-  readonly config?: Partial<Omit<RaftConfig, "id" | "injectedBugs">>
+  readonly config?: Partial<Omit<RaftConfig, "id">>
   /** Default: all. */
   readonly invariants?: ReadonlyArray<Invariant>
   /**

@@ -165,18 +165,15 @@ export const describeEvent = ({ atMs, event }: TimedEvent): string => {
 
 /**
  * The command that replays a run. Faults that the seed does not generate are read from `faultsFile`. The
- * command cannot express a `config` that differs from the one that `Schedule.ts` generates.
+ * command cannot express a `config` that differs from the one that `Schedule.ts` generates. `bugs` are the
+ * values of `--break` with which the source was loaded.
  */
-export const replayCommand = (options: RunOptions, faultsFile = "FILE"): string => {
-  const {
-    seed,
-    nodes,
-    durationMs,
-    clients,
-    faults,
-    injectedBugs = {},
-    schedule = "swarm"
-  } = options
+export const replayCommand = (
+  options: RunOptions,
+  faultsFile = "FILE",
+  bugs: ReadonlyArray<string> = []
+): string => {
+  const { seed, nodes, durationMs, clients, faults, schedule = "swarm" } = options
   const generated = schedules[schedule](seed)
   const areFaultsGenerated =
     faults === undefined || JSON.stringify(faults) === JSON.stringify(generated.faults)
@@ -188,7 +185,7 @@ export const replayCommand = (options: RunOptions, faultsFile = "FILE"): string 
       : ["--seconds", durationMs / 1_000]),
     ...(clients === undefined ? [] : ["--clients", clients]),
     ...(areFaultsGenerated ? [] : ["--faults", faultsFile]),
-    ...Object.keys(injectedBugs).flatMap((name) => ["--break", name])
+    ...bugs.flatMap((name) => ["--break", name])
   ]
   return `npx -y pnpm@12 simulate raft ${args.join(" ")}`
 }
@@ -197,12 +194,13 @@ export const replayCommand = (options: RunOptions, faultsFile = "FILE"): string 
 export const describeFailure = (
   options: RunOptions,
   report: Report,
-  faultsFile?: string
+  faultsFile?: string,
+  bugs?: ReadonlyArray<string>
 ): string => {
   const { violation, lastEvents, faults } = report
   if (violation === undefined) return `seed ${report.seed} breaks no rule`
   return [
-    replayCommand(options, faultsFile),
+    replayCommand(options, faultsFile, bugs),
     `${violation.rule} after ${violation.atMs} ms: ${violation.detail}`,
     `the last ${lastEvents.length} events:`,
     ...lastEvents,

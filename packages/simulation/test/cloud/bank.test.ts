@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
 import { bankOptions } from "./bank.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
 const run = {
   seed: 1,
@@ -20,9 +21,10 @@ it.effect("[WR8] transactions are strictly serializable under faults", () =>
 
 it.effect("[SIM8] a build that does not check the ranges of transactions is found", () =>
   Effect.gen(function* () {
-    const { violations } = yield* Sim.run(
-      bankOptions({ ...run, faults: {}, injectedBugs: { skipRangeChecks: true } })
+    const broken = yield* Effect.promise(() =>
+      withBugs(["skipRangeChecks"], () => import("./bank.ts"))
     )
+    const { violations } = yield* Sim.run(broken.bankOptions({ ...run, faults: {} }))
     assert.strictEqual(violations[0]?.rule, "Linearizable")
   })
 )

@@ -3,7 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
 import type { Fault } from "../../src/program/Fault.ts"
-import { type CloudBugs, cloudOptions } from "./cloud.ts"
+import { cloudOptionsWith } from "./broken.ts"
+import { cloudOptions } from "./cloud.ts"
 import { makeCrowd } from "./crowd.ts"
 
 const faults = { partitions: true, slowness: true, resets: true, crashes: true, fromMs: 3_000 }
@@ -66,8 +67,8 @@ describe("the simulated cloud finds", () => {
     "[SIM8] a build that breaks a rule of the log: %s",
     ([name, rules, world]) =>
       Effect.gen(function* () {
-        const run = { ...world, injectedBugs: { [name]: true } }
-        const search = firstBroken((seed) => Sim.run(cloudOptions({ ...run, seed })), 40, rules)
+        const broken = yield* cloudOptionsWith(name)
+        const search = firstBroken((seed) => Sim.run(broken({ ...world, seed })), 40, rules)
         const { seed } = yield* search
         const whole = yield* Sim.run(cloudOptions({ ...world, seed }))
         assert.deepStrictEqual(whole.violations, [])
@@ -79,32 +80,24 @@ describe("the simulated cloud finds", () => {
     "[SIM8] a build that acknowledges writes before they are durable",
     () =>
       Effect.gen(function* () {
-        const run = blackedOut({ acknowledgeBeforeSync: true })
+        const run = blackedOut(yield* cloudOptionsWith("acknowledgeBeforeSync"))
         const { violations, seed } = yield* firstBroken(run, 10)
         // Either a writer reads a count that differs from the acknowledged one, or a node stops because
         // committed entries are missing.
         const { detail, rule } = violations[0]!
         if (rule === "NodeEnded") assert.include(detail, "RA4")
         else assert.include(["Verify", "ClientFailed"], rule)
-        assert.deepStrictEqual((yield* blackedOut({})(seed)).violations, [])
+        assert.deepStrictEqual((yield* blackedOut(cloudOptions)(seed)).violations, [])
       }),
     300_000
   )
 })
 
 /** Crashes all nodes while many writes are in flight. */
-const blackedOut = (injectedBugs: CloudBugs) => (seed: number) => {
+const blackedOut = (optionsOf: typeof cloudOptions) => (seed: number) => {
   const crowd = makeCrowd(6)
-  const cloud = {
-    seed,
-    nodes: 3,
-    seconds: 32,
-    healing: 8_000,
-    clients: 1,
-    hasDisk: true,
-    injectedBugs
-  }
-  const options = cloudOptions({ ...cloud, faults: blackouts })
+  const cloud = { seed, nodes: 3, seconds: 32, healing: 8_000, clients: 1, hasDisk: true }
+  const options = optionsOf({ ...cloud, faults: blackouts })
   return Sim.run({
     ...options,
     hardware: Sim.disksThatSyncWithin(300),

@@ -2,14 +2,11 @@
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import type { Disk } from "@distri/core/log/storage/Disk"
-import type { RaftConfig } from "@distri/raft/RaftConfig"
-import { type InjectedBugs, CurrentInjectedBugs } from "@distri/core/log/raft/InjectedBugs"
 import { Database } from "@distri/core/database/node/Database"
 import type * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Fault } from "../../src/program/Fault.ts"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
@@ -36,8 +33,6 @@ export interface CloudRun {
   readonly hasPeers?: boolean
   /** The clients run transactions: see `bankOptions`. */
   readonly hasTransactions?: boolean
-  /** Bugs to inject into the nodes, to test that the checks detect them. */
-  readonly injectedBugs?: CloudBugs
   readonly faults: FaultPlan | ReadonlyArray<Fault>
 }
 
@@ -62,40 +57,6 @@ export const faultKinds = {
 export const isFaultKind = (name: string): name is keyof typeof faultKinds =>
   Object.hasOwn(faultKinds, name)
 
-type RaftBugs = NonNullable<RaftConfig["injectedBugs"]>
-
-/** The bugs that can be injected, in the Raft core and in the code around it. */
-export type CloudBugs = InjectedBugs & RaftBugs
-
-const raftBugs: Record<keyof RaftBugs, true> = {
-  commitEarlierTerms: true,
-  voteTwice: true,
-  answerAppendEarly: true,
-  answerVoteEarly: true,
-  askVoteEarly: true,
-  readWithoutRound: true,
-  readBeforeOwnCommit: true,
-  acceptStaleAppend: true,
-  countLearners: true,
-  changeWhilePending: true,
-  campaignUnapplied: true,
-  dropCommitFromBatch: true,
-  staleStorageAnswer: true,
-  voteForStaleLog: true,
-  truncateOnEveryAppend: true
-}
-
-const logBugs: Record<keyof InjectedBugs, true> = {
-  acknowledgeBeforeSync: true,
-  skipSessions: true,
-  skipRangeChecks: true,
-  readLocally: true,
-  joinRunningRound: true,
-  keepLeading: true
-}
-
-export const breakNames: ReadonlyArray<string> = [...Object.keys(logBugs), ...Object.keys(raftBugs)]
-
 const defaultKinds = "partitions,slowness,resets,crashes,restarts,moves,pauses,clocks,slowLookups"
 
 /** Blackouts need disks: an in-memory cloud cannot survive a power loss on all nodes. */
@@ -112,19 +73,15 @@ const segmentBytes = 256 * 1024
 
 /** A node of the run that serves `services`. */
 export const nodeOf =
-  <Rpcs extends Service.Any>(
-    { hasDisk = false, injectedBugs = {} }: CloudRun,
-    services: RpcGroup.RpcGroup<Rpcs>
-  ) =>
+  <Rpcs extends Service.Any>({ hasDisk = false }: CloudRun, services: RpcGroup.RpcGroup<Rpcs>) =>
   ({ address, name, others }: Sim.Node, language?: number) =>
     CloudNode.layer(services, {
       name,
       listen: address,
       seeds: others,
       language,
-      log: { raft: { injectedBugs }, ...(hasDisk && { segmentBytes }) },
-      ...(hasDisk && { data: "cloud" })
-    }).pipe(Layer.provide(Layer.succeed(CurrentInjectedBugs, injectedBugs)))
+      ...(hasDisk && { data: "cloud", log: { segmentBytes } })
+    })
 
 const program = (profile: Profile) => (client: CloudClient) =>
   Effect.gen(function* () {
@@ -180,7 +137,7 @@ const losesDisks = (faults: CloudRun["faults"]): boolean =>
 
 export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> => {
   const profile = drawProfile(run.seed)
-  const { seconds, hasDisk = false, injectedBugs: _, clients = profile.clients, ...rest } = run
+  const { seconds, hasDisk = false, clients = profile.clients, ...rest } = run
   return {
     ...rest,
     clients,

@@ -7,15 +7,16 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Fault } from "../../src/program/Fault.ts"
 import * as Sim from "../../src/program/Sim.ts"
-import { type CloudBugs, cloudOptions } from "./cloud.ts"
+import { cloudOptionsWith } from "./broken.ts"
+import { cloudOptions } from "./cloud.ts"
 import { withLiveness } from "./liveness.ts"
 
 const quiet = { network: { delayMinMs: 0.1, delayMaxMs: 2, lossRatio: 0 }, livenessPhase: 4_000 }
 const full = (node: string, forMs: number): Fault => ({ kind: "fullDisk", at: 1_500, forMs, node })
 
 /** Three nodes. After 2 s, a burst of writes uses up their segments. */
-const cloud = (seconds: number, faults: ReadonlyArray<Fault>, injectedBugs: CloudBugs = {}) => ({
-  ...cloudOptions({ seed: 1, nodes: 3, seconds, clients: 1, hasDisk: true, faults, injectedBugs }),
+const cloud = (seconds: number, faults: ReadonlyArray<Fault>, optionsOf = cloudOptions) => ({
+  ...optionsOf({ seed: 1, nodes: 3, seconds, clients: 1, hasDisk: true, faults }),
   ...quiet,
   hardware: Sim.disksThatSyncWithin(1),
   client: (client: Sim.Client<any, any>) =>
@@ -47,12 +48,12 @@ const observeAt = (atMs: number, seen: Array<string>) =>
 const nodes = ["n1", "n2", "n3"]
 
 /** All disks fill up. After 5.5 s all get room again, except that of the node which leads by then. */
-const onlyLeaderStaysFull = Effect.fnUntraced(function* (injectedBugs: CloudBugs) {
+const onlyLeaderStaysFull = Effect.fnUntraced(function* (optionsOf: typeof cloudOptions) {
   const seen: Array<string> = []
   const allFull = cloud(
     5.5,
     nodes.map((node) => full(node, 60_000)),
-    injectedBugs
+    optionsOf
   )
   yield* Sim.run({ ...allFull, livenessPhase: 0, check: [observeAt(5_400, seen)] })
   assert.sameMembers(seen, ["leader -1", "voter -1", "voter -1"])
@@ -64,7 +65,7 @@ it.effect(
   "[RL19] [RL20] when all disks fill up, a voter that gets room takes over",
   () =>
     Effect.gen(function* () {
-      const { faults, leader } = yield* onlyLeaderStaysFull({})
+      const { faults, leader } = yield* onlyLeaderStaysFull(cloudOptions)
       const seen: Array<string> = []
       const { violations } = yield* Sim.run({
         ...cloud(9.1, faults),
@@ -81,9 +82,9 @@ it.effect(
   "[SIM8] [SIM11] the liveness check finds a full leader that stays",
   () =>
     Effect.gen(function* () {
-      const bugs = { keepLeading: true }
-      const { faults } = yield* onlyLeaderStaysFull(bugs)
-      const { violations } = yield* Sim.run(withLiveness(cloud(23, faults, bugs)))
+      const broken = yield* cloudOptionsWith("keepLeading")
+      const { faults } = yield* onlyLeaderStaysFull(broken)
+      const { violations } = yield* Sim.run(withLiveness(cloud(23, faults, broken)))
       assert.include(violations[0]?.detail, "no write of c1 succeeded for 15 s")
     }),
   60_000

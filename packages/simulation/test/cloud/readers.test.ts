@@ -3,7 +3,8 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Sim from "../../src/program/Sim.ts"
-import { type CloudBugs, cloudOptions } from "./cloud.ts"
+import { cloudOptionsWith } from "./broken.ts"
+import { cloudOptions } from "./cloud.ts"
 import { create } from "./collections.ts"
 import { isExpected } from "./outcomes.ts"
 import type { CloudClient } from "./workload.ts"
@@ -69,10 +70,10 @@ const again = <E extends { readonly _tag: string }, R>(
     )
   )
 
-const run = Effect.fnUntraced(function* (seed: number, injectedBugs: CloudBugs = {}) {
+const run = Effect.fnUntraced(function* (seed: number, optionsOf = cloudOptions) {
   const { program, seen } = makeReaders()
-  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults, injectedBugs }
-  const { violations } = yield* Sim.run({ ...cloudOptions(cloud), client: program })
+  const cloud = { seed, nodes: 3, seconds: 8, healing: 8_000, clients: 1, faults }
+  const { violations } = yield* Sim.run({ ...optionsOf(cloud), client: program })
   return { broken: violations, reads: seen.reads }
 })
 
@@ -92,7 +93,7 @@ describe("many reads in one client", () => {
     "[SIM8] the check detects a node that serves stale local reads",
     () =>
       Effect.gen(function* () {
-        const { broken } = yield* run(1, { readLocally: true })
+        const { broken } = yield* run(1, yield* cloudOptionsWith("readLocally"))
         assert.strictEqual(broken[0]?.rule, "ClientFailed")
       }),
     120_000

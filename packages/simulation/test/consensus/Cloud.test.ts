@@ -25,7 +25,6 @@ const transfers = (messages: number, isCut: boolean): ReadonlyArray<number> => {
     spareCount: 0,
     profile: { ...drawProfile(1), transferMinMs: 1_000_000, transferMaxMs: 9_000_000 },
     config: defaults,
-    injectedBugs: {},
     journal: new Journal([], 10_000)
   })
   const [from] = cloud.nodes

@@ -5,9 +5,10 @@ import { joining } from "@distri/raft/Restored"
 import * as fc from "fast-check"
 import { Disk } from "../../src/consensus/Disk.ts"
 import { emptySnapshotData } from "../../src/consensus/StateMachine.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
 const empty = joining
-const disk = () => new Disk(empty, emptySnapshotData(0), {})
+const disk = (Build = Disk) => new Build(empty, emptySnapshotData(0))
 
 const entry = (index: number, term: number): Entry => ({
   index,
@@ -89,12 +90,10 @@ describe("Disk", () => {
     assert.strictEqual(on.unsyncedCount, 0)
   })
 
-  it("drops a torn batch, unless acceptTornBatch is set", () => {
+  it("drops a torn batch, except with the bug acceptTornBatch", async () => {
     const torn = batch({ entries: [entry(1, 1), entry(2, 1)] })
-    const [sound, broken] = [
-      disk(),
-      new Disk(empty, emptySnapshotData(0), { acceptTornBatch: true })
-    ]
+    const build = await withBugs(["acceptTornBatch"], () => import("../../src/consensus/Disk.ts"))
+    const [sound, broken] = [disk(), disk(build.Disk)]
     for (const on of [sound, broken]) {
       on.write(torn)
       on.crash({ keepRatio: 0, isTorn: true })

@@ -10,8 +10,8 @@ import type { Invariant } from "../../src/consensus/Invariant.ts"
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { swarm } from "../../src/consensus/Schedule.ts"
 import { faultsOf, run, runAndCheckDeterminism } from "../../src/consensus/Simulation.ts"
-import { shrinkRun } from "../../src/consensus/shrinkRun.ts"
 import { addStats, describeStats, noStats, type Totals } from "../simulate/stats.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
 type Pin = readonly [seed: number, nodes: RunOptions["nodes"]]
 
@@ -146,35 +146,37 @@ describe("Simulation", () => {
     assert.isAbove(stats.acknowledgedWrites, 0)
   })
 
-  it("[SIM9] reproduces a failure from its options, and prints the replay command", () => {
-    const options: RunOptions = {
-      seed: 1,
-      nodes: 3,
-      injectedBugs: { acknowledgeBeforeCommit: true }
-    }
+  it("[SIM9] reproduces a failure from its options, and prints the replay command", async () => {
+    const bugs = ["acknowledgeBeforeCommit"] as const
+    const { run } = await withBugs(bugs, () => import("../../src/consensus/Simulation.ts"))
+    const options: RunOptions = { seed: 1, nodes: 3 }
     const report = run(options)
-    const text = describeFailure(options, report)
+    const text = describeFailure(options, report, undefined, bugs)
     assert.deepStrictEqual(run(options), report)
-    assert.strictEqual(
-      replayCommand(options),
-      "npx -y pnpm@12 simulate raft --seed 1 --nodes 3 --break acknowledgeBeforeCommit"
-    )
-    assert.isTrue(text.startsWith(`${replayCommand(options)}\nRA12 after `))
+    const line = "npx -y pnpm@12 simulate raft --seed 1 --nodes 3 --break acknowledgeBeforeCommit"
+    assert.isTrue(text.startsWith(`${line}\nRA12 after `), text)
     assert.strictEqual(report.lastEvents.length, 50)
   })
 
-  it("shrinks a failure to the parts that it needs", () => {
-    const options: RunOptions = {
-      seed: 1,
-      nodes: 7,
-      injectedBugs: { acknowledgeBeforeCommit: true }
-    }
+  it("shrinks a failure to the parts that it needs", async () => {
+    const [{ run }, { shrinkRun }] = await withBugs(["acknowledgeBeforeCommit"], () =>
+      Promise.all([
+        import("../../src/consensus/Simulation.ts"),
+        import("../../src/consensus/shrinkRun.ts")
+      ])
+    )
+    const options: RunOptions = { seed: 1, nodes: 7 }
     const found = run(options)
     const small = shrinkRun(options, found.clients, 60)
     assert.strictEqual(small.report.violation?.rule, "RA12")
     assert.strictEqual(small.options.clients, 1)
     assert.isEmpty(small.options.faults)
     assert.isBelow(small.options.nodes, 7)
+  })
+
+  it("refuses a switch for a bug", () => {
+    const injectedBugs = { losesTruncation: true }
+    assert.throws(() => run({ seed: 1, nodes: 3, injectedBugs }), "no switches for bugs")
   })
 
   it("stops and reports a run that exceeds its event budget", () => {

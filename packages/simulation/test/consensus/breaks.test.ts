@@ -5,9 +5,9 @@ import { builds, find, switches } from "./builds.ts"
 describe("builds with one rule broken", () => {
   it.each(switches)(
     "[SIM8] are found within their budget of seeds: %s",
-    (name) => {
+    async (name) => {
       const { rules, budget, schedule } = builds[name]
-      const found = find(name, 1, budget)
+      const found = await find(name, 1, budget)
       assert.isDefined(found, `${budget} seeds did not find it`)
       const { rule, detail } = found.report.violation!
       assert.include(rules, rule, detail)

@@ -2,12 +2,16 @@
  * Lists the injected bugs and how each must be detected (SIM8): one of the listed rules must fail within the
  * seed budget. The first rule is the one that the bug targets; the others may detect the bug earlier.
  */
-import { type InjectedBugs, ruleByBug } from "../../src/consensus/InjectedBugs.ts"
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { duels, isolations, type Schedule, swarm } from "../../src/consensus/Schedule.ts"
-import { allInvariants, run } from "../../src/consensus/Simulation.ts"
+import { allInvariants } from "../../src/consensus/Simulation.ts"
+import { raftBugs, shellBugs } from "../mutants/bugs.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
-export type Switch = keyof InjectedBugs
+/** The bugs that `simulate raft` can have. */
+export const rigBugs = { ...raftBugs, ...shellBugs }
+
+export type Switch = keyof typeof rigBugs
 
 export interface Build {
   readonly rules: ReadonlyArray<string>
@@ -22,7 +26,7 @@ const build = (
   schedule: Schedule = swarm
 ): Build => ({ rules, budget, schedule })
 
-/** The type requires an entry for every flag. */
+/** The type requires an entry for every bug. */
 export const builds: Readonly<Record<Switch, Build>> = {
   commitEarlierTerms: build(["RA6", "RA4"], 2_000),
   voteTwice: build(["RA8", "RA1", "RA7"], 200),
@@ -51,7 +55,13 @@ export const builds: Readonly<Record<Switch, Build>> = {
   readBeforeApplied: build(["RA12", "RA13"], 500)
 }
 
-export const switches: ReadonlyArray<Switch> = Object.keys(ruleByBug) as ReadonlyArray<Switch>
+export const switches: ReadonlyArray<Switch> = Object.keys(rigBugs) as ReadonlyArray<Switch>
+
+export const isSwitch = (name: string): name is Switch => Object.hasOwn(rigBugs, name)
+
+/** Runs a simulation of the build with this bug. */
+export const runWith = async (name: Switch) =>
+  (await withBugs([name], () => import("../../src/consensus/Simulation.ts"))).run
 
 export interface Found {
   readonly options: RunOptions
@@ -64,17 +74,17 @@ export interface Found {
  * Runs up to `seeds` seeds, starting at `from`, until one violates a rule. With `only`, all other rules are
  * ignored, including the Raft core's own assertions.
  */
-export const find = (
+export const find = async (
   name: Switch,
   from: number,
   seeds: number,
   only?: ReadonlyArray<string>
-): Found | undefined => {
+): Promise<Found | undefined> => {
+  const run = await runWith(name)
   const invariants = allInvariants.filter(({ rule }) => only?.includes(rule) ?? true)
   for (let seed = from; seed < from + seeds; seed++) {
     const options: RunOptions = {
       ...builds[name].schedule(seed),
-      injectedBugs: { [name]: true },
       ...(only === undefined ? {} : { invariants })
     }
     const report = run(options)

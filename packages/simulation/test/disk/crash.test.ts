@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { search } from "./crashSearch.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
 it.effect(
   "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point",
@@ -20,7 +21,10 @@ for (const [name, rule] of [
     `[${rule}] [SIM8] the search finds the build with ${name}`,
     () =>
       Effect.gen(function* () {
-        assert.isString(yield* search(200, { [name]: true }))
+        const broken = yield* Effect.promise(() =>
+          withBugs([name], () => import("./crashSearch.ts"))
+        )
+        assert.isString(yield* broken.search(200))
       }),
     60_000
   )

@@ -25,13 +25,11 @@ import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Expected from "./Expected.ts"
 
-type InjectedBugs = DiskStorage.Options["injectedBugs"]
-
 const voters = ["n1/x", "n2/y", "n3/z"]
 
 /** The first problem of a seed, or undefined. */
-export const run = Effect.fnUntraced(function* (seed: number, injectedBugs: InjectedBugs) {
-  const machine = new Machine(seed, injectedBugs)
+export const run = Effect.fnUntraced(function* (seed: number) {
+  const machine = new Machine(seed)
   for (let life = 1; life <= 8; life++) {
     const problem = yield* machine.live
     if (problem !== undefined) return `SEED=${seed}, life ${life}: ${problem}`
@@ -40,9 +38,9 @@ export const run = Effect.fnUntraced(function* (seed: number, injectedBugs: Inje
 })
 
 /** The first problem of the seeds from 1 to `count`, or undefined. */
-export const search = Effect.fnUntraced(function* (count: number, injectedBugs: InjectedBugs = {}) {
+export const search = Effect.fnUntraced(function* (count: number) {
   for (let seed = 1; seed <= count; seed++) {
-    const problem = yield* run(seed, injectedBugs)
+    const problem = yield* run(seed)
     if (problem !== undefined) return problem
   }
   return undefined
@@ -51,14 +49,12 @@ export const search = Effect.fnUntraced(function* (count: number, injectedBugs: 
 class Machine {
   private readonly image = new DiskImage()
   private readonly random: { [stream in "work" | "faults" | "crash" | "secure"]: Random }
-  private readonly injectedBugs: InjectedBugs
   /** What may be found: the last one is what was under way. */
   private candidates: ReadonlyArray<Expected.Expected | undefined> = [undefined]
   private incarnation: string | undefined
   private snapshots = 0
 
-  constructor(seed: number, injectedBugs: InjectedBugs) {
-    this.injectedBugs = injectedBugs
+  constructor(seed: number) {
     const stream = (name: string) => new Random(seed, `disk/${name}`)
     this.random = {
       work: stream("work"),
@@ -109,8 +105,7 @@ class Machine {
         directory: "/data/log",
         node: "n1",
         cluster: "cloud",
-        segmentBytes: 16 * 1024,
-        injectedBugs: this.injectedBugs
+        segmentBytes: 16 * 1024
       })
       yield* this.check(storage)
       for (let left = this.random.work.integer(1, 12); left > 0; left--) yield* this.work(storage)

@@ -16,20 +16,15 @@ import { content, logId, readAll } from "../../../core/test/log/storage/LogStora
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
+import { withBugs } from "../mutants/withBugs.ts"
 
-type InjectedBugs = DiskStorage.Options["injectedBugs"]
-
-const open = (image: DiskImage, injectedBugs: InjectedBugs = {}) =>
-  DiskStorage.make({
-    directory: "/log",
-    node: "n1",
-    cluster: "cloud",
-    segmentBytes: 32 * 1024,
-    injectedBugs
-  }).pipe(
-    Effect.provideService(Disk, SimDisk.make(image)),
-    Effect.provide(SecureRandom.layerWebCrypto)
-  )
+const open = (image: DiskImage, build = DiskStorage) =>
+  build
+    .make({ directory: "/log", node: "n1", cluster: "cloud", segmentBytes: 32 * 1024 })
+    .pipe(
+      Effect.provideService(Disk, SimDisk.make(image)),
+      Effect.provide(SecureRandom.layerWebCrypto)
+    )
 
 /** Two segments, a snapshot, and what they hold. */
 const written = Effect.fnUntraced(function* (...others: ReadonlyArray<string>) {
@@ -57,7 +52,7 @@ const segments = ["/log/0000000000000001.wal", "/log/0000000000000006.wal"] as c
 /** The outcome of opening the storage after one bit of one file is flipped. */
 const flipped = Effect.fnUntraced(function* (
   seed: number,
-  injectedBugs: InjectedBugs,
+  build: typeof DiskStorage,
   alone: boolean,
   { image: before, restored, incarnation }: Effect.Success<ReturnType<typeof written>>
 ) {
@@ -69,7 +64,7 @@ const flipped = Effect.fnUntraced(function* (
   file.flipBit(bit)
   const what = `SEED=${seed}: bit ${bit} of ${path}`
   return yield* Effect.gen(function* () {
-    const storage = yield* open(image, injectedBugs)
+    const storage = yield* open(image, build)
     if (storage.begun === undefined) {
       assert.notStrictEqual(storage.incarnation, incarnation, what)
       assert.isFalse(alone, what)
@@ -88,13 +83,13 @@ const flipped = Effect.fnUntraced(function* (
   )
 })
 
-const outcomes = Effect.fnUntraced(function* (seeds: number, injectedBugs: InjectedBugs = {}) {
+const outcomes = Effect.fnUntraced(function* (seeds: number, build = DiskStorage) {
   const counts = { same: 0, anew: 0, refused: 0 }
   const single = yield* written()
   const member = yield* written("n2/y")
   for (let seed = 1; seed <= seeds; seed += 2) {
-    counts[yield* flipped(seed, injectedBugs, false, member)] += 1
-    counts[yield* flipped(seed + 1, injectedBugs, true, single)] += 1
+    counts[yield* flipped(seed, build, false, member)] += 1
+    counts[yield* flipped(seed + 1, build, true, single)] += 1
   }
   return counts
 })
@@ -113,7 +108,10 @@ it.effect(
   "[WA6] the search finds the build with damageSkipped",
   () =>
     Effect.gen(function* () {
-      const exit = yield* Effect.exit(outcomes(100, { damageSkipped: true }))
+      const broken = yield* Effect.promise(() =>
+        withBugs(["damageSkipped"], () => import("@distri/core/log/storage/DiskStorage"))
+      )
+      const exit = yield* Effect.exit(outcomes(100, broken))
       assert.strictEqual(exit._tag, "Failure")
     }),
   60_000

@@ -87,8 +87,12 @@ export const work = async (runs: ReadonlyArray<CloudRun>): Promise<Done> => {
   return done
 }
 
-export const repeatLine = (run: CloudRun, faultsFile: string | undefined): string => {
-  const { seed, interleave, nodes, seconds, hasDisk, injectedBugs = {}, clients, rounds } = run
+export const repeatLine = (
+  run: CloudRun,
+  faultsFile: string | undefined,
+  bugs: ReadonlyArray<string> = []
+): string => {
+  const { seed, interleave, nodes, seconds, hasDisk, clients, rounds } = run
   const words = [
     `--seed ${seed}`,
     `--nodes ${nodes}`,
@@ -99,7 +103,7 @@ export const repeatLine = (run: CloudRun, faultsFile: string | undefined): strin
     ...(run.hasTransactions === true ? ["--transactions"] : []),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
     ...(rounds === undefined ? [] : [`--rounds ${rounds}`]),
-    ...Object.keys(injectedBugs).map((name) => `--break ${name}`),
+    ...bugs.map((name) => `--break ${name}`),
     ...(faultsFile === undefined ? [] : [`--faults ${faultsFile}`])
   ]
   return `npx -y pnpm@12 simulate cloud ${words.join(" ")}`
@@ -117,10 +121,10 @@ const kept = (run: CloudRun, faults: Report["faults"]): string => {
 
 const tell = async (
   { run, report }: Failure,
-  { kinds, shrink, faults }: ReturnType<typeof parse>["values"]
+  { break: bugs, kinds, shrink, faults }: ReturnType<typeof parse>["values"]
 ): Promise<void> => {
   const drawn = faults === undefined && kinds !== undefined ? ` --kinds ${kinds}` : ""
-  const line = `${repeatLine(run, faults)}${drawn}`
+  const line = `${repeatLine(run, faults, bugs)}${drawn}`
   print(describeFailure(report, () => line))
   if (!shrink) return
   const small = await Effect.runPromise(shrinkRun(optionsOf(run), report, 200))
@@ -128,7 +132,9 @@ const tell = async (
   const { nodes, clients, rounds } = small.options
   const smaller = { ...run, nodes, clients, rounds }
   print(`\nsmallest after ${small.runs} runs:`)
-  print(describeFailure(small.report, () => repeatLine(smaller, kept(run, small.report.faults))))
+  print(
+    describeFailure(small.report, () => repeatLine(smaller, kept(run, small.report.faults), bugs))
+  )
 }
 
 export const main = async (args: ReadonlyArray<string>): Promise<void> => {

@@ -5,8 +5,6 @@ import type { Fault } from "../../src/program/Fault.ts"
 import type { FaultPlan } from "../../src/program/FaultPlan.ts"
 import { validateFaults, machineNames } from "../../src/program/Options.ts"
 import {
-  breakNames,
-  type CloudBugs,
   type CloudRun,
   defaultKindsOf,
   faultKinds,
@@ -15,7 +13,10 @@ import {
 } from "../cloud/cloud.ts"
 import { amidFailuresWithinMs, progressWithinMs } from "../cloud/liveness.ts"
 import { drawProfile } from "../cloud/profile.ts"
+import { nodeBugs, raftBugs } from "../mutants/bugs.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
+
+const breakNames = Object.keys({ ...nodeBugs, ...raftBugs })
 
 export const help = `Runs whole clouds, nodes and clients, on a simulated network under seeded faults.
 
@@ -81,12 +82,6 @@ export const parse = (args: ReadonlyArray<string>) =>
 
 type Options = ReturnType<typeof parse>["values"]
 
-const parseBugs = (names: ReadonlyArray<string>): CloudBugs => {
-  const unknown = names.find((name) => !breakNames.includes(name))
-  if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
-  return Object.fromEntries(names.map((name) => [name, true]))
-}
-
 const planOf = (text: string): FaultPlan => {
   const kinds = text.split(",")
   if (text === "none") return {}
@@ -124,6 +119,8 @@ export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
   if (values.peers && values.transactions) complain("--transactions does not go with --peers")
   if (values.kinds?.includes("fullDisks") === true && !values.disk && !values.peers)
     complain("--kinds fullDisks needs --disk")
+  const unknown = values.break.find((name) => !breakNames.includes(name))
+  if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
   const sizes = values.nodes.split(",").map((size) => wholeOf("nodes", size, 1))
   const only = values.seed === undefined ? undefined : wholeOf("seed", values.seed, 0)
   const from = only ?? wholeOf("from", values.from, 0)
@@ -136,7 +133,6 @@ export const runsOf = (values: Options): ReadonlyArray<CloudRun> => {
     ...(values.disk ? { hasDisk: true } : {}),
     ...(values.peers ? { hasPeers: true } : {}),
     ...(values.transactions ? { hasTransactions: true } : {}),
-    ...(values.break.length === 0 ? {} : { injectedBugs: parseBugs(values.break) }),
     faults: planOf(
       values.kinds ??
         (values.peers ? defaultKindsOf(true).replace(",clocks", "") : defaultKindsOf(values.disk))

@@ -7,8 +7,7 @@ import { fileURLToPath } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
 import { replayCommand } from "../../src/consensus/describe.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
-import { run } from "../../src/consensus/Simulation.ts"
-import { find, type Switch } from "../consensus/builds.ts"
+import { find, runWith, type Switch } from "../consensus/builds.ts"
 import { parse, runsOf } from "./options.ts"
 
 const command = (file: string, ...args: ReadonlyArray<string>) => {
@@ -83,13 +82,14 @@ describe("simulate", () => {
     assert.strictEqual(status, 0)
   })
 
-  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it", () => {
+  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it", async () => {
     const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
     const { status, stdout } = simulate(...line.split(" "))
     const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")
     const list = / --faults (\S+)/.exec(small[1]!)![1]!
     const [options] = repeated(small[1]!)
-    const { violation } = run(options!)
+    assert.include(small[1], "--break forgetVoteOnRestart")
+    const { violation } = (await runWith("forgetVoteOnRestart"))(options!)
     assert.isNotEmpty(JSON.parse(readFileSync(list, "utf8")))
     rmSync(list)
     assert.strictEqual(
@@ -103,9 +103,10 @@ describe("simulate", () => {
 describe("the replay command", () => {
   it.each<Switch>(["readWithoutRound", "readBeforeOwnCommit", "acceptTornBatch"])(
     "[SIM9] is enough for runs of every schedule: %s",
-    (name) => {
-      const { options, report } = find(name, 1, 500)!
-      const line = replayCommand(options)
+    async (name) => {
+      const { options, report } = (await find(name, 1, 500))!
+      const run = await runWith(name)
+      const line = replayCommand(options, undefined, [name])
       const again = repeated(line)
       assert.strictEqual(again.length, 1)
       assert.deepStrictEqual(run(again[0]!), report, line)
@@ -119,7 +120,7 @@ describe("the replay command", () => {
     writeFileSync(file, JSON.stringify(faults))
     assert.deepStrictEqual(
       repeated(line)[0],
-      { seed: 1, nodes: 3, faults, clients: 0, durationMs: 500, injectedBugs: {} },
+      { seed: 1, nodes: 3, faults, clients: 0, durationMs: 500 },
       line
     )
     rmSync(file)
@@ -145,10 +146,10 @@ describe("breaks", () => {
     assert.strictEqual(status, 2)
   })
 
-  it("counts only the requested rules", () => {
+  it("counts only the requested rules", async () => {
     // With this bug, the Raft core's own RA16 assertion fails.
-    assert.strictEqual(find("dropCommitFromBatch", 1, 1)?.report.violation?.rule, "RA16")
-    assert.isUndefined(find("dropCommitFromBatch", 1, 1, ["RA12"]))
+    assert.strictEqual((await find("dropCommitFromBatch", 1, 1))?.report.violation?.rule, "RA16")
+    assert.isUndefined(await find("dropCommitFromBatch", 1, 1, ["RA12"]))
   })
 })
 

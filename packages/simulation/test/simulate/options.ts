@@ -1,11 +1,11 @@
 /** The command line options and help text of `simulate raft`. */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
-import { type InjectedBugs, ruleByBug, isBugName } from "../../src/consensus/InjectedBugs.ts"
 import type { Fault } from "../../src/consensus/Fault.ts"
 import { validateFault, nodeNames } from "../../src/consensus/validateFault.ts"
 import type { RunOptions } from "../../src/consensus/Report.ts"
 import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
+import { isSwitch, rigBugs } from "../consensus/builds.ts"
 import { complain, parsed, wholeOf } from "./commandLine.ts"
 
 export const help = `Runs raft on a simulated network, disk and clock, and checks all rules after every event.
@@ -33,8 +33,8 @@ On a violation, prints the rule, the replay command, the last events and the fau
 Otherwise exits with 0. The same options always give the same run.
 
 Breaks, and the rule each is made to break:
-${Object.entries(ruleByBug)
-  .map(([name, rule]) => `  ${name.padEnd(24)} ${rule}`)
+${Object.entries(rigBugs)
+  .map(([name, { rule }]) => `  ${name.padEnd(24)} ${rule}`)
   .join("\n")}
 `
 
@@ -50,12 +50,6 @@ const secondsOf = (text: string): number =>
   /^\d+(\.\d+)?$/.test(text) && Number(text) > 0
     ? Number(text)
     : complain(`--seconds takes a number above 0, not ${JSON.stringify(text)}`)
-
-const parseBugs = (names: ReadonlyArray<string>): InjectedBugs => {
-  const unknown = names.find((name) => !isBugName(name))
-  if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
-  return Object.fromEntries(names.map((name) => [name, true]))
-}
 
 const messageOf = (cause: unknown) => (cause instanceof Error ? cause.message : String(cause))
 
@@ -106,14 +100,15 @@ export const runsOf = (values: Options): ReadonlyArray<RunOptions> => {
   const schedule = isSchedule(name)
     ? schedules[name]
     : complain(`--schedule takes ${Object.keys(schedules).join(", ")}, not ${JSON.stringify(name)}`)
+  const unknown = values.break.find((bug) => !isSwitch(bug))
+  if (unknown !== undefined) complain(`no break is called ${unknown}; --help lists all`)
   const sizes = values.nodes?.split(",").map(nodesOf)
   const only = values.seed === undefined ? undefined : wholeOf("seed", values.seed, 0)
   const from = only ?? wholeOf("from", values.from, 0)
   const count = wholeOf("seeds", values.seeds, 1)
   const given: Partial<RunOptions> = {
     ...(values.seconds === undefined ? {} : { durationMs: secondsOf(values.seconds) * 1_000 }),
-    ...(values.clients === undefined ? {} : { clients: wholeOf("clients", values.clients, 0) }),
-    injectedBugs: parseBugs(values.break)
+    ...(values.clients === undefined ? {} : { clients: wholeOf("clients", values.clients, 0) })
   }
   const list = path === undefined ? undefined : readFaults(path)
   return Array.from({ length: only === undefined ? count : 1 }, (_, at) => {

@@ -43,16 +43,15 @@ export const work = (runs: ReadonlyArray<RunOptions>): Done => {
 
 const tell = (
   { options, report }: Failure,
-  shrinks: boolean,
-  faultsFile: string | undefined
+  { break: bugs, faults, shrink }: ReturnType<typeof parse>["values"]
 ): void => {
-  print(describeFailure(options, report, faultsFile))
-  if (!shrinks) return
+  print(describeFailure(options, report, faults, bugs))
+  if (!shrink) return
   const small = shrinkRun(options, report.clients)
   const file = join(tmpdir(), `distri-faults-${options.seed}-${process.pid}.json`)
   writeFileSync(file, `${JSON.stringify(small.options.faults, undefined, 2)}\n`)
   print(`\nsmallest after ${small.runs} runs, with ${small.options.clients} clients:`)
-  print(describeFailure(small.options, small.report, file))
+  print(describeFailure(small.options, small.report, file, bugs))
 }
 
 export const main = async (args: ReadonlyArray<string>): Promise<void> => {
@@ -87,5 +86,5 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
       )
     }
   }
-  tell(first, values.shrink, values.faults)
+  tell(first, values)
 }

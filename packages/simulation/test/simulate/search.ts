@@ -1,6 +1,6 @@
 /**
- * Distributes seeds over child processes that also run `simulate.ts`. Each child gets a new batch when it
- * finishes the previous one.
+ * Distributes seeds over child processes that also run `simulate.ts`, with the same arguments. Each child gets
+ * a new batch when it finishes the previous one.
  */
 import { type ChildProcess, fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
@@ -41,9 +41,13 @@ export const search = async <Run, Done>(options: Search<Run, Done>): Promise<voi
     return
   }
   const child = async () => {
-    const worker = fork(fileURLToPath(new URL("../simulate.ts", import.meta.url)), {
-      serialization: "advanced"
-    })
+    const worker = fork(
+      fileURLToPath(new URL("../simulate.ts", import.meta.url)),
+      process.argv.slice(2),
+      {
+        serialization: "advanced"
+      }
+    )
     try {
       for (let some = pull(); some.length > 0; some = pull()) {
         take(await ask<Run, Done>(worker, { subject, runs: some }))

@@ -11,7 +11,6 @@ import * as FiberHandle from "effect/FiberHandle"
 import * as Latch from "effect/Latch"
 import { coarseSleep } from "../../sharedTimer.ts"
 import { type Health, type HealthRequest, LogHealth } from "../LogServices.ts"
-import type { InjectedBugs } from "../raft/InjectedBugs.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import { isDisconnected, type RaftTransport } from "../RaftTransport.ts"
 import { type ClusterId, LogId, Unavailable } from "../ReplicatedLog.ts"
@@ -47,8 +46,6 @@ interface Options {
 
 export class HealthMonitor {
   readonly #options: Options
-  /** Empty except in tests. */
-  readonly #injectedBugs: InjectedBugs
   /** The disks of the other members, as they have told this leader. */
   readonly #disks = new Map<IncarnationId, DiskState>()
   /** The recent ends of the log, oldest first. Every voter should have stored the first. */
@@ -63,9 +60,8 @@ export class HealthMonitor {
   #leaderSinceMs: number | undefined = undefined
   #lastTransferMs = -Infinity
 
-  constructor(options: Options, injectedBugs: InjectedBugs) {
+  constructor(options: Options) {
     this.#options = options
-    this.#injectedBugs = injectedBugs
   }
 
   get #leader(): string | undefined {
@@ -173,7 +169,6 @@ export class HealthMonitor {
     const problem = raftNode.diskProblem
     if (problem === undefined || this.#leaderSinceMs === undefined) return undefined
     if (now - this.#lastTransferMs < transferIntervalMs[problem.state]) return undefined
-    if (this.#injectedBugs.keepLeading === true) return undefined
     const triesUnknown = now - this.#leaderSinceMs >= disksKnownAfterMs
     const successors = betterLeaders(this.#voters(raftNode), problem.state, triesUnknown)
     if (successors.length === 0) return undefined

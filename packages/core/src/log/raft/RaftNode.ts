@@ -32,7 +32,6 @@ import { ReadIndex } from "./internal/readIndex.ts"
 import { Snapshots } from "./internal/snapshots.ts"
 import { OutgoingTransfers } from "./internal/snapshotTransfer.ts"
 import { RaftLoop } from "./internal/raftLoop.ts"
-import type { InjectedBugs } from "./InjectedBugs.ts"
 import type { LogClock } from "./pure/LogClock.ts"
 import { checkHeartbeat } from "./pure/staleFolder.ts"
 
@@ -66,7 +65,6 @@ export interface Options {
   readonly tickMs: number
   /** Overrides of Raft's default settings. */
   readonly raft: Partial<RaftConfig>
-  readonly injectedBugs: InjectedBugs
   /** Schedules a task to run after the work that is already queued. */
   readonly defer: (task: () => void) => void
   /** Whether the offered snapshot is stored locally. If it is not, starts the download. */
@@ -111,7 +109,7 @@ export class RaftNode {
   readonly leaderChanged: Effect.Effect<void>
 
   constructor(options: Options) {
-    const { injectedBugs, id, log, random, restored, defer, storage } = options
+    const { id, log, random, restored, defer, storage } = options
     this.#options = options
     this.#loop = new RaftLoop(() => this.#iterate(), defer)
     this.id = id
@@ -134,7 +132,7 @@ export class RaftNode {
       this.#output.addCompletedWrite(write)
       this.#loop.runNow()
     }
-    this.disk = new GroupCommit(storage, onDurable, injectedBugs, {
+    this.disk = new GroupCommit(storage, onDurable, {
       nowMs: options.nowMs,
       slowAfterMs: this.#electionTimeoutMs
     })
@@ -144,7 +142,7 @@ export class RaftNode {
     })
     // The tokens of read requests start at a random number, so that late replies from before a restart match
     // no read.
-    this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20, injectedBugs)
+    this.#readIndex = new ReadIndex((1 + Math.floor(random() * 2 ** 31)) * 2 ** 20)
     this.#output = new OutputHandler(this, {
       ...options,
       proposals: this.#proposals,

@@ -21,10 +21,10 @@
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { type InjectedBugs, refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
 import { initializingName, pathOf, replaceFile } from "./internal/dataFolder.ts"
-import { injectDiskBugs, type InjectedBugs } from "./internal/injectedBugs.ts"
 import { clearInitializing, openFolder } from "./Recovery.ts"
 import { LogStorage, StorageFailed } from "./LogStorage.ts"
 import * as LogWriter from "./LogWriter.ts"
@@ -48,7 +48,7 @@ export interface Options {
    * than 1 GiB counts as 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined
-  /** Deliberate bugs, for tests only. */
+  /** @deprecated A value that switches a bug on is refused. */
   readonly injectedBugs?: InjectedBugs | undefined
 }
 
@@ -84,11 +84,12 @@ export const layer = (
  * @since 0.1.0
  */
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { directory, injectedBugs = {} } = options
+  refuseInjectedBugs(options)
+  const { directory } = options
   const segmentBytes = Math.min(options.segmentBytes ?? segmentDefaultBytes, segmentMaxBytes)
-  const folder = { disk: injectDiskBugs(yield* Disk, injectedBugs), directory }
+  const folder = { disk: yield* Disk, directory }
   // `names` lists the folder's files. `recovered` is undefined if the folder has no log yet.
-  const { incarnation, names, recovered, tail } = yield* openFolder(folder, options, injectedBugs)
+  const { incarnation, names, recovered, tail } = yield* openFolder(folder, options)
   const snapshots = SnapshotFiles.make(folder, recovered?.state)
   const writer = yield* LogWriter.make(
     folder,

@@ -10,7 +10,6 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
-import type { InjectedBugs } from "./internal/injectedBugs.ts"
 import {
   initializingName,
   isTempFile,
@@ -93,13 +92,8 @@ export interface OpenedFolder {
 /**
  * Locks the folder, checks that it belongs to `owner`, and recovers its log. If the log is damaged, moves
  * its files to a subfolder (the quarantine), or fails with `LogDamaged` if no other voter is known (WA6).
- * Only tests set `injectedBugs`.
  */
-export const openFolder = Effect.fnUntraced(function* (
-  folder: Folder,
-  owner: Owner,
-  injectedBugs: InjectedBugs
-) {
+export const openFolder = Effect.fnUntraced(function* (folder: Folder, owner: Owner) {
   const scope = yield* Effect.scope
   yield* folder.disk.makeDirectory(folder.directory)
   yield* folder.disk.lock(folder.directory)
@@ -111,7 +105,7 @@ export const openFolder = Effect.fnUntraced(function* (
   const names = yield* folder.disk.list(folder.directory)
   const hasLogFiles = names.some((name) => isSegment(name) || isSnapshot(name))
   let outcome: Recovered | Corruption | undefined
-  if (identity !== undefined) outcome = yield* replaySegments(folder, names, injectedBugs)
+  if (identity !== undefined) outcome = yield* replaySegments(folder, names)
   else if (hasLogFiles) outcome = corruption("identity", 0, "it cannot be read")
   if (outcome?._tag === "Corruption") {
     yield* failIfSoleVoter(folder, owner, names, outcome)
@@ -134,7 +128,7 @@ export const inspectFolder = Effect.fnUntraced(function* (folder: Folder) {
   if (identity === undefined)
     return "is not the data folder of a node: it has no readable identity file"
   yield* folder.disk.lock(folder.directory)
-  const outcome = yield* replaySegments(folder, yield* folder.disk.list(folder.directory), {})
+  const outcome = yield* replaySegments(folder, yield* folder.disk.list(folder.directory))
   if (outcome?._tag === "Corruption")
     return `is damaged at byte ${outcome.offset} of ${outcome.file} (${outcome.problem}); use the folder of another node`
   if (outcome === undefined || outcome.state.lastIndex === 0)
@@ -165,24 +159,19 @@ const failIfSoleVoter = Effect.fnUntraced(function* (
 })
 
 /** Replays all segments without changing any file. Returns undefined if the folder has no log yet. */
-const replaySegments = Effect.fnUntraced(function* (
-  folder: Folder,
-  names: ReadonlyArray<string>,
-  injectedBugs: InjectedBugs
-) {
+const replaySegments = Effect.fnUntraced(function* (folder: Folder, names: ReadonlyArray<string>) {
   const replay = new Replay()
   const sealed: Array<SealedSegment> = []
   const segments = names.filter(isSegment)
   let active: LoadedSegment | undefined
   for (const name of segments) {
     const isLast = name === segments.at(-1)
-    const outcome = yield* loadAndReplaySegment(folder, name, replay, isLast, injectedBugs)
+    const outcome = yield* loadAndReplaySegment(folder, name, replay, isLast)
     if (outcome._tag === "Corruption") return outcome
     // A segment is renamed into place before its first record is written, so the last one may be empty.
     if (outcome.segment.end === pageBytes && isLast) continue
     if (active !== undefined) sealed.push({ name: active.name, lastIndex: active.lastIndex })
     active = outcome.segment
-    if (outcome.hasInjectedBugSkippedDamage) break
   }
   if (active === undefined || replay.state === undefined) {
     // This marker file means that a restore from a backup had not yet written its first record.
@@ -260,8 +249,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
   folder: Folder,
   name: string,
   replay: Replay,
-  isLast: boolean,
-  injectedBugs: InjectedBugs
+  isLast: boolean
 ) {
   const bytes = (yield* readFile(folder, name)) ?? new Uint8Array()
   const header = decodeSegmentHeader(bytes)
@@ -270,7 +258,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
   // The header has 32 bits for the length, and earlier releases allowed segments of 4 GiB or more.
   if (header.bytes !== bytes.length % 2 ** 32)
     return corruption(name, bytes.length, "the file size differs from the segment header")
-  const { records, scanEnd } = scanSegment(bytes, header.salt, injectedBugs.tornTailAccepted)
+  const { records, scanEnd } = scanSegment(bytes, header.salt)
   // Reset, so that the segment's `lastIndex` counts only its own entries.
   replay.highestIndex = 0
   let lastYieldPosition = 0
@@ -288,8 +276,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
     if (problem !== undefined) return corruption(name, record.position, problem)
   }
   const isValidEnd = scanEnd._tag === "End" || (scanEnd._tag === "Torn" && isLast)
-  if (!isValidEnd && injectedBugs.damageSkipped !== true)
-    return corruption(name, scanEnd.position, "invalid record")
+  if (!isValidEnd) return corruption(name, scanEnd.position, "invalid record")
   const segment: LoadedSegment = {
     name,
     salt: header.salt,
@@ -297,7 +284,7 @@ const loadAndReplaySegment = Effect.fnUntraced(function* (
     end: scanEnd.position,
     lastIndex: replay.highestIndex
   }
-  return { _tag: "Loaded", segment, hasInjectedBugSkippedDamage: !isValidEnd } as const
+  return { _tag: "Loaded", segment } as const
 })
 
 /** Replay yields after this many bytes: a segment can hold hundreds of thousands of entries. */

@@ -158,7 +158,6 @@ const make = Effect.fnUntraced(function* (
     retainedMaxBytes: 1024 * 1024,
     tickMs: 100,
     raft: {},
-    injectedBugs: {},
     onSnapshotNeeded: () => {},
     onFull: () => {},
     defer: (task) => dispatcher.scheduleTask(task, 0),

@@ -5,6 +5,9 @@ import { joining, type Restored } from "../../../src/Restored.ts"
 import { bare, type Directive, isSet, valueOf, valuesOf, wholeNumber } from "../Directive.ts"
 import type { Environment } from "./Environment.ts"
 import { type NodeOptions, TracedNode } from "./TracedNode.ts"
+import { withBugs } from "../../../../simulation/test/mutants/withBugs.ts"
+
+const unguarded = await withBugs(["changeWhilePending"], () => import("./TracedNode.ts"))
 
 /** `add-nodes 3 voters=(1,2,3) index=10 prevote=true`: they start from a snapshot at that index, in term 1. */
 export const addNodes = (environment: Environment, directive: Directive): void => {
@@ -23,9 +26,12 @@ export const addNodes = (environment: Environment, directive: Directive): void =
       term: index === undefined ? 0 : 1
     }
   }
+  const Node = isSet(directive, "disable-conf-change-validation")
+    ? unguarded.TracedNode
+    : TracedNode
   for (let left = wholeNumber(bare(directive)[0]); left > 0; left--) {
     const config = configOf(directive, String(environment.nodes.length + 1))
-    environment.nodes.push(new TracedNode(config, optionsOf(directive), restored))
+    environment.nodes.push(new Node(config, optionsOf(directive), restored))
   }
 }
 
@@ -47,8 +53,7 @@ const configOf = (directive: Directive, id: string): RaftConfig => ({
   messageMaxBytes: limit(directive, "message-bytes"),
   inflightMaxBytes: limit(directive, "inflight-bytes"),
   uncommittedMaxBytes: limit(directive, "uncommitted-bytes"),
-  commitBeforePersist: !isSet(directive, "async-storage-writes"),
-  injectedBugs: { changeWhilePending: isSet(directive, "disable-conf-change-validation") }
+  commitBeforePersist: !isSet(directive, "async-storage-writes")
 })
 
 const optionsOf = (directive: Directive): NodeOptions => ({

@@ -2,7 +2,7 @@
 import type { Entry } from "@distri/raft/Entry"
 import type { LogIndex } from "@distri/raft/LogIndex"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { emptySnapshotData, type SnapshotData } from "../StateMachine.ts"
+import type { SnapshotData } from "../StateMachine.ts"
 import type { Process } from "../Process.ts"
 
 export class Applier {
@@ -45,7 +45,7 @@ export class Applier {
     if (index !== stateMachine.appliedIndex) return
     // Skip if a newer, received snapshot is being persisted and has already replaced these entries.
     if (log.term(index) === undefined || log.snapshot.index > index) return
-    const data = captureSnapshotData(process)
+    const data = process.stateMachine.snapshot()
     const snapshot: SnapshotMeta = {
       index,
       term: log.term(index)!,
@@ -122,11 +122,4 @@ const readSnapshotData = (process: Process, snapshot: SnapshotMeta): SnapshotDat
   const data = process.disk.readSnapshot(snapshot.reference)
   if (data === undefined) throw new Error(`${process.name} lost snapshot ${snapshot.reference}`)
   return data
-}
-
-const captureSnapshotData = (process: Process): SnapshotData => {
-  const data = process.stateMachine.snapshot()
-  return process.injectedBugs.snapshotWithoutSessions === true
-    ? { ...data, sessions: emptySnapshotData(0).sessions }
-    : data
 }

@@ -135,9 +135,6 @@ export class Requests {
   }
 
   private addAppendedWrite(index: LogIndex, write: AppendedWrite): void {
-    if (this.process.injectedBugs.acknowledgeBeforeCommit === true) {
-      return write.request.sendReply({ _tag: "Done", result: 1, index })
-    }
     const writes = this.appendedWrites.get(index)
     if (writes === undefined) this.appendedWrites.set(index, [write])
     else writes.push(write)
@@ -160,9 +157,8 @@ export class Requests {
 
   private serveReads(): void {
     if (this.readsAwaitingApply.length === 0) return
-    const { stateMachine, injectedBugs } = this.process
-    const isReady = (index: LogIndex) =>
-      index <= stateMachine.appliedIndex || injectedBugs.readBeforeApplied === true
+    const { stateMachine } = this.process
+    const isReady = (index: LogIndex) => index <= stateMachine.appliedIndex
     for (const { request, index } of this.readsAwaitingApply) {
       if (!isReady(index)) continue
       const result = stateMachine.read(request.operation.key)

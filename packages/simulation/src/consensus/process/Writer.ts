@@ -19,17 +19,11 @@ export class Writer {
   }
 
   write(batch: Batch): void {
-    const { disk, injectedBugs } = this.process
-    disk.write(batch)
+    this.process.disk.write(batch)
     const areEarlierConfirmed = this.lastConfirmedBatch === this.lastWrittenBatch
     this.lastWrittenBatch = batch.batch
-    if (injectedBugs.answerBeforeSync === true) {
-      const isStillUp = this.process.sendAll(batch.afterPersist)
-      if (!isStillUp) return
-    }
-    if ((!batch.mustSync && areEarlierConfirmed) || injectedBugs.persistedBeforeSync === true) {
-      this.confirm(batch)
-    } else this.startSync()
+    if (!batch.mustSync && areEarlierConfirmed) this.confirm(batch)
+    else this.startSync()
   }
 
   private startSync(): void {
@@ -77,7 +71,6 @@ export class Writer {
   private confirmWithoutEvent(batch: Batch): boolean {
     this.lastConfirmedBatch = batch.batch
     if (batch.snapshot !== undefined) this.process.applier.install(batch.snapshot)
-    if (this.process.injectedBugs.answerBeforeSync === true) return true
     return this.process.sendAll(batch.afterPersist)
   }
 }

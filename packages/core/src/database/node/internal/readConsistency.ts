@@ -15,7 +15,6 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
-import { CurrentInjectedBugs } from "../../../log/raft/InjectedBugs.ts"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../../protocol/Documents.ts"
@@ -51,8 +50,6 @@ export const make = Effect.fnUntraced(function* (
   replica: Replica
 ): Effect.fn.Return<ReadConsistency, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
-  // A deliberate bug that tests can switch on: linearizable reads skip the barrier.
-  const { readLocally } = yield* CurrentInjectedBugs
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const wallMs = () => clock.currentTimeMillisUnsafe()
@@ -110,7 +107,7 @@ export const make = Effect.fnUntraced(function* (
   ): State | undefined => {
     const state = replica.current()
     if (consistency === "local") return state
-    if (consistency === "linearizable") return readLocally === true ? state : undefined
+    if (consistency === "linearizable") return undefined
     if (!replica.isRunning()) return undefined
     if (consistency === "bounded")
       return barrierAgeMs() <= Duration.toMillis(maxLag) ? state : undefined

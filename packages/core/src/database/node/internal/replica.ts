@@ -22,7 +22,6 @@ import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
 import { Halt } from "../../../Halt.ts"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
-import { CurrentInjectedBugs, type InjectedBugs } from "../../../log/raft/InjectedBugs.ts"
 import {
   consume,
   Corrupt,
@@ -85,11 +84,10 @@ export const make = Effect.fnUntraced(function* (
   const pacer = yield* Pacer.make
   const results = makeRecentResults()
   const decodedCommands = new WeakMap<Uint8Array, Command>()
-  const bugs = yield* CurrentInjectedBugs
 
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
-    const { issue, supported } = decodeAll(entries, decodedCommands, bugs)
+    const { issue, supported } = decodeAll(entries, decodedCommands)
     const stopIfUnsupported = issue === undefined ? undefined : logAndStop("Unsupported", issue)
     const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
       const effects = recordApplied(supported, applied, results, listener)
@@ -220,26 +218,13 @@ const decodeSnapshot = Effect.fnUntraced(function* <E>(
   return decoded._tag === "State" ? decoded.state : yield* corruptSnapshotError(decoded)
 })
 
-/** Applies the deliberate bugs that a test has switched on. */
-const withInjectedBugs = (
-  command: Command,
-  { skipRangeChecks, skipSessions }: InjectedBugs
-): Command => {
-  if (skipSessions === true) return { ...command, sender: { _tag: "System" } }
-  const { operation } = command
-  if (skipRangeChecks !== true || operation._tag !== "Batch") return command
-  const readsById = operation.reads?.filter(({ filter }) => typeof filter["_id"] === "string") ?? []
-  return { ...command, operation: { ...operation, reads: readsById } }
-}
-
 /**
  * Decodes entries up to the first that this release does not support. `issue` describes that entry.
  * `decodedCommands` is the cache that `Replica.cacheDecoded` fills.
  */
 export const decodeAll = (
   entries: ReadonlyArray<LogEntry>,
-  decodedCommands = new WeakMap<Uint8Array, Command>(),
-  bugs: InjectedBugs = {}
+  decodedCommands = new WeakMap<Uint8Array, Command>()
 ) => {
   const supported: Array<Entry> = []
   for (const { data, index, kind, time } of entries) {
@@ -252,7 +237,7 @@ export const decodeAll = (
           return { supported, issue: `entry ${index} is unknown: ${decoded.issue}` }
         command = decoded.command
       } else decodedCommands.delete(data)
-      supported.push({ index, time, command: withInjectedBugs(command, bugs) })
+      supported.push({ index, time, command })
     }
   }
   return { supported, issue: undefined }

@@ -15,7 +15,6 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { DiskProblem } from "../../membership/pure/VoterHealth.ts"
 import type { LogStorage, StorageFailed } from "../../storage/LogStorage.ts"
-import type { InjectedBugs } from "../InjectedBugs.ts"
 
 interface Compaction {
   readonly snapshot: SnapshotMeta
@@ -44,8 +43,6 @@ export interface CompletedWrite {
 export class GroupCommit {
   readonly #storage: LogStorage["Service"]
   readonly #onDurable: (write: CompletedWrite) => void
-  /** Empty except in tests. */
-  readonly #injectedBugs: InjectedBugs
   readonly #nowMs: () => number
   readonly #slowAfterMs: number
   readonly #hasJobs = Latch.makeUnsafe(false)
@@ -63,7 +60,6 @@ export class GroupCommit {
   constructor(
     storage: LogStorage["Service"],
     onDurable: (write: CompletedWrite) => void,
-    injectedBugs: InjectedBugs,
     timing: {
       readonly nowMs: () => number
       /** A write that takes longer is slow. */
@@ -74,7 +70,6 @@ export class GroupCommit {
     this.#slowAfterMs = timing.slowAfterMs
     this.#storage = storage
     this.#onDurable = onDurable
-    this.#injectedBugs = injectedBugs
   }
 
   add(batch: Batch): void {
@@ -160,9 +155,7 @@ export class GroupCommit {
       this.#recordIfSlow(startedMs)
       this.#onDurable(completedWrite)
     })
-    return this.#injectedBugs.acknowledgeBeforeSync === true
-      ? Effect.andThen(acknowledge, write)
-      : Effect.andThen(write, acknowledge)
+    return Effect.andThen(write, acknowledge)
   }
 
   #recordIfSlow(startedMs: number): void {

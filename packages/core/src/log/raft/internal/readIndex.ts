@@ -7,7 +7,6 @@
  */
 import type { LogIndex } from "@distri/raft/LogIndex"
 import { Unavailable } from "../../ReplicatedLog.ts"
-import type { InjectedBugs } from "../InjectedBugs.ts"
 
 export type Outcome = LogIndex | Unavailable
 
@@ -29,28 +28,19 @@ export class ReadIndex {
   readonly #queuedReads = new Set<PendingRead>()
   #roundStartedAtMs = 0
   #lastToken: number
-  readonly #injectedBugs: InjectedBugs
 
   /**
    * Rounds are numbered from `baseToken + 1`. These tokens must not collide with those used before a restart,
    * or a late reply could complete a new round.
    */
-  constructor(baseToken: number, injectedBugs: InjectedBugs) {
+  constructor(baseToken: number) {
     this.#lastToken = baseToken
-    this.#injectedBugs = injectedBugs
   }
 
   /** Adds a read to the next round. Returns a cancel function. */
   add(nowMs: number, reply: (result: Outcome) => void): () => void {
-    // A deliberate bug, which only tests enable.
-    const joinsRunningRound =
-      this.#injectedBugs.joinRunningRound === true && this.#runningReads.size > 0
-    const read: PendingRead = {
-      addedAtMs: nowMs,
-      minToken: this.#lastToken + (joinsRunningRound ? 0 : 1),
-      reply
-    }
-    ;(joinsRunningRound ? this.#runningReads : this.#queuedReads).add(read)
+    const read: PendingRead = { addedAtMs: nowMs, minToken: this.#lastToken + 1, reply }
+    this.#queuedReads.add(read)
     return () => {
       this.#runningReads.delete(read)
       this.#queuedReads.delete(read)

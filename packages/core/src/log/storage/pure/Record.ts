@@ -175,24 +175,18 @@ export interface ScanEnd {
  *
  * Only the last record can be torn, since each record is written after the previous one is synced (WA2). If
  * an intact record follows a bad one, the bad one was once acknowledged, so it counts as damage.
- * `acceptTorn` is a deliberate bug, which only tests enable: it returns a torn record as if it were intact.
  */
 export const scanSegment = (
   bytes: Uint8Array,
-  salt: number,
-  acceptTorn = false
+  salt: number
 ): { readonly records: ReadonlyArray<ScannedRecord>; readonly scanEnd: ScanEnd } => {
   const records: Array<ScannedRecord> = []
   // The first page is the segment's header.
   let position = pageBytes
   while (position + headerBytes <= bytes.length) {
     const header = readHeader(bytes, position, salt)
-    if (header === undefined)
+    if (header === undefined || !isIntact(bytes, position, salt, header))
       return { records, scanEnd: classifyEnd(bytes, position, salt, header) }
-    if (!isIntact(bytes, position, salt, header)) {
-      const scanEnd = classifyEnd(bytes, position, salt, header)
-      if (!(acceptTorn && scanEnd._tag === "Torn")) return { records, scanEnd }
-    }
     const body = bytes.subarray(position + headerBytes, position + headerBytes + header.length)
     records.push({ position, header, body })
     position = nextRecordAt(position, header)

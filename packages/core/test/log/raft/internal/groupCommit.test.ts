@@ -179,7 +179,7 @@ const makeQueue = Effect.gen(function* () {
   })
   let now = 0
   const clock = { nowMs: () => now, slowAfterMs: 1000 }
-  const queue = new GroupCommit(storage, (one) => durable.push(one), {}, clock)
+  const queue = new GroupCommit(storage, (one) => durable.push(one), clock)
   const fiber = yield* Effect.forkScoped(queue.run)
   const end = (how: (writing: Deferred.Deferred<void, StorageFailed>) => Effect.Effect<boolean>) =>
     Effect.andThen(

@@ -77,7 +77,7 @@ it("[RL16] reads fail with a reason on timeout and on close", () => {
 })
 
 const makeBarriers = () => {
-  const readIndex = new ReadIndex(1000, {})
+  const readIndex = new ReadIndex(1000)
   return {
     readIndex,
     /** The replies to a read: at most one. */

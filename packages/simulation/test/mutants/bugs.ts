@@ -1,0 +1,291 @@
+/**
+ * Deliberate bugs, as patches of the source. A test loads one with `withBugs.ts`, and expects a check to find it
+ * (SIM8): if none does, the checks have a blind spot.
+ *
+ * Paths start at `packages`. The patches of all bugs must apply together, because `--break` may be repeated.
+ */
+import type { Patch } from "./patch.ts"
+
+/** `rule` is the rule of SPEC.md that the bug is made to break. */
+const bug = (rule: string, ...patches: ReadonlyArray<Patch>) => ({ rule, patches })
+
+/** In the consensus core. */
+export const raftBugs = {
+  /** Commits entries of earlier terms as soon as a majority has them (Raft figure 8). */
+  commitEarlierTerms: bug("RA6", [
+    "raft/src/replication/acknowledge.ts",
+    "if (!state.log.maybeCommit(index, state.term)) return false",
+    "state.log.commitTo(index)"
+  ]),
+  /** Gives a second vote in a term. */
+  voteTwice: bug("RA8", [
+    "raft/src/election/vote.ts",
+    "const mayVote =",
+    "const mayVote = true ||"
+  ]),
+  /** Acknowledges entries before they are durable. */
+  answerAppendEarly: bug("RA11", [
+    "raft/src/replication/follower.ts",
+    "sendAfterPersist(response)",
+    "send(response)"
+  ]),
+  /** Sends a vote before it is durable. */
+  answerVoteEarly: bug("RA11", [
+    "raft/src/election/vote.ts",
+    "sendAfterPersist(response)",
+    "send(response)"
+  ]),
+  /** Asks for votes before the candidate's new term is durable. */
+  askVoteEarly: bug("RA11", [
+    "raft/src/election/campaign.ts",
+    "sendAfterPersist(request)",
+    "send(request)"
+  ]),
+  /** Serves a linearizable read without asking a quorum. */
+  readWithoutRound: bug("RA13", [
+    "raft/src/reading/read.ts",
+    "state.reads.add(read, ",
+    "respondToRead(state, read, "
+  ]),
+  /** Serves a linearizable read before an entry of the current term is committed. */
+  readBeforeOwnCommit: bug("RA13", [
+    "raft/src/reading/read.ts",
+    "if (hasCommitInTerm(state))",
+    "if (true)"
+  ]),
+  /** Accepts entries from the leader of an earlier term. */
+  acceptStaleAppend: bug("RA3", [
+    "raft/src/receive.ts",
+    'if (message._tag === "App" || message._tag === "Heartbeat") {',
+    `if (message._tag === "App") {
+          if (state.role === "follower") onAppend(state, message)
+        } else if (message._tag === "Heartbeat") {`
+  ]),
+  /** Counts learners as voters, for commits and in elections. */
+  countLearners: bug("RA9", [
+    "raft/src/progress/Tracker.ts",
+    "({ id }) => voters.includes(id)",
+    "({ id, isLearner }) => voters.includes(id) || isLearner"
+  ]),
+  /** Proposes a membership change before the previous one is applied. */
+  changeWhilePending: bug("RA10", [
+    "raft/src/replication/propose.ts",
+    'return "ConfChangePending"',
+    "return undefined"
+  ]),
+  /** Campaigns before a committed membership change is applied. */
+  campaignUnapplied: bug("RA16", [
+    "raft/src/election/campaign.ts",
+    "if (state.log.hasUnappliedConfChange()) return",
+    ""
+  ]),
+  /** Persists the old commit index instead of the one that arrived with the entries. */
+  dropCommitFromBatch: bug("RA16", [
+    "raft/src/storage/take.ts",
+    "const { hardState } = state",
+    `const { commit } = entries.length > 0 ? previous : state.hardState
+        const hardState = { ...state.hardState, commit }`
+  ]),
+  /** Treats entries as durable after a write, although they were replaced during that write. */
+  staleStorageAnswer: bug(
+    "RA9",
+    ["raft/src/log/Durability.ts", "Math.min(batch.lastIndex, lastIndex)", "batch.lastIndex"],
+    [
+      "raft/src/log/Durability.ts",
+      "= oldest.lastIndex",
+      "= Math.min(oldest.lastIndex, this.submittedIndex)"
+    ]
+  ),
+  /** Votes for a candidate whose log is behind. */
+  voteForStaleLog: bug("RA4", ["raft/src/election/vote.ts", "mayVote && isLogUpToDate", "mayVote"]),
+  /** Truncates the log on every append, even without a conflict, so reordered messages lose entries. */
+  truncateOnEveryAppend: bug(
+    "RA7",
+    ["raft/src/log/Log.ts", "matchCount < entries.length", "false"],
+    ["raft/src/log/Log.ts", "matchCount === entries.length", "false"],
+    ["raft/src/log/Log.ts", "firstNewIndex > this.commit", "true"]
+  )
+}
+
+/** In the small shell that `simulate raft` puts around the core. */
+export const shellBugs = {
+  /** Does not read the vote back after a restart. */
+  forgetVoteOnRestart: bug("RA8", [
+    "simulation/src/consensus/Disk.ts",
+    "hardState: this.hardState",
+    "hardState: { ...this.hardState, vote: undefined }"
+  ]),
+  /** A node that lost its disk comes back under its old id. */
+  memoryKeepsId: bug(
+    "RA4",
+    ["simulation/src/consensus/Process.ts", "this.incarnation++", ""],
+    ["simulation/src/consensus/Process.ts", "makeDisk(undefined)", "makeDisk(cloud.bootstrapState)"]
+  ),
+  /** Sends messages before the write that they depend on is synced. */
+  answerBeforeSync: bug(
+    "RA11",
+    [
+      "simulation/src/consensus/process/Writer.ts",
+      "return this.process.sendAll(batch.afterPersist)",
+      "return true"
+    ],
+    [
+      "simulation/src/consensus/process/Writer.ts",
+      "this.lastWrittenBatch = batch.batch",
+      "this.lastWrittenBatch = batch.batch; if (!this.process.sendAll(batch.afterPersist)) return"
+    ]
+  ),
+  /** Reports `Persisted` when the batch is written, not when it is synced. */
+  persistedBeforeSync: bug("RA9", [
+    "simulation/src/consensus/process/Writer.ts",
+    "!batch.mustSync && areEarlierConfirmed",
+    "true"
+  ]),
+  /** Catches up at once on all ticks that a paused process has missed. */
+  catchUpMissedTicks: bug(
+    "RA18",
+    [
+      "simulation/src/consensus/Process.ts",
+      "for (const task of bufferedTasks)",
+      'for (let tick = 0; tick < missedTicks; tick++) this.step({ _tag: "Ticked" }); for (const task of bufferedTasks)'
+    ],
+    ["simulation/src/consensus/Process.ts", "missedTicks > 0", "false"]
+  ),
+  /** Writes the entries of a batch without truncating the log first. */
+  losesTruncation: bug("RA3", [
+    "simulation/src/consensus/Disk.ts",
+    "batch.truncateFrom !== undefined",
+    "false"
+  ]),
+  /** Recovery keeps a partly written batch, with the first half of its entries. */
+  acceptTornBatch: bug(
+    "RA16",
+    ["simulation/src/consensus/Disk.ts", "{ keepRatio }", "{ keepRatio, isTorn }"],
+    [
+      "simulation/src/consensus/Disk.ts",
+      "this.unsyncedBatches.slice(0, survivorCount)",
+      `this.unsyncedBatches.slice(0, survivorCount)
+        const torn = isTorn && this.unsyncedBatches[survivorCount]
+        if (torn) survivors.push({ ...torn, entries: torn.entries.slice(0, torn.entries.length >> 1) })`
+    ]
+  ),
+  /** Acknowledges a command as soon as the leader has appended it. */
+  acknowledgeBeforeCommit: bug("RA12", [
+    "simulation/src/consensus/process/Requests.ts",
+    "write: AppendedWrite): void {",
+    'write: AppendedWrite): void { return write.request.sendReply({ _tag: "Done", result: 1, index })'
+  ]),
+  /** Leaves the sessions out of a snapshot. */
+  snapshotWithoutSessions: bug(
+    "RA14",
+    [
+      "simulation/src/consensus/process/Applier.ts",
+      "import type { SnapshotData }",
+      "import { emptySnapshotData }"
+    ],
+    [
+      "simulation/src/consensus/process/Applier.ts",
+      "process.stateMachine.snapshot()",
+      "{ ...process.stateMachine.snapshot(), sessions: emptySnapshotData(0).sessions }"
+    ]
+  ),
+  /** Serves a read without waiting until its read index is applied. */
+  readBeforeApplied: bug("RA12", [
+    "simulation/src/consensus/process/Requests.ts",
+    "index <= stateMachine.appliedIndex",
+    "true"
+  ])
+}
+
+/** In the log and the database of a node. */
+export const nodeBugs = {
+  /** Reports a batch of entries as durable before it is written. */
+  acknowledgeBeforeSync: bug("RL2", [
+    "core/src/log/raft/internal/groupCommit.ts",
+    "andThen(write, acknowledge)",
+    "andThen(acknowledge, write)"
+  ]),
+  /** Skips deduplication, so that a retried write is applied again. */
+  skipSessions: bug("ST7", [
+    "core/src/database/node/internal/replica.ts",
+    "supported.push({ index, time, command })",
+    'supported.push({ index, time, command: { ...command, sender: { _tag: "System" } } })'
+  ]),
+  /** Validates only the reads by id of a transaction, so that phantoms go unnoticed. */
+  skipRangeChecks: bug("WR8", [
+    "core/src/database/node/internal/replica.ts",
+    "else decodedCommands.delete(data)",
+    `else decodedCommands.delete(data)
+        const { operation } = command
+        const reads = operation.reads?.filter(({ filter }) => typeof filter._id === "string") ?? []
+        if (operation._tag === "Batch") command = { ...command, operation: { ...operation, reads } }`
+  ]),
+  /** Serves a linearizable read from local state, without asking the leader for its commit index. */
+  readLocally: bug("RL5", [
+    "core/src/database/node/internal/readConsistency.ts",
+    '"linearizable") return undefined',
+    '"linearizable") return state'
+  ]),
+  /** Lets a read join a ReadIndex round that has already started. */
+  joinRunningRound: bug("RL5", [
+    "core/src/log/raft/internal/readIndex.ts",
+    "this.#queuedReads.add(read)",
+    `if (this.#runningReads.size === 0) this.#queuedReads.add(read)
+        else this.#runningReads.add(Object.assign(read, { minToken: this.#lastToken }))`
+  ]),
+  /** Lets a leader with a bad disk keep its leadership. */
+  keepLeading: bug("RL19", [
+    "core/src/log/membership/healthMonitor.ts",
+    "successors.length === 0",
+    "true"
+  ])
+}
+
+/** In the files of the log. */
+export const storageBugs = {
+  /** Recovery accepts a partly written record. */
+  tornTailAccepted: bug("WA5", [
+    "core/src/log/storage/pure/Record.ts",
+    "|| !isIntact(bytes, position, salt, header)",
+    `|| (!isIntact(bytes, position, salt, header) &&
+          classifyEnd(bytes, position, salt, header)._tag !== "Torn")`
+  ]),
+  /** Recovery treats damage as the end of the log. */
+  damageSkipped: bug(
+    "WA6",
+    ["core/src/log/storage/Recovery.ts", "if (!isValidEnd) return", "if (false) return"],
+    [
+      "core/src/log/storage/Recovery.ts",
+      '_tag: "Loaded", segment',
+      '_tag: "Loaded", segment, isValidEnd'
+    ],
+    [
+      "core/src/log/storage/Recovery.ts",
+      "active = outcome.segment",
+      "active = outcome.segment; if (!outcome.isValidEnd) break"
+    ]
+  ),
+  /** Never syncs a directory. */
+  noDirectorySync: bug("WA9", [
+    "core/src/log/storage/DiskStorage.ts",
+    "disk: yield* Disk",
+    "disk: { ...(yield* Disk), syncDirectory: () => Effect.void }"
+  ]),
+  /** Retries a failed sync once. Without `writeDurably`, the retry does not write again. */
+  failedSyncRetried: bug("WA7", [
+    "core/src/log/storage/DiskStorage.ts",
+    "const { incarnation, names,",
+    `const { open } = folder.disk
+        const retrying = ({ writeDurably, ...file }) =>
+          ({ ...file, sync: Effect.catchTag(file.sync, "DiskFailed", () => file.sync) })
+        folder.disk = { ...folder.disk, open: (path, mode) => Effect.map(open(path, mode), retrying) }
+        const { incarnation, names,`
+  ])
+}
+
+export const bugs = { ...raftBugs, ...shellBugs, ...nodeBugs, ...storageBugs }
+
+export type BugName = keyof typeof bugs
+
+export const isBugName = (name: unknown): name is BugName =>
+  typeof name === "string" && Object.hasOwn(bugs, name)
