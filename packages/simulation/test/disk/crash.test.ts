@@ -24,7 +24,8 @@ for (const [name, rule] of [
         const broken = yield* Effect.promise(() =>
           withBugs([name], () => import("./crashSearch.ts"))
         )
-        assert.isString(yield* broken.search(200))
+        // Not a `ReferenceError` or a `TypeError`, which would mean that the patch is outdated.
+        assert.match((yield* broken.search(200)) ?? "", /^SEED=\d+, life \d+: Error: /)
       }),
     60_000
   )

@@ -112,7 +112,7 @@ it.effect(
         withBugs(["damageSkipped"], () => import("@distri/core/log/storage/DiskStorage"))
       )
       const exit = yield* Effect.exit(outcomes(100, broken))
-      assert.strictEqual(exit._tag, "Failure")
+      assert.include(String(exit), "AssertionError")
     }),
   60_000
 )
