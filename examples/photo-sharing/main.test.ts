@@ -1,8 +1,8 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Hosts from "../../packages/cli/test/hosts/Hosts.ts"
-import * as FreePorts from "../image-cloud/FreePorts.ts"
+import * as Hosts from "../../packages/harness/Hosts.ts"
+import * as FreePorts from "../../packages/harness/FreePorts.ts"
 import { type Machine, start, startCloud, thisMachine } from "./Cloud.ts"
 import { story } from "./Story.ts"
 

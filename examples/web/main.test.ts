@@ -2,7 +2,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import { Effect, Queue, Schedule, Stream } from "effect"
 import { ChildProcess } from "effect/process"
-import * as Chromium from "../../packages/gateway/test/chromium.ts"
+import * as Chromium from "../../packages/harness/chromium.ts"
 
 it.live(
   "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed",

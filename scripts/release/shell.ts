@@ -1,7 +1,6 @@
 /** Runs commands as a user's terminal does: without the programs and variables that pnpm gives to a script. */
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { delimiter } from "node:path"
+import { hasEnded, launch } from "../../packages/harness/launch.ts"
 
 export interface Terminal {
   readonly cwd: string
@@ -28,42 +27,29 @@ const timeoutMs = 600_000
 /** Starts a command. `printed` fails if the command ends, or takes ten minutes, without printing `expected`. */
 export const start = (command: string, { cwd, env }: Terminal) => {
   console.log(`$ ${command}`)
-  const child = spawn(command, {
+  const { child, ended, output, printed } = launch(command, [], {
     cwd,
     env,
     shell: "bash",
     detached: true,
     stdio: ["ignore", "pipe", "pipe"]
   })
-  const closed = once(child, "close")
-  let output = ""
-  for (const stream of [child.stdout, child.stderr])
-    stream.on("data", (text) => child.emit("output", (output += text)))
 
   /** Like Ctrl-C, this reaches every process of the command. */
   const interrupt = () => {
-    if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid!, "SIGINT")
+    if (!hasEnded(child)) process.kill(-child.pid!, "SIGINT")
   }
   const timer = setTimeout(interrupt, timeoutMs)
   process.once("exit", interrupt)
-  void closed.then(() => (clearTimeout(timer), process.off("exit", interrupt)))
-  const failure = (what: string) => new Error(`"${command}" ${what}. It printed:\n${output}`)
+  void ended.then(() => (clearTimeout(timer), process.off("exit", interrupt)))
 
   return {
-    stop: () => (interrupt(), closed),
+    printed,
+    stop: () => (interrupt(), ended),
     succeeded: async () => {
-      const [status, signal] = await closed
-      if (status !== 0) throw failure(`ended with ${status ?? signal}`)
-      return output
-    },
-    printed: async (expected: RegExp) => {
-      let isOpen = true
-      while (isOpen && !expected.test(output))
-        isOpen = await Promise.race([
-          once(child, "output").then(() => true),
-          closed.then(() => false)
-        ])
-      if (!expected.test(output)) throw failure(`did not print ${expected}`)
+      const how = await ended
+      if (how === "status 0") return output()
+      throw new Error(`"${command}" ended (${how}). It printed:\n${output()}`)
     }
   }
 }

@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import * as Chromium from "../../../packages/gateway/test/chromium.ts"
-import { startConduit } from "./startConduit.ts"
+import * as Chromium from "../../../packages/harness/chromium.ts"
+import { startConduit } from "../../../packages/harness/startConduit.ts"
 
 type Tab = Awaited<ReturnType<typeof open>>
 

@@ -5,8 +5,8 @@
  * contender once. A busy machine then slows all contenders alike, so the ratios stay valid even when the
  * absolute numbers vary.
  */
+import { awaitExit } from "@distri/harness/launch"
 import { type ChildProcess, fork } from "node:child_process"
-import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import {
   type Benchmark,
@@ -211,13 +211,9 @@ const usageBetween = (before: Usage, after: Usage): Usage => ({
 /** The wait before SIGKILL. It lets a process stop its children and write a CPU profile. */
 const stopTimeoutMs = 30_000
 
-const stopProcess = async (child: ChildProcess) => {
-  if (child.exitCode !== null || child.signalCode !== null) return
-  const exited = once(child, "exit")
+const stopProcess = (child: ChildProcess) => {
   if (child.connected) child.disconnect()
-  const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
-  await exited
-  clearTimeout(timer)
+  return awaitExit(child, stopTimeoutMs)
 }
 
 const startProcess = (

@@ -2,11 +2,11 @@
  * Runs PostgreSQL on loopback, for the benchmarks that compare Distri with it. With the storage "memory",
  * `fsync` is off. Needs Debian's package `postgresql`.
  */
+import { freePort } from "@distri/harness/ports"
 import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import postgres from "postgres"
-import { freePort } from "./freePorts.ts"
 import * as Programs from "./programs.ts"
 
 /** The connections that the clients of one server may open together. */

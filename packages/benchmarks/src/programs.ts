@@ -6,6 +6,7 @@
  *
  * Each program has its own process group, so Ctrl-C does not reach it. `stopAll` sends it its `stopSignal`.
  */
+import { awaitExit, hasEnded } from "@distri/harness/launch"
 import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
@@ -78,13 +79,10 @@ export const versionOf = (command: string): string | undefined => {
 
 /** Sends `signal` to one program, and SIGKILL after `stopTimeoutMs`. Resolves when it has exited. */
 export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
-  if (child.exitCode !== null || child.signalCode !== null) return
-  const exited = once(child, "exit")
+  if (hasEnded(child)) return
   stoppedCpuUs += cpuUsOf(child.pid!)
   child.kill(signal)
-  const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
-  await exited
-  clearTimeout(timer)
+  await awaitExit(child, stopTimeoutMs)
 }
 
 export const stopAll = async (): Promise<void> => {

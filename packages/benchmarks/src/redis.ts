@@ -1,6 +1,6 @@
 /** Runs Redis on loopback, without snapshots. Needs Debian's `redis-server`. */
+import { freePort } from "@distri/harness/ports"
 import { createClient } from "redis"
-import { freePort } from "./freePorts.ts"
 import * as Programs from "./programs.ts"
 
 /** Starts the server, and resolves with its port once it accepts connections. */

@@ -3,15 +3,13 @@ import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
 import { Visitors } from "../../../examples/starter/app.ts"
-import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
-import { newFolder } from "../../node/test/peer/cloud.ts"
-import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
+import { newFolder } from "../../harness/newFolder.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
 
@@ -88,7 +86,7 @@ it.live("in production, one process is the node and the gateway @long", () =>
     const url = lastWord(yield* printed("the gateway listens on"))
     const token = yield* post(url, "Login", account)
     assert.strictEqual(yield* post(url, "Greet", null, token), "Hello, Earth!")
-    assert.deepStrictEqual(yield* stop, [0, null])
+    assert.strictEqual(yield* stop, "status 0")
   }).pipe(Effect.scoped)
 )
 
@@ -116,23 +114,17 @@ const startDev = Effect.fnUntraced(function* (main: string, ...flags: ReadonlyAr
 })
 
 const start = Effect.fnUntraced(function* (args: ReadonlyArray<string>, env?: NodeJS.ProcessEnv) {
-  const child = spawn(process.execPath, ["--no-warnings", ...args], {
+  const dev = yield* ProgramProcess.startCommand(process.execPath, ["--no-warnings", ...args], {
     cwd: yield* newFolder,
     env: { ...process.env, ...env },
-    stdio: ["ignore", "pipe", "inherit"]
+    stopSignal: "SIGTERM"
   })
-  const exited = once(child, "exit")
-  const stop = Effect.promise(() => (child.kill(), exited))
-  yield* Effect.addFinalizer(() => stop)
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  const output: Array<string> = []
-
   /** Waits for the next line with this text. */
-  const printed = async (text: string): Promise<string> => {
-    const { done, value } = await lines.next()
-    output.push(value ?? "")
-    if (done || value.includes(" exited ")) assert.fail(output.join("\n"))
-    return value.includes(text) ? value : printed(text)
-  }
-  return { printed: (text: string) => Effect.promise(() => printed(text)), stop }
+  const printed = (text: string) =>
+    Effect.promise(async () => {
+      const [line] = await dev.printed(new RegExp(`^.*(${text}| exited ).*(?=\\n)`, "m"))
+      if (line.includes(" exited ")) assert.fail(dev.output())
+      return line
+    })
+  return { printed, stop: Effect.promise(dev.stop) }
 })

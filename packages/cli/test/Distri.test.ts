@@ -5,7 +5,7 @@ import { execFile, spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import * as path from "node:path"
-import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
 
 const [unused] = await Effect.runPromise(FreePorts.find(1))
 const file = path.resolve(import.meta.dirname, "../src/bin.ts")

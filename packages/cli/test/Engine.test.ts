@@ -2,8 +2,8 @@ import { JetStreamLog } from "@distri/jetstream"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { tempFolder } from "../../jetstream/test/NatsCluster.ts"
-import { withServer } from "../../jetstream/test/support.ts"
+import { withServer } from "../../harness/nats/withServer.ts"
+import { newFolder } from "../../harness/newFolder.ts"
 import { commands, startNode } from "./inProcess.ts"
 
 const stateOf = ({ digest, version }: { readonly digest: string; readonly version: number }) => ({
@@ -27,7 +27,7 @@ withServer(
     yield* moved.succeed('db add users {"_id":"moved"}')
     // A retried barrier can take the node past the version of the copy.
     const { back, data, stats } = yield* Effect.gen(function* () {
-      const data = yield* tempFolder
+      const data = yield* newFolder
       const [back] = yield* commands().json(`${copy} --from ${url} --to ${data}`)
       const stats = yield* Effect.repeat(Effect.delay(moved.stats, 1), {
         until: ({ version }) => version >= back.version

@@ -9,7 +9,8 @@ import { once } from "node:events"
 import * as fs from "node:fs"
 import * as path from "node:path"
 import { buffer, text } from "node:stream/consumers"
-import { newFolder, newSecret, startCloud } from "../../node/test/peer/cloud.ts"
+import { newFolder } from "../../harness/newFolder.ts"
+import { newSecret, startCloud } from "../../harness/peer/cloud.ts"
 
 const bin = path.resolve(import.meta.dirname, "../src/bin.ts")
 

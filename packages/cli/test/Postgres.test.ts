@@ -4,14 +4,14 @@ import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { execFile, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFile } from "node:child_process"
 import * as fs from "node:fs"
 import * as path from "node:path"
-import { tempFolder } from "../../jetstream/test/NatsCluster.ts"
-import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
+import { newFolder } from "../../harness/newFolder.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 import * as Sample from "../../postgres/test/sample.ts"
-import { withSharedServer } from "../../postgres/test/sharedServer.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { commands, startNode } from "./inProcess.ts"
 
 const test = withSharedServer()
@@ -38,7 +38,7 @@ test("[PG24] engine copy moves a cloud to PostgreSQL and back", function* (postg
   assert.deepStrictEqual(yield* users(moved.text, "before"), first)
   yield* moved.succeed('db add users {"_id":"moved"}')
   const all = yield* users(moved.text, "before", "moved")
-  const folder = yield* tempFolder
+  const folder = yield* newFolder
   const [saved] = yield* moved.json(`backup ${folder}/backup`)
   const [back] = yield* commands().json(`engine copy --from ${url} --to ${folder}/data`)
   assert.strictEqual(back.digest, saved.digest)
@@ -48,7 +48,7 @@ test("[PG24] engine copy moves a cloud to PostgreSQL and back", function* (postg
 })
 
 test("[PG24] no error of engine copy has the password", function* ({ address }) {
-  const folder = yield* tempFolder
+  const folder = yield* newFolder
   const wrong = {
     [`postgres://distri:s3cret@${address}/postgres?schema=absent`]: "has no tables",
     [`postgres://distri:s3cret@${address}/absent`]: "create the database",
@@ -79,7 +79,7 @@ const writeBackup = (file: string, length: number, text: string) => {
 
 it.live("[PG25] restore streams a collection from the middle of a backup", () =>
   Effect.gen(function* () {
-    const file = path.join(yield* tempFolder, "backup")
+    const file = path.join(yield* newFolder, "backup")
     writeBackup(file, 5, "x".repeat(100_000))
     const node = yield* startNode()
     yield* node.succeed(`restore ${file} --collection b`)
@@ -110,21 +110,18 @@ const distri = (line: string, nodes = "") =>
 const startProcess = Effect.fnUntraced(function* (options: { data: string } | { url: string }) {
   const [listen] = yield* FreePorts.find(1)
   const program = path.join(import.meta.dirname, "postgresNode.ts")
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() =>
-      spawn(process.execPath, [program, JSON.stringify({ listen, ...options })], {
-        stdio: ["ignore", "ignore", "inherit", "ipc"]
-      })
-    ),
-    (started) => Effect.promise(async () => started.kill() && once(started, "exit"))
-  )
-  yield* Effect.promise(() => once(child, "message"))
+  const args = [program, JSON.stringify({ listen, ...options })]
+  const { nextMessage } = yield* ProgramProcess.startCommand(process.execPath, args, {
+    stdio: ["ignore", "ignore", "inherit", "ipc"],
+    stopSignal: "SIGTERM"
+  })
+  yield* Effect.promise(nextMessage)
   return { ...commands(`--address ${listen}`), address: listen }
 })
 
 test("@long a cloud of processes moves there and back by the commands of the docs", function* (postgres) {
   const url = `${postgres.url}?schema=processes`
-  const folder = yield* tempFolder
+  const folder = yield* newFolder
   const [there, first] = yield* Effect.gen(function* () {
     const { address, text: run } = yield* startProcess({ data: `${folder}/old` })
     for (const id of ["a", "b"]) yield* run(`db add users {"_id":"${id}","name":"${id}"}`)
@@ -151,7 +148,7 @@ test("@long a cloud of processes moves there and back by the commands of the doc
 
 test("@long a backup that is larger than the heap is verified and copied, but refused for a folder", function* (postgres) {
   const url = `${postgres.url}?schema=large`
-  const folder = yield* tempFolder
+  const folder = yield* newFolder
   const file = `${folder}/backup`
   writeBackup(file, 500, "x".repeat(100_000))
   assert.include(yield* distri(`restore ${file} --check`), "verified 1,500 documents")

@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { newFolder } from "../../node/test/peer/cloud.ts"
+import { newFolder } from "../../harness/newFolder.ts"
 import { ProgramProcess } from "../src/dev/ProgramProcess.ts"
 
 /** Returns once the supervisor has had the program's first line. */

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { newFolder } from "../../node/test/peer/cloud.ts"
+import { newFolder } from "../../harness/newFolder.ts"
 import { commands, startNode } from "./inProcess.ts"
 
 it.live(

@@ -4,8 +4,8 @@ import type { ProcessState } from "@distri/dashboard/Supervisor"
 import { assert, it } from "@effect/vitest"
 import { Effect, Queue, Semaphore } from "effect"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { newFolder } from "../../harness/newFolder.ts"
 import { LocalCloud } from "../src/dev/LocalCloud.ts"
 import { makeReloader } from "../src/dev/Reloader.ts"
 import { nextRestarts } from "../src/dev/restartPolicy.ts"
@@ -29,8 +29,7 @@ it.each([
 
 it.live("[DA7] keeps the old program running until the new one compiles and starts", () =>
   Effect.gen(function* () {
-    const folder = fs.mkdtempSync(join(tmpdir(), "distri-reload-"))
-    yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(folder, { recursive: true })))
+    const folder = yield* newFolder
     const write = (file: string, code: string) => {
       fs.writeFileSync(join(folder, "draft"), code)
       fs.renameSync(join(folder, "draft"), join(folder, file))

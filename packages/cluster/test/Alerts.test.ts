@@ -4,7 +4,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Layer, Metric } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { readFileSync } from "node:fs"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
 

@@ -19,7 +19,7 @@ import {
 import { ClusterCron, ClusterSchema, Entity, Singleton } from "effect/cluster"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, DurableQueue, Workflow } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { eventually, Platform } from "./cloud.ts"
 

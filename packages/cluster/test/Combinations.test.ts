@@ -7,7 +7,7 @@ import { Rpc } from "effect/rpc"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { entityOfRun } from "../src/internal/envelopes.ts"
 import { RunTable } from "../src/internal/runTable.ts"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import type { ClusterDistri } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import {

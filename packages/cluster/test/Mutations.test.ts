@@ -6,7 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Workflow } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
 

@@ -4,7 +4,7 @@ import { Clock, Cron, DateTime, Effect, Fiber, Iterable, Layer, Schema } from "e
 import { ClusterCron, ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { isScheduled } from "../src/internal/cron.ts"
 import { dateOf } from "../src/internal/envelopes.ts"

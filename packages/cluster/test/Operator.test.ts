@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Layer, Metric, Schedule, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { Activity } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,

@@ -1,6 +1,6 @@
 import { it } from "@effect/vitest"
 import { Schema } from "effect"
-import { assertRefuses } from "../../core/test/optionTables.ts"
+import { assertRefuses } from "../../harness/optionTables.ts"
 import { ClusterDistri } from "../src/index.ts"
 
 it.effect("[OP1] the layer refuses a mistake in its options", () =>

@@ -5,7 +5,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import * as Poison from "../src/internal/pure/Poison.ts"
 import { eventually } from "./cloud.ts"
 import {

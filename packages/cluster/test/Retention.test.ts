@@ -5,7 +5,7 @@ import { ClusterCron, ClusterSchema, Entity, MessageRetention } from "effect/clu
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, DurableQueue } from "effect/workflow"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { eventually } from "./cloud.ts"
 import {
   failureOf,

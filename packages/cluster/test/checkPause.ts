@@ -3,8 +3,8 @@ import { DistriNode } from "@distri/node"
 import { Console, Effect, Fiber, Layer, Queue } from "effect"
 import assert from "node:assert/strict"
 import { once } from "node:events"
-import * as FreePorts from "../../../examples/image-cloud/FreePorts.ts"
-import * as ProgramProcess from "../../node/test/ProgramProcess.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 import * as Witness from "./witness.ts"
 
 const help = `Stops a runner with SIGSTOP during a request, until another runner has taken the request over. Then

@@ -1,7 +1,7 @@
 /** The platform of nodes in memory, for tests in simulated time. */
 import { Load, MemoryTransport } from "@distri/core"
 import { Effect, Layer } from "effect"
-import { SeededRandom } from "../../core/test/seededRandom.ts"
+import { SeededRandom } from "../../harness/seededRandom.ts"
 
 export const Platform = Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SeededRandom)
 

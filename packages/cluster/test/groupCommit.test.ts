@@ -1,7 +1,7 @@
 import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Exit, Scope } from "effect"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import * as GroupCommit from "../src/internal/groupCommit.ts"
 import { makeCloud, written } from "./runners.ts"
 

@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { flushCompileCache } from "node:module"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as FreePorts from "../../../examples/image-cloud/FreePorts.ts"
-import * as ProgramProcess from "../../node/test/ProgramProcess.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 /** The main function of a supervised process. `settings` are those given to `start` or `deploy`. */
 export const runNode = <Settings, E>(

@@ -26,7 +26,7 @@ import * as Shape from "../src/rpc/codec/Shape.ts"
 import * as Service from "../src/rpc/Service.ts"
 import { fromTraceparent } from "../src/rpc/Tracing.ts"
 import * as Address from "../src/transport/Address.ts"
-import { json, mutate, utf8 } from "./badInput.ts"
+import { json, mutate, utf8 } from "../../harness/badInput.ts"
 import { success } from "./rpc/codecs.ts"
 
 const seed = Number(process.env["SEED"] ?? 1)

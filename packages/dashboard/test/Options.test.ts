@@ -1,5 +1,5 @@
 import { it } from "@effect/vitest"
-import { assertRefuses } from "../../core/test/optionTables.ts"
+import { assertRefuses } from "../../harness/optionTables.ts"
 import { Dashboard } from "../src/Dashboard.ts"
 
 it.effect("[OP1] a dashboard refuses a mistake in its options", () =>

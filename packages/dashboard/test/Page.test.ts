@@ -1,7 +1,7 @@
 import { type Client, release } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { openPage, skipIfMissing } from "../../gateway/test/chromium.ts"
+import { openPage, skipIfMissing } from "../../harness/chromium.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { accessibilityViolations } from "./accessibility.ts"
 import { markup, Notes, startDashboard, startNode, token } from "./support.ts"

@@ -1,7 +1,7 @@
 import { type Client, DetailedStats, Transport } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
 import { Die, Echo, Notes, Reject, send, startDashboard, startNode, token } from "./support.ts"

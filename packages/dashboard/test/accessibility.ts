@@ -1,6 +1,6 @@
 /** Runs the accessibility checker axe on a page. */
 import { readFileSync } from "node:fs"
-import type { Page } from "../../gateway/test/chromium.ts"
+import type { Page } from "../../harness/chromium.ts"
 
 /** Returns the violations of any severity. */
 export const accessibilityViolations = async (page: Page): Promise<Array<string>> => {

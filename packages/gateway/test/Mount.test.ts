@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Schema, Stream } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import { RpcGroup } from "effect/rpc"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { Gateway } from "../src/index.ts"
 import { Buy, Echo, eventually, Flood, Hold, Platform, start, startNode, test } from "./support.ts"
 

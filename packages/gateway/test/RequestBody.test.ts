@@ -3,7 +3,7 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { text } from "node:stream/consumers"
-import { json, mutate, utf8 } from "../../core/test/badInput.ts"
+import { json, mutate, utf8 } from "../../harness/badInput.ts"
 import { Random } from "../../simulation/src/random/Random.ts"
 import { byToken, eventually, start, startGateway, test } from "./support.ts"
 

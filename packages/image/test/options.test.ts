@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import { assertRefuses } from "../../core/test/optionTables.ts"
+import { assertRefuses } from "../../harness/optionTables.ts"
 import { Carrier } from "../src/Carrier.ts"
 import { ImageServices } from "../src/ImageServices.ts"
 

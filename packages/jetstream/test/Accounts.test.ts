@@ -1,12 +1,13 @@
 /** NATS accounts as operators set them up: with quotas, and with few permissions. */
+import { withServer } from "../../harness/nats/withServer.ts"
 import * as CommandCodec from "../../store/src/command/CommandCodec.ts"
 import { append } from "@distri/simulation/contract/log"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
-import { streamApi } from "./NatsCluster.ts"
-import { openEngine, until, withServer } from "./support.ts"
+import { streamApi } from "../../harness/nats/NatsCluster.ts"
+import { openEngine, until } from "./support.ts"
 
 const account = (jetstream: string, ...users: ReadonlyArray<string>) =>
   `max_payload: 2MB\naccounts { shop { jetstream: { ${jetstream} }, users: [${users.join()}] } }`

@@ -4,9 +4,10 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
-import { address, Base, startClient, startNode } from "../../core/test/cloud/cloud.ts"
+import { address, Base, startClient, startNode } from "../../harness/cloud.ts"
+import { withServer } from "../../harness/nats/withServer.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
-import { until, withServer } from "./support.ts"
+import { until } from "./support.ts"
 
 class Notes extends Collection.make("notes", {
   document: Schema.Struct({ _id: Schema.String, text: Schema.String })

@@ -1,6 +1,7 @@
 /** The contract of `ReplicatedLog` on one server. `pnpm check-jetstream contract` runs it on three. */
 import { tests } from "@distri/simulation/contract/ReplicatedLogContract"
-import { contractEngine, withServer } from "./support.ts"
+import { withServer } from "../../harness/nats/withServer.ts"
+import { contractEngine } from "./support.ts"
 
 for (const [at, { name }] of tests(contractEngine({ servers: [] })).entries())
   withServer(name, function* (options) {

@@ -7,14 +7,15 @@ import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { withServer } from "../../harness/nats/withServer.ts"
 import { JetStreamBackup } from "../src/index.ts"
 import { attemptWhileConnected } from "../src/internal/connection.ts"
 import { entriesAfter } from "../src/internal/reader.ts"
 import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
 import { coalesce, make as makeWriter } from "../src/internal/writer.ts"
-import { connect, startRestorable, streamApi } from "./NatsCluster.ts"
-import { openEngine, until, withServer } from "./support.ts"
+import { connect, startRestorable, streamApi } from "../../harness/nats/NatsCluster.ts"
+import { openEngine, until } from "./support.ts"
 
 const entry = (index: number, time: number) => ({ index, time }) as LogEntry
 const state = Stream.make(Uint8Array.of(1))

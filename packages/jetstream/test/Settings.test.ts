@@ -1,10 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { ConnectionOptions } from "node:tls"
+import { withServer } from "../../harness/nats/withServer.ts"
 import type { JetStreamOptions } from "../src/index.ts"
 import { resolve, serverIssues, streamIssues } from "../src/internal/settings.ts"
-import { streamApi } from "./NatsCluster.ts"
-import { openEngine, withServer } from "./support.ts"
+import { streamApi } from "../../harness/nats/NatsCluster.ts"
+import { openEngine } from "./support.ts"
 
 const refusal = (options: JetStreamOptions, cluster?: string) =>
   Effect.map(Effect.flip(openEngine(options, "a", cluster)), ({ message }) => message)

@@ -1,41 +1,14 @@
-/** Tests that need a nats-server, and logs to test. */
+/** Logs to test. */
 import { EngineNode, LogEngine } from "@distri/core/log/LogEngine"
 import { ClusterId } from "@distri/core/log/ReplicatedLog"
 import { Address } from "@distri/core/transport/Address"
 import type { Engine } from "@distri/simulation/contract/ReplicatedLogContract"
-import { it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
-import type * as Scope from "effect/Scope"
-import { skipOrFail } from "../../node/test/missingProgram.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
-import * as NatsCluster from "./NatsCluster.ts"
-
-type Single = JetStreamOptions & { readonly servers: string }
-
-/** A test with a server of its own. Outside CI, it is skipped if none is installed. */
-export const withServer = (
-  name: string,
-  test: (
-    options: Single
-  ) => Effect.fn.Return<void, unknown, Scope.Scope | SecureRandom.SecureRandom>,
-  settings?: string
-) => {
-  // Inside an Effect, the exception that `skip` throws would be logged as an error.
-  if (NatsCluster.installed === undefined)
-    return it(name, (context) => skipOrFail(context, NatsCluster.notInstalled))
-  it.live(name, () =>
-    NatsCluster.startSingle(settings).pipe(
-      Effect.flatMap((servers) => Effect.gen(() => test({ servers, replicas: 1 }))),
-      Effect.scoped,
-      Effect.provide([Logger.layer([]), SecureRandom.layerWebCrypto])
-    )
-  )
-}
 
 export const openEngine = (options: JetStreamOptions, node = "a", cluster = "distri") =>
   Layer.build(Layer.provide(JetStreamLog.layer(options), SecureRandom.layerWebCrypto)).pipe(

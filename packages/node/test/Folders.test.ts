@@ -1,7 +1,6 @@
 /** Opens data folders written by the December 2026 release, on nodes with new addresses. */
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
-import * as os from "node:os"
 import * as path from "node:path"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
@@ -13,8 +12,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { SeededRandom } from "../../core/test/seededRandom.ts"
-import { simulated } from "../../core/test/simulated.ts"
+import { newFolder } from "../../harness/newFolder.ts"
+import { SeededRandom } from "../../harness/seededRandom.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 
@@ -31,14 +31,10 @@ const Platform = Layer.mergeAll(
   Logger.layer([])
 ).pipe(Layer.fresh)
 
-const unpacked = Effect.acquireRelease(
-  Effect.sync(() => {
-    const root = fs.mkdtempSync(path.join(os.tmpdir(), "distri-folders-"))
-    childProcess.execFileSync("tar", ["-xzf", path.join(release, "three.tar.gz"), "-C", root])
-    return path.join(root, "three")
-  }),
-  (root) => Effect.sync(() => fs.rmSync(path.dirname(root), { recursive: true, force: true }))
-)
+const unpacked = Effect.map(newFolder, (root) => {
+  childProcess.execFileSync("tar", ["-xzf", path.join(release, "three.tar.gz"), "-C", root])
+  return path.join(root, "three")
+})
 
 /** Copies a folder of this machine to the simulated disk. */
 const copy = Effect.fnUntraced(function* (from: string, to: string) {

@@ -3,20 +3,16 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as crypto from "node:crypto"
 import * as fs from "node:fs"
-import * as os from "node:os"
 import * as path from "node:path"
+import { newFolder } from "../../harness/newFolder.ts"
 import * as Certificate from "../src/internal/certificate.ts"
 import * as KeyFile from "../src/KeyFile.ts"
 
 const [one, two, three] = [1, 2, 3].map((byte) => Buffer.alloc(32, byte).toString("base64"))
 const read = (given: string) => KeyFile.read(given, "DISTRI_KEY")
 
-const folder = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-keys-"))),
-  (name) => Effect.sync(() => fs.rmSync(name, { recursive: true }))
-)
 const written = Effect.fnUntraced(function* (content: string | Uint8Array, mode = 0o600) {
-  const file = path.join(yield* folder, "cloud.key")
+  const file = path.join(yield* newFolder, "cloud.key")
   fs.writeFileSync(file, content)
   fs.chmodSync(file, mode)
   return file
@@ -80,7 +76,7 @@ it.effect("[SE7] the error for an invalid key explains the fix and does not quot
         for (const word of content.split(/\s+/).filter(({ length }) => length > 12))
           assert.notInclude(message, word)
     }
-    const inFolder = yield* Effect.flip(read(yield* folder))
+    const inFolder = yield* Effect.flip(read(yield* newFolder))
     assert.include(inFolder.message, "name the file in it")
   })
 )

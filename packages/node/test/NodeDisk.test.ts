@@ -8,23 +8,15 @@ import * as TestClock from "effect/testing/TestClock"
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
-import * as path from "node:path"
 import { fileURLToPath } from "node:url"
-import { entry } from "../../core/test/log/storage/batches.ts"
-import {
-  diskStorageContract,
-  life,
-  opener
-} from "../../core/test/log/storage/DiskStorageContract.ts"
+import { entry } from "../../harness/log/batches.ts"
+import { diskStorageContract, life, opener } from "../../harness/log/DiskStorageContract.ts"
+import { newFolder } from "../../harness/newFolder.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 import * as NodeDisk from "../src/NodeDisk.ts"
 
-const temporary = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
-  (directory) => Effect.sync(() => fs.rmSync(directory, { recursive: true }))
-)
-
 const machine = Effect.gen(function* () {
-  return { disk: yield* Disk, directory: yield* temporary }
+  return { disk: yield* Disk, directory: yield* newFolder }
 }).pipe(Effect.provide(NodeDisk.layer))
 
 diskStorageContract("DiskStorage on this machine's disk", machine)
@@ -95,7 +87,7 @@ it.effect("[LI1] the file lock is renewed after the process copies the folder", 
         yield* disk.lock(directory)
         assert.include(lockAsFirstRelease(directory), "database is locked")
         for (let round = 0; round < 2; round++) {
-          fs.cpSync(directory, yield* temporary, { recursive: true })
+          fs.cpSync(directory, yield* newFolder, { recursive: true })
           yield* TestClock.adjust("1 second")
           assert.include(lockAsFirstRelease(directory), "database is locked")
         }
@@ -206,38 +198,18 @@ const lockAsFirstRelease = (directory: string) => {
 }
 
 /** Another process, which appends until it is killed. */
-const append = (directory: string) =>
-  Effect.map(
-    Effect.acquireRelease(
-      Effect.sync(() => {
-        const file = fileURLToPath(new URL("appendForever.ts", import.meta.url))
-        const child = childProcess.spawn(process.execPath, [file, directory], {
-          stdio: ["ignore", "pipe", "inherit"]
-        })
-        const state = { last: 0, rest: "", wake: () => {} }
-        child.stdout.on("data", (chunk: Buffer) => {
-          const lines = (state.rest + chunk.toString()).split("\n")
-          state.rest = lines.pop()!
-          if (lines.length > 0) state.last = Number(lines.at(-1))
-          state.wake()
-        })
-        return { child, state }
+const append = Effect.fnUntraced(function* (directory: string) {
+  const args = [fileURLToPath(new URL("appendForever.ts", import.meta.url)), directory]
+  const { output, printed, stop } = yield* ProgramProcess.startCommand(process.execPath, args)
+  const last = () => Number(output().split("\n").at(-2) ?? 0)
+  return {
+    /** Waits until the process has reported `index`, and returns the last index reported. */
+    tells: (index: number) =>
+      Effect.promise(async () => {
+        while (last() < index) await printed(/\n/)
+        return last()
       }),
-      ({ child }) => Effect.sync(() => child.kill("SIGKILL"))
-    ),
-    ({ child, state }) => ({
-      /** Waits until the process has reported `index`, and returns the last index reported. */
-      tells: (index: number) =>
-        Effect.callback<number>((resume) => {
-          state.wake = () => {
-            if (state.last >= index) resume(Effect.succeed(state.last))
-          }
-          state.wake()
-        }),
-      /** Kills the process, reads its remaining output, and returns the last index reported. */
-      kill: Effect.callback<number>((resume) => {
-        child.once("close", () => resume(Effect.succeed(state.last)))
-        child.kill("SIGKILL")
-      })
-    })
-  )
+    /** Kills the process, reads its remaining output, and returns the last index reported. */
+    kill: Effect.promise(() => stop().then(last))
+  }
+})

@@ -12,11 +12,11 @@ import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as crypto from "node:crypto"
 import * as fs from "node:fs"
-import * as os from "node:os"
 import * as path from "node:path"
+import { newFolder } from "../../harness/newFolder.ts"
 import * as DistriNode from "../src/DistriNode.ts"
-import * as ProgramProcess from "./ProgramProcess.ts"
-import * as FreePorts from "./torture/FreePorts.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
 
 export interface ProgramCloud {
   readonly client: Client["Service"]
@@ -89,10 +89,7 @@ const areEqual = (all: ReadonlyArray<Stats>, field: keyof Stats) =>
 
 const makeProcesses = Effect.fnUntraced(function* (file: string) {
   const scope = yield* Effect.scope
-  const folder = yield* Effect.acquireRelease(
-    Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
-    (made) => Effect.sync(() => fs.rmSync(made, { recursive: true }))
-  )
+  const folder = yield* newFolder
   const key = path.join(folder, "key")
   fs.writeFileSync(key, crypto.randomBytes(32).toString("base64"), { mode: 0o600 })
   const nodes = yield* FreePorts.find(3)

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { fileURLToPath } from "node:url"
-import * as ProgramProcess from "./ProgramProcess.ts"
+import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 it.live(
   "[CL29] an unhandled rejection fails only the request that caused it",

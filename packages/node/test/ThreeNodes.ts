@@ -6,12 +6,11 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as fs from "node:fs"
-import * as os from "node:os"
 import * as path from "node:path"
+import { newFolder } from "../../harness/newFolder.ts"
 import * as DistriNode from "../src/DistriNode.ts"
 import * as Cloud from "./torture/Cloud.ts"
-import * as FreePorts from "./torture/FreePorts.ts"
+import * as FreePorts from "../../harness/FreePorts.ts"
 import { Tokens } from "./torture/workload/collections.ts"
 
 const names = ["n1", "n2", "n3"] as const
@@ -28,10 +27,7 @@ export class ThreeNodes extends Context.Service<
   static readonly layer = Layer.effect(
     ThreeNodes,
     Effect.gen(function* () {
-      const folder = yield* Effect.acquireRelease(
-        Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
-        (made) => Effect.sync(() => fs.rmSync(made, { recursive: true }))
-      )
+      const folder = yield* newFolder
       const addresses = yield* FreePorts.find(names.length)
       const client = yield* Client
       for (const address of addresses) yield* client.registerNode(address)

@@ -11,7 +11,7 @@ import {
   echo,
   receiveCount
 } from "../../simulation/src/contract/transport/harness.ts"
-import { transportContract } from "../../core/test/transport/TransportContract.ts"
+import { transportContract } from "../../harness/TransportContract.ts"
 import * as Credentials from "../src/internal/credentials.ts"
 import * as KeyFile from "../src/KeyFile.ts"
 import * as TlsTransport from "../src/TlsTransport.ts"

@@ -6,7 +6,7 @@ import * as DiskStorage from "@distri/core/log/storage/DiskStorage"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
-import { appending, foundedBy } from "../../core/test/log/storage/batches.ts"
+import { appending, foundedBy } from "../../harness/log/batches.ts"
 import * as NodeDisk from "../src/NodeDisk.ts"
 
 const program = Effect.gen(function* () {

@@ -3,9 +3,9 @@ import { type Address, Collection } from "@distri/core"
 import { ExplainQuery, ReadCollection } from "@distri/core/database/node/DatabaseServices"
 import { Effect, Schedule, Schema } from "effect"
 import assert from "node:assert/strict"
-import { parsed, wholeOf } from "../../simulation/test/simulate/commandLine.ts"
+import { parsed, wholeOf } from "../../harness/commandLine.ts"
 import * as ProgramCloud from "./ProgramCloud.ts"
-import { runCheck, say, whole } from "./verdict.ts"
+import { runCheck, say, whole } from "../../harness/verdict.ts"
 
 type Cloud = ProgramCloud.ProgramCloud
 

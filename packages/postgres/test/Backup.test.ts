@@ -9,7 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import { PostgresBackup } from "../src/index.ts"
 import * as Sample from "./sample.ts"
-import { withSharedServer } from "./sharedServer.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const header = { cluster: "shop", term: 0, members: [] }
 const sample = Sample.applyAll(Sample.commands).state

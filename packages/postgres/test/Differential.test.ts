@@ -18,7 +18,7 @@ import { roundOfFunctions } from "./differential/functions.ts"
 import { explanationOf, pageOf, type Reading } from "./differential/reads.ts"
 import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
-import { withSharedServer } from "./sharedServer.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const test = withSharedServer()
 

@@ -7,9 +7,9 @@ import * as Feed from "../src/internal/feed.ts"
 import type { Head } from "../src/internal/follower.ts"
 import { format as latest } from "../src/internal/sql/tables.ts"
 import { dump, load } from "./format/dump.ts"
-import type { Postgres } from "./Postgres.ts"
+import type { Postgres } from "../../harness/postgres/Postgres.ts"
 import * as Sample from "./sample.ts"
-import { withSharedServer } from "./sharedServer.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const test = withSharedServer()
 

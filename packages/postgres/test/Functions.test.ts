@@ -6,7 +6,7 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import { items, many } from "../../core/test/functions/mutations.ts"
 import { Numbers, range } from "../../core/test/functions/topics.ts"
-import { withSharedServer } from "./sharedServer.ts"
+import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 
 const test = withSharedServer()

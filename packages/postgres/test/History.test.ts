@@ -5,12 +5,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import { Base, startClient, startNode } from "../../core/test/cloud/cloud.ts"
-import { skipOrFail } from "../../node/test/missingProgram.ts"
+import { Base, startClient, startNode } from "../../harness/cloud.ts"
+import { skipOrFail } from "../../harness/missingProgram.ts"
 import { PostgresEngine } from "../src/index.ts"
 import { prune } from "../src/internal/pruner.ts"
 import * as Server from "../src/internal/server.ts"
-import * as Postgres from "./Postgres.ts"
+import * as Postgres from "../../harness/postgres/Postgres.ts"
 
 const document = Schema.Struct({ _id: Schema.String, n: Schema.Int })
 const indexes = [{ name: "n", keys: ["n"] }] as const

@@ -8,12 +8,12 @@ import * as Logger from "effect/Logger"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
-import { address, Base, startClient } from "../../core/test/cloud/cloud.ts"
+import { address, Base, startClient } from "../../harness/cloud.ts"
 import { shown } from "../../core/test/functions/liveCloud.ts"
 import { type Body, Items, Look, Run, tagOf } from "../../core/test/functions/mutations.ts"
 import type { Unavailable } from "../../core/src/log/ReplicatedLog.ts"
 import { PostgresEngine } from "../src/index.ts"
-import type { Postgres } from "./Postgres.ts"
+import type { Postgres } from "../../harness/postgres/Postgres.ts"
 
 interface Faults {
   /** Runs before each read of documents. */

@@ -15,8 +15,8 @@ import * as Raft from "../src/Raft.ts"
 import { defaults, type RaftConfig } from "../src/RaftConfig.ts"
 import type { ProgressView, RaftView } from "../src/RaftView.ts"
 import type { Restored } from "../src/Restored.ts"
-import type { BugName } from "../../simulation/test/mutants/bugs.ts"
-import { withBugs } from "../../simulation/test/mutants/withBugs.ts"
+import type { BugName } from "../../harness/mutants/bugs.ts"
+import { withBugs } from "../../harness/mutants/withBugs.ts"
 
 export type Tag = Message["_tag"]
 export type Of<T extends Tag> = Extract<Message, { readonly _tag: T }>

@@ -4,7 +4,7 @@ import { LightClient } from "@distri/core/client/LightClient"
 import { assert } from "@effect/vitest"
 import { Context, Deferred, Effect, Exit, Layer, Logger, Schedule, Scope } from "effect"
 import * as SecureRandom from "effect/crypto/SecureRandom"
-import { simulated } from "../../core/test/simulated.ts"
+import { simulated } from "../../harness/simulated.ts"
 import { Add, Api, makeHandlers, Me, Mine, TooMuch } from "../../promises/test/support.ts"
 import { errorOf, keyOf, Store } from "../src/internal/Store.ts"
 

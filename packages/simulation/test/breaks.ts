@@ -3,7 +3,7 @@
  * detected them. Exits with 1 if a bug goes undetected, or is detected by an unexpected rule.
  */
 import { builds, find, isSwitch, type Switch, switches } from "./consensus/builds.ts"
-import { complain, parsed, wholeOf } from "./simulate/commandLine.ts"
+import { complain, parsed, wholeOf } from "../../harness/commandLine.ts"
 
 const help = `Searches seeds until each build with one rule broken is found.
 

@@ -2,9 +2,9 @@
  * Searches seeds for broken rules, or repeats one seed. See `--help`.
  */
 import { parseArgs } from "node:util"
-import { isBugName } from "./mutants/bugs.ts"
-import { withBugs } from "./mutants/withBugs.ts"
-import { complain } from "./simulate/commandLine.ts"
+import { isBugName } from "../../harness/mutants/bugs.ts"
+import { withBugs } from "../../harness/mutants/withBugs.ts"
+import { complain } from "../../harness/commandLine.ts"
 import type { Task } from "./simulate/search.ts"
 
 const help = `Searches seeds for broken rules, or repeats one seed.

@@ -1,9 +1,9 @@
 /** Starts three runners of Effect Cluster. This process is one of them, and also generates the load. */
+import { freePorts } from "@distri/harness/ports"
 import { Array, Effect, ManagedRuntime } from "effect"
 import { join } from "node:path"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
-import { freePorts } from "../freePorts.ts"
 import * as Postgres from "../postgres.ts"
 import * as Programs from "../programs.ts"
 import { layer, Nap, Probe, ThreeSteps } from "./runner.ts"

@@ -1,6 +1,6 @@
 /** moleculer-web in the gateway benchmark: one JSON route, without logs, metrics or validation. */
+import { freePorts } from "@distri/harness/ports"
 import { createRequire } from "node:module"
-import { freePorts } from "../freePorts.ts"
 import { makeBroker, echoService } from "../request/moleculer.ts"
 import { isRemote, startRemote } from "./remoteService.ts"
 

@@ -5,6 +5,7 @@
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { type Connection, Transport } from "@distri/core/transport/Transport"
+import { freePorts } from "@distri/harness/ports"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -12,7 +13,6 @@ import * as References from "effect/References"
 import * as Result from "effect/Result"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { spawnSync } from "node:child_process"
-import { freePorts } from "../freePorts.ts"
 
 const help = `Measures how the idle traffic and CPU usage grow with the number of nodes.
 

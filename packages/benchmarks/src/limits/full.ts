@@ -5,17 +5,18 @@
  * Usage: `node full.ts [--heap MiB] [--nodes N] [--data FOLDER] [SHAPE ...]`
  */
 import { Client } from "@distri/core/client/Client"
+import { startCommand } from "@distri/harness/ProgramProcess"
+import { type Launched, withChannel } from "@distri/harness/launch"
+import { freePorts } from "@distri/harness/ports"
 import * as DistriNode from "@distri/node/DistriNode"
 import type { Fields } from "@distri/store/value/Value"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
-import { type ChildProcess, fork } from "node:child_process"
-import { once } from "node:events"
 import { readFileSync } from "node:fs"
+import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { freePorts } from "../freePorts.ts"
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -46,17 +47,15 @@ const startNode = (listen: string, seeds: ReadonlyArray<string>) => {
   const dataArgs = values.data === undefined ? [] : [`--data=${values.data}/${port}`]
   const args = [`--listen=${listen}`, `--seeds=${seeds.join()}`, ...dataArgs]
   const execArgv = [...process.execArgv, `--max-old-space-size=${values.heap}`]
-  return Effect.acquireRelease(
-    Effect.sync(() => fork(new URL("../log/node.ts", import.meta.url), args, { execArgv })),
-    (child) => Effect.sync(() => child.kill("SIGKILL"))
-  ).pipe(
-    Effect.tap((child) => Effect.promise(() => once(child, "message"))),
+  const file = join(import.meta.dirname, "../log/node.ts")
+  return startCommand(process.execPath, [...execArgv, file, ...args], { stdio: withChannel }).pipe(
+    Effect.tap(({ nextMessage }) => Effect.promise(nextMessage)),
     Effect.timeout("1 minute")
   )
 }
 
 /** The peak resident memory. Throws for a process that has ended. Linux only. */
-const peakMiB = ({ pid }: ChildProcess) =>
+const peakMiB = ({ child: { pid } }: Launched) =>
   Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) / 1024)
 
 const runShape = Effect.fnUntraced(function* (shape: string) {
@@ -92,8 +91,8 @@ const runShape = Effect.fnUntraced(function* (shape: string) {
   const peaksWhenFull = nodes.map(peakMiB)
   const dataSurvivesRestart = nodes.length >= 3 || values.data !== undefined
   if (dataSurvivesRestart) {
-    nodes[0]!.kill()
-    yield* Effect.promise(() => once(nodes[0]!, "exit"))
+    nodes[0]!.child.kill()
+    yield* Effect.promise(() => nodes[0]!.ended)
     nodes[0] = yield* startNode(seeds[0]!, seeds)
   }
   const deleteBatchSize = Math.min(10_000, Math.ceil(countWhenFull / 10))

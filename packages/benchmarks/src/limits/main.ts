@@ -4,9 +4,9 @@
  * collection.
  */
 import { StatsService } from "@distri/core/cloud/PublicServices"
+import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import { setTimeout as sleep } from "node:timers/promises"
-import { freePort } from "../freePorts.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
 import { nodeProgram, takeLongestStep } from "./longestStep.ts"

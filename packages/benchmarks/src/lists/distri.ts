@@ -1,12 +1,12 @@
 /** Distri in `lists-pages`: one node with its log in memory, and the typed client. */
 import * as Collection from "@distri/core/database/collection/Collection"
 import type { QueryOf } from "@distri/core/database/collection/CollectionClient"
+import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { join } from "node:path"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
-import { freePort } from "../freePorts.ts"
 import * as Cloud from "../log/Cloud.ts"
 import {
   type Article,

@@ -6,13 +6,13 @@
  * before that start.
  */
 import * as Collection from "@distri/core/database/collection/Collection"
+import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender, Run } from "../Benchmark.ts"
-import { freePort } from "../freePorts.ts"
 import * as Programs from "../programs.ts"
 import * as Cloud from "./Cloud.ts"
 import { storageOf } from "./storage.ts"

@@ -4,10 +4,10 @@
  * The client speaks gRPC to the leader directly over one node:http2 connection, because both etcd's JSON
  * gateway and npm's gRPC library are slower. With memory storage, etcd's files are on a RAM disk.
  */
+import { freePorts } from "@distri/harness/ports"
 import { once } from "node:events"
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2"
 import type { Contender } from "../Benchmark.ts"
-import { freePorts } from "../freePorts.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
 import { makeKeyGenerator, loopPromiseWrites, value as writtenValue } from "./writes.ts"

@@ -10,12 +10,12 @@
  * in this module's URL, each node syncs a write before it counts towards the majority. That needs NATS
  * 2.10 or later.
  */
+import { freePorts } from "@distri/harness/ports"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { jetstream, jetstreamManager, StorageType } from "@nats-io/jetstream"
 import { connect as connectNats } from "@nats-io/transport-node"
 import type { Contender } from "../Benchmark.ts"
-import { freePorts } from "../freePorts.ts"
 import { startNats } from "../nats.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"

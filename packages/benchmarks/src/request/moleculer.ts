@@ -1,8 +1,8 @@
 /** Moleculer in the request benchmarks, over TCP. Its echo handler does not validate the payload. */
+import { freePort } from "@distri/harness/ports"
 import { ServiceBroker } from "moleculer"
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
-import { freePort } from "../freePorts.ts"
 import { messageOf } from "./Message.ts"
 
 /** The echo service, as a Moleculer service schema. */

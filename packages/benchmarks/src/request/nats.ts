@@ -1,8 +1,8 @@
 /** Request and reply through one NATS server, with JSON and default options. */
+import { freePort } from "@distri/harness/ports"
 import { connect as connectNats } from "@nats-io/transport-node"
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
-import { freePort } from "../freePorts.ts"
 import { startNats } from "../nats.ts"
 import { messageOf } from "./Message.ts"
 

@@ -3,10 +3,10 @@ import { assert, beforeEach, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import * as path from "node:path"
 import { parse, parseAllDocuments } from "yaml"
-import * as Hosts from "./Hosts.ts"
+import * as Hosts from "../../../harness/Hosts.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
 
 const page = fs.readFileSync(
   new URL("../../../../docs/operating/deploying.md", import.meta.url),
@@ -116,10 +116,7 @@ describe("docs/operating/deploying.md", () => {
   ] as const)("its settings make a cloud: %s", ([, settings]) =>
     Effect.gen(function* () {
       const { names, nodes } = settings()
-      const root = fs.mkdtempSync(path.join(tmpdir(), "distri-deploying-"))
-      yield* Effect.addFinalizer(() =>
-        Effect.sync(() => fs.rmSync(root, { recursive: true, force: true }))
-      )
+      const root = yield* newFolder
       const network = yield* Hosts.make(["10.0.0.4", ...nodes.map(([address]) => address)])
       const [client, ...machines] = network.hosts
       if (names !== undefined) network.name(names)

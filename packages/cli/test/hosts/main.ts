@@ -4,10 +4,10 @@ import type * as Scope from "effect/Scope"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import * as path from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import * as Hosts from "./Hosts.ts"
+import * as Hosts from "../../../harness/Hosts.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
 import type { Outcome } from "./load.ts"
 
 const help = `Runs a cloud on three machines, each a network namespace, and does to it what happens to machines,
@@ -223,8 +223,7 @@ type Step = keyof typeof steps
 
 const run = (chosen: ReadonlyArray<Step>): Effect.Effect<boolean, never, Scope.Scope> =>
   Effect.gen(function* () {
-    const root = fs.mkdtempSync(path.join(tmpdir(), "distri-hosts-"))
-    yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(root, { recursive: true })))
+    const root = yield* newFolder
     const addresses = [...names.keys(), names.length].map((at) => `10.0.0.${at + 1}`)
     const cloud = new Cloud(yield* Hosts.make(addresses), root)
     return yield* Effect.promise(async () => {

@@ -1,5 +1,5 @@
 /** Ordinary mistakes, as patches of the examples. The list was written before the checker, and keeps its misses. */
-import type { Patch } from "../../../simulation/test/mutants/patch.ts"
+import type { Patch } from "../../../harness/mutants/patch.ts"
 
 export interface Bug {
   readonly name: string

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { type Bug, modules } from "./bugs.ts"
-import { patched } from "../../../simulation/test/mutants/patch.ts"
+import { patched } from "../../../harness/mutants/patch.ts"
 
 const folderOf = ({ example }: Bug) => join(import.meta.dirname, "../../../../examples", example)
 

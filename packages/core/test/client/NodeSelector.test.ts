@@ -12,7 +12,7 @@ import { Overloaded } from "../../src/rpc/RpcError.ts"
 import type { UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
 import { Halt } from "../../src/Halt.ts"
 import { DialFailed, FrameTooLarge } from "../../src/transport/Transport.ts"
-import { address } from "../cloud/cloud.ts"
+import { address } from "../../../harness/cloud.ts"
 import { nodeId, reportOf, service } from "../cloud/support.ts"
 import { answer as success, connectionTo, rawCall, refusing } from "./connections.ts"
 

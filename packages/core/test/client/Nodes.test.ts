@@ -12,9 +12,9 @@ import { Client } from "../../src/client/Client.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Placement } from "../../src/nodes/Placement.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { reportOf } from "../cloud/support.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 it.effect("[CL10] a slow subscriber to the nodes gets the latest value only", () =>
   Effect.gen(function* () {

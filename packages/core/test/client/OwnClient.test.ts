@@ -6,7 +6,7 @@ import * as OwnClient from "../../src/client/OwnClient.ts"
 import { Client, CloudNode, Mutation, Query, redirect, Service } from "../../src/index.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
 import { Home } from "../../src/cloud/internal/handlerClient.ts"
-import { address, Echo } from "../cloud/cloud.ts"
+import { address, Echo } from "../../../harness/cloud.ts"
 import { test } from "../functions/users.ts"
 
 const port = { success: Schema.Int }

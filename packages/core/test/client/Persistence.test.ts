@@ -21,9 +21,14 @@ import {
   RateLimiterDistri,
   Service
 } from "../../src/index.ts"
-import { address, NodeServices, startClient, startNode as startPlain } from "../cloud/cloud.ts"
+import {
+  address,
+  NodeServices,
+  startClient,
+  startNode as startPlain
+} from "../../../harness/cloud.ts"
 import { startNode, tagOf, test } from "../functions/users.ts"
-import { assertRefuses } from "../optionTables.ts"
+import { assertRefuses } from "../../../harness/optionTables.ts"
 
 const build = <I, S, R>(key: Context.Key<I, S>, layer: Layer.Layer<I, never, R>) =>
   Effect.map(Layer.build(layer), Context.get(key))

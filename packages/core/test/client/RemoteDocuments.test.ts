@@ -6,7 +6,7 @@ import { CloudUnreachable, UnknownOutcome } from "../../src/client/CallError.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
 import { CursorElsewhere } from "../../src/database/protocol/DatabaseError.ts"
 import { DeadlineExceeded, Draining, NotReady } from "../../src/rpc/RpcError.ts"
-import { address } from "../cloud/cloud.ts"
+import { address } from "../../../harness/cloud.ts"
 
 const [service, node] = ["ReadCollection", "home"]
 

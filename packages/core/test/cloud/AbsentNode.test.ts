@@ -8,8 +8,8 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Service from "../../src/rpc/Service.ts"
-import { simulated } from "../simulated.ts"
-import { Base, NodeServices, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, NodeServices, startClient, startNode } from "../../../harness/cloud.ts"
 
 const taking = (name: string, field: string) =>
   Service.make(name, {

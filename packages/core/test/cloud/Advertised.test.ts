@@ -12,8 +12,8 @@ import * as Stream from "effect/Stream"
 import { ConnectionPool } from "../../src/nodes/ConnectionPool.ts"
 import { NodeTable } from "../../src/nodes/NodeTable.ts"
 import { Halt } from "../../src/Halt.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, Gate, Held, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, Gate, Held, startClient, startNode } from "../../../harness/cloud.ts"
 
 const elsewhere = { name: "a", advertise: "127.0.0.1:7499" }
 

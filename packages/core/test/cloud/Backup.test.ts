@@ -21,9 +21,9 @@ import {
 import { Disk } from "../../src/log/storage/Disk.ts"
 import { isSegment, isSnapshot, replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import { inspectFolder } from "../../src/log/storage/Recovery.ts"
-import { simulated } from "../simulated.ts"
-import { clientAs, cloudKey, keyOf, local, nothing } from "./callers.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { clientAs, cloudKey, keyOf, local, nothing } from "../../../harness/callers.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 simulated.each(["memory", "disk"])(
   "[BK1] [BK2] a backup becomes a new cloud at other addresses (%s)",

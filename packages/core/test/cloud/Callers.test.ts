@@ -18,7 +18,7 @@ import { StatsService } from "../../src/cloud/PublicServices.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import type { Proof } from "../../src/transport/Proof.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import {
   ask,
   asked,
@@ -32,8 +32,8 @@ import {
   other,
   type Question,
   read
-} from "./callers.ts"
-import { address, Base } from "./cloud.ts"
+} from "../../../harness/callers.ts"
+import { address, Base } from "../../../harness/cloud.ts"
 import { reportOf } from "./support.ts"
 
 const forShop = (caller: Identity) =>

@@ -12,9 +12,9 @@ import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import type { Documents } from "../../src/database/protocol/Documents.ts"
 import { refuse } from "../../src/database/protocol/internal/refusals.ts"
 import { Collection, IndexBuilds } from "../../src/index.ts"
-import { simulated } from "../simulated.ts"
-import { Base, startClient } from "./cloud.ts"
-import { leaderOf, makeNetwork } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient } from "../../../harness/cloud.ts"
+import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 
 const document = Schema.Struct({
   _id: Schema.String,

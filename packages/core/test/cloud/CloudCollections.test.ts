@@ -9,8 +9,8 @@ import type { Fields } from "@distri/store/value/Value"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import type { ResumeToken } from "../../src/database/protocol/Documents.ts"
 import { AddDocument, DeleteDocument } from "../../src/database/node/DatabaseServices.ts"
-import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 class Users extends Collection.make("users", {
   document: Schema.Struct({

@@ -10,8 +10,8 @@ import {
   ReadCollection
 } from "../../src/database/node/DatabaseServices.ts"
 import { StatsService } from "../../src/cloud/PublicServices.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 const ports = [7401, 7402, 7403]
 const others = (port: number) => ports.filter((other) => other !== port)

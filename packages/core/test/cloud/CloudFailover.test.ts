@@ -6,9 +6,9 @@ import {
   GetDocument,
   ReadCollection
 } from "../../src/database/node/DatabaseServices.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient } from "./cloud.ts"
-import { countUp, leaderOf, makeNetwork, until } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"
 
 const ports = [7401, 7402, 7403]
 

@@ -13,8 +13,15 @@ import {
   languageOfService,
   Preview
 } from "../../src/database/node/DatabaseServicesV2.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, NodeOverrides, Services, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  address,
+  Base,
+  NodeOverrides,
+  Services,
+  startClient,
+  startNode
+} from "../../../harness/cloud.ts"
 
 const ports = [7601, 7602, 7603]
 const together = { concurrency: "unbounded" } as const

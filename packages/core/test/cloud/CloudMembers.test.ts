@@ -3,9 +3,9 @@ import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServices.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
-import { countUp, leaderOf, makeNetwork, until } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"
 
 const three = [7401, 7402, 7403]
 const others = (port: number) => three.filter((other) => other !== port)

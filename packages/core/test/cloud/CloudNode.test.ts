@@ -8,7 +8,7 @@ import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { Transport } from "../../src/transport/Transport.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import {
   address,
   Base,
@@ -21,7 +21,7 @@ import {
   Length,
   startClient,
   startNode
-} from "./cloud.ts"
+} from "../../../harness/cloud.ts"
 
 const ports = [7401, 7402, 7403]
 const startThree = Effect.forEach(

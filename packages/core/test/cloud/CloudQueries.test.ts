@@ -6,9 +6,9 @@ import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
 import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
-import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "./cloud.ts"
-import { makeNetwork } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
 
 const collection = "scores"
 const sort = [["n", -1]] as const

@@ -10,8 +10,8 @@ import type { UserOperation } from "@distri/store/command/Command"
 import type { ChangeEvent } from "../../src/database/protocol/Documents.ts"
 import { GetDocument, ReadCollection } from "../../src/database/node/DatabaseServices.ts"
 import { Watch } from "../../src/database/protocol/WatchService.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 const create: UserOperation = { _tag: "CreateCollection", collection: "a" }
 const put = (id: string, n: number): UserOperation => ({

@@ -4,8 +4,8 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Stats from "../../src/cloud/Stats.ts"
 import { passing } from "../passing.ts"
-import { Base, Echo, startClient } from "./cloud.ts"
-import { makeNetwork } from "./network.ts"
+import { Base, Echo, startClient } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
 
 it.effect(
   "[LM18] a node that reaches no other node serves after a minute, without joining the log",

@@ -12,8 +12,15 @@ import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { Reserve } from "../../src/database/node/DatabaseServicesV2.ts"
 import { Isolation } from "../../src/database/caller/internal/isolation.ts"
 import type { Transaction } from "../../src/database/collection/Transaction.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, NodeOverrides, Services, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  address,
+  Base,
+  NodeOverrides,
+  Services,
+  startClient,
+  startNode
+} from "../../../harness/cloud.ts"
 
 class Products extends Collection.make("products", {
   document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })

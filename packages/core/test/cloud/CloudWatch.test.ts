@@ -11,8 +11,8 @@ import * as Stream from "effect/Stream"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Client } from "../../src/client/Client.ts"
 import type { ChangeEvent, WatchSpec } from "../../src/database/protocol/Documents.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 const ports = [7401, 7402, 7403]
 const others = (port: number) => ports.filter((other) => other !== port)

@@ -5,8 +5,8 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import { type FullClient, Watch } from "../../src/index.ts"
 import { type Cloud, connect, Count, follow, Items, scrape, test } from "../functions/liveCloud.ts"
-import { address } from "./cloud.ts"
-import { leaderOf, until } from "./network.ts"
+import { address } from "../../../harness/cloud.ts"
+import { leaderOf, until } from "../../../harness/network.ts"
 
 const x = { id: "x", ms: 0 }
 const three = { ports: [1, 2, 3], tick: 100 }

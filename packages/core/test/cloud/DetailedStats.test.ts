@@ -11,7 +11,7 @@ import {
   Service,
   Stats
 } from "../../src/index.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 class Wait extends Service.make("Wait", { payload: Schema.Number, concurrency: 1 }) {}
 class Poll extends Service.make("Poll", { waits: true }) {}

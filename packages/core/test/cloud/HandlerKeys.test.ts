@@ -12,9 +12,9 @@ import { Database } from "../../src/database/node/Database.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { simulated } from "../simulated.ts"
-import { clientAs, cloudKey, keyOf, local, nothing } from "./callers.ts"
-import { address, Base } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { clientAs, cloudKey, keyOf, local, nothing } from "../../../harness/callers.ts"
+import { address, Base } from "../../../harness/cloud.ts"
 
 /** Writes under the key of its request, and returns that key. */
 class Note extends Service.make("Note", {

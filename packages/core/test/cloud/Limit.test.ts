@@ -17,8 +17,8 @@ import { NotAuthorized } from "../../src/rpc/RpcError.ts"
 import { headCodecOf } from "../../src/rpc/Head.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { ada, Me, startNode, tagOf, test } from "../functions/users.ts"
-import { address, NodeServices, startClient } from "./cloud.ts"
-import { leaderOf, makeNetwork } from "./network.ts"
+import { address, NodeServices, startClient } from "../../../harness/cloud.ts"
+import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 
 const limit = { calls: 5, per: "1 minute" } as const
 const once = { calls: 1, per: "1 minute" } as const

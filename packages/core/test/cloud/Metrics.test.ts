@@ -7,9 +7,18 @@ import * as Metric from "effect/Metric"
 import { Client } from "../../src/client/Client.ts"
 import * as Prometheus from "../../src/Prometheus.ts"
 import { Transport } from "../../src/transport/Transport.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, Broken, Gate, Held, Length, startClient, startNode } from "./cloud.ts"
-import { leaderOf, makeNetwork } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  address,
+  Base,
+  Broken,
+  Gate,
+  Held,
+  Length,
+  startClient,
+  startNode
+} from "../../../harness/cloud.ts"
+import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 
 const Isolated = Layer.merge(
   Base,

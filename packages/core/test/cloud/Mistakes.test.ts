@@ -13,8 +13,8 @@ import { CloudNode, type CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import { FrameTooLarge } from "../../src/transport/Transport.ts"
-import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 const text = { payload: Schema.String, success: Schema.String }
 class Shout extends Service.make("Shout", text) {}

@@ -1,8 +1,8 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 simulated("[PG19] a node warns at 70 % and at 90 %, and a full database names the way out", () =>
   Effect.gen(function* () {

@@ -25,8 +25,8 @@ import {
 } from "../../src/index.ts"
 import { defaultLimits, limitsFor } from "../../src/rpc/pure/AdmissionState.ts"
 import { json, type Needs, startNode, test } from "../functions/users.ts"
-import { assertRefuses } from "../optionTables.ts"
-import { clientAs, cloudKey } from "./callers.ts"
+import { assertRefuses } from "../../../harness/optionTables.ts"
+import { clientAs, cloudKey } from "../../../harness/callers.ts"
 
 const document = Schema.Struct({ _id: Schema.String, stock: Schema.Int })
 class Items extends Collection.make("items", { document }) {}

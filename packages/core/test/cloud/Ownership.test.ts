@@ -5,10 +5,19 @@ import type { UserOperation } from "@distri/store/command/Command"
 import { Refuse } from "../../src/cloud/AccessServices.ts"
 import { StatsService } from "../../src/cloud/PublicServices.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { simulated } from "../simulated.ts"
-import { asked, clientAs, cloudKey, keyOf, local, nothing, type Question, read } from "./callers.ts"
-import { connect } from "./callers.ts"
-import { Base, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  asked,
+  clientAs,
+  cloudKey,
+  keyOf,
+  local,
+  nothing,
+  type Question,
+  read
+} from "../../../harness/callers.ts"
+import { connect } from "../../../harness/callers.ts"
+import { Base, startNode } from "../../../harness/cloud.ts"
 
 const own = "distri--refused"
 const put = (id: string, n: number, collection = "a"): UserOperation => ({

@@ -7,8 +7,8 @@ import * as Scope from "effect/Scope"
 import { Client } from "../../src/client/Client.ts"
 import * as Rollout from "../../src/client/Rollout.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 class Notes extends Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) }) {}
 

@@ -10,10 +10,18 @@ import { Allow, ListRefused, RefusableName, Refuse } from "../../src/cloud/Acces
 import { VersionMismatch } from "../../src/rpc/RpcError.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { Transport } from "../../src/transport/Transport.ts"
-import { simulated } from "../simulated.ts"
-import { ask, asked, clientAs, cloudKey, connect, keyOf, nothing } from "./callers.ts"
-import { address, Base, Echo, Gate, HeldPure, startNode } from "./cloud.ts"
-import { makeNetwork, until } from "./network.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  ask,
+  asked,
+  clientAs,
+  cloudKey,
+  connect,
+  keyOf,
+  nothing
+} from "../../../harness/callers.ts"
+import { address, Base, Echo, Gate, HeldPure, startNode } from "../../../harness/cloud.ts"
+import { makeNetwork, until } from "../../../harness/network.ts"
 
 const three = [7401, 7402, 7403]
 const web = { proof: keyOf("web") }

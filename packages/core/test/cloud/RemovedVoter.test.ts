@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { CloudNode } from "../../src/cloud/CloudNode.ts"
 import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServices.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, startClient, startNode } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 
 const ports = [7401, 7402, 7403] as const
 const isReplica = ({ stats }: CloudNode["Service"]) =>

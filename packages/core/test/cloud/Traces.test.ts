@@ -14,8 +14,16 @@ import { Database } from "../../src/database/node/Database.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import * as Tracing from "../../src/rpc/Tracing.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
-import { simulated } from "../simulated.ts"
-import { address, Base, Broken, Held, Length, Services, startClient } from "./cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import {
+  address,
+  Base,
+  Broken,
+  Held,
+  Length,
+  Services,
+  startClient
+} from "../../../harness/cloud.ts"
 
 /** Passes through the nodes at these ports, then adds a document. */
 class Relay extends Service.make("Relay", { payload: Schema.Array(Schema.Int) }) {}

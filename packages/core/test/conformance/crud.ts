@@ -12,10 +12,11 @@ import { isDeepStrictEqual } from "node:util"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { answerHelp } from "../../../../scripts/help.ts"
-import { print } from "../../../simulation/test/simulate/progress.ts"
 import type { Client } from "../../src/client/Client.ts"
-import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeDriver, Refusal } from "./Driver.ts"
+
+const print = (line: string) => void process.stdout.write(`${line}\n`)
 
 answerHelp()
 

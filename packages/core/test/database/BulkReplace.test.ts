@@ -13,7 +13,7 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import { bulkLoad, type Documents } from "../../src/index.ts"
 import type { Description } from "../../src/database/protocol/Documents.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import { writer } from "./nodes.ts"
 
 simulated.each([

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
 import * as Collection from "../../src/database/collection/Collection.ts"
-import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { passing } from "../passing.ts"
 import { started, Users } from "./users.ts"
 

@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { Base, startClient, startNode } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const collection = "a"
 const add = { _tag: "AddDocument", collection, document: { text: "x".repeat(1000) } } as const

@@ -8,7 +8,7 @@ import * as LiveQuery from "../../src/database/caller/internal/liveQuery.ts"
 import * as Pacer from "../../src/database/caller/internal/pacer.ts"
 import { localChanges } from "../../src/database/node/internal/watch.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import { writer } from "./nodes.ts"
 import { ada, raw, started, Users } from "./users.ts"
 

@@ -6,7 +6,7 @@ import * as Stream from "effect/Stream"
 import { update as applyUpdate } from "@distri/store/update/Update"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import { hasValidator } from "../../src/database/collection/internal/transaction/validators.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import { writer } from "./nodes.ts"
 
 const Small = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 3 }))

@@ -11,7 +11,7 @@ import { LogMember } from "../../src/log/LogMember.ts"
 import * as RaftLog from "../../src/log/RaftLog.ts"
 import { type Caller, RaftTransport } from "../../src/log/RaftTransport.ts"
 import { ClusterId, LogId, LogIndex, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import * as SingleNodeLog from "../log/SingleNodeLog.ts"
+import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { LogServices } from "../../src/log/LogServices.ts"
 

@@ -10,7 +10,7 @@ import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { LiveService, type Subscribe } from "../../src/functions/LiveService.ts"
 import { type FullClient, MemoryTransport, type Query } from "../../src/index.ts"
-import { keyOf, nothing } from "../cloud/callers.ts"
+import { keyOf, nothing } from "../../../harness/callers.ts"
 import {
   as,
   connect,

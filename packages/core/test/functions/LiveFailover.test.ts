@@ -10,8 +10,8 @@ import * as Stream from "effect/Stream"
 import * as LiveGroups from "../../src/client/LiveGroups.ts"
 import { MemoryTransport, type Query } from "../../src/index.ts"
 import { Transport } from "../../src/transport/Transport.ts"
-import { address, NodeServices } from "../cloud/cloud.ts"
-import { leaderOf, until } from "../cloud/network.ts"
+import { address, NodeServices } from "../../../harness/cloud.ts"
+import { leaderOf, until } from "../../../harness/network.ts"
 import {
   Behind,
   type Cloud,

@@ -20,7 +20,7 @@ import {
   Service,
   ServiceError
 } from "../../src/index.ts"
-import { clientAs, cloudKey } from "../cloud/callers.ts"
+import { clientAs, cloudKey } from "../../../harness/callers.ts"
 import {
   ada,
   Denied,

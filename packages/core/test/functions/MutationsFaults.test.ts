@@ -6,8 +6,8 @@ import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import { redirect } from "../../src/rpc/RequestContext.ts"
-import { address } from "../cloud/cloud.ts"
-import { leaderOf } from "../cloud/network.ts"
+import { address } from "../../../harness/cloud.ts"
+import { leaderOf } from "../../../harness/network.ts"
 import { type Cloud, Denied, inBothLanguages, items, Run, test } from "./mutations.ts"
 
 const three = { size: 3 }

@@ -9,9 +9,9 @@ import * as Schema from "effect/Schema"
 import * as Outcomes from "../../src/functions/internal/outcomes.ts"
 import * as ScratchOutcomes from "../../src/functions/internal/scratchOutcomes.ts"
 import { CloudNode, MemoryTransport, Mutation, type Service, User } from "../../src/index.ts"
-import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
-import { address, Base } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
+import { address, Base } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import { startNode } from "./users.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["a", "b"] }) {}

@@ -6,7 +6,7 @@ import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Collection, Database, db, DbWrite } from "../../src/index.ts"
-import { Deadline, Echo } from "../cloud/cloud.ts"
+import { Deadline, Echo } from "../../../harness/cloud.ts"
 import { type Cloud, Denied, Items, items, Look, Run, tagOf, test } from "./mutations.ts"
 
 type Step = Effect.Effect<unknown, unknown, unknown>

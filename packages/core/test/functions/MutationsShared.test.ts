@@ -8,8 +8,8 @@ import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
-import { address } from "../cloud/cloud.ts"
-import { leaderOf } from "../cloud/network.ts"
+import { address } from "../../../harness/cloud.ts"
+import { leaderOf } from "../../../harness/network.ts"
 import { type Cloud, items, many, Run, test } from "./mutations.ts"
 
 const stateOf = ({ client }: Cloud) =>

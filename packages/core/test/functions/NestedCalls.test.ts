@@ -27,9 +27,9 @@ import {
   Transport,
   User
 } from "../../src/index.ts"
-import { clientAs, cloudKey, keyOf } from "../cloud/callers.ts"
-import { address, NodeServices, Services, startClient } from "../cloud/cloud.ts"
-import { leaderOf, makeNetwork } from "../cloud/network.ts"
+import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
+import { address, NodeServices, Services, startClient } from "../../../harness/cloud.ts"
+import { leaderOf, makeNetwork } from "../../../harness/network.ts"
 import { ada, json, Me, myId, type Needs, parse, startNode, tagOf, test } from "./users.ts"
 
 const text = { success: Schema.String }

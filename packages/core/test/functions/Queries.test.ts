@@ -14,8 +14,8 @@ import {
   Query,
   User
 } from "../../src/index.ts"
-import { address, Base, startClient } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const { Int, String: Text } = Schema
 

@@ -18,8 +18,8 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Tracer from "effect/Tracer"
 import { Client, MemoryTransport, Mutation, Query, Service } from "../../src/index.ts"
-import { clientAs, cloudKey } from "../cloud/callers.ts"
-import { address } from "../cloud/cloud.ts"
+import { clientAs, cloudKey } from "../../../harness/callers.ts"
+import { address } from "../../../harness/cloud.ts"
 import { json, parse, startNode, tagOf, test } from "./users.ts"
 
 /** Starts a node with these services, and returns a client. */

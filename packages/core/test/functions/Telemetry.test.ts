@@ -5,7 +5,7 @@ import * as Metric from "effect/Metric"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Tracer from "effect/Tracer"
 import { Mutation, Query, Service } from "../../src/index.ts"
-import { clientAs, cloudKey } from "../cloud/callers.ts"
+import { clientAs, cloudKey } from "../../../harness/callers.ts"
 import { startNode, test } from "./users.ts"
 
 class Feed extends Query.make("Feed") {}

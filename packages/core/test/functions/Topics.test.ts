@@ -10,7 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { consumers } from "../../src/functions/topics/storage.ts"
 import { Collection, Database, db, Topic } from "../../src/index.ts"
-import { Gate } from "../cloud/cloud.ts"
+import { Gate } from "../../../harness/cloud.ts"
 import { items, many } from "./mutations.ts"
 import { append, appender, Lists, Numbers, range, test, until } from "./topics.ts"
 

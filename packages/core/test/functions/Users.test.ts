@@ -8,8 +8,8 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Client, CurrentRequest, Query, Service, Transport, User } from "../../src/index.ts"
 import type { Claims } from "../../src/rpc/Claims.ts"
-import { clientAs, cloudKey, connect, keyOf, local, nothing } from "../cloud/callers.ts"
-import { address } from "../cloud/cloud.ts"
+import { clientAs, cloudKey, connect, keyOf, local, nothing } from "../../../harness/callers.ts"
+import { address } from "../../../harness/cloud.ts"
 import { ada, json, Me, myId, parse, startNode, tagOf, test } from "./users.ts"
 
 const mine = { success: Schema.String, user: Me, callers: "anyone" } as const

@@ -25,9 +25,9 @@ import {
   type Service,
   User
 } from "../../src/index.ts"
-import { address, Base, NodeServices } from "../cloud/cloud.ts"
-import { makeNetwork } from "../cloud/network.ts"
-import { simulated } from "../simulated.ts"
+import { address, Base, NodeServices } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const { Int, String: Text } = Schema
 

@@ -10,9 +10,9 @@ import * as Tracer from "effect/Tracer"
 import type { CallOptions } from "../../src/client/Client.ts"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import { Collection, db, DuplicateKey, Mutation, Query } from "../../src/index.ts"
-import { Base, NodeServices, Services, startClient } from "../cloud/cloud.ts"
-import { leaderOf, makeNetwork } from "../cloud/network.ts"
-import { simulated } from "../simulated.ts"
+import { Base, NodeServices, Services, startClient } from "../../../harness/cloud.ts"
+import { leaderOf, makeNetwork } from "../../../harness/network.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const { String: Text } = Schema
 

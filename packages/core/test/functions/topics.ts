@@ -11,8 +11,8 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import type { CloudNodeOptions } from "../../src/cloud/CloudNode.ts"
 import { CloudNode, Collection, Database, db, Mutation, Topic } from "../../src/index.ts"
-import { address, Base, startClient } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import { type Body, tagOf } from "./mutations.ts"
 
 export class Numbers extends Topic.make("Numbers", Schema.Int) {}

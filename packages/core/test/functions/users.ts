@@ -9,9 +9,9 @@ import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { CloudNode, type CloudNodeOptions, MemoryTransport, User } from "../../src/index.ts"
-import { cloudKey } from "../cloud/callers.ts"
-import { address, Base } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { cloudKey } from "../../../harness/callers.ts"
+import { address, Base } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), {
   trust: ["gateway"]

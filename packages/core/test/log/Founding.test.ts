@@ -9,8 +9,8 @@ import { LogIndex } from "../../src/log/ReplicatedLog.ts"
 import { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { ReadEntries } from "../../src/log/LogServices.ts"
-import { simulated } from "../simulated.ts"
-import { cluster, leaderOf, makeNetwork, type NodeOptions } from "./raftNodes.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { cluster, leaderOf, makeNetwork, type NodeOptions } from "../../../harness/log/raftNodes.ts"
 import { append, bytes, commands, soon, until } from "./commands.ts"
 
 const names = ["a", "b", "c"]

@@ -16,8 +16,8 @@ import { RaftTransport } from "../../src/log/RaftTransport.ts"
 import { LogId, LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { LogStorage } from "../../src/log/storage/LogStorage.ts"
 import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
-import { cluster } from "./raftNodes.ts"
-import { entry } from "./storage/batches.ts"
+import { cluster } from "../../../harness/log/raftNodes.ts"
+import { entry } from "../../../harness/log/batches.ts"
 
 const old = LogId.make("old")
 const next = LogId.make("next")

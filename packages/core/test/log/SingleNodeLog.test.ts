@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { ClusterId, LogIndex, LogRegressed, ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import * as SingleNodeLog from "./SingleNodeLog.ts"
+import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
 
 it.effect("[RL12] a restarted in-memory log is empty and has a new id", () =>
   Effect.gen(function* () {

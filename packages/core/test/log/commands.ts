@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { LogIndex } from "../../src/log/ReplicatedLog.ts"
-import type { Running } from "./raftNodes.ts"
+import type { Running } from "../../../harness/log/raftNodes.ts"
 
 export const bytes = (word: string) => new TextEncoder().encode(word)
 export const soon = { schedule: Schedule.spaced("10 millis") }

@@ -10,8 +10,8 @@ import { Incarnation, type NodeState, type UpdateInfo } from "../../src/rpc/Upda
 import { Halt } from "../../src/Halt.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
-import { simulated } from "../simulated.ts"
-import { Base, startClient, startNode } from "../cloud/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { reportOf } from "../cloud/support.ts"
 
 const reported = (port: number, startedAtMs: number, state: NodeState = "ready") =>

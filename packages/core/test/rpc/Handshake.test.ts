@@ -5,9 +5,9 @@ import { TestClock } from "effect/testing"
 import { readFileSync } from "node:fs"
 import { release } from "../../src/rpc/Handshake.ts"
 import { Transport } from "../../src/transport/Transport.ts"
-import { address, Base, Echo, startClient, startNode } from "../cloud/cloud.ts"
+import { address, Base, Echo, startClient, startNode } from "../../../harness/cloud.ts"
 import { passing } from "../passing.ts"
-import { simulated } from "../simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 const bytes = (value: string) => new TextEncoder().encode(value)

@@ -6,8 +6,8 @@ import * as Fingerprint from "../../src/rpc/codec/Fingerprint.ts"
 import * as Service from "../../src/rpc/Service.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
-import { Base, Echo, Length, startClient, startNode } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { Base, Echo, Length, startClient, startNode } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 /** The hello of a process that supports only protocol 1, like the first release. */
 const older = (frame: Uint8Array): Uint8Array => {

@@ -9,9 +9,9 @@ import { ConnectionQuota } from "../../src/rpc/ServerConnection.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryTransport.ts"
 import { Decoder } from "../../src/transport/pure/Framing.ts"
 import { ConnectionsMax } from "../../src/transport/TransportLimits.ts"
-import { cloudKey, connect, keyOf, local, nothing, other } from "../cloud/callers.ts"
-import { address, Base, startNode } from "../cloud/cloud.ts"
-import { simulated } from "../simulated.ts"
+import { cloudKey, connect, keyOf, local, nothing, other } from "../../../harness/callers.ts"
+import { address, Base, startNode } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const frame = (length: number) => Uint8Array.from([0, 0, 0, length, ...Array(length).fill(1)])
 

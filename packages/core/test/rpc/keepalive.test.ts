@@ -9,7 +9,7 @@ import * as ClientConnection from "../../src/rpc/ClientConnection.ts"
 import * as Handshake from "../../src/rpc/Handshake.ts"
 import * as Wire from "../../src/rpc/Wire.ts"
 import { type Connection, Transport } from "../../src/transport/Transport.ts"
-import { Echo, address, startClient } from "../cloud/cloud.ts"
+import { Echo, address, startClient } from "../../../harness/cloud.ts"
 import { nodeId, reportOf, service } from "../cloud/support.ts"
 
 const always = () => true

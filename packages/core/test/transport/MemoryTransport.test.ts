@@ -5,7 +5,7 @@ import * as Scope from "effect/Scope"
 import * as Socket from "effect/socket/Socket"
 import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { RawNetwork } from "../../../simulation/src/contract/transport/harness.ts"
-import { transportContract } from "./TransportContract.ts"
+import { transportContract } from "../../../harness/TransportContract.ts"
 
 const rawNetwork = Layer.effect(
   RawNetwork,

@@ -3,7 +3,7 @@ import { codecsByMode, type BodyEncoding } from "@distri/core/rpc/codec/bodies"
 import { Writer } from "@distri/core/rpc/codec/compactBytes"
 import type * as Service from "@distri/core/rpc/Service"
 import { Effect, Result, Schema } from "effect"
-import { mutate, sizeUpTo, utf8 } from "../../../core/test/badInput.ts"
+import { mutate, sizeUpTo, utf8 } from "../../../harness/badInput.ts"
 import type { Random } from "../../../simulation/src/random/Random.ts"
 
 /** The payload that `text` stands for, or else what it parses to. */

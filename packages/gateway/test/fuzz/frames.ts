@@ -4,7 +4,7 @@ import * as Wire from "@distri/core/rpc/Wire"
 import { Result } from "effect"
 import * as net from "node:net"
 import { WebSocket } from "ws"
-import { utf8 } from "../../../core/test/badInput.ts"
+import { utf8 } from "../../../harness/badInput.ts"
 import { messageBytesMax, path, subprotocol } from "../../src/internal/websocket/wire.ts"
 
 export interface Request {

@@ -1,9 +1,8 @@
 /** Runs nginx with the configuration in docs/operating/proxy.md. Only its addresses are replaced. */
 import { Effect, Schedule } from "effect"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 
 const executable = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin"]
   .map((folder) => join(folder, "nginx"))
@@ -38,14 +37,8 @@ export const start = Effect.fnUntraced(function* (
   gateways: ReadonlyArray<string>
 ) {
   writeFileSync(join(folder, "nginx.conf"), configurationOf(listen, gateways))
-  yield* Effect.acquireRelease(
-    Effect.sync(() => {
-      const args = ["-p", folder, "-c", "nginx.conf", "-e", "stderr"]
-      const child = spawn(executable!, args, { stdio: "inherit" })
-      return { child, ended: once(child, "exit") }
-    }),
-    ({ child, ended }) => Effect.promise(() => (child.kill("SIGKILL"), ended))
-  )
+  const args = ["-p", folder, "-c", "nginx.conf", "-e", "stderr"]
+  yield* ProgramProcess.startCommand(executable!, args, { stdio: "inherit" })
   yield* Effect.retry(
     Effect.tryPromise(() => fetch(`http://${listen}/api/health/live`)),
     { schedule: Schedule.spaced("100 millis"), times: 50 }

@@ -2,8 +2,9 @@ import { it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
-import { skipOrFail } from "../../../node/test/missingProgram.ts"
-import * as NatsCluster from "../NatsCluster.ts"
+import { skipOrFail } from "../../../harness/missingProgram.ts"
+import * as NatsCluster from "../../../harness/nats/NatsCluster.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
 
 /** A test with three servers of its own. Outside CI, it is skipped if none is installed. */
 export const withCluster = (
@@ -12,7 +13,7 @@ export const withCluster = (
 ) =>
   it.live(name, (context) => {
     if (NatsCluster.installed === undefined) skipOrFail(context, NatsCluster.notInstalled)
-    return Effect.flatMap(NatsCluster.tempFolder, NatsCluster.start).pipe(
+    return Effect.flatMap(newFolder, NatsCluster.start).pipe(
       Effect.flatMap(Effect.fnUntraced(test)),
       Effect.scoped,
       Effect.provide(Logger.layer([]))

@@ -8,11 +8,11 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import { MemoryNetwork } from "../../../core/src/transport/MemoryTransport.ts"
-import { address, NodeOverrides } from "../../../core/test/cloud/cloud.ts"
-import { makeNetwork } from "../../../core/test/cloud/network.ts"
-import * as Network from "../../../node/test/torture/relay/Network.ts"
+import { address, NodeOverrides } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
+import * as Network from "../../../harness/relay/Network.ts"
 import { JetStreamLog } from "../../src/index.ts"
-import type { NatsCluster } from "../NatsCluster.ts"
+import type { NatsCluster } from "../../../harness/nats/NatsCluster.ts"
 
 const port = 7999
 

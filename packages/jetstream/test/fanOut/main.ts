@@ -17,9 +17,10 @@ import * as Schema from "effect/Schema"
 import * as path from "node:path"
 import { parseArgs } from "node:util"
 import { answerHelp } from "../../../../scripts/help.ts"
-import * as ProgramProcess from "../../../node/test/ProgramProcess.ts"
-import * as FreePorts from "../../../node/test/torture/FreePorts.ts"
-import * as NatsCluster from "../NatsCluster.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
+import * as FreePorts from "../../../harness/FreePorts.ts"
+import * as NatsCluster from "../../../harness/nats/NatsCluster.ts"
 import type { Sample } from "./node.ts"
 
 answerHelp()
@@ -110,7 +111,7 @@ const runLoad = Effect.fnUntraced(function* (
 
 const measure = Effect.fnUntraced(function* (engine: typeof Engine.Type) {
   yield* Console.log(`${engine}: starting ${flags.nodes} nodes`)
-  const folder = yield* NatsCluster.tempFolder
+  const folder = yield* newFolder
   const servers = engine === "jetstream" ? (yield* NatsCluster.start(folder)).url : undefined
   const addresses = (yield* FreePorts.find(flags.nodes)).toSorted()
   const seeds = addresses.slice(0, 3)

@@ -3,8 +3,9 @@ import { ClusterId } from "@distri/core/log/ReplicatedLog"
 import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import * as childProcess from "node:child_process"
 import { fileURLToPath } from "node:url"
+import { hasEnded, type Launched, withChannel } from "../../../harness/launch.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 
 export const cluster = ClusterId.make("laws")
 
@@ -34,31 +35,12 @@ export interface LogProcess {
 
 const program = fileURLToPath(new URL("logNode.ts", import.meta.url))
 
-/** It is killed when the scope closes. */
-export const start: Effect.Effect<LogProcess, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.sync(() => make(childProcess.fork(program, { execArgv: [] }))),
-  ({ kill }) => kill
-)
-
-const make = (child: childProcess.ChildProcess): LogProcess => {
-  const hasEnded = () => child.exitCode !== null || child.signalCode !== null
-
-  const ended = Effect.callback<void>((resume) => {
-    const tell = () => resume(Effect.void)
-    if (hasEnded()) return tell()
-    child.once("exit", tell)
-    return Effect.sync(() => child.off("exit", tell))
-  })
-  const done = Effect.callback<void>((resume) => {
-    const tell = () => resume(Effect.void)
-    child.once("message", tell)
-    return Effect.sync(() => child.off("message", tell))
-  })
+const make = ({ child, nextMessage, stop }: Launched): LogProcess => {
   const order = (order: Order) =>
     Effect.suspend(() => {
       // The process may exit first.
       if (child.connected) child.send(order, () => {})
-      return Effect.raceFirst(Effect.as(done, true), Effect.as(ended, false))
+      return Effect.isSuccess(Effect.tryPromise(nextMessage))
     })
 
   const mustDo = (wanted: Order) =>
@@ -70,10 +52,13 @@ const make = (child: childProcess.ChildProcess): LogProcess => {
     listen: mustDo,
     begin: mustDo("begin"),
     close: Effect.asVoid(order("close")),
-    kill: Effect.suspend(() => {
-      child.kill("SIGKILL")
-      return ended
-    }),
-    hasEnded
+    kill: Effect.asVoid(Effect.promise(stop)),
+    hasEnded: () => hasEnded(child)
   }
 }
+
+/** It is killed when the scope closes. */
+export const start: Effect.Effect<LogProcess, never, Scope.Scope> = Effect.map(
+  ProgramProcess.startCommand(process.execPath, [program], { stdio: withChannel }),
+  make
+)

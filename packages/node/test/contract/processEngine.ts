@@ -11,16 +11,15 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
-import * as fs from "node:fs"
-import * as os from "node:os"
 import * as path from "node:path"
+import { newFolder } from "../../../harness/newFolder.ts"
 import type {
   Engine,
   Limits,
   Subject
 } from "../../../simulation/src/contract/ReplicatedLogContract.ts"
 import * as TcpTransport from "../../src/TcpTransport.ts"
-import * as FreePorts from "../torture/FreePorts.ts"
+import * as FreePorts from "../../../harness/FreePorts.ts"
 import { Standing } from "./LogAccess.ts"
 import * as LogProcess from "./LogProcess.ts"
 import * as RemoteLog from "./remoteLog.ts"
@@ -93,11 +92,6 @@ const newPlaces = Effect.fnUntraced(function* (durability: Durability, limits: L
     ...(folder !== undefined && { data: path.join(folder, `${at}`) })
   }))
 })
-
-const newFolder = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-"))),
-  (made) => Effect.sync(() => fs.rmSync(made, { recursive: true }))
-)
 
 /** The log at the leader and at another node, until the scope closes. */
 const start = Effect.fnUntraced(function* (

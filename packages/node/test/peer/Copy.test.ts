@@ -4,7 +4,7 @@ import { Address } from "@distri/core/transport/Address"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { NodePeer } from "../../src/index.ts"
-import { startCloud } from "./cloud.ts"
+import { startCloud } from "../../../harness/peer/cloud.ts"
 
 it.live("[PE17] a node warns once if two devices answer for one peer, and not of a retry", () => {
   const lines: Array<string> = []

@@ -4,9 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as fs from "node:fs"
 import * as path from "node:path"
+import { newFolder } from "../../../harness/newFolder.ts"
 import * as CloudKeys from "../../src/internal/cloudKeys.ts"
 import { Invite, NodePeer } from "../../src/index.ts"
-import { cloudKeyOf, newFolder, newSecret, startCloud, tagOf } from "./cloud.ts"
+import { cloudKeyOf, newSecret, startCloud, tagOf } from "../../../harness/peer/cloud.ts"
 
 it.live("[PE14] an invite enrols one key, which may repeat its enrolment", () =>
   Effect.gen(function* () {

@@ -2,7 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
-import { newFolder, startCloud } from "./cloud.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
+import { startCloud } from "../../../harness/peer/cloud.ts"
 
 it.live(
   "the keys, resources and grants that the first release of peers stored still give their views",

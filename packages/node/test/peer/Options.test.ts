@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { defaultPeerLimits, Peer, PeerLimits } from "@distri/core"
 import { currentPeerLimits } from "@distri/core/peer/PeerLimits"
 import * as Effect from "effect/Effect"
-import { assertRefuses } from "../../../core/test/optionTables.ts"
+import { assertRefuses } from "../../../harness/optionTables.ts"
 import { Invite, NodePeer } from "../../src/index.ts"
 
 it.effect("[OP1] a peer refuses a mistake in its options", () =>

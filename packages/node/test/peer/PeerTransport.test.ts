@@ -22,7 +22,7 @@ import * as Credentials from "../../src/internal/credentials.ts"
 import * as PeerTransport from "../../src/internal/peerTransport.ts"
 import { KeyFile, TcpTransport } from "../../src/index.ts"
 import { rawNetworkBy } from "../rawNetwork.ts"
-import { cloudKeyOf, newSecret, tagOf } from "./cloud.ts"
+import { cloudKeyOf, newSecret, tagOf } from "../../../harness/peer/cloud.ts"
 
 const secret = newSecret()
 const credentialsOf = (name: string, of = secret) =>

@@ -14,7 +14,7 @@ import * as path from "node:path"
 import { unseal } from "../../../core/src/peer/internal/bytes.ts"
 import * as CloudKeys from "../../src/internal/cloudKeys.ts"
 import * as PeerFile from "../../src/internal/peerFile.ts"
-import { startCloud, tagOf } from "./cloud.ts"
+import { startCloud, tagOf } from "../../../harness/peer/cloud.ts"
 
 const large = { name: "large", bytes: randomBytes(Envelope.contentMaxBytes) }
 

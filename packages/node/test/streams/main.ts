@@ -10,8 +10,8 @@ import { Console, Effect, Stream } from "effect"
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { DistriNode } from "../../src/index.ts"
-import * as ProgramProcess from "../ProgramProcess.ts"
-import * as FreePorts from "../torture/FreePorts.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
+import * as FreePorts from "../../../harness/FreePorts.ts"
 import { Items, Seen, Swallow } from "./services.ts"
 
 const to = Number(process.argv[2] ?? 1_000_000)

@@ -1,11 +1,11 @@
 /** What a node runs on: its place in the network, its disk, and its clock. */
 import * as Effect from "effect/Effect"
 import * as path from "node:path"
-import * as NatsCluster from "../../../jetstream/test/NatsCluster.ts"
+import * as NatsCluster from "../../../harness/nats/NatsCluster.ts"
 import type { Member } from "./Cloud.ts"
-import * as FreePorts from "./FreePorts.ts"
+import * as FreePorts from "../../../harness/FreePorts.ts"
 import * as PostgresServers from "./PostgresServers.ts"
-import * as Network from "./relay/Network.ts"
+import * as Network from "../../../harness/relay/Network.ts"
 import * as Volume from "./Volume.ts"
 import * as WallClock from "./WallClock.ts"
 

@@ -3,8 +3,8 @@ import type { Address } from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { fileURLToPath } from "node:url"
-import * as ProgramProcess from "../ProgramProcess.ts"
-import { formatRoutes, type Routes } from "./relay/RelayedTransport.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
+import { formatRoutes, type Routes } from "../../../harness/relay/RelayedTransport.ts"
 
 export interface Place {
   readonly address: Address

@@ -4,8 +4,8 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as path from "node:path"
-import * as Postgres from "../../../postgres/test/Postgres.ts"
-import * as Proxy from "../../../postgres/test/Proxy.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
+import * as Proxy from "../../../harness/postgres/Proxy.ts"
 
 export type Standby = "synchronous" | "asynchronous"
 

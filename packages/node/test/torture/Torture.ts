@@ -1,7 +1,7 @@
 /**
  * Runs a cloud of real processes, injects faults, and checks the clients' histories.
  *
- * Every connection goes through a relay of this process (`relay/Network.ts`). Seed and options decide
+ * Every connection goes through a relay of this process (`harness/relay`). Seed and options decide
  * which faults are drawn, not what comes of them: real time is not repeatable.
  */
 import { Client } from "@distri/core/client/Client"
@@ -23,7 +23,7 @@ import * as Judge from "./judge/Judge.ts"
 import * as LossyFailover from "./LossyFailover.ts"
 import * as Machines from "./Machines.ts"
 import type { Standby } from "./PostgresServers.ts"
-import * as Network from "./relay/Network.ts"
+import * as Network from "../../../harness/relay/Network.ts"
 import type { Report } from "./Report.ts"
 import { Vitals } from "./Vitals.ts"
 import * as Auditor from "./workload/Auditor.ts"

@@ -12,7 +12,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import { parseArgs } from "node:util"
 import * as DistriNode from "../../src/DistriNode.ts"
-import * as RelayedTransport from "./relay/RelayedTransport.ts"
+import * as RelayedTransport from "../../../harness/relay/RelayedTransport.ts"
 import * as Increment from "./workload/Increment.ts"
 
 const { values } = parseArgs({

@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as path from "node:path"
-import * as ProgramProcess from "../ProgramProcess.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 import * as Release from "./Release.ts"
 import type { Tally } from "./Tally.ts"
 

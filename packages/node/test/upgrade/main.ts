@@ -2,7 +2,7 @@
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
-import { complain, parsed, wholeOf } from "../../../simulation/test/simulate/commandLine.ts"
+import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 import * as Report from "./Report.ts"
 import * as Upgrade from "./Upgrade.ts"
 

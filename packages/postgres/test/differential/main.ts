@@ -1,9 +1,9 @@
 /** Compares the PostgreSQL engine with the embedded store: `pnpm check-postgres`. */
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
-import { runCheck, say, whole } from "../../../node/test/verdict.ts"
-import { complain, parsed, wholeOf } from "../../../simulation/test/simulate/commandLine.ts"
-import * as Postgres from "../Postgres.ts"
+import { runCheck, say, whole } from "../../../harness/verdict.ts"
+import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import { roundOfFunctions } from "./functions.ts"
 import { round } from "./round.ts"
 import { Tally } from "./Twins.ts"

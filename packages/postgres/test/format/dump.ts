@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { execFile } from "node:child_process"
 import * as path from "node:path"
 import { promisify } from "node:util"
-import * as Postgres from "../Postgres.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
 
 const run = (program: string, ...args: ReadonlyArray<string>) =>
   Effect.promise(

@@ -3,12 +3,13 @@ import { Client, Collection } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Fiber, Layer, Schema, Stream } from "effect"
 import assert from "node:assert/strict"
-import { execFile, fork } from "node:child_process"
-import { once } from "node:events"
+import { execFile } from "node:child_process"
 import { statSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs, promisify } from "node:util"
-import * as Postgres from "../Postgres.ts"
+import { withChannel } from "../../../harness/launch.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 import type { Heap } from "./node.ts"
 
 const usage = `Two nodes with a heap of 256 MiB each, on a PostgreSQL server of their own. A client fills a collection,
@@ -55,19 +56,14 @@ const smallHeap = "--max-old-space-size=256"
 /** The buffers of a node are bounded by fractions of its heap, and fill up at the start. */
 const aliveMaxMiB = 128
 
-const startNode = (url: string) =>
-  Effect.acquireRelease(
-    Effect.promise(async () => {
-      const execArgv = [smallHeap, "--expose-gc"]
-      const child = fork(join(import.meta.dirname, "node.ts"), [url], { execArgv })
-      const died = once(child, "exit").then(() => Promise.reject(new Error("a node has ended")))
-      const reply = () => Promise.race([once(child, "message"), died])
-      await reply()
-      const heap = Effect.promise(async () => (child.send("heap"), (await reply())[0] as Heap))
-      return { child, heap }
-    }),
-    ({ child }) => Effect.sync(() => child.kill("SIGKILL"))
-  )
+const startNode = Effect.fnUntraced(function* (url: string) {
+  const args = [smallHeap, "--expose-gc", join(import.meta.dirname, "node.ts"), url]
+  const { child, nextMessage } = yield* ProgramProcess.startCommand(process.execPath, args, {
+    stdio: withChannel
+  })
+  yield* Effect.promise(nextMessage)
+  return { heap: Effect.promise(() => (child.send("heap"), nextMessage() as Promise<Heap>)) }
+})
 
 /** Prints the rate of a step and the heap of the nodes. */
 const makeStep =

@@ -1,13 +1,13 @@
 /** Runs the examples on PostgreSQL, as processes and with the flags that their users have. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { execFile, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFile } from "node:child_process"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import type { Postgres } from "../Postgres.ts"
-import { withSharedServer } from "../sharedServer.ts"
+import type { Postgres } from "../../../harness/postgres/Postgres.ts"
+import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 
 const test = withSharedServer()
 const cwd = join(import.meta.dirname, "../../../..")
@@ -37,16 +37,9 @@ const countOf = Effect.fnUntraced(function* (
 
 test("examples/hello answers its client", function* ({ url }) {
   const args = ["examples/hello/postgres.ts", url, "127.0.0.1:0"]
-  const node = spawn(process.execPath, args, { cwd, stdio: ["ignore", "pipe", "inherit"] })
-  const closed = once(node, "close")
-  yield* Effect.addFinalizer(() => Effect.promise(() => (node.kill(), closed)))
-  const address = yield* Effect.callback<string>((resume) => {
-    node.stdout.on("data", (text) => {
-      const ready = /ready on (\S+)/.exec(String(text))
-      if (ready) resume(Effect.succeed(ready[1]!))
-    })
-    void closed.then(() => resume(Effect.die(new Error("the node did not start"))))
-  })
+  const options = { cwd, stopSignal: "SIGTERM" } as const
+  const { printed } = yield* ProgramProcess.startCommand(process.execPath, args, options)
+  const address = (yield* Effect.promise(() => printed(/ready on (\S+)\s/)))[1]!
   assert.include(yield* run(["examples/hello/client.ts", address]), "HELLO")
 })
 

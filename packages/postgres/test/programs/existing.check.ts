@@ -6,10 +6,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { SettleMs } from "../../../core/test/functions/liveCloud.ts"
-import { runner } from "../../../core/test/simulated.ts"
-import { startCloud } from "../../../node/test/peer/cloud.ts"
+import { runner } from "../../../harness/simulated.ts"
+import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
-import { withSharedServer } from "../sharedServer.ts"
+import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { alone, files, skipped } from "./selection.ts"
 
 const Cloud = Context.Reference("test/Cloud", {

@@ -10,11 +10,11 @@ import { Jobs, Replies, Requests } from "../../../cluster/src/internal/collectio
 import * as Deletion from "../../../cluster/src/internal/deletion.ts"
 import { hashOf } from "../../../cluster/src/internal/envelopes.ts"
 import { Flow, nap, Notes, step, written } from "../../../cluster/test/runners.ts"
-import { SeededRandom } from "../../../core/test/seededRandom.ts"
+import { SeededRandom } from "../../../harness/seededRandom.ts"
 import { items, many } from "../../../core/test/functions/mutations.ts"
 import { Numbers, range } from "../../../core/test/functions/topics.ts"
-import type { Postgres } from "../Postgres.ts"
-import { withSharedServer } from "../sharedServer.ts"
+import type { Postgres } from "../../../harness/postgres/Postgres.ts"
+import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { inShop, type Shop, until } from "../shop.ts"
 
 const test = withSharedServer({ shared_preload_libraries: "pg_stat_statements" })

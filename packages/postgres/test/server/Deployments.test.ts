@@ -5,12 +5,12 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Redacted from "effect/Redacted"
 import * as Prometheus from "@distri/core/Prometheus"
-import { execFileSync, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import { commands } from "../../../cli/test/inProcess.ts"
-import * as FreePorts from "../../../node/test/torture/FreePorts.ts"
-import * as Postgres from "../Postgres.ts"
+import * as FreePorts from "../../../harness/FreePorts.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
+import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 import {
   connect,
   open,
@@ -113,10 +113,8 @@ default_pool_size = 3
 server_round_robin = 1`
   fs.writeFileSync(`${folder}/pgbouncer.ini`, settings)
   fs.writeFileSync(`${folder}/users.txt`, '"distri" "s3cret"\n')
-  const child = spawn(pgbouncer, [`${folder}/pgbouncer.ini`], { uid, gid, stdio: "ignore" })
-  yield* Effect.addFinalizer(() =>
-    Effect.promise(async () => child.kill("SIGKILL") && once(child, "exit"))
-  )
+  const options = { uid, gid, stdio: "ignore" } as const
+  yield* ProgramProcess.startCommand(pgbouncer, [`${folder}/pgbouncer.ini`], options)
   return `postgres://distri:s3cret@${own}/postgres`
 })
 

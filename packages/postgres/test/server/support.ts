@@ -15,10 +15,10 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import { once } from "node:events"
 import * as Net from "node:net"
-import { skipOrFail } from "../../../node/test/missingProgram.ts"
+import { skipOrFail } from "../../../harness/missingProgram.ts"
 import { PostgresEngine, type PostgresOptions } from "../../src/index.ts"
 import * as Server from "../../src/internal/server.ts"
-import * as Postgres from "../Postgres.ts"
+import * as Postgres from "../../../harness/postgres/Postgres.ts"
 
 export class Notes extends Collection.make("notes", {
   document: Schema.Struct({ _id: Schema.String })

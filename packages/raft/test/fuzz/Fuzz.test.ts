@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Schedule } from "./Schedule.ts"
-import type { BugName } from "../../../simulation/test/mutants/bugs.ts"
-import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
+import type { BugName } from "../../../harness/mutants/bugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 // SEED=7 repeats one run, RUNS=100000 searches longer.
 const seeds =

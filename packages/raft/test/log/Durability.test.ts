@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { InvariantViolation } from "../../src/invariant.ts"
 import { Log } from "../../src/log/Log.ts"
 import { entries, logOf, snapshot } from "./entries.ts"
-import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const fresh = snapshot(0, 0)
 

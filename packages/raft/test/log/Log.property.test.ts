@@ -4,7 +4,7 @@ import { entryBytes } from "../../src/Entry.ts"
 import type { Log } from "../../src/log/Log.ts"
 import { LogModel } from "./LogModel.ts"
 import { common } from "./Plain.ts"
-import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const numRuns = Number(process.env["RUNS"] ?? 200)
 

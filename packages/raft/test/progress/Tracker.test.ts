@@ -9,7 +9,7 @@ import {
 import { Tracker } from "../../src/progress/Tracker.ts"
 import * as Joint from "../../src/quorum/Joint.ts"
 import { matches, runs, voters } from "../quorum/quorums.ts"
-import { withBugs } from "../../../simulation/test/mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const limits = { inflightMax: 4, inflightMaxBytes: 100 }
 

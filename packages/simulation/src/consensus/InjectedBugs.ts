@@ -1,4 +1,4 @@
-/** Keeps the names of a released subpath. The bugs are patches of the source, in `test/mutants`. */
+/** Keeps the names of a released subpath. The bugs are patches of the source, in `harness/mutants`. */
 import type { InjectedBugs } from "@distri/raft/RaftConfig"
 
 export type { InjectedBugs, InjectedBugs as IoBugs }

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
 import { bankOptions } from "./bank.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const run = {
   seed: 1,

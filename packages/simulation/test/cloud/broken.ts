@@ -1,6 +1,6 @@
 import * as Effect from "effect/Effect"
-import type { BugName } from "../mutants/bugs.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import type { BugName } from "../../../harness/mutants/bugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 /** The function `cloudOptions`, for nodes that have this bug. */
 export const cloudOptionsWith = (bug: BugName) =>

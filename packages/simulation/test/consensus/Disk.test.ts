@@ -5,7 +5,7 @@ import { joining } from "@distri/raft/Restored"
 import * as fc from "fast-check"
 import { Disk } from "../../src/consensus/Disk.ts"
 import { emptySnapshotData } from "../../src/consensus/StateMachine.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const empty = joining
 const disk = (Build = Disk) => new Build(empty, emptySnapshotData(0))

@@ -11,7 +11,7 @@ import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { swarm } from "../../src/consensus/Schedule.ts"
 import { faultsOf, run, runAndCheckDeterminism } from "../../src/consensus/Simulation.ts"
 import { addStats, describeStats, noStats, type Totals } from "../simulate/stats.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 type Pin = readonly [seed: number, nodes: RunOptions["nodes"]]
 

@@ -5,8 +5,8 @@
 import type { Report, RunOptions } from "../../src/consensus/Report.ts"
 import { duels, isolations, type Schedule, swarm } from "../../src/consensus/Schedule.ts"
 import { allInvariants } from "../../src/consensus/Simulation.ts"
-import { raftBugs, shellBugs } from "../mutants/bugs.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { raftBugs, shellBugs } from "../../../harness/mutants/bugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 /** The bugs that `simulate raft` can have. */
 export const rigBugs = { ...raftBugs, ...shellBugs }

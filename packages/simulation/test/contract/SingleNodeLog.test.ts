@@ -1,6 +1,6 @@
 import { describe, it } from "@effect/vitest"
 import { ClusterId, ReplicatedLog } from "@distri/core/log/ReplicatedLog"
-import * as SingleNodeLog from "../../../core/test/log/SingleNodeLog.ts"
+import * as SingleNodeLog from "../../../harness/log/SingleNodeLog.ts"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"

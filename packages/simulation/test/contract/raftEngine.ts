@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
-import { leaderOf, makeNetwork, type Running } from "../../../core/test/log/raftNodes.ts"
+import { leaderOf, makeNetwork, type Running } from "../../../harness/log/raftNodes.ts"
 import type { Engine, Limits, Subject } from "../../src/contract/ReplicatedLogContract.ts"
 
 type Storage = Layer.Layer<LogStorage, never, SecureRandom.SecureRandom>

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { diskStorageContract, opener } from "../../../core/test/log/storage/DiskStorageContract.ts"
+import { diskStorageContract, opener } from "../../../harness/log/DiskStorageContract.ts"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 

@@ -6,7 +6,7 @@ import type { Entry } from "@distri/raft/Entry"
 import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import { batch } from "../../../core/test/log/storage/batches.ts"
+import { batch } from "../../../harness/log/batches.ts"
 import type { Random } from "../../src/random/Random.ts"
 
 /** Undefined if the storage belongs to no log yet. */

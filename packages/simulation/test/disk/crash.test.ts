@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { search } from "./crashSearch.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 it.effect(
   "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point",

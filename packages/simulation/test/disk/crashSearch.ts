@@ -12,14 +12,9 @@ import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { Storage } from "../../../core/test/log/storage/batches.ts"
-import { batch, metaOf } from "../../../core/test/log/storage/batches.ts"
-import {
-  content,
-  contentBytes,
-  logId,
-  readAll
-} from "../../../core/test/log/storage/LogStorageContract.ts"
+import type { Storage } from "../../../harness/log/batches.ts"
+import { batch, metaOf } from "../../../harness/log/batches.ts"
+import { content, contentBytes, logId, readAll } from "../../../harness/log/LogStorageContract.ts"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"

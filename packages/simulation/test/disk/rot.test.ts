@@ -11,12 +11,12 @@ import {
   foundedBy,
   hardState,
   metaOf
-} from "../../../core/test/log/storage/batches.ts"
-import { content, logId, readAll } from "../../../core/test/log/storage/LogStorageContract.ts"
+} from "../../../harness/log/batches.ts"
+import { content, logId, readAll } from "../../../harness/log/LogStorageContract.ts"
 import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
-import { withBugs } from "../mutants/withBugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
 const open = (image: DiskImage, build = DiskStorage) =>
   build

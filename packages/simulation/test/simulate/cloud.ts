@@ -15,7 +15,7 @@ import { withLastingFault } from "../cloud/lastingFault.ts"
 import { withLiveness } from "../cloud/liveness.ts"
 import { peerOptions } from "../peer/search.ts"
 import { help, parse, runsOf } from "./cloudOptions.ts"
-import { wholeOf } from "./commandLine.ts"
+import { wholeOf } from "../../../harness/commandLine.ts"
 import { print, progress } from "./progress.ts"
 import { search } from "./search.ts"
 

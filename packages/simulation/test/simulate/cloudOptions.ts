@@ -13,8 +13,8 @@ import {
 } from "../cloud/cloud.ts"
 import { amidFailuresWithinMs, progressWithinMs } from "../cloud/liveness.ts"
 import { drawProfile } from "../cloud/profile.ts"
-import { nodeBugs, raftBugs } from "../mutants/bugs.ts"
-import { complain, parsed, wholeOf } from "./commandLine.ts"
+import { nodeBugs, raftBugs } from "../../../harness/mutants/bugs.ts"
+import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 
 const breakNames = Object.keys({ ...nodeBugs, ...raftBugs })
 

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
 import { eventsOptions } from "../cloud/events.ts"
-import { parsed, wholeOf } from "./commandLine.ts"
+import { parsed, wholeOf } from "../../../harness/commandLine.ts"
 import { print, progress } from "./progress.ts"
 import { search } from "./search.ts"
 

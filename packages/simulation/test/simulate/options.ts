@@ -6,7 +6,7 @@ import { validateFault, nodeNames } from "../../src/consensus/validateFault.ts"
 import type { RunOptions } from "../../src/consensus/Report.ts"
 import { isSchedule, schedules } from "../../src/consensus/Schedule.ts"
 import { isSwitch, rigBugs } from "../consensus/builds.ts"
-import { complain, parsed, wholeOf } from "./commandLine.ts"
+import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 
 export const help = `Runs raft on a simulated network, disk and clock, and checks all rules after every event.
 

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { Unavailable } from "../../../src/log/ReplicatedLog.ts"
 import * as MemoryStorage from "../../../src/log/storage/MemoryStorage.ts"
-import { content, readAll, storageContract } from "./LogStorageContract.ts"
+import { content, readAll, storageContract } from "../../../../harness/log/LogStorageContract.ts"
 
 const open = (options?: MemoryStorage.Options) =>
   MemoryStorage.make(options).pipe(Effect.provide(SecureRandom.layerWebCrypto))

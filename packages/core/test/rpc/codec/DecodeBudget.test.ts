@@ -13,8 +13,8 @@ import { hold, Lease, make, OwnBudget } from "../../../src/rpc/codec/DecodeBudge
 import { Load } from "../../../src/rpc/Load.ts"
 import * as Service from "../../../src/rpc/Service.ts"
 import * as MemoryTransport from "../../../src/transport/MemoryTransport.ts"
-import { SeededRandom } from "../../seededRandom.ts"
-import { simulated } from "../../simulated.ts"
+import { SeededRandom } from "../../../../harness/seededRandom.ts"
+import { simulated } from "../../../../harness/simulated.ts"
 
 const Rows = Schema.Array(Schema.Struct({ n: Schema.optionalKey(Schema.Int) }))
 const DatedRows = Schema.Array(Schema.Struct({ at: Schema.optionalKey(Schema.Date) }))

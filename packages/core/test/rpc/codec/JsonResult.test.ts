@@ -4,8 +4,8 @@ import { DateTime, Effect, Layer, Logger, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { CloudNode, Service } from "../../../src/index.ts"
 import { callOptionsOf, JsonResult } from "../../../src/rpc/codec/JsonResult.ts"
-import { address, Base, startClient } from "../../cloud/cloud.ts"
-import { simulated } from "../../simulated.ts"
+import { address, Base, startClient } from "../../../../harness/cloud.ts"
+import { simulated } from "../../../../harness/simulated.ts"
 
 class Gone extends Schema.TaggedError<Gone>()("Gone", {}) {}
 const epoch = DateTime.toDateUtc(DateTime.makeUnsafe(0))

@@ -1,11 +1,11 @@
 /** The interface of an injectable fault. */
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { NatsCluster } from "../../../../jetstream/test/NatsCluster.ts"
+import type { NatsCluster } from "../../../../harness/nats/NatsCluster.ts"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Cloud } from "../Cloud.ts"
 import type { PostgresServers } from "../PostgresServers.ts"
-import type { Network } from "../relay/Network.ts"
+import type { Network } from "../../../../harness/relay/Network.ts"
 import type { Volume } from "../Volume.ts"
 import type { WallClock } from "../WallClock.ts"
 

@@ -1,7 +1,7 @@
 /** Faults of the servers that keep the log of a cloud on JetStream. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import type { NatsCluster } from "../../../../jetstream/test/NatsCluster.ts"
+import type { NatsCluster } from "../../../../harness/nats/NatsCluster.ts"
 import { type Fault, list, seconds } from "./Fault.ts"
 
 type Server = NatsCluster["servers"][number]

@@ -1,7 +1,7 @@
 /** Connections that are cut, slow, or broken. */
 import * as Effect from "effect/Effect"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
-import { clients, type Condition } from "../relay/Network.ts"
+import { clients, type Condition } from "../../../../harness/relay/Network.ts"
 import { type Fault, list, seconds, type Victim } from "./Fault.ts"
 
 const names = ({ cloud }: Victim) => cloud.running().map(({ name }) => name)

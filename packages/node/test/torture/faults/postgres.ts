@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Semaphore from "effect/Semaphore"
-import type { Proxy } from "../../../../postgres/test/Proxy.ts"
+import type { Proxy } from "../../../../harness/postgres/Proxy.ts"
 import type { Cloud } from "../Cloud.ts"
 import type { PostgresServers } from "../PostgresServers.ts"
 import { type Drawn, type Fault, seconds } from "./Fault.ts"

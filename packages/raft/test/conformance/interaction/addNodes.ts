@@ -5,7 +5,7 @@ import { joining, type Restored } from "../../../src/Restored.ts"
 import { bare, type Directive, isSet, valueOf, valuesOf, wholeNumber } from "../Directive.ts"
 import type { Environment } from "./Environment.ts"
 import { type NodeOptions, TracedNode } from "./TracedNode.ts"
-import { withBugs } from "../../../../simulation/test/mutants/withBugs.ts"
+import { withBugs } from "../../../../harness/mutants/withBugs.ts"
 
 const unguarded = await withBugs(["changeWhilePending"], () => import("./TracedNode.ts"))
 

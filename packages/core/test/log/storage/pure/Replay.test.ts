@@ -12,7 +12,7 @@ import {
   writeBatches
 } from "../../../../src/log/storage/pure/RecordBody.ts"
 import { Replay } from "../../../../src/log/storage/pure/Replay.ts"
-import { appending, batch, entry, hardState } from "../batches.ts"
+import { appending, batch, entry, hardState } from "../../../../../harness/log/batches.ts"
 
 const { hardState: first, snapshot } = bootstrapState(withVoters(["n1/x", "n2/y"]))
 const head = { log: "the-log", hardState: first, snapshot, previousSnapshot: "", lastIndex: 1 }

@@ -2,9 +2,9 @@
 import { describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type { Test } from "../../../simulation/src/contract/transport/harness.ts"
-import { type RawNetwork, tests } from "../../../simulation/src/contract/TransportContract.ts"
-import type { Transport } from "../../src/transport/Transport.ts"
+import type { Test } from "../simulation/src/contract/transport/harness.ts"
+import { type RawNetwork, tests } from "../simulation/src/contract/TransportContract.ts"
+import type { Transport } from "../core/src/transport/Transport.ts"
 
 export const transportContract = (
   name: string,

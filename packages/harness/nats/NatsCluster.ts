@@ -2,15 +2,16 @@
 import type { Address } from "@distri/core/transport/Address"
 import { jetstreamManager } from "@nats-io/jetstream"
 import * as Effect from "effect/Effect"
-import { type ChildProcess, spawn, spawnSync } from "node:child_process"
-import { once } from "node:events"
+import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
 import * as path from "node:path"
-import * as FreePorts from "../../node/test/torture/FreePorts.ts"
-import * as Network from "../../node/test/torture/relay/Network.ts"
-import * as Connection from "../src/internal/connection.ts"
-import { isSupportedVersion, resolve } from "../src/internal/settings.ts"
+import * as FreePorts from "../FreePorts.ts"
+import { launch, type Launched } from "../launch.ts"
+import { newFolder } from "../newFolder.ts"
+import * as Network from "../relay/Network.ts"
+import * as Connection from "../../jetstream/src/internal/connection.ts"
+import { isSupportedVersion, resolve } from "../../jetstream/src/internal/settings.ts"
 
 export const installed = ["nats-server", path.join(os.homedir(), "go/bin/nats-server")]
   .map((command) => ({
@@ -22,35 +23,21 @@ export const installed = ["nats-server", path.join(os.homedir(), "go/bin/nats-se
 export const notInstalled =
   "needs nats-server 2.14 or later: go install github.com/nats-io/nats-server/v2@v2.14.3"
 
-export const tempFolder = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-nats-"))),
-  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true }))
-)
-
 const startServer = Effect.fnUntraced(function* (folder: string, name: string, lines: string) {
   if (installed === undefined) return yield* Effect.die(new Error(notInstalled))
   const base = path.join(folder, name)
   fs.writeFileSync(`${base}.conf`, `server_name: ${name}\nstore_dir: "${base}"\n${lines}\n`)
-  let child: ChildProcess | undefined
-  const signal = (kind: NodeJS.Signals) => Effect.sync(() => void child?.kill(kind))
-  const kill = Effect.promise(async () => {
-    if (child?.kill("SIGKILL")) await once(child, "exit")
-  })
+  let server: Launched | undefined
+  const signal = (kind: NodeJS.Signals) => Effect.sync(() => void server?.child.kill(kind))
+  const kill = Effect.promise(async () => void (await server?.stop()))
   /** Returns the address for clients. */
-  const start = Effect.callback<string>((resume) => {
-    child = spawn(installed.command, ["--config", `${base}.conf`], {
+  const start = Effect.promise(async () => {
+    server = launch(installed.command, ["--config", `${base}.conf`], {
       stdio: ["ignore", "ignore", "pipe"]
     })
     // Opened synchronously: a late write must not create the file while its folder is being removed.
-    child.stderr!.pipe(fs.createWriteStream("", { fd: fs.openSync(`${base}.log`, "a") }))
-    let output = ""
-    child.once("close", () => resume(Effect.die(new Error(`${name} did not start: ${output}`))))
-    child.stderr!.on("data", (text) => {
-      const address = /client connections on (\S+)\n/.exec(
-        (output = output.slice(-4096) + text)
-      )?.[1]
-      if (address !== undefined) resume(Effect.succeed(address))
-    })
+    server.child.stderr!.pipe(fs.createWriteStream("", { fd: fs.openSync(`${base}.log`, "a") }))
+    return (await server.printed(/client connections on (\S+)\n/))[1]!
   })
   yield* Effect.addFinalizer(() => kill)
   return { name, address: yield* start, start, kill, signal }
@@ -59,12 +46,12 @@ const startServer = Effect.fnUntraced(function* (folder: string, name: string, l
 /** One server on any free port. Returns its address. */
 export const startSingle = Effect.fnUntraced(function* (settings = "max_payload: 2MB") {
   const lines = `listen: "127.0.0.1:-1"\njetstream { max_file_store: 1TB }\n${settings}`
-  return (yield* startServer(yield* tempFolder, "nats", lines)).address
+  return (yield* startServer(yield* newFolder, "nats", lines)).address
 })
 
 /** One server whose files a test can save, and later put back, as a restore from a backup would. */
 export const startRestorable = Effect.gen(function* () {
-  const folder = yield* tempFolder
+  const folder = yield* newFolder
   const [listen] = yield* FreePorts.find(1)
   const lines = `listen: "${listen}"\njetstream { max_file_store: 1TB }\nmax_payload: 2MB`
   const { address, kill, signal, start } = yield* startServer(folder, "nats", lines)

@@ -10,7 +10,7 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_pr
 import { once } from "node:events"
 import * as fs from "node:fs"
 import { text } from "node:stream/consumers"
-import { skipOrFail } from "../../../node/test/missingProgram.ts"
+import { skipOrFail } from "./missingProgram.ts"
 
 const ip = (...args: ReadonlyArray<string>) => execFileSync("ip", args, { stdio: "pipe" })
 

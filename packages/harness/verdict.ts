@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
-import * as DistriNode from "../src/DistriNode.ts"
+import * as DistriNode from "../node/src/DistriNode.ts"
 
 export const say = (line: string): Effect.Effect<void> =>
   Effect.suspend(() => Console.log(`${process.uptime().toFixed(1).padStart(7)} s  ${line}`))

@@ -1,16 +1,19 @@
 /**
- * Finds free loopback ports below the ephemeral range, so that an outgoing connection cannot take the port
- * of a restarting server. Concurrent calls may return the same port.
+ * Finds free loopback ports below the ephemeral range. Otherwise an outgoing connection could take the port
+ * of a restarting server. Without Effect, because the benchmarks measure the memory of processes that load it.
+ *
+ * **Gotcha**: a port was free a moment ago. Only chance keeps tests that run side by side apart.
  */
 import { createServer } from "node:net"
 
-const portMin = 12_000
-const portMax = 32_000
+/** Above the ports that the folders in releases/ were written with. */
+const low = 18_000
+const high = 32_000
 
 export const freePorts = async (count: number): Promise<ReadonlyArray<number>> => {
   const ports = new Set<number>()
   while (ports.size < count) {
-    const port = portMin + Math.floor(Math.random() * (portMax - portMin))
+    const port = low + Math.floor(Math.random() * (high - low))
     if (await isFree(port)) ports.add(port)
   }
   return [...ports]

@@ -13,7 +13,7 @@ import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { invariant } from "../../src/invariant.ts"
+import { invariant } from "../../core/src/invariant.ts"
 import {
   type ClusterId,
   Compacted,
@@ -27,9 +27,9 @@ import {
   type SnapshotRef,
   TooLarge,
   Unavailable
-} from "../../src/log/ReplicatedLog.ts"
-import { chunksFrom } from "../../src/log/storage/MemoryStorage.ts"
-import { Overloaded } from "../../src/rpc/RpcError.ts"
+} from "../../core/src/log/ReplicatedLog.ts"
+import { chunksFrom } from "../../core/src/log/storage/MemoryStorage.ts"
+import { Overloaded } from "../../core/src/rpc/RpcError.ts"
 
 /**
  * @category configuration

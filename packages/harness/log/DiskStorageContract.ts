@@ -4,15 +4,15 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
-import { encodeIdentity } from "../../../src/log/storage/pure/Identity.ts"
-import { writeMarker, magicNumbers } from "../../../src/log/storage/pure/FormatMarker.ts"
-import { Disk } from "../../../src/log/storage/Disk.ts"
-import * as DiskStorage from "../../../src/log/storage/DiskStorage.ts"
+import { encodeIdentity } from "../../core/src/log/storage/pure/Identity.ts"
+import { writeMarker, magicNumbers } from "../../core/src/log/storage/pure/FormatMarker.ts"
+import { Disk } from "../../core/src/log/storage/Disk.ts"
+import * as DiskStorage from "../../core/src/log/storage/DiskStorage.ts"
 import {
   ForeignFolder,
   LogDamaged,
   NewerFormat
-} from "../../../src/log/storage/StorageOpenError.ts"
+} from "../../core/src/log/storage/StorageOpenError.ts"
 import { appending, batch, entry, foundedBy, hardState, metaOf, type Storage } from "./batches.ts"
 import { content, logId, readAll, storageContract, takeSnapshot } from "./LogStorageContract.ts"
 

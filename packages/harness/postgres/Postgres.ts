@@ -2,13 +2,14 @@
 import * as PgConnection from "@effect/sql-pg/PgConnection"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
-import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFile, execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
 import * as path from "node:path"
 import { promisify } from "node:util"
-import * as FreePorts from "../../node/test/torture/FreePorts.ts"
+import * as FreePorts from "../FreePorts.ts"
+import { launch, type Launched } from "../launch.ts"
+import { newFolder } from "../newFolder.ts"
 
 /** Debian keeps the programs outside PATH, in one folder for each version. `POSTGRES_BIN` names another. */
 const findPrograms = (root = "/usr/lib/postgresql") => {
@@ -27,15 +28,11 @@ const idOfPostgres = (flag: string) => Number(execFileSync("id", [flag, "postgre
 const user = () =>
   process.getuid?.() === 0 ? { uid: idOfPostgres("-u"), gid: idOfPostgres("-g") } : {}
 
-const tempFolder = Effect.acquireRelease(
-  Effect.sync(() => {
-    const folder = fs.mkdtempSync(path.join(os.tmpdir(), "distri-postgres-"))
-    const { gid = -1, uid = -1 } = user()
-    fs.chownSync(folder, uid, gid)
-    return folder
-  }),
-  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
-)
+const tempFolder = Effect.map(newFolder, (folder) => {
+  const { gid = -1, uid = -1 } = user()
+  fs.chownSync(folder, uid, gid)
+  return folder
+})
 
 const runProgram = (name: string, ...args: ReadonlyArray<string>) =>
   Effect.promise(() => {
@@ -73,25 +70,21 @@ const serve = Effect.fnUntraced(function* (folder: string, settings: Settings) {
   const all = { listen_addresses: host, port, unix_socket_directories: "", max_connections: 300 }
   const flags = Object.entries({ ...all, ...settings }).map(([name, value]) => `--${name}=${value}`)
   const url = `postgres://distri@${address}/postgres`
-  let child: ChildProcess | undefined
-  let log = ""
+  const runs: Array<Launched> = []
 
-  const launch = Effect.callback<void>((resume) => {
-    child = spawn(path.join(installed!, "postgres"), ["-D", folder, ...flags], {
+  const start = Effect.promise(async () => {
+    const run = launch(path.join(installed!, "postgres"), ["-D", folder, ...flags], {
       ...user(),
       cwd: folder,
-      stdio: ["ignore", "ignore", "pipe"]
+      stdio: ["ignore", "ignore", "pipe"],
+      stopSignal: "SIGQUIT"
     })
-    child.once("close", () => resume(Effect.die(new Error(`PostgreSQL did not start: ${log}`))))
-    child.stderr!.on("data", (text) => {
-      log = log.slice(-65_536) + text
-      if (String(text).includes("is ready to accept")) resume(Effect.void)
-    })
+    runs.push(run)
+    await run.printed(/is ready to accept/)
   })
   /** An immediate shutdown: no checkpoint, so the next start recovers from the write-ahead log. */
-  const crash = Effect.promise(async () => {
-    if (child?.kill("SIGQUIT")) await once(child, "exit")
-  })
+  const crash = Effect.promise(async () => void (await runs.at(-1)?.stop()))
+  const log = () => runs.map(({ output }) => output()).join("")
   /** Runs one statement on a connection of its own. */
   const sql = (text: string, ...params: ReadonlyArray<unknown>) =>
     PgConnection.make({ url: Redacted.make(url) }).pipe(
@@ -102,6 +95,6 @@ const serve = Effect.fnUntraced(function* (folder: string, settings: Settings) {
     )
 
   yield* Effect.addFinalizer(() => crash)
-  yield* launch
-  return { address, url, folder, start: launch, crash, sql, log: () => log }
+  yield* start
+  return { address, url, folder, start, crash, sql, log }
 })

@@ -3,7 +3,7 @@ import type { TestContext } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { skipOrFail } from "../../node/test/missingProgram.ts"
+import { skipOrFail } from "./missingProgram.ts"
 
 export type { Page } from "playwright-core"
 

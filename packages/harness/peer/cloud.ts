@@ -5,20 +5,14 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { randomBytes } from "node:crypto"
-import * as fs from "node:fs"
-import { tmpdir } from "node:os"
 import * as path from "node:path"
-import { DistriNode, Invite, KeyFile, NodePeer } from "../../src/index.ts"
+import { DistriNode, Invite, KeyFile, NodePeer } from "../../node/src/index.ts"
+import { newFolder } from "../newFolder.ts"
 
 export const newSecret = () => randomBytes(32).toString("base64")
 
 export const cloudKeyOf = (secret: string) =>
   Effect.map(KeyFile.read(secret, "the test"), (key) => key as KeyFile.CloudKey)
-
-export const newFolder = Effect.acquireRelease(
-  Effect.sync(() => fs.mkdtempSync(path.join(tmpdir(), "distri-peers-"))),
-  (folder) => Effect.sync(() => fs.rmSync(folder, { recursive: true, force: true }))
-)
 
 /** The relay cuts a download of 16 MiB several times. */
 const limits = { relayBytesPerSecond: Infinity, relayBytesMax: 5_000_000 }

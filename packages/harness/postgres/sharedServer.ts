@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
-import { skipOrFail } from "../../node/test/missingProgram.ts"
+import { skipOrFail } from "../missingProgram.ts"
 import * as Postgres from "./Postgres.ts"
 
 export const withSharedServer = (settings?: Postgres.Settings) => {

@@ -10,12 +10,12 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as EffectRandom from "effect/Random"
 import type * as Scope from "effect/Scope"
-import { defaultBudget } from "../../simulation/src/kernel/Budget.ts"
-import { SimKernel } from "../../simulation/src/kernel/SimKernel.ts"
-import { SimProcess } from "../../simulation/src/kernel/SimProcess.ts"
-import { simRandom } from "../../simulation/src/kernel/simRandom.ts"
-import { withSynchronousDigest } from "../../simulation/src/kernel/synchronousDigest.ts"
-import { Random } from "../../simulation/src/random/Random.ts"
+import { defaultBudget } from "../simulation/src/kernel/Budget.ts"
+import { SimKernel } from "../simulation/src/kernel/SimKernel.ts"
+import { SimProcess } from "../simulation/src/kernel/SimProcess.ts"
+import { simRandom } from "../simulation/src/kernel/simRandom.ts"
+import { withSynchronousDigest } from "../simulation/src/kernel/synchronousDigest.ts"
+import { Random } from "../simulation/src/random/Random.ts"
 
 type Test = Effect.Effect<unknown, unknown, Scope.Scope>
 

@@ -2,7 +2,7 @@
  * Loads modules with some of `bugs.ts` in their source.
  *
  * ```ts
- * const { run } = await withBugs(["voteTwice"], () => import("../../src/consensus/Simulation.ts"))
+ * const { run } = await withBugs(["voteTwice"], () => import("../../simulation/src/consensus/Simulation.ts"))
  * ```
  *
  * A patched module, and each that imports one, is loaded a second time, under the URL `…?bugs=voteTwice`. All
@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url"
 import { type BugName, bugs } from "./bugs.ts"
 import { patched } from "./patch.ts"
 
-const packages = new URL("../../../", import.meta.url)
+const packages = new URL("../../", import.meta.url)
 
 /** The source of each module that the bugs change, by its URL. */
 export const sourcesWith = (names: ReadonlyArray<BugName>): ReadonlyMap<string, string> => {

@@ -1,5 +1,5 @@
 /** Generates input for decoders: JSON that is deep, wide or long, and valid input with a few changes. */
-import type { Random } from "../../simulation/src/random/Random.ts"
+import type { Random } from "../simulation/src/random/Random.ts"
 
 export const utf8 = (text: string) => new TextEncoder().encode(text)
 

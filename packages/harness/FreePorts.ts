@@ -1,0 +1,10 @@
+/** The ports of `ports.ts` as addresses. */
+import { Address } from "@distri/core/transport/Address"
+import * as Effect from "effect/Effect"
+import { freePorts } from "./ports.ts"
+
+/** `count` different addresses that were free a moment ago. */
+export const find = (count: number): Effect.Effect<ReadonlyArray<Address>> =>
+  Effect.promise(async () =>
+    (await freePorts(count)).map((port) => Address.make(`127.0.0.1:${port}`))
+  )
