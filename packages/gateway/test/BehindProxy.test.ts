@@ -77,10 +77,27 @@ test("[GW9] a gateway that stops is not ready, but serves for its stopDelay", fu
   yield* Fiber.join(stopping)
 })
 
+test("[GW9] a gateway that stops answers a running request of the program's own route", function* () {
+  const [started, finish] = [Latch.makeUnsafe(false), Latch.makeUnsafe(false)]
+  const slow = Effect.as(Effect.andThen(started.open, finish.await), HttpServerResponse.text("ok"))
+  const { send, stop } = yield* start({ routes: HttpRouter.add("GET", "/slow", slow) })
+  const request = yield* Effect.forkChild(send("GET /slow"))
+  yield* started.await
+  const stopping = yield* Effect.forkChild(stop, { startImmediately: true })
+  yield* poll(Effect.isSuccess(send("GET /health/live")), (isOpen) => !isOpen)
+  yield* finish.open
+  assert.strictEqual((yield* Fiber.join(request)).status, 200)
+  yield* Fiber.join(stopping)
+})
+
 for (const path of ["/health/live", "/own"])
   test(`[GW9] after its port has closed, a gateway answers ${path} on an idle connection, and closes that`, function* () {
     const { raw, send, stop } = yield* start({
-      routes: HttpRouter.add("GET", "/own", HttpServerResponse.text("ok")),
+      routes: HttpRouter.add(
+        "GET",
+        "/own",
+        Effect.as(Effect.yieldNow, HttpServerResponse.text("ok"))
+      ),
       hold: { time: "1 second", until: Effect.never }
     })
     const request = `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`

@@ -10,6 +10,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import { fromWeb, HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
 import { notFound } from "../http/dispatcher.ts"
 import type { Exchange } from "../http/exchange.ts"
 import type { NodeExchange } from "../http/nodeExchange.ts"
@@ -59,7 +60,9 @@ export const make = Effect.fnUntraced(function* (
     Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
     Effect.provide(platform)
   )
-  const handle = yield* NodeHttpServer.makeHandler(app, { scope: yield* Effect.scope })
+  // A closing scope interrupts new requests, and first of all those that run. This one closes after the drain.
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const handle = yield* NodeHttpServer.makeHandler(app, { scope })
   const serveSocket = ({ request, response }: NodeExchange) =>
     Effect.callback<void>((resume) => {
       // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
