@@ -22,6 +22,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
 import { hash, timingSafeEqual } from "node:crypto"
 import { assetRoutes } from "./internal/routes/assets.ts"
 import { callRoute, faultRoute, statusRoute } from "./internal/routes/cloud.ts"
@@ -108,9 +109,14 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
 
   const client = yield* Client
   const supervisor = Option.getOrUndefined(yield* Effect.serviceOption(Supervisor))
+  // A closing scope would interrupt the sampler's polls. This one closes after the server has drained.
+  const sampler = yield* Scope.provide(
+    makeSampler(client, intervalMs),
+    yield* Scope.fork(yield* Effect.scope)
+  )
   const routes = [
     ...assetRoutes,
-    statusRoute(yield* makeSampler(client, intervalMs), allowCalls === true, supervisor),
+    statusRoute(sampler, allowCalls === true, supervisor),
     callRoute(client, allowCalls === true),
     ...collectionRoutes(client),
     ...workRoutes(client, allowCalls === true),

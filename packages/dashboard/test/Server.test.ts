@@ -1,6 +1,6 @@
 import { type Client, DetailedStats, Transport } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Stream } from "effect"
+import { Effect, Exit, Fiber, Latch, Scope, Stream } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
@@ -108,3 +108,19 @@ simulated("[DA1] counts the errors of each service, and marks only its defects",
     )
   }).pipe(Effect.provide(Platform))
 )
+
+test("[GW9] a dashboard that stops answers the request that waits for a poll", function* () {
+  const client = yield* startNode
+  const [polling, finish] = [Latch.makeUnsafe(false), Latch.makeUnsafe(false)]
+  const nodes = Stream.unwrap(Effect.as(Effect.andThen(polling.open, finish.await), client.nodes))
+  const scope = yield* Scope.make()
+  const url = yield* Scope.provide(startDashboard({ ...client, nodes }), scope)
+  const request = yield* Effect.forkChild(send(url, "GET status"))
+  yield* polling.await
+  const stopping = yield* Effect.forkChild(Scope.close(scope, Exit.void), {
+    startImmediately: true
+  })
+  yield* finish.open
+  assert.match(yield* Fiber.join(request), /^200/)
+  yield* Fiber.join(stopping)
+})
