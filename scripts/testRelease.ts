@@ -4,7 +4,8 @@
  *   pnpm test-release             all checks
  *   pnpm test-release upgrade     only the named ones
  *
- *   commands      the commands of README.md and docs/start/installing.md, in fresh clones on Node.js 20
+ *   commands      the commands of the READMEs and docs/start/installing.md, in fresh clones on Node.js 20
+ *   tutorial      the steps of docs/start/tutorial.md, with its page in Chromium
  *   packages      the tarball with the oldest Effect, the separate packages, and create-distri
  *   runtimes      an esbuild bundle, Bun and Deno
  *   releases      the programs, names and archives of the previous release, against the tarball
@@ -48,6 +49,7 @@ const withData = async (name: string, check: (path: string) => Promise<boolean>)
 
 const checks: Record<string, () => Promise<boolean>> = {
   commands: () => passes("node", "scripts/release/checkCommands.ts"),
+  tutorial: () => passes("node", "scripts/release/checkTutorial.ts"),
   packages: () => passes("pnpm", "check-packages"),
   runtimes: () => withTarball("scripts/release/checkRuntimes.ts"),
   releases: () => withTarball("scripts/release/checkReleases.ts"),
@@ -84,7 +86,10 @@ const runInTurn = async (selected: ReadonlyArray<string>) => {
 }
 
 // These spend most of their time in npm, on one core. The others load real clouds, and need the machine.
-const installing = [["commands"], ["packages", "runtimes"]]
+const installing = [
+  ["commands", "tutorial"],
+  ["packages", "runtimes"]
+]
 await Promise.all(installing.map(runInTurn))
 await runInTurn(Object.keys(checks).filter((name) => !installing.flat().includes(name)))
 console.log(`\n${summary.join("\n")}`)

@@ -76,6 +76,8 @@ export interface Running {
 }
 
 export interface Host {
+  /** Its name for `ip netns exec`. */
+  readonly namespace: string
   /** Runs Node.js with these arguments there. */
   readonly node: (
     args: ReadonlyArray<string>,
@@ -143,6 +145,7 @@ export const make = (
       ip("-n", own, "link", "set", "lo", "up")
       fs.mkdirSync(`/etc/netns/${own}`, { recursive: true })
       return {
+        namespace: own,
         node: nodeIn(own),
         behind: (subnet) => {
           const inner = `${own}-behind`

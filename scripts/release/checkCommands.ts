@@ -1,16 +1,16 @@
 /**
- * Types the commands of README.md and docs/start/installing.md as a newcomer does, on Node.js 20.
+ * Types the commands of README.md, examples/README.md and docs/start/installing.md as a newcomer does, on Node.js 20.
  *
  *   node scripts/release/checkCommands.ts [PAGE...]
  *
  * Each `sh` block starts in an empty folder. Each pnpm command of the repository gets a fresh clone beside
  * it, with the changes that are not committed yet. The folder has the page's program as `shop.mjs`.
  */
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { delimiter, join, resolve } from "node:path"
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { answerHelp } from "../help.ts"
-import { run, start, type Terminal, usersEnvironment } from "./shell.ts"
+import { env, origin, root } from "./newcomer.ts"
+import { run, start, type Terminal } from "./shell.ts"
 
 answerHelp()
 
@@ -32,34 +32,6 @@ const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: tr
   { command: / run client /, prints: /HELLO/ },
   { command: /shop\.mjs$/, prints: /THREE NODES\n[^]*1 note/ }
 ]
-
-const root = mkdtempSync(join(tmpdir(), "distri-commands-"))
-process.on("exit", () => rmSync(root, { recursive: true, force: true }))
-process.on("SIGINT", () => process.exit(130))
-
-const withNode20 = async (env: NodeJS.ProcessEnv) => {
-  const terminal = { cwd: mkdtempSync(join(root, "node-")), env }
-  if ((await run("node --version", terminal)).startsWith("v20.")) return env
-  writeFileSync(join(terminal.cwd, "package.json"), '{ "allowScripts": { "node": true } }')
-  await run("npm install node@20", terminal)
-  return { ...env, PATH: join(terminal.cwd, "node_modules/node/bin") + delimiter + env.PATH }
-}
-const env = await withNode20(usersEnvironment)
-
-/** A repository whose one commit is this working tree. */
-const origin = join(root, "origin")
-mkdirSync(origin)
-await run(
-  `git ls-files -zco --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C '${origin}'`,
-  { cwd: process.cwd(), env }
-)
-await run(
-  "git init -q && git add -A && git -c user.name=CI -c user.email=ci@localhost commit -qm tree",
-  {
-    cwd: origin,
-    env
-  }
-)
 
 const freshClone = async (): Promise<Terminal> => {
   const cwd = mkdtempSync(join(root, "clone-"))
@@ -98,7 +70,9 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
 }
 
 const pages =
-  process.argv.length > 2 ? process.argv.slice(2) : ["README.md", "docs/start/installing.md"]
+  process.argv.length > 2
+    ? process.argv.slice(2)
+    : ["README.md", "examples/README.md", "docs/start/installing.md"]
 for (const page of pages) {
   const text = readFileSync(page, "utf8")
   const blocks = [...text.matchAll(/^```sh\n([^]*?)^```/gm)]

@@ -1,0 +1,160 @@
+/**
+ * Follows docs/start/tutorial.md from an empty folder, on Node.js 20: writes its files, types its commands,
+ * compares what they print, and uses its page in Chromium. The three machines are network namespaces.
+ *
+ *   node scripts/release/checkTutorial.ts
+ */
+import * as Effect from "effect/Effect"
+import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as Hosts from "../../packages/harness/Hosts.ts"
+import { openPage, type Page } from "../../packages/harness/chromium.ts"
+import { answerHelp } from "../help.ts"
+import { env, origin, root } from "./newcomer.ts"
+import { start } from "./shell.ts"
+import { type Block, edit, sectionsOf } from "./tutorialPage.ts"
+
+answerHelp()
+
+const sections = sectionsOf(readFileSync("docs/start/tutorial.md", "utf8"))
+if (sections.length !== 6) throw new Error("the tutorial has other steps than this check")
+const home = mkdtempSync(join(root, "tutorial-"))
+const project = join(home, "chat")
+
+const type = (code: string, cwd = project) =>
+  start(`set -e\n${code.replace("URL", origin)}`, { cwd, env })
+
+const run = async ({ code, prints }: Block, cwd = project) => {
+  const command = type(code.includes("# fails") ? `! ${code}` : code, cwd)
+  await command.printed(prints)
+  await command.succeeded()
+}
+
+const serve = async ({ code, prints }: Block, cwd = project) => {
+  const command = type(code, cwd)
+  await command.printed(prints)
+  return command
+}
+
+const logIn = async (page: Page, url: string, name: string) => {
+  await page.goto(url)
+  await page.getByPlaceholder("name").fill(name)
+  await page.getByPlaceholder("password").fill("long enough")
+  await page.getByRole("button", { name: "Log in" }).click()
+}
+
+const send = async (page: Page, text: string) => {
+  await page.getByPlaceholder("message").fill(text)
+  await page.getByRole("button", { name: "Send" }).click()
+}
+
+const sees = (page: Page, text: string) => page.getByText(text).waitFor()
+
+/** Steps 1 to 5, under `npm run dev`. */
+const develop = async (ada: Page, bob: Page) => {
+  const [[create, runDev] = [], services = [], livePage = [], job = [], simulator = []] = sections
+  await run(create!, home)
+  const dev = await serve(runDev!)
+  const skipOutput = () => dev.printed(/$/)
+  /** Changes the files, waits until `npm run dev` has printed `reloaded`, and runs the commands. */
+  const follow = async (blocks: ReadonlyArray<Block>, reloaded: RegExp) => {
+    await skipOutput()
+    for (const block of blocks.filter(({ language }) => language !== "sh")) edit(project, block)
+    await dev.printed(reloaded)
+    for (const block of blocks.filter(({ language }) => language === "sh")) await run(block)
+  }
+  const url = "http://127.0.0.1:8080"
+
+  await logIn(ada, url, "ada")
+  await ada.getByRole("button", { name: "Log out" }).waitFor()
+  await follow(services, /the gateway is running/)
+
+  await follow(livePage, /page +\| built/)
+  await logIn(ada, url, "ada")
+  await logIn(bob, url, "bob")
+  await send(ada, "hello")
+  await sees(bob, "ada: hello")
+  await bob.goto("http://127.0.0.1:7300")
+  await bob.locator("li[id^=fault]", { hasText: "leader" }).getByLabel("kill").click()
+  await send(ada, "still there?")
+  await sees(ada, "ada: still there?")
+  await skipOutput()
+  await bob.getByLabel(/^start /).click()
+  await dev.printed(/is running/)
+
+  await follow(job, /^(?=[^]*page +\| built)[^]*the gateway is running/)
+  await logIn(ada, url, "ada")
+  await ada.getByRole("button", { name: "Remind me" }).first().click()
+  await sees(ada, "reminder: still there?")
+  await dev.stop()
+
+  for (const block of simulator)
+    if (block.language === "sh") await run(block)
+    else edit(project, block)
+}
+
+const [makeKeys, onEachMachine, inEachTerminal, listNodes] = sections[5]!
+
+const afterExports = ({ code }: Block, next: Block): Block => ({
+  ...next,
+  code: `${code.match(/^export .*\n/gm)!.join("")}${next.code}`
+})
+
+const on = ({ namespace }: Hosts.Host, block: Block): Block => {
+  const script = join(mkdtempSync(join(home, "script-")), "script.sh")
+  writeFileSync(script, block.code)
+  return { ...block, code: `exec ip netns exec ${namespace} bash -e ${script}` }
+}
+
+const isCopied = (path: string) => !/\/(node_modules|\.distri)$/.test(path)
+
+/** Step 6, on machines that share the packages which the project has installed. */
+const deployToMachines = async (hosts: ReadonlyArray<Hosts.Host>) => {
+  const nodes = await Promise.all(
+    hosts.map((host) => {
+      const folder = join(home, host.namespace)
+      cpSync(project, folder, { recursive: true, filter: isCopied })
+      symlinkSync(join(project, "node_modules"), join(folder, "node_modules"))
+      return serve(on(host, onEachMachine!), folder)
+    })
+  )
+  await run(on(hosts[0]!, afterExports(onEachMachine!, listNodes!)))
+  const code = `npx node -p 'fetch("http://10.0.0.2:8080").then((page) => page.text()).then(console.log)'`
+  await run(on(hosts[0]!, { language: "sh", code, prints: /<main id="root">/ }))
+  await Promise.all(nodes.map(({ stop }) => stop()))
+}
+
+/** Step 6, in three terminals. */
+const deployHere = async (ada: Page, bob: Page) => {
+  const { code, prints } = { ...inEachTerminal!, prints: onEachMachine!.prints }
+  const startAll = () =>
+    Promise.all(
+      [1, 2, 3].map((n) => serve({ language: "sh", code: code.replace("N=1", `N=${n}`), prints }))
+    )
+  const [first, ...others] = await startAll()
+  await run(afterExports(inEachTerminal!, listNodes!))
+  await logIn(ada, "http://127.0.0.1:8082", "ada")
+  await logIn(bob, "http://127.0.0.1:8083", "bob")
+  await first!.stop()
+  await send(ada, "two are enough")
+  await sees(bob, "ada: two are enough")
+  await Promise.all(others.map(({ stop }) => stop()))
+
+  const again = await startAll()
+  await logIn(bob, "http://127.0.0.1:8081", "bob")
+  await sees(bob, "ada: two are enough")
+  await Promise.all(again.map(({ stop }) => stop()))
+}
+
+await Effect.gen(function* () {
+  const [{ page: ada }, { page: bob }] = [yield* openPage, yield* openPage]
+  for (const page of [ada, bob]) page.setDefaultTimeout(120_000)
+  yield* Effect.promise(() => develop(ada, bob))
+  yield* Effect.promise(() => run(makeKeys!))
+  if (Hosts.unavailable !== undefined) console.log(`left out: ${Hosts.unavailable}`)
+  else {
+    const { hosts } = yield* Hosts.make(["10.0.0.1", "10.0.0.2", "10.0.0.3"])
+    yield* Effect.promise(() => deployToMachines(hosts))
+  }
+  yield* Effect.promise(() => deployHere(ada, bob))
+}).pipe(Effect.scoped, Effect.runPromise)
