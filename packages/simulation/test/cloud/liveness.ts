@@ -31,7 +31,7 @@ interface Progress {
   /** The nodes that it reached without a fault at the last check, and when it last lost one. */
   reached: ReadonlyArray<string>
   lostMs: number
-  /** When each running node was found to have started. */
+  /** When each running node was found to have started, or was last found without a vote during a stall. */
   upMs: ReadonlyMap<string, number>
 }
 
@@ -87,8 +87,12 @@ const findStall = (
     const reached = running.filter((node) => world.healthyForMs([client, node]) > 0)
     if (own.reached.some((node) => !reached.includes(node))) own.lostMs = world.nowMs
     own.reached = reached
-    own.upMs = new Map(running.map((node) => [node, own.upMs.get(node) ?? world.nowMs]))
     const { lostMs, watchMs, writeMs } = own
+    // Reading the stats at every check would be slow.
+    const isStalling = world.nowMs - Math.min(writeMs, watchMs) > progressWithinMs / 3
+    const upMs = (node: string) =>
+      isStalling && !votes(statsOf(world, node)) ? undefined : own.upMs.get(node)
+    own.upMs = new Map(running.map((node) => [node, upMs(node) ?? world.nowMs]))
     const limitMs =
       world.nowMs - lostMs > progressWithinMs ? progressWithinMs : amidFailuresWithinMs
     const isLate = (atMs: number) => world.nowMs - atMs > limitMs
@@ -103,6 +107,11 @@ const findStall = (
   return undefined
 }
 
+const statsOf = (world: Sim.World<unknown, unknown>, node: string) =>
+  Effect.runSync(Context.get(world.running().get(node)!, CloudNode).stats)
+
+const votes = ({ role }: ReturnType<typeof statsOf>) => role === "leader" || role === "voter"
+
 /** A majority of the voters that, together with `client`, was free of faults for `forMs`. */
 const healthyMajority = (
   world: Sim.World<unknown, unknown>,
@@ -112,11 +121,11 @@ const healthyMajority = (
 ) => {
   const isHealthy = (nodes: ReadonlyArray<string>) => world.healthyForMs([client, ...nodes]) > forMs
   // A node that has lost its state is no voter, although the others may still list its name.
-  const voters = Array.from(world.running())
-    .filter(([name]) => isHealthy([name]))
-    .map(([, services]) => Effect.runSync(Context.get(services, CloudNode).stats))
-    .filter(({ role }) => role === "leader" || role === "voter")
-    // Without a disk, a node has had no vote while it was starting.
+  const voters = Array.from(world.running().keys())
+    .filter((name) => isHealthy([name]))
+    .map((name) => statsOf(world, name))
+    .filter(votes)
+    // Without a disk, a node starts without a vote, and only a leader can give it one.
     .filter(
       ({ durability, node }) => durability !== "memory" || world.nowMs - upMs.get(node)! > forMs
     )
