@@ -17,7 +17,7 @@ import type { SnapshotData } from "./StateMachine.ts"
 interface CrashOutcome {
   /** The fraction of the unsynced batches that survives, from 0 to 1. */
   readonly keepRatio: number
-  /** Whether the batch after those is partly written. Recovery drops it. */
+  /** Whether the batch after those is partly written. Recovery drops it, so only a mutant reads this. */
   readonly isTorn: boolean
 }
 
