@@ -148,7 +148,9 @@ export const make = Effect.fnUntraced(function* (options: Options) {
           isCloudRecreated ? cloudRecreatedWarning(other) : foreignLogWarning(other)
         )
       const hasLeader = raft.isMemberWithLeader || discovery.leader !== undefined
-      return yield* hasLeader ? Effect.void : warn(noLeaderWarning(unreachable, durability))
+      return yield* hasLeader
+        ? Effect.void
+        : warn(noLeaderWarning(options, votersOf(raft, lastMembers), result))
     }
     if (isLeaving()) return undefined
     yield* joinOrCreateCloud(options, random, warn, result, joinableLog)
@@ -187,6 +189,10 @@ const membersOf = (raftNode: RaftNode | undefined): ReadonlyArray<string> =>
   raftNode === undefined
     ? []
     : [...raftNode.view.configuration.voters, ...raftNode.view.configuration.learners]
+
+/** `lastMembers` stands in for the voters on a replica, which has no configuration of its own. */
+const votersOf = ({ view }: Pick<RaftNode, "view">, lastMembers: ReadonlyArray<string>) =>
+  view.configuration.voters.length > 0 ? view.configuration.voters : lastMembers
 
 const needsNoPoll = (raftNode: RaftNode | undefined, id: string) =>
   raftNode?.isMemberWithLeader === true && membersOf(raftNode).includes(id)
@@ -294,14 +300,24 @@ const durabilityWarning = ({ id, durability: theirs }: JoinResponse, ours: strin
 
 const describeStorage = (durability: string) => (durability === "memory" ? "in memory" : "on disk")
 
-const noLeaderWarning = (unreachable: ReadonlyArray<string>, durability: string) =>
-  `no node leads the log now; ${
-    unreachable.length > 0
-      ? `${unreachable.join(", ")} did not reply: start them again`
-      : durability === "memory"
-        ? 'if this lasts, too many voters have lost their in-memory log: "distri recover" saves what is left; restart all nodes to create a new, empty cloud'
-        : 'if this lasts, too many voters have lost their data folders: restore the folders, or see "distri recover --help"'
-  }`
+/** A voter that has lost its data replies with another id, so a slow election is not taken for a loss (LM27). */
+const noLeaderWarning = (
+  { durability, id }: Options,
+  voters: ReadonlyArray<string>,
+  { replies, unreachable }: PollResult
+) => {
+  const start = "no node leads the log now"
+  if (unreachable.length > 0)
+    return `${start}; ${unreachable.join(", ")} did not reply: start those that have stopped`
+  const intact = voters.filter(
+    (voter) => voter === id || replies.some((other) => other.id === voter)
+  )
+  if (voters.length === 0 || intact.length * 2 > voters.length)
+    return `${start}; no election has succeeded yet: if this lasts, check the load, the disks and the logs of the voters`
+  return durability === "memory"
+    ? `${start}; if this lasts, too many voters have lost their in-memory log: "distri recover" saves what is left; restart all nodes to create a new, empty cloud`
+    : `${start}; if this lasts, too many voters have lost their data folders: restore the folders, or see "distri recover --help"`
+}
 
 const abandonedWarning =
   "the node that bootstrapped the cloud is gone, and no other node holds data of its log; the cloud is bootstrapped again"
@@ -360,15 +376,13 @@ export class AbandonedLogDetector {
 /**
  * Whether at least half of the voters have a different log, so that this node's log has lost its quorum. This
  * tells a recreated cloud from an unrelated one: a non-voter with a different log proves nothing.
- * `lastMembers` stands in for the voters on a replica, which has no configuration of its own.
  */
 export const hasLostQuorumToOtherLog = (
   { log, view }: Pick<RaftNode, "log" | "view">,
   lastMembers: ReadonlyArray<string>,
   replies: ReadonlyArray<JoinResponse>
 ): boolean => {
-  const { voters } = view.configuration
-  const voterNames = (voters.length > 0 ? voters : lastMembers).map(nodeOf)
+  const voterNames = votersOf({ view }, lastMembers).map(nodeOf)
   const withOtherLog = new Set(
     replies.flatMap((other) =>
       other.log === undefined || other.log === log ? [] : [nodeOf(other.id)]

@@ -87,6 +87,21 @@ it.effect("[LM24] a restarted node withdraws any earlier leave", () =>
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
+it.effect.each([
+  ["has yet to hear who votes", [], "no election has succeeded yet"],
+  ["finds all voters as they were", ["a/1", "b/1"], "no election has succeeded yet"],
+  ["finds a majority as it was", ["a/1", "b/1", "c/1"], "no election has succeeded yet"],
+  ["finds that a needed voter has started empty", ["a/1", "b/0"], '"distri recover"']
+] as const)("[LM27] the warning of a node without a leader that %s", ([, voters, expected]) =>
+  Effect.gen(function* () {
+    const { hears, holds, warnings } = yield* joining()
+    yield* hears("own", true, "1 second")
+    holds(voters)
+    yield* hears("own", true)
+    assert.include(warnings.at(-1), expected)
+  }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
+)
+
 /** Runs the bootstrap of the node that sorts first and knows one peer, until the test ends. */
 const joining = Effect.fnUntraced(function* () {
   const clock = yield* Clock.Clock
