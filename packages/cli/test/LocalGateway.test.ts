@@ -49,8 +49,11 @@ it.live("[DA13] the old gateway serves until a new one listens, and a request wa
     yield* start(server(1))
     assert.strictEqual(yield* get, "200 version 1")
     yield* printed("is running")
+    assert.isTrue(gateway.isCurrent())
     yield* start("undeclared")
-    yield* printed("the gateway exited")
+    assert.isFalse(gateway.isCurrent())
+    assert.include(yield* printed("the gateway exited"), "the previous gateway serves")
+    assert.isFalse(gateway.isCurrent())
     assert.deepStrictEqual([yield* get, gateway.isOutdated()], ["200 version 1", false])
     yield* start(server(2))
     const [pid] = /\d+/.exec(yield* printed("is running"))!

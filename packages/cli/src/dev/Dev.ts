@@ -15,7 +15,7 @@ import { countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts
 import { describe, JsonFlag, report } from "../Output.ts"
 import { StandardStreams, UserError, failCommand } from "../Program.ts"
 import { chooseAddresses, nodesMax, requireLoopback } from "./addresses.ts"
-import { followLeader, pollUntilReady, until } from "./cloudState.ts"
+import { followLeader, pollUntilReady, statsOf, until } from "./cloudState.ts"
 import * as Forwarder from "./forwarder.ts"
 import { actionsByState, LocalCloud } from "./LocalCloud.ts"
 import { LocalGateway } from "./LocalGateway.ts"
@@ -53,15 +53,24 @@ const run = Effect.fnUntraced(function* (given: Flags) {
   const log = yield* makeLog
   const context = yield* Effect.context<Layer.Success<typeof DistriNode.layer>>()
   const shared = { main, env, log, scope: yield* Effect.scope }
-  const awaitReady = (address: Address.Address) => Effect.provide(pollUntilReady(address), context)
-  const cloud = new LocalCloud({ ...shared, addresses, dataFolder: resolve(data), awaitReady })
+  const cloud = new LocalCloud({
+    ...shared,
+    addresses,
+    serves,
+    dataFolder: resolve(data),
+    awaitReady: (address) => Effect.provide(pollUntilReady(address), context),
+    ask: (address) => Effect.provide(statsOf(address), context)
+  })
   yield* Effect.addFinalizer(() =>
     Effect.forEach(cloud.nodes, (node) => cloud.stop(node, drainMs), { concurrency: "unbounded" })
   )
   const gateway = serves ? new LocalGateway(shared) : undefined
   const reloader = makeReloader(main, cloud, (text) => log("dev", text), { compiled, gateway })
   const problem = () =>
-    reloader.compileError() ?? cloud.nodes.find((node) => node.problem)?.problem ?? gateway?.problem
+    reloader.compileError() ??
+    cloud.nodes.find((node) => node.problem)?.problem ??
+    gateway?.problem ??
+    reloader.hold()
   const openGateway = gateway && (yield* offerGateway(gateway, listen, problem))
   const url = yield* startDashboard(given, serves).pipe(
     Effect.provideService(Supervisor, supervisorOf(cloud, problem)),

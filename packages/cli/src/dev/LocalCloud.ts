@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { join } from "node:path"
 import { ProgramProcess } from "./ProgramProcess.ts"
+import { describeSlowStart, type Report } from "./restartPolicy.ts"
 
 export interface LocalNode {
   readonly name: string
@@ -23,8 +24,12 @@ interface Options {
   readonly dataFolder: string
   /** Variables beside those that place each node. */
   readonly env?: NodeJS.ProcessEnv
+  /** Whether the program imports `distri/serve`. A process tells that only once it has loaded that far. */
+  readonly serves?: boolean
   readonly scope: Scope.Scope
   readonly awaitReady: (address: Address.Address) => Effect.Effect<unknown>
+  /** Gives undefined if the node does not answer. */
+  readonly ask: (address: Address.Address) => Effect.Effect<Report | undefined>
   readonly log: (source: string, line: string) => void
 }
 
@@ -61,6 +66,10 @@ export class LocalCloud {
       address,
       state: "starting"
     }))
+  }
+
+  ask(node: LocalNode): Effect.Effect<Report | undefined> {
+    return this.#options.ask(node.address)
   }
 
   stop(node: LocalNode, graceMs: number): Effect.Effect<unknown> {
@@ -122,15 +131,21 @@ export class LocalCloud {
 
   /** Marks the node as running once it is ready, and as failed if `child` exits unexpectedly. */
   #monitor(node: LocalNode, child: ProgramProcess) {
-    const { awaitReady, log } = this.#options
-    const warnIfSlow = Effect.sync(() => {
-      node.problem = `${node.name} is not ready at ${node.address} yet. Does the program call "serve", or pass "await DistriNode.settings()" to CloudNode.layer?`
-      log("dev", node.problem)
-    }).pipe(Effect.delay("20 seconds"), Effect.andThen(Effect.never))
+    const { awaitReady, log, serves = false } = this.#options
+    const isStarting = () => node.process === child && node.state === "starting"
+    const explain = Effect.map(this.ask(node), (report) => {
+      const text = describeSlowStart(node, this.nodes, report, serves || child.serves)
+      if (isStarting() && text !== node.problem) log("dev", (node.problem = text))
+    })
+    const warnIfSlow = explain.pipe(
+      Effect.andThen(Effect.sleep("5 seconds")),
+      Effect.forever,
+      Effect.delay("20 seconds")
+    )
     const markRunningWhenReady = Effect.map(
       Effect.raceFirst(awaitReady(node.address), warnIfSlow),
       () => {
-        if (node.process === child && node.state === "starting") this.#setState(node, "running")
+        if (isStarting()) this.#setState(node, "running")
       }
     )
     return Effect.map(

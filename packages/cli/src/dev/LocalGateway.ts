@@ -44,6 +44,12 @@ export class LocalGateway {
     return this.#latest === undefined || this.#latest.changedFile() !== undefined
   }
 
+  /** Whether the current program serves, and every earlier process has drained. */
+  isCurrent(): boolean {
+    const isLatestServing = this.isServing && this.#serving?.process === this.#latest
+    return isLatestServing && this.#running.size === 1 && !this.isOutdated()
+  }
+
   /** Starts a new process. Does not wait until it listens. */
   readonly restart: Effect.Effect<unknown> = Effect.suspend(() => {
     const { env, log, main, scope } = this.#options
@@ -86,7 +92,8 @@ export class LocalGateway {
       if (child === this.#latest) this.#latest = undefined
       log("dev", `the gateway exited (${status})`)
     } else if (child === this.#latest) {
-      const summary = `the gateway exited (${status}). It starts again when the program changes.`
+      const meanwhile = this.isServing ? " Until then the previous gateway serves." : ""
+      const summary = `the gateway exited (${status}). It starts again when the program changes.${meanwhile}`
       this.problem = `${summary}\n\n${child.output}`
       log("dev", summary)
     }

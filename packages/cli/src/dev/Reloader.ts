@@ -1,11 +1,21 @@
 /** Keeps the nodes and the gateway of `distri dev` on the newest program that compiles (DA7). */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { relative } from "node:path"
 import type { LocalCloud, LocalNode } from "./LocalCloud.ts"
 import type { LocalGateway } from "./LocalGateway.ts"
 import { ProgramProcess } from "./ProgramProcess.ts"
-import { isGatewaysTurn, nextRestarts } from "./restartPolicy.ts"
+import {
+  candidates,
+  describeHold,
+  isGatewaysTurn,
+  nextRestarts,
+  type Reports
+} from "./restartPolicy.ts"
+
+/** Much longer than an election, also on a busy machine. */
+const overdueMs = 10_000
 
 /** Whether the node has never started, or has loaded a file that has changed since. */
 const isOutdated = ({ process }: LocalNode) =>
@@ -30,6 +40,23 @@ interface Options {
   readonly gateway?: LocalGateway | undefined
 }
 
+/** Returns a function that asks the nodes whose turn it is what they know of the log. */
+const makeAsk = (cloud: LocalCloud) => {
+  let last = { situation: "", sinceMs: 0 }
+  return Effect.fnUntraced(function* (due: ReadonlyArray<LocalNode>): Effect.fn.Return<Reports> {
+    const nowMs = Number((yield* Clock.monotonicTimeNanos) / 1_000_000n)
+    const situation = [...cloud.nodes.map(({ state }) => state), due.length].join()
+    if (situation !== last.situation) last = { situation, sinceMs: nowMs }
+    const reports = yield* Effect.forEach(due, (node) => cloud.ask(node), {
+      concurrency: "unbounded"
+    })
+    return {
+      byName: new Map(due.map(({ name }, index) => [name, reports[index]])),
+      isOverdue: nowMs - last.sinceMs >= overdueMs
+    }
+  })
+}
+
 /** `main` is the path of the program's entry file. */
 export const makeReloader = (
   main: string,
@@ -39,6 +66,10 @@ export const makeReloader = (
 ) => {
   /** True from the first restart of a node until all nodes run again. */
   let isRestarting = false
+  /** True from a change until it is in effect everywhere. The first start is no change. */
+  let isChanging = false
+  let hold: string | undefined
+  const ask = makeAsk(cloud)
 
   const logProblem = () => {
     if (compiled?.error !== undefined) log(compiled.error)
@@ -46,25 +77,43 @@ export const makeReloader = (
       log("the program has a gateway now; start distri dev again to run it")
   }
 
+  const logArrival = () => {
+    if (isRestarting) log(`all nodes run the current ${relative(".", main)}`)
+    isRestarting = false
+    if (!isChanging || gateway?.isCurrent() === false) return
+    isChanging = false
+    log(`the change is in effect on all nodes${gateway ? " and the gateway" : ""}`)
+  }
+
   const step = Effect.gen(function* () {
     const changedFile = compiled?.process.changedFile()
     if (changedFile !== undefined) log(`${relative(".", changedFile)} changed`)
     if (changedFile !== undefined || compiled === undefined) {
+      isChanging ||= changedFile !== undefined
+      hold = undefined
       compiled = yield* compile(main)
       return logProblem()
     }
     if (compiled.error !== undefined) return
-    const toRestart = nextRestarts(cloud.nodes, isOutdated)
-    const restartsGateway = gateway?.isOutdated() && isGatewaysTurn(gateway, cloud.nodes, toRestart)
-    // `isOutdated` reads the disk again, and may have seen a newer change. The next step compiles that first.
-    if ((toRestart.length > 0 || restartsGateway) && compiled.process.changedFile()) return
-    if (restartsGateway) yield* gateway!.restart
+    const { nodes } = cloud
+    // Processes, because the user may start a node while the others are asked.
+    const outdated = new Set(nodes.filter(isOutdated).map(({ process }) => process))
+    const runsOutdated = ({ process }: LocalNode) => outdated.has(process)
+    const reports = yield* ask(candidates(nodes, runsOutdated))
+    const isGatewayOutdated = gateway?.isOutdated() === true
+    // Since the start of this step, a newer change may have come. The next step compiles that first.
+    if (compiled.process.changedFile()) return
+    // Only a process knows the files that it loads while it runs.
+    isChanging ||= Array.from(outdated).some(Boolean) || (isGatewayOutdated && gateway.isServing)
+    const newHold = isChanging ? describeHold(nodes, runsOutdated, reports) : undefined
+    if (newHold !== undefined && newHold !== hold) log(newHold)
+    hold = newHold
+    const toRestart = nextRestarts(nodes, runsOutdated, reports)
+    if (isGatewayOutdated && isGatewaysTurn(gateway, nodes, candidates(nodes, runsOutdated)))
+      yield* gateway.restart
     isRestarting ||= toRestart.length > 0
     yield* Effect.forEach(toRestart, (node) => cloud.restart(node), { concurrency: "unbounded" })
-    if (isRestarting && cloud.nodes.every(({ state }) => state === "running")) {
-      isRestarting = false
-      log(`all nodes run the current ${relative(".", main)}`)
-    }
+    if (outdated.size === 0 && nodes.every(({ state }) => state === "running")) logArrival()
   })
 
   return {
@@ -73,6 +122,8 @@ export const makeReloader = (
       Effect.sync(logProblem),
       Effect.repeat(step, Schedule.spaced("200 millis"))
     ),
-    compileError: () => compiled?.error
+    compileError: () => compiled?.error,
+    /** What keeps the latest change from taking effect, if anything does. */
+    hold: () => hold
   }
 }

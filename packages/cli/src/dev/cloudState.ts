@@ -12,7 +12,7 @@ export const until = (holds: () => boolean) =>
   Effect.asVoid(Effect.repeat(Effect.void, { until: holds, schedule: often }))
 
 /** Each call has a new client, because a client backs off after failures. */
-const statsOf = (node: Address.Address) =>
+export const statsOf = (node: Address.Address) =>
   Client.use(({ call }) => call(StatsService, undefined, { node, timeout: "2 seconds" })).pipe(
     Effect.provide(Client.layer({ seeds: [node], warm: 0 })),
     Effect.orElseSucceed(() => undefined)
