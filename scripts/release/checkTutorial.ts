@@ -67,7 +67,7 @@ const develop = async (ada: Page, bob: Page) => {
 
   await logIn(ada, url, "ada")
   await ada.getByRole("button", { name: "Log out" }).waitFor()
-  await follow(services, /the gateway is running/)
+  await follow(services, /the change is in effect/)
 
   await follow(livePage, /page +\| built/)
   await logIn(ada, url, "ada")
@@ -82,7 +82,7 @@ const develop = async (ada: Page, bob: Page) => {
   await bob.getByLabel(/^start /).click()
   await dev.printed(/is running/)
 
-  await follow(job, /^(?=[^]*page +\| built)[^]*the gateway is running/)
+  await follow(job, /^(?=[^]*page +\| built)[^]*the change is in effect/)
   await logIn(ada, url, "ada")
   await ada.getByRole("button", { name: "Remind me" }).first().click()
   await sees(ada, "reminder: still there?")
