@@ -5,7 +5,7 @@ import * as Queue from "effect/Queue"
 import * as path from "node:path"
 import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
 import type { Called, Order } from "./program/client.ts"
-import * as Release from "./Release.ts"
+import type * as Release from "./Release.ts"
 import type { Tally } from "./Tally.ts"
 
 export interface Options {
@@ -14,6 +14,8 @@ export interface Options {
   /** The timeout of a call, in seconds. */
   readonly timeout: number
   readonly releases: ReadonlyArray<Release.Release>
+  /** The highest language that all releases have. */
+  readonly language: number
   readonly tally: Tally
   /** The language whose writes the new client tries. */
   readonly tries?: number | undefined
@@ -22,8 +24,8 @@ export interface Options {
 type Message = Called | { readonly _tag: "Ready" | "Done" }
 
 const start = Effect.fnUntraced(function* (
-  { addresses, folder, releases, tally, timeout, tries }: Options,
-  { programs, side }: Release.Release
+  { addresses, folder, language, tally, timeout, tries }: Options,
+  { environment, programs, side }: Release.Release
 ) {
   const answers = yield* Queue.unbounded<void>()
   const process = yield* ProgramProcess.start({
@@ -33,12 +35,13 @@ const start = Effect.fnUntraced(function* (
       side,
       "--timeout",
       String(timeout),
-      ...(releases.every(({ hasLanguage2 }) => hasLanguage2) ? ["--second-release"] : []),
+      "--uses",
+      String(language),
       ...(tries !== undefined && side === "new" ? ["--tries", String(tries)] : []),
       ...addresses.flatMap((address) => ["--node", address])
     ],
     logFile: path.join(folder, `${side}-client.log`),
-    environment: Release.environment(folder),
+    environment,
     onMessage: (message) => {
       const heard = message as Message
       if (heard._tag === "Called") tally.called(side, heard.kind, heard.ms, heard.failure)

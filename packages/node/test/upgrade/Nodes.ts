@@ -9,7 +9,7 @@ import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as path from "node:path"
 import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
-import * as Release from "./Release.ts"
+import type * as Release from "./Release.ts"
 import type { Tally } from "./Tally.ts"
 
 export interface Options {
@@ -17,7 +17,9 @@ export interface Options {
   /** For logs, and for the data of the nodes if `hasData`. */
   readonly folder: string
   readonly hasData: boolean
-  /** New nodes get the option `language: 2`. */
+  /** The highest language that all releases have. */
+  readonly language: number
+  /** New nodes get that as their option `language`. */
   readonly isPinned: boolean
   readonly tally: Tally
   readonly say: (line: string) => void
@@ -30,7 +32,7 @@ interface Life {
   isEnding: boolean
   /** The node's latest Stats. */
   stats: Stats | undefined
-  /** The language that the cloud has enabled. Only a new node tells. */
+  /** The language that the cloud has enabled. A node before 0.1.0 does not tell. */
   language?: number | undefined
 }
 
@@ -51,13 +53,13 @@ const statsEvery = "400 millis"
 const patience = "15 seconds"
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { addresses, folder, hasData, isPinned, say, tally } = options
+  const { addresses, folder, hasData, isPinned, language, say, tally } = options
   const whole = yield* Effect.scope
   const lives = new Map<string, Life>()
   const names = addresses.map((_, at) => `n${at + 1}`)
   const logOf = (name: string) => path.join(folder, `${name}.log`)
   const booked = new Set<string>()
-  let languageMax = 2
+  let languageMax = Math.max(2, language)
   /** The state of the database at each version that a node reported. */
   const digests = new Map<number, { readonly digest: string; readonly reporter: string }>()
 
@@ -114,12 +116,14 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         args: [
           "--listen",
           address,
+          "--uses",
+          String(language),
           ...addresses.flatMap((seed) => (seed === address ? [] : ["--seed", seed])),
           ...(hasData ? ["--data", path.join(folder, name)] : []),
-          ...(isPinned && release.side === "new" ? ["--language", "2"] : [])
+          ...(isPinned && release.side === "new" ? ["--language", String(language)] : [])
         ],
         logFile: logOf(name),
-        environment: Release.environment(folder),
+        environment: release.environment,
         onMessage: hear(reporter, () => life)
       }),
       scope
@@ -198,7 +202,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     stop,
     /** The version of Distri that each node reports. */
     versions: () => names.map((name) => lives.get(name)?.stats?.release).join(", "),
-    /** The highest language that a node reports as enabled. Only new nodes do. */
+    /** The highest language that a node reports as enabled. Those before 0.1.0 do not. */
     language: () => Math.max(...names.map((name) => lives.get(name)?.language ?? 0)),
     /** Runs `enable`, after which all nodes must reach `language`. Until then, it is a failure if one does. */
     reach: (language: number, enable: Effect.Effect<void>) =>

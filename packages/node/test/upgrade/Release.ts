@@ -7,6 +7,7 @@ import * as fs from "node:fs"
 import { createRequire } from "node:module"
 import * as path from "node:path"
 import { fileURLToPath } from "node:url"
+import * as Language from "../../../store/src/command/Language.ts"
 
 export interface Release {
   /** What people call it in the output. */
@@ -16,8 +17,10 @@ export interface Release {
   /** The version of Distri, which its nodes must report. */
   readonly version: string
   readonly effectVersion: string
-  /** False for the first release only. */
-  readonly hasLanguage2: boolean
+  /** The highest language of its log. */
+  readonly language: number
+  /** Its processes share what Node.js has compiled: they start in half the time. */
+  readonly environment: { readonly NODE_COMPILE_CACHE: string }
 }
 
 /** The release cannot be run. The message says what to do. */
@@ -29,11 +32,6 @@ export class NoRelease extends Schema.TaggedError<NoRelease>()("NoRelease", {
   }
 }
 
-/** Processes of one release share what Node.js has compiled, in `folder`: they start in half the time. */
-export const environment = (folder: string) => ({
-  NODE_COMPILE_CACHE: path.join(folder, "compiled")
-})
-
 const programs = fileURLToPath(new URL("program", import.meta.url))
 
 /** The version of the package that a program in `folder` finds under this name. */
@@ -43,15 +41,15 @@ const versionOf = (folder: string, name: string): string | undefined => {
   return found === undefined ? undefined : JSON.parse(fs.readFileSync(found, "utf8")).version
 }
 
-const make = (side: Release["side"], folder: string, version: string): Release => ({
-  side,
-  programs: folder,
-  version,
-  effectVersion: versionOf(folder, "effect") ?? "unknown",
-  hasLanguage2: true
+const make = (folder: string, known: Omit<Release, "effectVersion" | "environment">): Release => ({
+  ...known,
+  effectVersion: versionOf(known.programs, "effect") ?? "unknown",
+  environment: { NODE_COMPILE_CACHE: path.join(folder, "compiled") }
 })
 
-export const checkout: Release = make("new", programs, Handshake.release)
+/** This checkout. What Node.js compiles of it is kept in `folder`. */
+export const checkout = (folder: string): Release =>
+  make(folder, { side: "new", programs, version: Handshake.release, language: Language.latest })
 
 const refuse = (problem: string) => Effect.fail(new NoRelease({ problem }))
 
@@ -82,12 +80,11 @@ export const packagesIn = (folder: string): Effect.Effect<ReadonlyArray<string>,
         )
   })
 
-/** Installs the packages in `folder`, which is new, and puts the programs beside them. */
+/** Installs the packages in `folder`, which is empty, and puts the programs beside them. */
 export const install = Effect.fnUntraced(function* (
   packages: ReadonlyArray<string>,
   folder: string
 ) {
-  fs.mkdirSync(folder)
   fs.writeFileSync(path.join(folder, "package.json"), `{ "private": true, "type": "module" }`)
   yield* npm(
     ["install", "--no-fund", "--no-audit", "--loglevel=error", "--prefer-offline", ...packages],
@@ -101,7 +98,8 @@ export const install = Effect.fnUntraced(function* (
   const version = single ?? versionOf(copied, "@distri/core")
   if (version === undefined)
     return yield* refuse(`${packages.join(", ")} is not a release of Distri`)
-  return { ...make("old", copied, version), hasLanguage2: single !== undefined }
+  const language = single === undefined ? 1 : single === "0.0.0" ? 2 : 3
+  return make(folder, { side: "old", programs: copied, version, language })
 })
 
 const importFromSinglePackage = (folder: string) => {

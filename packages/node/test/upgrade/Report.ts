@@ -13,7 +13,11 @@ export interface Report {
 export const describe = ({ cause, what, reporter }: Failure): string =>
   `${reporter}, ${what}: ${cause}`
 
-export const render = ({ endedIn, failures, folder, rows }: Report): string => {
+export const hasPassed = ({ endedIn, failures }: Report): boolean =>
+  failures.length === 0 && endedIn === undefined
+
+export const render = (report: Report): string => {
+  const { endedIn, failures, folder, rows } = report
   const sum = (of: "calls" | "failed") => rows.reduce((total, row) => total + row[of], 0)
   const lines = [
     "",
@@ -29,7 +33,7 @@ export const render = ({ endedIn, failures, folder, rows }: Report): string => {
     ),
     ...(endedIn === undefined ? [] : [`the run was given up in "${endedIn}"`]),
     ...(folder === undefined ? [] : [`logs and data are in ${folder}`]),
-    failures.length === 0 && endedIn === undefined
+    hasPassed(report)
       ? `passed: ${sum("calls")} calls, and each got the right answer`
       : `FAILED: ${sum("failed")} of ${sum("calls")} calls`
   ]

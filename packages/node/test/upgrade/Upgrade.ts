@@ -19,8 +19,9 @@ import * as Report from "./Report.ts"
 import { Tally } from "./Tally.ts"
 
 export interface Options {
-  /** The tarball of the earlier release, or the folder with its packages. Undefined: there is none. */
-  readonly packages: string | undefined
+  /** Undefined: there is none. */
+  readonly earlier: Release.Release | undefined
+  readonly later: Release.Release
   readonly nodes: number
   /** How often all of it is done. */
   readonly rounds: number
@@ -34,7 +35,7 @@ export interface Options {
   readonly onlyUp: boolean
   /** The new client also tries writes of this language, which the earlier release lacks. Needs `onlyUp`. */
   readonly tries?: 2 | 3 | undefined
-  /** The new nodes have the option `language: 2`. */
+  /** The new nodes have the option `language`, with that of the earlier release. */
   readonly isPinned: boolean
   /** Fails unless there is an earlier release, and its version differs from that of this checkout. */
   readonly needsDistinctVersions: boolean
@@ -54,22 +55,20 @@ const describe = ({ effectVersion, version }: Release.Release) =>
   `${version} with Effect ${effectVersion}`
 
 export const run = Effect.fnUntraced(function* (options: Options) {
-  const { goesOn, keeps } = options
+  const { earlier, goesOn, keeps, later, tries } = options
   const startMs = performance.now()
   const say = (line: string) => options.say(`${since(startMs).padStart(8)}  ${line}`)
 
-  const packages = options.packages === undefined ? [] : yield* Release.packagesIn(options.packages)
   const folder = yield* Effect.acquireRelease(
     Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "distri-upgrade-"))),
     (made) => Effect.sync(() => keeps || fs.rmSync(made, { recursive: true, force: true }))
   )
-  const later = Release.checkout
-  let earlier: Release.Release | undefined
-  if (packages.length > 0) {
-    say(`install ${options.packages}`)
-    earlier = yield* Release.install(packages, path.join(folder, "old"))
+  if (earlier !== undefined)
     say(`old: ${describe(earlier)}; new: this checkout, ${describe(later)}`)
-  }
+  // A restart makes the calls of language 2.
+  const language = earlier?.language ?? 2
+  if (tries !== undefined && (earlier?.language ?? 0) >= tries)
+    return yield* new Release.NoRelease({ problem: `the earlier release has language ${tries}` })
   if (options.needsDistinctVersions && (earlier ?? later).version === later.version) {
     const problem = `all nodes would report ${later.version}, so nothing shows that old ones run beside new ones`
     return yield* new Release.NoRelease({ problem })
@@ -80,7 +79,7 @@ export const run = Effect.fnUntraced(function* (options: Options) {
     say(`FAILED: ${Report.describe(failure)}`)
     Deferred.doneUnsafe(hasFailed, Effect.void)
   })
-  const isOver = yield* upgrade({ ...options, say, folder, earlier, later, tally }).pipe(
+  const isOver = yield* upgrade({ ...options, say, folder, language, tally }).pipe(
     Effect.as(true),
     Effect.catchTag("NotWhole", () => Effect.succeed(false)),
     // Later failures are caused by stopping the processes.
@@ -103,13 +102,13 @@ export const run = Effect.fnUntraced(function* (options: Options) {
 
 interface Stage extends Options {
   readonly folder: string
-  readonly earlier: Release.Release | undefined
-  readonly later: Release.Release
+  /** The highest language that all releases have. */
+  readonly language: number
   readonly tally: Tally
 }
 
 const upgrade = Effect.fnUntraced(function* (stage: Stage) {
-  const { earlier, later, onlyUp, rounds, say, seconds, tally } = stage
+  const { earlier, language, later, onlyUp, rounds, say, seconds, tally } = stage
   const first = earlier ?? later
   const addresses = yield* FreePorts.find(stage.nodes)
   const nodes = yield* Nodes.make({ ...stage, addresses })
@@ -138,12 +137,6 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
   const load = Effect.sleep(seconds * 1000)
   const tryNewWrites = (upgraded: number) =>
     clients.order({ older: earlier === undefined ? [] : addresses.slice(upgraded) })
-  yield* load
-  yield* tryNewWrites(0)
-  done(`for ${seconds} s`, calling.before)
-
-  // Only new nodes serve mutations, and every node must have language 2 for them. Once all nodes are new, a
-  // mutation enables language 3, unless they are pinned.
   let callsFunctions = false
   const callFunctions = (calls: boolean) =>
     Effect.suspend(() => {
@@ -151,8 +144,16 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
       callsFunctions = calls
       return clients.order(calls ? "StartFunctions" : "StopFunctions")
     })
+  // If the old nodes have language 2, only new nodes serve mutations. Once all nodes are new, a mutation
+  // enables language 3, unless they are pinned.
   const mayCallFunctions = (newNodes: number) =>
-    earlier?.hasLanguage2 === true && newNodes > 0 && (newNodes < stage.nodes || stage.isPinned)
+    language >= 3 ||
+    (earlier?.language === 2 && newNodes > 0 && (newNodes < stage.nodes || stage.isPinned))
+  if (language >= 3) yield* nodes.reach(language, callFunctions(true))
+  yield* load
+  yield* tryNewWrites(0)
+  done(`for ${seconds} s`, calling.before)
+
   const replace = Effect.fnUntraced(function* (name: string, release: Release.Release) {
     const { before, beganMs } = begin(
       earlier === undefined ? `restart ${name}` : `${name} becomes ${release.side}`
@@ -185,8 +186,8 @@ const upgrade = Effect.fnUntraced(function* (stage: Stage) {
     yield* nodes.same
     yield* clients.order("Check")
     yield* clients.order("Resume")
-    const language = side === "new" ? `; the cloud has language ${nodes.language()}` : ""
-    done(`what is stored was compared with what was acknowledged${language}`, before)
+    const enabled = nodes.language() > 0 ? `; the cloud has language ${nodes.language()}` : ""
+    done(`what is stored was compared with what was acknowledged${enabled}`, before)
   })
 
   const releases = earlier === undefined || onlyUp ? [later] : [later, earlier]

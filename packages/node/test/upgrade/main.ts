@@ -3,6 +3,8 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
+import { newFolder } from "../../../harness/newFolder.ts"
+import * as Release from "./Release.ts"
 import * as Report from "./Report.ts"
 import * as Upgrade from "./Upgrade.ts"
 
@@ -22,21 +24,24 @@ const help = `Upgrades a cloud from an earlier release to this checkout, node by
                left. Implies --only-up
   --language3  also tries an index on a large collection: it must name the older nodes. Once none is left, a
                mutation must enable language 3, and the index must be built. Implies --only-up
-  --pinned     the new nodes have the option "language: 2", and mutations go on while all nodes are new
+  --pinned     the new nodes have the option "language", with that of DIR. If that is 2, mutations then go on
+               while all nodes are new
   --distinct   refuses to run unless DIR and this checkout have different versions
   --go-on      goes on after a failure; default: the run ends 3 s later
   --keep       keeps the temporary folder, with the logs and the data of the nodes
   --help
 
 The nodes of the earlier release start on free ports of 127.0.0.1. A client of each release makes calls of
-every kind all the time, and of a mutation and a live query while old and new nodes run side by side. One node
-after the other is stopped by SIGTERM and started again, at the same address and with the same data, by this
-checkout ("new"), and then in the same way by the earlier release ("old").
+every kind all the time. From 0.1.0 on, those include mutations with keys, events and a live query. Before it,
+a mutation and a live query are called while old and new nodes run side by side. One node after the other is
+stopped by SIGTERM and started again, at the same address and with the same data, by this checkout ("new"), and
+then in the same way by the earlier release ("old").
 
 Judged: every call gets the right answer; no acknowledged write is lost, and none takes effect twice; a watch
-sees each write; all nodes have the same state, and each reports the version of its release; the cloud stays in
-language 2 at most. A call that names one node may be refused while that node is being replaced. The status is 0
-when all of it held, 1 when not, and 2 when the options are wrong. Everything is ended on Ctrl-C.
+sees each write, and a consumer each event; all nodes have the same state, and each reports the version of its
+release; the cloud enables no language above 2 that DIR lacks. A call that names one node may be refused while
+that node is being replaced. The status is 0 when all of it held, 1 when not, and 2 when the options are wrong.
+Everything is ended on Ctrl-C.
 `
 
 const { positionals, values } = parsed({
@@ -73,9 +78,8 @@ if (
   )
 const tries = values.language3 ? 3 : values.language2 ? 2 : undefined
 
-let status = 1
-const program = Upgrade.run({
-  packages,
+const say = (line: string) => void process.stdout.write(`${line}\n`)
+const options = {
   nodes: wholeOf("nodes", values.nodes, 2),
   rounds: wholeOf("rounds", values.rounds, 1),
   seconds: wholeOf("seconds", values.seconds, 1),
@@ -87,11 +91,24 @@ const program = Upgrade.run({
   needsDistinctVersions: values.distinct,
   goesOn: values["go-on"],
   keeps: values.keep,
-  say: (line) => void process.stdout.write(`${line}\n`)
+  say
+} as const
+
+const install = Effect.fnUntraced(function* (from: string) {
+  const found = yield* Release.packagesIn(from)
+  say(`install ${from}`)
+  return yield* Release.install(found, yield* newFolder)
+})
+
+let status = 1
+const program = Effect.gen(function* () {
+  const earlier = packages === undefined ? undefined : yield* install(packages)
+  return yield* Upgrade.run({ ...options, earlier, later: Release.checkout(yield* newFolder) })
 }).pipe(
+  Effect.scoped,
   Effect.map((report) => {
     process.stdout.write(Report.render(report))
-    status = report.failures.length === 0 && report.endedIn === undefined ? 0 : 1
+    status = Report.hasPassed(report) ? 0 : 1
   }),
   Effect.catchTag("NoRelease", ({ message }) => Effect.sync(() => complain(message)))
 )

@@ -20,7 +20,7 @@ import * as Watcher from "./watcher.ts"
 /**
  * - `Pause`: makes no call until `Resume`, and answers once the last one has ended.
  * - `Check`: while all clients pause, compares what is stored with what was acknowledged.
- * - `StartFunctions`, `StopFunctions`: begins or ends the calls that only new nodes serve.
+ * - `StartFunctions`, `StopFunctions`: begins or ends the calls of `functions.ts`.
  * - `older`: with `--tries`, tries writes that these nodes lack.
  */
 export type Order =
@@ -44,7 +44,8 @@ const { values } = parseArgs({
   options: {
     name: { type: "string", default: "" },
     node: { type: "string", multiple: true, default: [] },
-    "second-release": { type: "boolean", default: false },
+    /** The highest language of the earlier release. The client makes the calls that this release has. */
+    uses: { type: "string", default: "1" },
     /** The language whose writes it tries. */
     tries: { type: "string" },
     timeout: { type: "string", default: "30" }
@@ -52,6 +53,8 @@ const { values } = parseArgs({
 })
 const { name, node: nodes } = values
 const timeoutMs = Number(values.timeout) * 1000
+const uses = Number(values.uses)
+const ThirdRelease = uses >= 3 ? await import("./thirdRelease.ts") : undefined
 
 const told = (kind: string, ms: number, failure?: string) =>
   void process.send?.({ _tag: "Called", kind, ms, failure } satisfies Called)
@@ -80,9 +83,16 @@ const program = Effect.gen(function* () {
 
   const language = values.tries === "2" ? Language2 : Language3
   const tried = values.tries === undefined ? undefined : yield* language.make(timeoutMs)
+  const third = ThirdRelease && (yield* ThirdRelease.make(name, timeoutMs))
+  const checks = [
+    ...load.checks,
+    ...(third?.checks ?? []),
+    { kind: "check: all events", call: watcher.isComplete }
+  ]
   const kinds = [
     ...load.kinds,
-    ...(values["second-release"] ? yield* SecondRelease.make(name, timeoutMs) : []),
+    ...(uses >= 2 ? yield* SecondRelease.make(name, timeoutMs) : []),
+    ...(third?.kinds ?? []),
     ...(tried?.kinds ?? [])
   ]
 
@@ -122,10 +132,7 @@ const program = Effect.gen(function* () {
           Effect.repeat(Effect.sleep("20 millis"), { while: () => underWay > 0 })
         )
       case "Check":
-        return Effect.forEach(
-          [...load.checks, { kind: "check: all events", call: watcher.isComplete }],
-          ({ call, kind }) => counted(kind, call)
-        )
+        return Effect.forEach(checks, ({ call, kind }) => counted(kind, call))
       case "Resume":
         return gate.open
       case "StartFunctions":

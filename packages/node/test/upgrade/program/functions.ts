@@ -1,6 +1,6 @@
 /**
- * A mutation and a query, which only the new nodes serve. An earlier release has neither kind, so its client
- * calls them as plain services of the same schemas.
+ * A mutation and a query. A release before 0.1.0 has neither kind, so its nodes do not serve them, and its
+ * client calls them as plain services of the same schemas.
  */
 import * as Distri from "@distri/core"
 import { Effect, Layer, Result, Schedule, Schema } from "effect"

@@ -44,7 +44,7 @@ export const wrong = (issue: string) => Effect.fail(new WrongAnswer({ issue }))
 
 const show = (value: unknown): string => String(JSON.stringify(value)).slice(0, 200)
 
-const mustBe = (what: string, found: unknown, wanted: unknown) =>
+export const mustBe = (what: string, found: unknown, wanted: unknown) =>
   isDeepStrictEqual(found, wanted)
     ? Effect.void
     : wrong(`${what} is ${show(found)}, not ${show(wanted)}`)

@@ -29,7 +29,9 @@ const { values } = parseArgs({
     listen: { type: "string", default: "127.0.0.1:0" },
     seed: { type: "string", multiple: true, default: [] },
     data: { type: "string" },
-    language: { type: "string" }
+    language: { type: "string" },
+    /** The highest language of the earlier release. The node serves what this release has. */
+    uses: { type: "string", default: "1" }
   }
 })
 
@@ -74,15 +76,20 @@ const Handlers = Layer.mergeAll(
 )
 
 const functions = makeServed()
+const third = Number(values.uses) >= 3 ? (await import("./thirdRelease.ts")).served : undefined
 
-const Node = CloudNode.layer(Services.add(...functions.services), {
+const Node = CloudNode.layer(Services.add(...functions.services, ...(third?.services ?? [])), {
   listen: values.listen,
   seeds: values.seed,
   cluster,
   data: values.data,
   ...(values.language !== undefined && { language: Number(values.language) }),
   collections: [Marks, Counters, Notes]
-}).pipe(Layer.provide([Handlers, functions.handlers]), Layer.provide(DistriNode.layer))
+}).pipe(
+  (node) => Layer.provideMerge(third?.consumer ?? Layer.empty, node),
+  Layer.provide([Handlers, functions.handlers, third?.handlers ?? (Layer.empty as never)]),
+  Layer.provide(DistriNode.layer)
+)
 
 const starterGone = Effect.callback<void>((resume) => {
   process.once("disconnect", () => resume(Effect.void))
@@ -90,7 +97,7 @@ const starterGone = Effect.callback<void>((resume) => {
 
 Effect.gen(function* () {
   const { halted, stats } = yield* CloudNode
-  // An earlier release has no `host`.
+  // A release before 0.1.0 has no `host`.
   const { host } = yield* Database
   const tell = Effect.map(stats, (stats) =>
     process.send?.({ _tag: "Stats", stats, language: host?.current().language })
