@@ -1,6 +1,6 @@
 /**
  * Writes the dump of the current format: `pnpm exec node packages/postgres/test/format/make.ts`.
- * Once a release has a format, never write its dump again.
+ * Never write the dump of a released format again, such as format 1: raise the format first (sql/tables.ts).
  */
 import * as Effect from "effect/Effect"
 import { writeFileSync } from "node:fs"
