@@ -6,65 +6,79 @@
  *
  *   commands      the commands of the READMEs and docs/start/installing.md, in fresh clones on Node.js 20
  *   tutorial      the steps of docs/start/tutorial.md, with its page in Chromium
- *   packages      the tarball with the oldest Effect, the separate packages, and create-distri
+ *   packages      the separate packages, and the tarball with the oldest and the newest Effect
+ *   template      the packed create-distri, and the PostgreSQL guide in its project
  *   runtimes      an esbuild bundle, Bun and Deno
- *   releases      the programs, names and archives of the previous release, against the tarball
- *   upgrade       a rolling upgrade from the previous release, and its rollback
+ *   releases      the programs, names and archives of earlier releases, against the tarball
+ *   upgrade       a rolling upgrade from each release, and its rollback
  *   proxy         two gateways behind nginx, restarted in turn under load
  *   postgres      the tests of the database, functions and workflows, and the examples, on PostgreSQL
  *   long          the tests marked @long
  *   conformance   the traces of etcd, the histories of Porcupine, and the suites of RealWorld and MongoDB, if DISTRI_DATA has them
  */
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { createInterface } from "node:readline"
 import { answerHelp } from "./help.ts"
+import { shared } from "./release/projects.ts"
 
 answerHelp()
 
-const folder = mkdtempSync(join(tmpdir(), "distri-release-"))
-process.once("exit", () => rmSync(folder, { recursive: true, force: true }))
+/** Runs a command, and tells whether it has passed. */
+type Run = (command: string, ...args: ReadonlyArray<string>) => Promise<boolean>
 
-const passes = async (command: string, ...args: ReadonlyArray<string>) => {
-  const [status] = await once(spawn(command, args, { stdio: "inherit" }), "close")
-  return status === 0
-}
-
-const withTarball = (script: string) => {
-  const tarball = join(folder, "distri.tgz")
-  if (!existsSync(tarball))
-    spawnSync("pnpm", ["pack", "--out", tarball], { stdio: [0, "ignore", 2] })
-  return passes("node", script, tarball)
-}
+/** Two checks run at a time, so each line begins with the name of its own. */
+const runAs =
+  (name: string): Run =>
+  async (command, ...args) => {
+    const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] })
+    for (const input of [child.stdout, child.stderr])
+      createInterface({ input }).on("line", (line) => console.log(`${name.padEnd(12)}| ${line}`))
+    const [status] = await once(child, "close")
+    return status === 0
+  }
 
 /** Third-party data is not in this repository. Without it, the check is left out, and says so. */
 const withData = async (name: string, check: (path: string) => Promise<boolean>) => {
-  const path = join(process.env["DISTRI_DATA"] ?? folder, name)
+  const path = join(process.env["DISTRI_DATA"] ?? shared, name)
   if (existsSync(path)) return check(path)
   console.log(`left out: DISTRI_DATA names no folder that has ${name}`)
   return true
 }
 
-const checks: Record<string, () => Promise<boolean>> = {
-  commands: () => passes("node", "scripts/release/checkCommands.ts"),
-  tutorial: () => passes("node", "scripts/release/checkTutorial.ts"),
-  packages: () => passes("pnpm", "check-packages"),
-  runtimes: () => withTarball("scripts/release/checkRuntimes.ts"),
-  releases: () => withTarball("scripts/release/checkReleases.ts"),
-  upgrade: () => passes("node", "scripts/release/checkUpgrade.ts"),
-  proxy: () => passes("pnpm", "check-proxy"),
-  postgres: () => passes("pnpm", "check-on-postgres"),
-  long: () => passes("pnpm", "test-long"),
-  conformance: async () =>
-    (await withData("etcd-raft", (path) => passes("pnpm", "conformance:raft", path))) &&
-    (await withData("porcupine", () => passes("pnpm", "unit", "Porcupine"))) &&
+const checks: Record<string, (run: Run) => Promise<boolean>> = {
+  commands: (run) => run("node", "scripts/release/checkCommands.ts"),
+  tutorial: (run) => run("node", "scripts/release/checkTutorial.ts"),
+  packages: (run) => run("pnpm", "check-packages"),
+  template: (run) => run("node", "scripts/release/checkTemplate.ts"),
+  runtimes: (run) => run("node", "scripts/release/checkRuntimes.ts"),
+  releases: (run) => run("node", "scripts/release/checkReleases.ts"),
+  upgrade: (run) => run("node", "packages/node/test/upgrade/allReleases.ts"),
+  proxy: (run) => run("pnpm", "check-proxy"),
+  postgres: (run) => run("pnpm", "check-on-postgres"),
+  long: (run) => run("pnpm", "test-long"),
+  conformance: async (run) =>
+    (await withData("etcd-raft", (path) => run("pnpm", "conformance:raft", path))) &&
+    (await withData("porcupine", () => run("pnpm", "unit", "Porcupine"))) &&
     (await withData("realworld/Conduit.postman_collection.json", (path) =>
-      passes("pnpm", "check-conduit", path)
+      run("pnpm", "check-conduit", path)
     )) &&
-    withData("mongodb-crud", (path) => passes("pnpm", "conformance:crud", path))
+    withData("mongodb-crud", (path) => run("pnpm", "conformance:crud", path))
 }
+
+/** The rounds run in turn, and the lanes of a round side by side. */
+const rounds = [
+  // The first lane needs the ports of the README. The second shares the projects of `projects.ts`.
+  [
+    ["commands", "tutorial"],
+    ["packages", "template", "runtimes", "releases"]
+  ],
+  // The first lane mostly waits. The second ends before its last tests, which count on a rate.
+  [["postgres"], ["upgrade", "proxy", "conformance"]],
+  [["long"]]
+]
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
 const unknown = names.find((name) => !Object.hasOwn(checks, name))
@@ -76,20 +90,14 @@ if (unknown !== undefined) {
 const summary: Array<string> = []
 const runInTurn = async (selected: ReadonlyArray<string>) => {
   for (const name of selected.filter((each) => names.includes(each))) {
-    console.log(`\n== ${name}`)
     const startMs = performance.now()
-    const hasPassed = await checks[name]!()
+    const hasPassed = await checks[name]!(runAs(name))
     if (!hasPassed) process.exitCode = 1
     const seconds = Math.round((performance.now() - startMs) / 1000)
     summary.push(`${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`)
   }
 }
 
-// These spend most of their time in npm, on one core. The others load real clouds, and need the machine.
-const installing = [
-  ["commands", "tutorial"],
-  ["packages", "runtimes"]
-]
-await Promise.all(installing.map(runInTurn))
-await runInTurn(Object.keys(checks).filter((name) => !installing.flat().includes(name)))
+for (const lanes of rounds) await Promise.all(lanes.map(runInTurn))
+if (summary.length !== new Set(names).size) throw new Error("a check is in no lane")
 console.log(`\n${summary.join("\n")}`)

@@ -1,50 +1,29 @@
 /**
- * Checks a packed `distri` against the record of the second release, in releases/2026-12-26.
+ * Checks the packed `distri` against the records in `releases`: runs their programs, imports the promised names,
+ * checks the types, and opens the archives. The latest release is checked with the newest Effect too.
  *
- *   node scripts/release/checkReleases.ts TARBALL
+ *   node scripts/release/checkReleases.ts [TEXT]      only the checks that have TEXT in their name
  *
- * Installs the tarball in a temporary folder with npm. There it runs the programs, imports the promised names,
- * checks the types, and opens the archives. The archive `jetstream` needs nats-server. Without it, that archive
- * is left out, or fails if `CI` is set. The exit status is 0 if everything passed.
+ * An archive whose server is not installed is left out, or fails if `CI` is set. The first record imports the
+ * separate packages, so `pnpm test-long` runs it.
  */
-import { execFile, execFileSync } from "node:child_process"
+import { execFile } from "node:child_process"
 import * as fs from "node:fs"
-import { homedir, tmpdir } from "node:os"
-import { delimiter, join, resolve } from "node:path"
+import { homedir } from "node:os"
+import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
 import { answerHelp } from "../help.ts"
+import { effectIn, project, shared } from "./projects.ts"
 
 answerHelp()
 
-const [tarball] = process.argv.slice(2)
-if (tarball === undefined || !fs.existsSync(tarball)) {
-  console.error('checkReleases.ts needs the path of a tarball, as "pnpm pack" writes it')
-  process.exit(2)
+/** Each record, with its archives that need a server. */
+const records = {
+  "2026-12-27": ["postgres", "postgres-workflows"],
+  "2026-12-27-supplement": ["jetstream"],
+  "2026-12-26": ["jetstream"]
 }
-
-const folder = fs.mkdtempSync(join(tmpdir(), "distri-releases-"))
-process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }))
-
-/** The versions of that release, as in a program that upgrades only Distri. */
-const dependencies = [
-  "effect@4.2.1",
-  "@effect/platform-node@4.2.1",
-  "sharp@0.35",
-  "@nats-io/jetstream@3.4",
-  "@nats-io/transport-node@3.4",
-  "typescript@7.0.2",
-  "@types/node@24"
-]
-fs.cpSync(join(import.meta.dirname, "../../releases/2026-12-26"), folder, { recursive: true })
-fs.writeFileSync(join(folder, "package.json"), '{ "private": true, "type": "module" }')
-execFileSync(
-  "npm",
-  ["install", "--no-fund", "--no-audit", "--prefer-offline", resolve(tarball), ...dependencies],
-  {
-    cwd: folder,
-    stdio: "inherit"
-  }
-)
+const latest = "2026-12-27"
 
 /** Nodes and simulations would read these variables as their settings. */
 const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
@@ -52,14 +31,14 @@ const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name))),
   // `go install` puts nats-server there.
   PATH: [process.env["PATH"], join(homedir(), "go/bin")].join(delimiter),
-  NODE_COMPILE_CACHE: join(folder, "compiled")
+  NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
 const timeoutMs = 300_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
-const lastLine = (...args: ReadonlyArray<string>) =>
-  promisify(execFile)(process.execPath, args, { cwd: folder, env, timeout: timeoutMs }).then(
+const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
+  promisify(execFile)(process.execPath, args, { cwd, env, timeout: timeoutMs }).then(
     ({ stdout }) => stdout.trimEnd().split("\n").at(-1)!,
     ({ killed, message, stdout }) =>
       Promise.reject(
@@ -70,19 +49,34 @@ const lastLine = (...args: ReadonlyArray<string>) =>
   )
 
 const checks = new Map<string, () => Promise<string>>()
-checks.set("format/open.ts", async () => {
-  const line = await lastLine("format/open.ts")
-  if (!process.env["CI"] || line.includes(" jetstream")) return line
-  throw new Error(
-    "CI is set, so the archive jetstream must open. It needs nats-server: go install github.com/nats-io/nats-server/v2@v2.14.3"
-  )
-})
-for (const file of fs.globSync(["api/[0-9]*.ts", "api/names.ts"], { cwd: folder }))
-  checks.set(file, () => lastLine(file))
-checks.set("types", async () => {
-  await lastLine("node_modules/typescript/bin/tsc", "--project", "api")
-  return "ok"
-})
+
+const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
+  const [only = ""] = process.argv.slice(2)
+  const add = (file: string, check: () => Promise<string>) =>
+    file.includes(only) && checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
+  fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {
+    recursive: true
+  })
+  add(`${record}/format/open.ts`, async () => {
+    const line = await lastLine(cwd, `${record}/format/open.ts`)
+    const opened = line.split(":")[0]!.split(" ")
+    const leftOut = archives.filter((archive) => !opened.includes(archive)).join(", ")
+    if (leftOut === "") return line
+    if (!process.env["CI"]) return `${line} (left out for lack of a server: ${leftOut})`
+    throw new Error(`CI is set, so ${leftOut} must open. AGENTS.md says how to install its server`)
+  })
+  for (const file of fs.globSync(`${record}/api/{[0-9]*,names}.ts`, { cwd }))
+    add(file, () => lastLine(cwd, file))
+  add(`${record}/api/tsconfig.json`, async () => {
+    await lastLine(cwd, "node_modules/typescript/bin/tsc", "--project", `${record}/api`)
+    return "ok"
+  })
+}
+
+for (const [record, archives] of Object.entries(records)) {
+  addRecord(project("recorded"), record, archives)
+  if (record.startsWith(latest)) addRecord(project("newest"), record, archives)
+}
 
 const failed: Array<string> = []
 const pending = checks.entries()
@@ -95,5 +89,6 @@ const work = async () => {
 }
 await Promise.all([work(), work()])
 
-console.log(failed.length === 0 ? `passed: ${checks.size} checks` : `FAILED: ${failed.join(", ")}`)
+if (checks.size === 0) failed.push("no check has that name")
+console.log(failed.length === 0 ? `passed: ${checks.size} checks` : `FAILED: ${failed.join("; ")}`)
 if (failed.length > 0) process.exitCode = 1

@@ -1,36 +1,36 @@
 /**
  * Runs nodes, a gateway and the dashboard from esbuild bundles, under Bun and under Deno.
  *
- *   node scripts/release/checkRuntimes.ts TARBALL        a packed `distri`
+ *   node scripts/release/checkRuntimes.ts
  *
  * Exits with 1 if `runtimesProgram.ts` fails anywhere. Needs the npm registry, so it is not part of the tests.
  */
 import { execFileSync, spawnSync } from "node:child_process"
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join, resolve } from "node:path"
+import { copyFileSync, mkdirSync } from "node:fs"
+import { join } from "node:path"
 import { answerHelp } from "../help.ts"
+import * as Projects from "./projects.ts"
 
 answerHelp()
 
-/** docs/guides/runtimes.md names these versions. */
-const tools = ["esbuild@0.28.2", "bun@1.5.0", "deno@2.9.6"]
 const bundles = {
   "main.mjs": ["--format=esm"],
   "minified.mjs": ["--format=esm", "--minify"],
   "minified.cjs": ["--format=cjs", "--minify"]
 }
 
-const [tarball] = process.argv.slice(2)
-if (tarball === undefined || !existsSync(tarball)) {
-  console.error('name a tarball of distri; "pnpm pack" makes one')
-  process.exit(2)
-}
+/** A bundle must not need the optional peers, which this project has. */
+const withoutPeers = [
+  "sharp",
+  "@effect/sql-pg",
+  "@nats-io/jetstream",
+  "@nats-io/transport-node",
+  "react"
+].map((name) => `--alias:${name}=not-installed`)
 
-const folder = mkdtempSync(join(tmpdir(), "distri-runtimes-"))
-const project = join(folder, "project")
+const project = Projects.project("newest")
 /** Outside the project, so that a bundle cannot reach `node_modules`. */
-const deployed = join(folder, "deployed")
+const deployed = join(Projects.shared, "deployed")
 const tool = (name: string) => join(project, "node_modules/.bin", name)
 
 const check = (name: string, cwd: string, command: string, args: ReadonlyArray<string>) => {
@@ -50,22 +50,13 @@ const check = (name: string, cwd: string, command: string, args: ReadonlyArray<s
   process.exitCode = 1
 }
 
-try {
-  for (const path of [project, deployed]) mkdirSync(path)
-  writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }')
-  copyFileSync(join(import.meta.dirname, "runtimesProgram.ts"), join(project, "main.ts"))
-  const inProject = { cwd: project, stdio: "inherit" } as const
-  const quiet = ["--no-fund", "--no-audit", "--loglevel=error"]
-  execFileSync("npm", ["install", ...quiet, resolve(tarball), ...tools], inProject)
-
-  for (const [file, flags] of Object.entries(bundles)) {
-    const common = ["--bundle", "--platform=node", "--log-level=warning"]
-    const outfile = `--outfile=${join(deployed, file)}`
-    execFileSync(tool("esbuild"), ["main.ts", ...common, ...flags, outfile], inProject)
-    check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
-  }
-  check("bun", project, tool("bun"), ["main.ts"])
-  check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])
-} finally {
-  rmSync(folder, { recursive: true, force: true })
+mkdirSync(deployed)
+copyFileSync(join(import.meta.dirname, "runtimesProgram.ts"), join(project, "main.ts"))
+for (const [file, flags] of Object.entries(bundles)) {
+  const common = ["--bundle", "--platform=node", "--log-level=warning", ...withoutPeers]
+  const args = ["main.ts", ...common, ...flags, `--outfile=${join(deployed, file)}`]
+  execFileSync(tool("esbuild"), args, { cwd: project, stdio: "inherit" })
+  check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
 }
+check("bun", project, tool("bun"), ["main.ts"])
+check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])

@@ -1,0 +1,85 @@
+/**
+ * Packs Distri once, and installs it once for each release of Effect that is checked. The parts of one
+ * `pnpm test-release` share the results, in the folder that it names. They must not ask at the same time.
+ */
+import { execFileSync } from "node:child_process"
+import * as fs from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+
+const repository = join(import.meta.dirname, "../..")
+const { devDependencies, peerDependencies, version } = JSON.parse(
+  fs.readFileSync(join(repository, "package.json"), "utf8")
+)
+
+export const shared = (process.env["DISTRI_RELEASE_FOLDER"] ??= (() => {
+  const folder = fs.mkdtempSync(join(tmpdir(), "distri-release-"))
+  process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }))
+  return folder
+})())
+
+/** Returns what the command prints. */
+export const run = (command: string, args: ReadonlyArray<string>, cwd = repository) => {
+  console.log(`${cwd === repository ? "" : "(outside) "}${command} ${args.join(" ")}`)
+  return execFileSync(command, args, { cwd, stdio: [0, "pipe", 2], encoding: "utf8" })
+}
+
+/** The tarballs of `create-distri`, and of the `distri` in it. */
+export const packed = () => {
+  const creator = join(shared, `create-distri-${version}.tgz`)
+  if (!fs.existsSync(creator)) {
+    run("pnpm", ["--filter", "create-distri", "pack", "--pack-destination", shared])
+    run("tar", ["-xzf", creator], shared)
+  }
+  return { creator, distri: join(shared, `package/dist/vendor/distri-${version}.tgz`) }
+}
+
+/** The folder of a project that has these packages. */
+export const install = (name: string, packages: () => ReadonlyArray<string>) => {
+  const folder = join(shared, name)
+  if (fs.existsSync(join(folder, "package-lock.json"))) return folder
+  fs.mkdirSync(folder, { recursive: true })
+  fs.writeFileSync(join(folder, "package.json"), '{ "private": true, "type": "module" }')
+  const common = ["hono@5", "@hono/node-server@2", ...Object.entries(devDependencies).map(named)]
+  run("npm", ["install", "--no-fund", "--no-audit", ...common, ...packages()], folder)
+  return folder
+}
+
+const named = ([name, range]: readonly [string, unknown]) => `${name}@${range}`
+const peer = (name: string) => named([name, peerDependencies[name]])
+
+export const effectAt = (release: string) => [
+  `effect@${release}`,
+  `@effect/platform-node@${release}`
+]
+export const reactAt = (release: number) =>
+  ["react", "react-dom"].flatMap((name) => [`${name}@${release}`, `@types/${name}@${release}`])
+
+/** The oldest Effect that `distri/cluster` and `distri/postgres` allow, and that of the records in `releases`. */
+export const recorded = "4.2.1"
+const range: string = peerDependencies.effect
+const withDriverAt = (release: string) => [
+  ...effectAt(release),
+  `@effect/sql-pg@${release}`,
+  ...reactAt(19),
+  "react-test-renderer@19"
+]
+
+const packagesByProject = {
+  oldest: [...effectAt(range.replace("^", "")), ...reactAt(18)],
+  recorded: withDriverAt(recorded),
+  // docs/guides/runtimes.md names these versions.
+  newest: [...withDriverAt(range), "esbuild@0.28.2", "bun@1.5.0", "deno@2.9.6"]
+}
+
+/** A project with the tarball of `distri`, its optional peers, and that release of Effect. */
+export const project = (name: keyof typeof packagesByProject) =>
+  install(name, () => [
+    packed().distri,
+    ...["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer),
+    ...packagesByProject[name]
+  ])
+
+/** The release of Effect that a project has. */
+export const effectIn = (folder: string): string =>
+  JSON.parse(fs.readFileSync(join(folder, "node_modules/effect/package.json"), "utf8")).version
