@@ -1,0 +1,46 @@
+/**
+ * Runs the tests that your changes can affect: those that import, start or read a changed file.
+ *
+ *   pnpm test-changed             what is not committed
+ *   pnpm test-changed main        and the commits since this branch has left main
+ *   pnpm test-changed --long      with the tests marked @long
+ *   pnpm test-changed --list      only names the test files
+ */
+import { execFileSync, spawnSync } from "node:child_process"
+import { existsSync } from "node:fs"
+import { complain, parsed } from "../packages/harness/commandLine.ts"
+import { affectedTests } from "./affected.ts"
+import { answerHelp } from "./help.ts"
+
+answerHelp()
+
+const { positionals, values } = parsed({
+  allowPositionals: true,
+  options: { list: { type: "boolean" }, long: { type: "boolean" } }
+})
+const [base = "HEAD", ...others] = positionals
+if (others.length > 0 || spawnSync("git", ["merge-base", base, "HEAD"]).status !== 0)
+  complain(`"${positionals.join(" ")}" is no branch or commit; "pnpm unit NAME" runs tests by name`)
+
+const git = (command: string, ...args: ReadonlyArray<string>) =>
+  execFileSync("git", [command, "-z", ...args], { encoding: "utf8" })
+    .split("\0")
+    .filter(Boolean)
+
+const added = git("ls-files", "--others", "--exclude-standard")
+const changed = [
+  ...git("diff", "--name-only", "--no-renames", "--merge-base", base, "--"),
+  ...added
+]
+const tests = affectedTests(
+  process.cwd(),
+  [...git("ls-files"), ...added].filter(existsSync),
+  changed
+)
+
+console.log(`Files changed since ${base}: ${changed.length}. Test files affected: ${tests.length}.`)
+if (values.list) for (const test of tests) console.log(test)
+else if (tests.length > 0) {
+  const args = ["run", ...(values.long ? ["--testNamePattern=."] : []), ...tests]
+  process.exitCode = spawnSync("vitest", args, { stdio: "inherit" }).status ?? 1
+}
