@@ -19,13 +19,13 @@ const lastLine = async (file: string) => {
 const programs = readdirSync(join(release, "api")).filter((file) => /^\d+-/.test(file))
 
 // Its nodes mostly wait, so the programs run meanwhile.
-it.concurrent("the folders open, with every document as it was", async ({ expect }) => {
+it.concurrent("the folders open, with every document as it was @long", async ({ expect }) => {
   expect(await lastLine("format/open.ts")).toBe(
     "ok one snapshot killed three: 2240 documents as they were"
   )
 }, 180_000)
 
-describe.concurrent("a program", () => {
+describe.concurrent("a program @long", () => {
   it.for([...programs, "names.ts"])(
     "%s runs as it was written",
     { concurrent: false },

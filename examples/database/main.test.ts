@@ -49,7 +49,7 @@ it.live(
 )
 
 it.live(
-  "every section of the guide runs, and prints what the page shows",
+  "every section of the guide runs, and prints what the page shows @long",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("guide.ts")

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 
-it("[OB10] the trace and the metrics of docs/operating/observing.md reach an OTLP endpoint", async () => {
+it("[OB10] the trace and the metrics of docs/operating/observing.md reach an OTLP endpoint @long", async () => {
   let received = ""
   const collector = createServer(async (request, response) => {
     const body = await text(request)

@@ -6,7 +6,7 @@ import * as path from "node:path"
 import * as command from "./command.ts"
 
 it.live(
-  "the demo encrypts a picture of a camera's size, shares documents, and leaves no process",
+  "the demo encrypts a picture of a camera's size, shares documents, and leaves no process @long",
   () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem

@@ -41,20 +41,28 @@ describe("input that cannot be used", () => {
       const large = path.join(folder, "large.jpg")
       yield* fs.writeFile(empty, new Uint8Array())
       yield* fs.writeFile(large, new Uint8Array(16 * 1024 * 1024))
-      const [unused] = yield* FreePorts.find(1)
-      const table = unusable({ empty, large, none: path.join(folder, "none.jpg"), folder }, unused!)
+      const table = unusable({ empty, large, none: path.join(folder, "none.jpg"), folder })
       yield* Effect.forEach(table, ([line, told], at) => {
         const args = line.split(" ").filter(Boolean)
-        // A process costs a second: only the first line and the last get one.
-        const run =
-          at === 0 || at === table.length - 1 ? command.run("main.ts", ...args) : runHere(args)
-        return Effect.map(run, (ended) => {
-          assert.match(ended.stderr, told, line)
-          assert.strictEqual(ended.stderr.trimEnd().split("\n").length, 1, ended.stderr)
-          assert.strictEqual(ended.stdout, "", line)
-          assert.strictEqual(ended.status, 1, line)
-        })
+        // A process costs a second: only the first line gets one.
+        const run = at === 0 ? command.run("main.ts", ...args) : runHere(args)
+        return Effect.map(run, (ended) => assertRefused(ended, told))
       })
+    })
+  )
+
+  runs("is an address at which nothing listens @long", () =>
+    Effect.gen(function* () {
+      const [unused] = yield* FreePorts.find(1)
+      const run = (mode: string) => command.run("main.ts", "--mode", mode, "--ips", unused!)
+      const [client, db] = yield* Effect.all([run("client"), run("test-client-db")], {
+        concurrency: 2
+      })
+      assertRefused(
+        client,
+        /no node can serve Encrypt.*nothing listens there.*check that the cloud runs/
+      )
+      assertRefused(db, /no node can serve.*nothing listens there/)
     })
   )
 
@@ -94,7 +102,7 @@ describe("input that cannot be used", () => {
 })
 
 describe("a client of a running cloud", () => {
-  runs("seals a picture, opens it again, and never replaces a file", () =>
+  runs("seals a picture, opens it again, and never replaces a file @long", () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem
       const folder = yield* fs.makeTempDirectoryScoped()
@@ -131,7 +139,7 @@ describe("a client of a running cloud", () => {
 })
 
 describe("a load test", () => {
-  runs("encrypts for each client and opens every reply", () =>
+  runs("encrypts for each client and opens every reply @long", () =>
     Effect.gen(function* () {
       const ended = yield* test("test-client-encrypt", "--n", "5", "--n-servers", "1")
       assert.strictEqual(ended.status, 0, ended.stderr)
@@ -142,7 +150,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("finds the documents of all clients on every node", () =>
+  runs("finds the documents of all clients on every node @long", () =>
     Effect.gen(function* () {
       const ended = yield* test("test-client-db", "--n", "5", "--n-servers", "3")
       assert.strictEqual(ended.status, 0, ended.stderr)
@@ -190,11 +198,9 @@ describe("a load test", () => {
 
 /** Invalid command lines, each with its error message. */
 const unusable = (
-  files: Readonly<Record<"empty" | "large" | "none" | "folder", string>>,
-  unused: string
+  files: Readonly<Record<"empty" | "large" | "none" | "folder", string>>
 ): ReadonlyArray<readonly [line: string, told: RegExp]> => {
   const encrypt = "--mode test-client-encrypt"
-  const withoutServer = `--mode client --ips ${unused}`
   return [
     ["", /Missing required flag: --mode/],
     ["--mode dance", /"dance".*Expected.*"client"/],
@@ -212,11 +218,14 @@ const unusable = (
     [`${encrypt} --image ${files.folder}`, /is not a file/],
     [`${encrypt} --image ${files.empty}`, /is empty/],
     [`-- ${encrypt} --image ${files.large}`, /16\.0 MiB.*at most 15\.9 MiB; save it smaller/],
-    [`--mode test-servers --ips ${unused}`, /leave out --ips/],
-    ["--mood server", /--mood/],
-    [withoutServer, /no node can serve Encrypt.*nothing listens there.*check that the cloud runs/],
-    [`--mode test-client-db --ips ${unused}`, /no node can serve.*nothing listens there/]
+    ["--mode test-servers --ips 127.0.0.1:7400", /leave out --ips/],
+    ["--mood server", /--mood/]
   ]
+}
+
+const assertRefused = ({ status, stderr, stdout }: command.Ended, told: RegExp) => {
+  assert.match(stderr, told)
+  assert.deepStrictEqual([stderr.trimEnd().split("\n").length, stdout, status], [1, "", 1], stderr)
 }
 
 /** As `command.run`, in this process. */

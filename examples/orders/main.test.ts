@@ -30,7 +30,7 @@ const crashAfterPayment = Effect.fnUntraced(function* (isBroken: boolean) {
 })
 
 describe("the shop", () => {
-  it.effect("[WF9] adds up under faults, the same way in each run", () =>
+  it.effect("[WF9] adds up under faults, the same way in each run @long", () =>
     Sim.passes({ ...options(false), seeds: [seed] })
   )
 

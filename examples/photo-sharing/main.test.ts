@@ -21,7 +21,7 @@ it.live("the scripted demo runs on one machine @long", () =>
   )
 )
 
-it.live("the program of docs/guides/peers.md prints what the page shows", () =>
+it.live("the program of docs/guides/peers.md prints what the page shows @long", () =>
   Effect.gen(function* () {
     const [address] = yield* FreePorts.find(1)
     const { folder, invite, photo } = yield* startCloud([[address!, thisMachine]])

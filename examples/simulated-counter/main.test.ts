@@ -10,7 +10,7 @@ describe("a counter of visits", () => {
   it.effect("counts every visit once", () => Sim.passes(options(exact, seeds)), 60_000)
 
   it.effect(
-    "that loses visits is detected, and the smallest failing run needs no fault",
+    "that loses visits is detected, and the smallest failing run needs no fault @long",
     () =>
       Effect.gen(function* () {
         const failure = yield* Sim.search(options(forgetful, seeds))

@@ -5,7 +5,7 @@ import { ChildProcess } from "effect/process"
 import * as Chromium from "../../packages/harness/chromium.ts"
 
 it.live(
-  "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed",
+  "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed @long",
   (context) => {
     Chromium.skipIfMissing(context)
     return Effect.gen(function* () {

@@ -14,7 +14,7 @@ import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
 
 it.live(
-  "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader",
+  "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

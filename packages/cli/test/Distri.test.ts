@@ -23,7 +23,7 @@ const distri = (line: string, DISTRI_KEY?: string) =>
       )
   )
 
-it("makes a client's key, and prints nothing else: it may go into a file", async () => {
+it("makes a client's key, and prints nothing else: it may go into a file @long", async () => {
   const folder = fs.mkdtempSync(path.join(tmpdir(), "distri-key-"))
   try {
     const key = path.join(folder, "cloud.key")
@@ -50,7 +50,7 @@ it.runIf(fs.existsSync("/dev/full"))("fails with a message if its output cannot 
   assert.strictEqual(status, 1)
 })
 
-it("prints an error as one line, and exits with status 1", async () => {
+it("prints an error as one line, and exits with status 1 @long", async () => {
   const wrong: ReadonlyArray<readonly [line: string, says: RegExp]> = [
     ["client web", /DISTRI_KEY is not set/],
     ["clint web", /Did you mean this\? client/],

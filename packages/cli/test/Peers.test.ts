@@ -14,7 +14,7 @@ import { newSecret, startCloud } from "../../harness/peer/cloud.ts"
 
 const bin = path.resolve(import.meta.dirname, "../src/bin.ts")
 
-it.live("invite, enrol, share, peers and view take a file to another peer and back", () =>
+it.live("invite, enrol, share, peers and view take a file to another peer and back @long", () =>
   Effect.gen(function* () {
     const [cwd, secret] = [yield* newFolder, newSecret()]
     const { join, seeds } = yield* startCloud(cwd, secret)

@@ -9,7 +9,7 @@ import { startRunner, summaryOf } from "./runner.ts"
 import { markup, send, startDashboard, startNodeWith, token } from "./support.ts"
 
 it.live(
-  "[DA5][DA9] shows runs, steps, jobs and held messages as text, and deletes only after a confirmation",
+  "[DA5][DA9] shows runs, steps, jobs and held messages as text, and deletes only after a confirmation @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -33,7 +33,7 @@ it.live.each([
   ["required", /^after the deploy: documents of orders do not fit the schema at currency/m],
   ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
 ] as const)(
-  "[SIM31] the deploy %s is reported",
+  "[SIM31] the deploy %s is reported @long",
   ([release, expected]) =>
     Effect.map(deploy("previous", release), ({ finding }) =>
       assert.match(finding!.detail, expected)
@@ -55,7 +55,7 @@ it.live(
 )
 
 it.live(
-  "[SIM32] an index that the previous release lacks too is only mentioned",
+  "[SIM32] an index that the previous release lacks too is only mentioned @long",
   () =>
     Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
       assert.isUndefined(finding)

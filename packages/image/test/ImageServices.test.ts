@@ -95,7 +95,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
     })
   )
 
-  it.effect("takes more content when more of it fits an answer", () =>
+  it.effect("takes more content when more of it fits an answer @long", () =>
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
       const encrypt = (size: number, options = {}) => client.Encrypt({ data: noise(size), options })

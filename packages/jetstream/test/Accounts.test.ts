@@ -22,7 +22,7 @@ const command = (_tag: "CreateCollection" | "DeleteCollection") =>
   })
 
 withServer(
-  "[JS9] a snapshot that does not fit leaves nothing behind, and room for barriers and deletes",
+  "[JS9] a snapshot that does not fit leaves nothing behind, and room for barriers and deletes @long",
   function* (options) {
     const servers = `u:p@${options.servers}`
     const { log } = yield* openEngine({ ...options, servers, maxBytes: 100_000 })

@@ -144,22 +144,25 @@ withServer("[JS5] a reader stops if entries that it has read were replaced", fun
   assert.deepInclude(yield* Effect.flip(log.barrier), { reason: "LogRegressed" })
 })
 
-withServer("[JS5] a reader that lags delivers no entries that were lost", function* (options) {
-  const nats = yield* startRestorable
-  const open = (node: string) => openEngine({ ...options, servers: nats.address }, node)
-  const { log } = yield* open("a")
-  const kept = yield* append(log, "kept")
-  yield* nats.save
-  const pull = yield* Stream.toPull(log.entries(kept))
-  yield* pull
-  for (const word of ["lost", "lost too"]) yield* append(log, word)
-  yield* nats.rollBack
-  const { log: other } = yield* open("b")
-  const replaced = yield* append(other, "new")
-  // Waits until the first node has reconnected.
-  yield* until(Effect.isSuccess(log.snapshots.latest))
-  assert.deepStrictEqual([...(yield* pull)], yield* read(other, replaced, replaced))
-})
+withServer(
+  "[JS5] a reader that lags delivers no entries that were lost @long",
+  function* (options) {
+    const nats = yield* startRestorable
+    const open = (node: string) => openEngine({ ...options, servers: nats.address }, node)
+    const { log } = yield* open("a")
+    const kept = yield* append(log, "kept")
+    yield* nats.save
+    const pull = yield* Stream.toPull(log.entries(kept))
+    yield* pull
+    for (const word of ["lost", "lost too"]) yield* append(log, word)
+    yield* nats.rollBack
+    const { log: other } = yield* open("b")
+    const replaced = yield* append(other, "new")
+    // Waits until the first node has reconnected.
+    yield* until(Effect.isSuccess(log.snapshots.latest))
+    assert.deepStrictEqual([...(yield* pull)], yield* read(other, replaced, replaced))
+  }
+)
 
 withServer(
   "[JS6] a copy is unusable until it is verified, and deleted if that fails",
@@ -180,15 +183,18 @@ withServer(
   }
 )
 
-withServer("[JS8] appends fail when the connection is lost, not at a timeout", function* (options) {
-  const nats = yield* startRestorable
-  const { log } = yield* openEngine({ ...options, servers: nats.address })
-  const appendOne = Effect.flip(log.append(new Uint8Array(1), { id: "id" }))
-  const { connectionState } = yield* connect(nats.address)
-  const withoutTimeout = attemptWhileConnected(connectionState, () => new Promise(() => {}))
-  yield* nats.signal("SIGSTOP")
-  const pending = yield* Effect.forkChild(appendOne, { startImmediately: true })
-  yield* Effect.all([Effect.flip(withoutTimeout), nats.kill], { concurrency: 2 })
-  assert.strictEqual((yield* Fiber.join(pending))._tag, "Ambiguous")
-  assert.strictEqual((yield* appendOne)._tag, "Unavailable")
-})
+withServer(
+  "[JS8] appends fail when the connection is lost, not at a timeout @long",
+  function* (options) {
+    const nats = yield* startRestorable
+    const { log } = yield* openEngine({ ...options, servers: nats.address })
+    const appendOne = Effect.flip(log.append(new Uint8Array(1), { id: "id" }))
+    const { connectionState } = yield* connect(nats.address)
+    const withoutTimeout = attemptWhileConnected(connectionState, () => new Promise(() => {}))
+    yield* nats.signal("SIGSTOP")
+    const pending = yield* Effect.forkChild(appendOne, { startImmediately: true })
+    yield* Effect.all([Effect.flip(withoutTimeout), nats.kill], { concurrency: 2 })
+    assert.strictEqual((yield* Fiber.join(pending))._tag, "Ambiguous")
+    assert.strictEqual((yield* appendOne)._tag, "Unavailable")
+  }
+)

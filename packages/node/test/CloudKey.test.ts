@@ -82,7 +82,7 @@ const changeKey = Effect.fnUntraced(function* (from: string, to: string, signerO
   assert.strictEqual(yield* documents.count("notes"), written)
 }, Effect.scoped)
 
-it.live("[SE13] no write fails in any step of replacing the cloud key", () => {
+it.live("[SE13] no write fails in any step of replacing the cloud key @long", () => {
   const [added, swapped] = [`${old}\n${next}`, `${next}\n${old}`]
   // Each step has a cloud of its own, so that the steps run side by side.
   const steps = [

@@ -36,7 +36,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL2] the leader is killed, writes go on, and nothing that was acknowledged is lost",
+      "[RL2] the leader is killed, writes go on, and nothing that was acknowledged is lost @long",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -53,7 +53,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL2] [RL12] all are killed at once under load, and come back with what was acknowledged",
+      "[RL2] [RL12] all are killed at once under load, and come back with what was acknowledged @long",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -72,7 +72,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL5] a paused and deposed leader serves no stale read",
+      "[RL5] a paused and deposed leader serves no stale read @long",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes

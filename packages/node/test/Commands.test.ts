@@ -14,7 +14,7 @@ const commands = Object.entries(scripts).flatMap(([name, line]) => {
 
 it("finds the commands of the repository", () => assert.isAbove(commands.length, 8))
 
-it.for(commands)("$name prints its help without running", async ({ file, name }) => {
+it.for(commands)("$name prints its help without running @long", async ({ file, name }) => {
   const { stdout } = await promisify(execFile)(process.execPath, [file, "--help"], { cwd: root })
   assert.match(stdout, new RegExp(`pnpm ${name}|USAGE`))
 })

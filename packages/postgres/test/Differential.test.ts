@@ -56,7 +56,7 @@ test("[PG1] random commands and reads end as in the embedded store", function* (
   assert.includeMembers([...tally.keys()], ["result: Written", "reads of an old version"])
 })
 
-test("[PG1] mutations and live queries on two nodes end as on the embedded store", function* ({
+test("[PG1] mutations and live queries on two nodes end as on the embedded store @long", function* ({
   url
 }) {
   yield* roundOfFunctions(url, 0, 3, new Tally())

@@ -45,7 +45,7 @@ it.each([
   ["process.exit(0)", "1m", /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/],
   ["for (;;);", "5s", /Stuck: the program still ran after 5s.*\n.*adding.*app.ts/]
 ])(
-  "[SIM28] a handler that runs %s fails its seed",
+  "[SIM28] a handler that runs %s fails its seed @long",
   (handler, timeout, says) => {
     const folder = projectWith({ "app.ts": program(handler) })
     const { status, stdout } = distri(folder, `check --seed 1 --seed-timeout ${timeout}`)

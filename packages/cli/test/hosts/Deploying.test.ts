@@ -110,10 +110,10 @@ describe("docs/operating/deploying.md", () => {
 
   it.live.each([
     ["three machines", threeMachines],
-    ["systemd @long", systemd],
-    ["Docker Compose @long", compose],
-    ["Kubernetes @long", kubernetes]
-  ] as const)("its settings make a cloud: %s", ([, settings]) =>
+    ["systemd", systemd],
+    ["Docker Compose", compose],
+    ["Kubernetes", kubernetes]
+  ] as const)("its settings make a cloud: %s @long", ([, settings]) =>
     Effect.gen(function* () {
       const { names, nodes } = settings()
       const root = yield* newFolder

@@ -71,7 +71,7 @@ describe("a starting cloud", () => {
 
 describe("a cloud under load", () => {
   simulated(
-    "[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed",
+    "[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed @long",
     () =>
       Effect.gen(function* () {
         const { start, startAll } = yield* makeNetwork

@@ -74,7 +74,7 @@ it.live("a peer that the cloud refuses takes no more views", () =>
 )
 
 it.live(
-  "[PE15] peers and grants survive a gradual key rotation; only peers survive an abrupt one",
+  "[PE15] peers and grants survive a gradual key rotation; only peers survive an abrupt one @long",
   () =>
     Effect.gen(function* () {
       const root = yield* newFolder

@@ -27,7 +27,7 @@ const withoutRelay = Effect.provideService(startCloud(), PeerLimits, {
 it.live.each([
   ["direct", true],
   ["relayed", false]
-] as const)("16 MiB arrive intact: %s", ([way, direct]) =>
+] as const)("16 MiB arrive intact: %s @long", ([way, direct]) =>
   Effect.gen(function* () {
     const { join } = yield* direct ? withoutRelay : startCloud()
     const [ana, ben] = [yield* join("ana", { direct }), yield* join("ben")]

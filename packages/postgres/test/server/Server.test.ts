@@ -216,7 +216,7 @@ test("[PG19] refuses the options of a node that could have no effect", function*
 })
 
 // These wait for timeouts of a few seconds.
-describe.concurrent("failures", () => {
+describe.concurrent("failures @long", () => {
   test("[PG15] a waiting node ends one that froze in the middle of a message", function* ({
     postgres,
     schema,

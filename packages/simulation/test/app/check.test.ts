@@ -61,16 +61,18 @@ describe("Sim.check", { timeout }, () => {
       })
   )
 
-  it.effect("[SIM37] shrinks a lost update to three calls, and prints a test that repeats it", () =>
-    Effect.gen(function* () {
-      const text = yield* failureOf(shop({ add: forgetful }), allAddsCount)
-      assert.include(text, `Invariant: "every item is counted" is false`)
-      assert.deepStrictEqual(callsIn(text), ["Open", "Add", "Add"])
-      const options = pasted(text, allAddsCount)
-      assert.include(yield* failureOf(shop({ add: forgetful }), options), "every item is counted")
-      const { coverage } = yield* Sim.check(shop(), options)
-      assert.deepStrictEqual(coverage["Add"], { succeeded: 2 })
-    })
+  it.effect(
+    "[SIM37] shrinks a lost update to three calls, and prints a test that repeats it @long",
+    () =>
+      Effect.gen(function* () {
+        const text = yield* failureOf(shop({ add: forgetful }), allAddsCount)
+        assert.include(text, `Invariant: "every item is counted" is false`)
+        assert.deepStrictEqual(callsIn(text), ["Open", "Add", "Add"])
+        const options = pasted(text, allAddsCount)
+        assert.include(yield* failureOf(shop({ add: forgetful }), options), "every item is counted")
+        const { coverage } = yield* Sim.check(shop(), options)
+        assert.deepStrictEqual(coverage["Add"], { succeeded: 2 })
+      })
   )
 
   it.effect("[SIM37] draws the same script from one seed, with faults on three nodes", () =>

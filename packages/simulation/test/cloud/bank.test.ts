@@ -19,7 +19,7 @@ it.effect("[WR8] transactions are strictly serializable under faults", () =>
   })
 )
 
-it.effect("[SIM8] a build that does not check the ranges of transactions is found", () =>
+it.effect("[SIM8] a build that does not check the ranges of transactions is found @long", () =>
   Effect.gen(function* () {
     const broken = yield* Effect.promise(() =>
       withBugs(["skipRangeChecks"], () => import("./bank.ts"))

@@ -57,7 +57,7 @@ const firstBroken = Effect.fnUntraced(function* <A, B, E>(
   return assert.fail(`${seedsMax} seeds show nothing`)
 })
 
-describe("the simulated cloud finds", () => {
+describe("the simulated cloud finds @long", () => {
   it.effect.each([
     ["readLocally", ["Linearizable", "Fresh"], inMemory],
     ["joinRunningRound", ["Linearizable", "Fresh"], lagging],

@@ -14,7 +14,7 @@ const killedMs = 10_000
 
 // These seeds take half a second if voters campaign at random times.
 it.effect.each([2, 5, 6, 12, 16])(
-  "[LM25] writes are answered again soon after the leader was killed: seed %i",
+  "[LM25] writes are answered again soon after the leader was killed: seed %i @long",
   (seed) =>
     Effect.gen(function* () {
       const answeredMs: Array<number> = []

@@ -12,7 +12,7 @@ describe("when the founder of an in-memory cloud crashes", () => {
     [2, [250]],
     [3, [250, 290, 330, 390, 450]]
   ] as const)(
-    "[LM19] bootstrap completes or starts again: seed %i, at %j ms",
+    "[LM19] bootstrap completes or starts again: seed %i, at %j ms @long",
     ([seed, times]) =>
       Effect.gen(function* () {
         const events: Array<string> = []

@@ -79,7 +79,7 @@ const run = Effect.fnUntraced(function* (seed: number, optionsOf = cloudOptions)
 
 describe("many reads in one client", () => {
   it.effect.each([1, 3])(
-    "[DB10] each read sees all earlier acknowledged writes under faults: seed %i",
+    "[DB10] each read sees all earlier acknowledged writes under faults: seed %i @long",
     (seed) =>
       Effect.gen(function* () {
         const { broken, reads } = yield* run(seed)

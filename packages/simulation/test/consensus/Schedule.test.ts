@@ -7,13 +7,13 @@ const runs = Number(process.env["RUNS"] ?? 40)
 
 describe("schedules", () => {
   it(
-    "[RA8] all invariants hold under constant elections and crashes",
+    "[RA8] all invariants hold under constant elections and crashes @long",
     () => assert.isAbove(elections(duels), 20 * runs),
     600_000
   )
 
   it(
-    "[RA13] all invariants hold when leaders are repeatedly isolated",
+    "[RA13] all invariants hold when leaders are repeatedly isolated @long",
     () => assert.isAbove(elections(isolations), 5 * runs),
     600_000
   )

@@ -73,8 +73,12 @@ describe("Simulation", () => {
     for (const pin of pinned) expectSound(pinnedRun(pin))
   }, 60_000)
 
-  it.each([0, 1, 2])(
-    "[RA17] [RA18] stays safe under faults and recovers afterwards, part %i",
+  it.each([
+    [0, ""],
+    [1, "@long"],
+    [2, "@long"]
+  ])(
+    "[RA17] [RA18] stays safe under faults and recovers afterwards, part %i %s",
     (number) => {
       let stats = noStats
       for (let seed = 1 + number * part; seed <= (number + 1) * part; seed++) {

@@ -4,7 +4,7 @@ import { builds, find, switches } from "./builds.ts"
 
 describe("builds with one rule broken", () => {
   it.each(switches)(
-    "[SIM8] are found within their budget of seeds: %s",
+    "[SIM8] are found within their budget of seeds: %s @long",
     async (name) => {
       const { rules, budget, schedule } = builds[name]
       const found = await find(name, 1, budget)

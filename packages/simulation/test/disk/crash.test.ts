@@ -3,11 +3,14 @@ import * as Effect from "effect/Effect"
 import { search } from "./crashSearch.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 
-it.effect(
-  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point",
-  () =>
+it.effect.each([
+  [40, ""],
+  [250, "@long"]
+] as const)(
+  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point: %i seeds %s",
+  ([seeds]) =>
     Effect.gen(function* () {
-      assert.isUndefined(yield* search(250))
+      assert.isUndefined(yield* search(seeds))
     }),
   60_000
 )

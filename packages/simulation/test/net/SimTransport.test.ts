@@ -68,6 +68,7 @@ const inKernel =
       valueOf(kernel, program, place.process)
     }, 60_000)
 
-describe.each([1, 2, 3])("the simulated network keeps the contract of a transport", (seed) =>
-  contract(inKernel(seed))
-)
+describe("the simulated network keeps the contract of a transport", () => {
+  contract(inKernel(1))
+  describe.each([2, 3])("with other delays @long", (seed) => contract(inKernel(seed)))
+})

@@ -259,30 +259,37 @@ it.effect("a resource that was replaced or withdrawn costs no view", () =>
   })
 )
 
-it.effect("[PE13] the stream of a list misses no change while all nodes restart in turn", () =>
-  story(
-    function* () {
-      const { ana, grant, view } = yield* granted(100)
-      const seen = yield* ana.sharedImagesChanges.pipe(
-        Stream.map(show),
-        Stream.take(32),
-        Stream.runCollect,
-        Effect.forkScoped
-      )
-      yield* Effect.replicateEffect(Effect.delay(view, "1 second"), 30)
-      yield* ana.updatePermissions(grant, { revoke: true })
-      assert.deepStrictEqual(yield* Fiber.join(seen), [
-        [0],
-        ...Array.from({ length: 30 }, (_, at) => 99 - at),
-        0
-      ])
-    },
-    {
-      nodes: 3,
-      livenessPhase: "10 seconds",
-      faults: [1, 2, 3].map((n) => ({ kind: "restart", node: `n${n}`, at: 8000 * n, downMs: 1000 }))
-    }
-  )
+it.effect(
+  "[PE13] the stream of a list misses no change while all nodes restart in turn @long",
+  () =>
+    story(
+      function* () {
+        const { ana, grant, view } = yield* granted(100)
+        const seen = yield* ana.sharedImagesChanges.pipe(
+          Stream.map(show),
+          Stream.take(32),
+          Stream.runCollect,
+          Effect.forkScoped
+        )
+        yield* Effect.replicateEffect(Effect.delay(view, "1 second"), 30)
+        yield* ana.updatePermissions(grant, { revoke: true })
+        assert.deepStrictEqual(yield* Fiber.join(seen), [
+          [0],
+          ...Array.from({ length: 30 }, (_, at) => 99 - at),
+          0
+        ])
+      },
+      {
+        nodes: 3,
+        livenessPhase: "10 seconds",
+        faults: [1, 2, 3].map((n) => ({
+          kind: "restart",
+          node: `n${n}`,
+          at: 8000 * n,
+          downMs: 1000
+        }))
+      }
+    )
 )
 
 it.effect("[PE16] requests, grants and views above their limits are refused", () =>

@@ -5,7 +5,7 @@ import { foundedMs } from "../cloud/cloud.ts"
 import { peerOptions } from "./search.ts"
 
 it.effect(
-  "[PE1] [PE2] [PE5] [PE6] views are counted right under revocations, partitions and crashes",
+  "[PE1] [PE2] [PE5] [PE6] views are counted right under revocations, partitions and crashes @long",
   () =>
     Effect.gen(function* () {
       const faults = { partitions: true, crashes: true, resets: true, fromMs: foundedMs }

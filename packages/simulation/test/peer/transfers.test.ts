@@ -33,41 +33,43 @@ describe.each([
   ["direct", true],
   ["relayed", false]
 ] as const)("[PE3] a download of 16 MiB, %s,", (path, direct) => {
-  it.effect("resumes after random disconnects, a stall and corrupt data, and costs one view", () =>
-    story(function* () {
-      const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 2_000_000), 5)
-      const mishaps = [
-        () => Effect.never,
-        (bytes: Uint8Array) => Effect.succeed(bytes.toReversed())
-      ]
-      const open: Array<Connection> = []
-      const swap = Layer.merge(
-        wiretap((connection) => Effect.sync(() => (open.push(connection), connection))),
-        reading((bytes, offset) => {
-          if (offset <= 15_000_000 && offset + bytes.length > 15_000_000 && mishaps.length > 0)
-            return mishaps.shift()!(bytes)
-          if (cuts.length === 0 || (cuts[0]! -= bytes.length) > -1_000_000)
-            return Effect.succeed(bytes)
-          cuts.shift()
-          return Effect.as(
-            Effect.forEach(open.splice(0), ({ cut }) => cut!),
-            bytes
-          )
+  it.effect(
+    "resumes after random disconnects, a stall and corrupt data, and costs one view @long",
+    () =>
+      story(function* () {
+        const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 2_000_000), 5)
+        const mishaps = [
+          () => Effect.never,
+          (bytes: Uint8Array) => Effect.succeed(bytes.toReversed())
+        ]
+        const open: Array<Connection> = []
+        const swap = Layer.merge(
+          wiretap((connection) => Effect.sync(() => (open.push(connection), connection))),
+          reading((bytes, offset) => {
+            if (offset <= 15_000_000 && offset + bytes.length > 15_000_000 && mishaps.length > 0)
+              return mishaps.shift()!(bytes)
+            if (cuts.length === 0 || (cuts[0]! -= bytes.length) > -1_000_000)
+              return Effect.succeed(bytes)
+            cuts.shift()
+            return Effect.as(
+              Effect.forEach(open.splice(0), ({ cut }) => cut!),
+              bytes
+            )
+          })
+        )
+        const { ana, ben } = yield* granted(3, { ana: { direct, swap } }, large)
+        const progress: Array<number> = []
+        const { bytes, ...rest } = yield* ben.accessResource(ana.id, "cat.jpg", {
+          onProgress: ({ received }) => progress.push(received)
         })
-      )
-      const { ana, ben } = yield* granted(3, { ana: { direct, swap } }, large)
-      const progress: Array<number> = []
-      const { bytes, ...rest } = yield* ben.accessResource(ana.id, "cat.jpg", {
-        onProgress: ({ received }) => progress.push(received)
+        assert.isTrue(isSame(bytes, large.bytes))
+        assert.deepStrictEqual([rest, cuts, mishaps], [{ remaining: 2, path }, [], []])
+        assert.lengthOf(
+          progress.filter((received, at) => received < progress[at - 1]!),
+          1,
+          "only the lie starts it anew"
+        )
       })
-      assert.isTrue(isSame(bytes, large.bytes))
-      assert.deepStrictEqual([rest, cuts, mishaps], [{ remaining: 2, path }, [], []])
-      assert.lengthOf(
-        progress.filter((received, at) => received < progress[at - 1]!),
-        1,
-        "only the lie starts it anew"
-      )
-    })
   )
 })
 

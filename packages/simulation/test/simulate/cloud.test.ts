@@ -45,7 +45,7 @@ describe("simulate cloud", () => {
     assert.deepStrictEqual(simulate("--sedes", "3"), { status: 2, stdout: "", stderr })
   })
 
-  it("runs a seed, says how much happened, and exits with 0", () => {
+  it("runs a seed, says how much happened, and exits with 0 @long", () => {
     const { status, stdout } = simulate(
       "--seed",
       "3",
@@ -72,7 +72,7 @@ describe("simulate cloud", () => {
     assert.deepStrictEqual(again, expected)
   })
 
-  it("[SIM9] fails with the first broken rule, and its line repeats it", () => {
+  it("[SIM9] fails with the first broken rule, and its line repeats it @long", () => {
     const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
       " "
     )
@@ -103,7 +103,7 @@ describe("a simulated cloud", () => {
   )
 
   it.effect(
-    "[LM6] keeps acknowledged writes when nodes lose their disks one after another",
+    "[LM6] keeps acknowledged writes when nodes lose their disks one after another @long",
     () =>
       Effect.gen(function* () {
         const run = { seed: 4, nodes: 3, seconds: 25, clients: 2, hasDisk: true }

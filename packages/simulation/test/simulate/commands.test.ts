@@ -82,7 +82,7 @@ describe("simulate", () => {
     assert.strictEqual(status, 0)
   })
 
-  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it", async () => {
+  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it @long", async () => {
     const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
     const { status, stdout } = simulate(...line.split(" "))
     const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")

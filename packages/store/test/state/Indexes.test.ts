@@ -37,7 +37,7 @@ describe("build", () => {
     })
   })
 
-  it("refuses to build more than a million entries, but restores an index of that size", () => {
+  it("refuses to build more than a million entries, but restores an index of that size @long", () => {
     const a = Array.from({ length: 999 }, (_, at) => at)
     const template = Collections.toStored(make([definition]), { _id: "1", a }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)

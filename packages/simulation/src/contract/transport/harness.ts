@@ -50,10 +50,10 @@ export const assertSameFrames = (
   )
   for (const [index, frame] of actual.entries()) {
     const other = expected[index]!
-    assert.ok(
-      frame.every((byte, at) => byte === other[at]),
-      `frame ${index} differs`
-    )
+    // A plain loop, because frames have megabytes.
+    let same = 0
+    while (same < frame.length && frame[same] === other[same]) same++
+    assert.ok(same === frame.length, `frame ${index} differs`)
   }
 }
 
