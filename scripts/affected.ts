@@ -54,12 +54,13 @@ const usersByPath = (root: string, files: ReadonlyArray<string>) => {
   return users
 }
 
+const fromRoot = (name: string) => join(name).replace(/^(\.\.\/)+|\/$/g, "")
+
 /** Shipped code reads no files of its own. In other code, any string may be a path. */
 const pathsIn = (root: string, file: string): ReadonlyArray<string> => {
   const text = readFileSync(join(root, file), "utf8")
   const all = (pattern: RegExp) => Array.from(text.matchAll(pattern), ([, a, b]) => (a ?? b)!)
   const beside = (name: string) => join(dirname(file), name).replace(/\/$/, "")
-  const fromRoot = (name: string) => join(name).replace(/^(\.\.\/)+|\/$/g, "")
   const { resolve } = createRequire(join(root, file))
   const inPackage = (specifier: string) => {
     try {
