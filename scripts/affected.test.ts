@@ -23,12 +23,11 @@ it.each([
   assert.isEmpty(affected.filter((each) => each.startsWith("packages/raft/")))
 })
 
-it("a test affects itself, a page nothing, and the lock file all", () => {
+it("a test affects itself, a page nothing, and the lock file or a deleted module all", () => {
   const test = "packages/cli/test/Import.test.ts"
   assert.deepEqual(affectedBy(test), [test])
   assert.deepEqual(affectedBy("CHANGELOG.md"), [])
-  assert.deepEqual(
-    affectedBy("pnpm-lock.yaml"),
-    files.filter((file) => file.endsWith(".test.ts"))
-  )
+  const all = files.filter((file) => file.endsWith(".test.ts"))
+  assert.deepEqual(affectedBy("pnpm-lock.yaml"), all)
+  assert.deepEqual(affectedBy("packages/image/src/Deleted.ts"), all)
 })

@@ -23,7 +23,9 @@ export const affectedTests = (
   changed: ReadonlyArray<string>
 ): ReadonlyArray<string> => {
   const tests = files.filter(isTest)
-  if (changed.some(isSetting)) return tests
+  // An import of a deleted module no longer resolves, so its users are unknown.
+  const isGone = (file: string) => /\.tsx?$/.test(file) && !isTest(file) && !files.includes(file)
+  if (changed.some((file) => isSetting(file) || isGone(file))) return tests
   const users = usersByPath(root, files)
   const affected = new Set<string>()
   for (const file of changed) {

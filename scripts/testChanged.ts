@@ -39,6 +39,8 @@ const tests = affectedTests(
 )
 
 console.log(`Files changed since ${base}: ${changed.length}. Test files affected: ${tests.length}.`)
+if (tests.length === 0 && changed.length > 0)
+  console.log('Run "pnpm lint", and what CONTRIBUTING.md names for this kind of change.')
 if (values.list) for (const test of tests) console.log(test)
 else if (tests.length > 0) {
   const args = ["run", ...(values.long ? ["--testNamePattern=."] : []), ...tests]
