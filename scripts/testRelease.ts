@@ -29,7 +29,7 @@ answerHelp()
 /** Runs a command, and tells whether it has passed. */
 type Run = (command: string, ...args: ReadonlyArray<string>) => Promise<boolean>
 
-/** Two checks run at a time, so each line begins with the name of its own. */
+/** Two checks may run at a time, so each line begins with the name of its own. */
 const runAs =
   (name: string): Run =>
   async (command, ...args) => {
@@ -75,9 +75,8 @@ const rounds = [
     ["commands", "tutorial"],
     ["packages", "template", "runtimes", "releases"]
   ],
-  // The first lane mostly waits. The second ends before its last tests, which count on a rate.
-  [["postgres"], ["upgrade", "proxy", "conformance"]],
-  [["long"]]
+  // These load real clouds, and need the machine.
+  [["upgrade", "proxy", "postgres", "long", "conformance"]]
 ]
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
