@@ -79,6 +79,8 @@ it.live("in production, one process is the node and the gateway @long", () =>
     const [address] = yield* FreePorts.find(1)
     const { printed, stop } = yield* start([starter], {
       NODE_ENV: "production",
+      // The inherited value is the folder of third-party data.
+      DISTRI_DATA: yield* newFolder,
       DISTRI_NODES: address,
       DISTRI_HTTP: "127.0.0.1:0",
       DISTRI_SECRET: "s".repeat(32)
