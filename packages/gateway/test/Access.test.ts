@@ -1,7 +1,8 @@
 import { Execute } from "@distri/core"
 import { Reserve } from "@distri/core/database/node/DatabaseServicesV2"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Stream } from "effect"
+import { Cause, Effect, Option, Result, Stream } from "effect"
+import { constTrue } from "effect/Function"
 import {
   bearer,
   byToken,
@@ -46,12 +47,32 @@ testBoth("[GW1] a request needs an exposed name, a login and a permission", func
     yield* refuses(404, "no route", `POST ${path}`, {}, bearer("admin"))
 })
 
-test("[GW1] a callback that fails, or returns a promise, grants nothing", function* () {
-  for (const options of [
-    { authenticate: () => Effect.fail("a secret cause") },
-    { authorize: (async () => false) as never }
-  ])
-    yield* (yield* start(options)).refuses(500, "its log has the cause", `GET ${notes}`)
+test("[GW1] [SE17] a callback that fails, or returns no plain yes, grants nothing", function* () {
+  const ada = Effect.succeed({ id: "ada" })
+  let user: () => unknown = () => ada
+  let decision: () => unknown = constTrue
+  const { refuses, send } = yield* start({
+    authenticate: () => user() as never,
+    authorize: () => decision() as never
+  })
+  const isBroken = refuses(500, "its log has the cause", `GET ${notes}`)
+  assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
+  const unknownUser = Object.assign(new Error("no such user"), { id: "eve" })
+  const slips = [unknownUser, Option.none(), Option.some({ id: "eve" }), Result.fail("no"), "no"]
+  for (const slip of [...slips, Effect.succeed(false), Promise.resolve(false)]) {
+    decision = () => slip
+    yield* isBroken
+  }
+  decision = () => Promise.reject(unknownUser)
+  yield* isBroken
+
+  decision = constTrue
+  for (const slip of [...slips, true, Effect.succeed({ id: "eve" })]) {
+    user = () => Promise.resolve(slip)
+    yield* isBroken
+  }
+  user = () => Effect.fail("a secret cause")
+  yield* isBroken
 })
 
 test("[GW1] an open stream and a WebSocket end when their user is logged out", function* () {

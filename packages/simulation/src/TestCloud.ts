@@ -12,7 +12,7 @@
  *
  * - The layer also provides the real clock, because a node needs time to pass. `TestClock.adjust` is of no use
  *   inside it; to control time or inject faults, use `Sim`.
- * - Without a key, every caller may vouch for a user, and a `callers` function is never called.
+ * - Without a key, every caller may vouch for a user, and a `callers` function admits every caller.
  */
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"

@@ -24,13 +24,22 @@ import type { Database } from "../database/node/Database.ts"
 import * as Options from "../Options.ts"
 import type { DbRead } from "./DbRead.ts"
 import { DbWrite } from "./DbWrite.ts"
-import { type Bypass, type Steps, toHandler, type Unless } from "./internal/definition.ts"
+import {
+  type Bypass,
+  type Steps,
+  toHandler,
+  type Unless,
+  type WithoutSlip
+} from "./internal/definition.ts"
 import { type EventInfo, Topics } from "./topics/Topics.ts"
 
 export type { EventInfo }
 
 /** Also of a union, such as `isOld ? Effect.void : write`. */
 type YieldedBy<Body> = Body extends Steps<infer Y, unknown> ? Y : never
+
+/** Without `Effect.void`, which holds no work. */
+type ResultOf<Body> = Body extends Steps<unknown, infer A> ? Exclude<A, Effect.Effect<void>> : never
 
 /** The class that `make` returns. It is never instantiated. @category models */
 export interface Topic<Name extends string, S extends Schema.Top> {
@@ -52,7 +61,7 @@ export interface Topic<Name extends string, S extends Schema.Top> {
    */
   readonly consume: <Body extends Steps<Effect.Effect<any, any, any>, unknown>>(
     name: string,
-    handler: (event: S["Type"], info: EventInfo) => Body
+    handler: ((event: S["Type"], info: EventInfo) => Body) & NoInfer<WithoutSlip<ResultOf<Body>>>
   ) => Unless<
     YieldedBy<Body>,
     Bypass,

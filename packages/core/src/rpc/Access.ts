@@ -8,8 +8,10 @@
  * The cloud key is the secret that all nodes share. A client key identifies one client.
  */
 import * as Context from "effect/Context"
+import * as Result from "effect/Result"
 import type { PeerId } from "../transport/PeerId.ts"
 import type { Proof } from "../transport/Proof.ts"
+import { describe } from "../Verdict.ts"
 
 /**
  * The category of a service. To restrict access, use the option `callers` of `Service.make` instead.
@@ -75,8 +77,9 @@ export type Identity =
  * - a function: returns `undefined` to allow the call, or a reason to reject it. If the function throws, the
  *   call is rejected.
  *
- * In a cloud without a cloud key, all clients are anonymous. There `clients` admits every caller, and a
- * function is never called; only `nodes` still applies.
+ * In a cloud without a cloud key, all clients are anonymous. There `clients` admits every caller, and so does a
+ * function; only `nodes` still applies. A function that returns anything but a reason or `undefined`, such as a
+ * promise or `false`, rejects the call in every cloud.
  *
  * @category models
  * @since 0.1.0
@@ -167,15 +170,17 @@ export const denialReason = (
 ): string | undefined => {
   if (callers === "nodes")
     return identity._tag === "Node" ? undefined : "this service is for nodes of the cloud only"
-  if (isLocal || callers === "anyone") return undefined
+  if (callers === "anyone") return undefined
   if (callers === "clients")
-    return identity._tag === "Anonymous"
+    return identity._tag === "Anonymous" && !isLocal
       ? "this service is for clients with a key of this cloud, and this client has none"
       : undefined
-  const reason: unknown = callers(identity)
-  if (reason === undefined || typeof reason === "string") return reason
-  // A JavaScript rule may return a promise or a boolean. Neither must grant access by accident.
+  // Without a key the rule does not apply. It still runs, so that a slip shows before production.
+  const reason: unknown = isLocal
+    ? Result.getOrUndefined(Result.try(() => callers(identity)))
+    : callers(identity)
+  if (reason === undefined || typeof reason === "string") return isLocal ? undefined : reason
   throw new TypeError(
-    "a `callers` function must return a string (the reason to reject) or undefined"
+    `a \`callers\` function must return a string (the reason to reject) or undefined, and this one returned ${describe(reason)}`
   )
 }

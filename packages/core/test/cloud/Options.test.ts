@@ -136,23 +136,6 @@ it.effect("[OP1] a guard is refused where only a handler is taken", () =>
   )
 )
 
-test("a query's guard that returns false gets a warning", function* () {
-  const lines: Array<string> = []
-  const logger = Logger.make(({ message }) => void lines.push(String(message)))
-  const Secret = Query.make("Secret")
-  const node = startNode(
-    RpcGroup.make(Secret),
-    Secret.toLayer(refuse, () => Effect.void)
-  )
-  yield* Effect.provide(node, Logger.layer([logger]))
-  const client = yield* clientAs(cloudKey)
-  yield* Effect.replicateEffect(client.call(Secret, undefined), 2)
-  assert.lengthOf(
-    lines.filter((line) => line.includes("returned false")),
-    1
-  )
-})
-
 const takeOne = { inc: { stock: -1 } }
 const inStock = { stock: { $gt: 5 } }
 const deletion = { _tag: "DeleteDocument", collection: "items", id: "tea" }

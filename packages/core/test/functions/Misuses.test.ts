@@ -3,10 +3,20 @@ import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import * as Schema from "effect/Schema"
-import { Client, CloudNode, Database, Mutation, Query, Service, User } from "../../src/index.ts"
+import {
+  Client,
+  CloudNode,
+  Database,
+  Mutation,
+  Query,
+  Service,
+  Topic,
+  User
+} from "../../src/index.ts"
 import { Denied, items } from "./mutations.ts"
 
 const { Int, String: Text } = Schema
@@ -50,4 +60,50 @@ it("the types keep a handler inside its transaction", () => {
   const node = CloudNode.layer(RpcGroup.make(Where), { listen: "" })
   const needsMiddleware: Tenancy extends Layer.Services<typeof node> ? true : false = true
   assert.isTrue(needsMiddleware)
+})
+
+const echo = (id: string) => Effect.succeed(id)
+const isMember = (id: string) => Effect.map(items.get(id), Option.isSome)
+
+/** A guard or a consumer that ends with `value` for a stranger. */
+const returning = <const A>(value: A) =>
+  function* (id: string) {
+    return (yield* isMember(id)) ? undefined : value
+  }
+
+it("[SE15] [SE16] the types refuse a guard or a consumer that returns what it should yield", () => {
+  class Ids extends Topic.make("Ids", Text) {}
+  // @ts-expect-error The error is not raised.
+  Odd.toLayer(returning(new Denied()), echo)
+  // @ts-expect-error
+  Odd.toLayer(returning(new Error("no")), echo)
+  // @ts-expect-error The check does not run.
+  Odd.toLayer(returning(isMember("a")), echo)
+  // @ts-expect-error
+  Odd.toLayer(returning(Promise.resolve(false)), echo)
+  // @ts-expect-error
+  Odd.toLayer(returning(returning(1)("a")), echo)
+  // @ts-expect-error It has no value that admits.
+  Odd.toLayer(returning(false), echo)
+  // @ts-expect-error
+  Odd.toLayer(returning(Option.none()), echo)
+  Odd.toLayer(
+    // @ts-expect-error
+    function* (id) {
+      if (!(yield* isMember(id))) return false
+    },
+    echo
+  )
+  // @ts-expect-error
+  Ids.consume("a", returning(new Denied()))
+  // @ts-expect-error
+  Ids.consume("a", returning(items.delete("a")))
+
+  complete(Odd.toLayer(isMember, echo))
+  complete(Odd.toLayer((id) => items.get(id), echo))
+  complete(Odd.toLayer((id) => items.getOrFail(id), echo))
+  complete(Odd.toLayer(returning({ name: "like", message: "an error" }), echo))
+  complete(Odd.toLayer(returning<unknown>(1), echo))
+  complete(Odd.toLayer(returning<any>(1), echo))
+  assert.isTrue(Layer.isLayer(Ids.consume("a", returning(Effect.void))))
 })

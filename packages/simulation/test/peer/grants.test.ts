@@ -85,6 +85,8 @@ it.effect("an option that would be ignored is refused", () =>
     for (const options of [date, { expires: "1 hour" }])
       yield* fails("InvalidPayload", ana.grantResource(ben.id, "cat.jpg", 1, options as never))
     yield* fails("InvalidPayload", ana.publishInfo([], { keep: true } as never))
+    const keepsAll = ana.publishInfo([], { keep: (async () => false) as never })
+    assert.include(String(yield* Effect.exit(keepsAll)), "keep of publishInfo returned a promise")
     yield* ana.grantResource(ben.id, "cat.jpg", 1, { expires: date })
   })
 )

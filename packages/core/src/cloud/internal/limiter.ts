@@ -23,6 +23,7 @@ import { type CountCall, type Limit, Limiter } from "../../rpc/Limit.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import { TooManyCalls } from "../../rpc/RpcError.ts"
 import * as Service from "../../rpc/Service.ts"
+import { describe } from "../../Verdict.ts"
 import * as Tallies from "./tallies.ts"
 
 const topic = "limits"
@@ -86,7 +87,7 @@ const countCalls = (
     const key: unknown = by!(payload as never)
     if (typeof key === "string" || typeof key === "number") return String(key)
     throw new TypeError(
-      `by in the limit of ${name} has to return a string or a number, and its result has the type ${typeof key}`
+      `by in the limit of ${name} has to return a string or a number, and returned ${describe(key)}`
     )
   }
 

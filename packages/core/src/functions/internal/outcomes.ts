@@ -15,6 +15,8 @@ import * as Base64 from "@distri/store/value/Base64"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import * as Verdict from "../../Verdict.ts"
+import { slipOf } from "../../rpc/internal/results.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { redirect, type Request } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -133,6 +135,8 @@ export const encode = (service: Service.Any, exit: Exit.Exit<unknown, unknown>):
       ? { outcome: { kind, json }, exit: own }
       : defect(`has an outcome of more than ${jsonMaxLength} characters as JSON; return ids`)
   if (Exit.isSuccess(exit)) {
+    const slip = slipOf(service, exit.value)
+    if (slip) return ofDefect(Exit.die(Verdict.errorOf(`the handler of ${service._tag}`, slip)))
     const json = jsonText(service.successSchema).encode(exit.value)
     return Result.isSuccess(json)
       ? within("success", json.success, exit)

@@ -17,6 +17,7 @@ import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import * as Verdict from "../../Verdict.ts"
 import { Attempt, isFault } from "../internal/attempt.ts"
 import { toBatch, writesTime } from "../internal/journal.ts"
 import type { Consumer } from "../pure/Consumer.ts"
@@ -94,7 +95,8 @@ interface Handled {
   readonly mutation: Mutation
 }
 
-const handle = ({ context, handler, host, schema }: Runner, draft: Draft, event: Event) => {
+const handle = (runner: Runner, draft: Draft, event: Event) => {
+  const { context, handler, host, name, schema } = runner
   const attempt = new Attempt(host, host.random, draft)
   const handling = Effect.suspend(() => {
     const value = jsonText(schema).decodeStored(event.json)
@@ -103,6 +105,10 @@ const handle = ({ context, handler, host, schema }: Runner, draft: Draft, event:
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
   return attempt.provide(handling, context).pipe(
+    Effect.flatMap((result) => {
+      const slip = Verdict.slipOf(result)
+      return slip ? Effect.die(Verdict.errorOf(`the consumer ${name}`, slip)) : Effect.void
+    }),
     Effect.timeoutOrElse({ duration: handlerTimeout, orElse: tookTooLong }),
     Effect.exit,
     Effect.map((exit) => ({ attempt, exit: attempt.end(exit) }))

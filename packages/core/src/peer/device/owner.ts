@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
+import * as Verdict from "../../Verdict.ts"
 import { Client } from "../../client/Client.ts"
 import type { FindIssue } from "../../Options.ts"
 import { PeerIdentity } from "../../rpc/Access.ts"
@@ -55,7 +56,12 @@ export const publish = Effect.fnUntraced(function* (
   options: PublishOptions = {}
 ) {
   yield* checkOptions("publishInfo", options, findInPublish)
-  const keep = options.keep ?? (() => false)
+  const keep = (name: string) => {
+    const isKept: unknown = options.keep?.(name)
+    if (Verdict.slipOf(isKept) === undefined && !Effect.isEffect(isKept)) return isKept
+    const cure = "it has to return true or false at once"
+    throw Verdict.errorOf("keep of publishInfo", { what: Verdict.describe(isKept), cure })
+  }
   const { call } = yield* Client
   const desired = new Map<string, Content>()
   for (const [name, bytes] of yield* validateResources(resources))
