@@ -23,7 +23,7 @@ export interface SuccessfulCall<S extends Service.Any> {
 }
 
 /**
- * A query that must not return `false`, fail or throw. It reads with `db`, and may call queries with `Client`.
+ * A query that passes by returning nothing, `true`, or a document. It reads with `db`, and may call queries with `Client`.
  * `calls` lists the successful calls of a service so far.
  *
  * @category models

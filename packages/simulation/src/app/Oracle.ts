@@ -3,6 +3,7 @@ import { Client, type FullClient } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import * as Inspection from "@distri/core/functions/Inspection"
+import * as Verdict from "@distri/core/Verdict"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -118,16 +119,27 @@ export class Oracle {
     const run = { calls: calls.successesOf }
     const body = () => {
       const steps = options.invariants![name]!(run)
-      return typeof steps === "object" ? steps : Effect.succeed(steps)
+      const isWork = Effect.isEffect(steps) || typeof Object(steps).next === "function"
+      return isWork ? steps : Effect.succeed(steps)
     }
     return Inspection.query(this.database.host!, body).pipe(
       Effect.provideService(Client, client),
       Effect.exit,
       Effect.flatMap((exit) => {
-        if (Exit.isSuccess(exit) && exit.value !== false) return Effect.void
-        const how = Exit.isSuccess(exit) ? "is false" : `fails: ${describeCause(exit.cause)}`
+        const how = Exit.isSuccess(exit)
+          ? judgeResult(exit.value)
+          : `fails: ${describeCause(exit.cause)}`
+        if (how === undefined) return Effect.void
         return new Violation({ rule: "Invariant", subject: name, detail: `"${name}" ${how}` })
       })
     )
   }
+}
+
+/** Why the result of an invariant is no yes (SE18). A text describes a violation, as in `Sim.invariant`. */
+const judgeResult = (value: unknown): string | undefined => {
+  if (value === false) return "is false"
+  if (typeof value === "string") return `returned ${show(value)}; to pass, return true or nothing`
+  const no = Verdict.refusalOf(value, /* emptyListPasses */ true)
+  return no && `returned ${no.what}; ${no.cure}`
 }

@@ -12,6 +12,7 @@
  * only where omitting or postponing it would change the result of the next operation. All other operations
  * are required.
  */
+import { errorOf, slipOf } from "@distri/core/Verdict"
 import { impossible, type Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 import { Timeline } from "./Timeline.ts"
@@ -118,7 +119,11 @@ export class Search<State, Input, Output> {
     const operation = this.operations[index]!
     this.currentOperation = operation
     this.steps++
-    return this.model.step(state, operation.input, operation.outcome)
+    const next = this.model.step(state, operation.input, operation.outcome)
+    // As a state, it would make every history linearizable.
+    const slip = slipOf(next)
+    if (slip === undefined) return next
+    throw errorOf("step", { ...slip, cure: "return the next state, or Model.impossible" })
   }
 
   /** Places an operation and the reads that it enables. Returns false if this is impossible or redundant. */

@@ -99,7 +99,7 @@ export interface Program<in out Input, in out Output, Extra = never> {
   ) => Effect.Effect<unknown, unknown, Services | Extra | Scope.Scope>
   /**
    * A final client. It runs after the nodes have had the time `Options.livenessPhase` to recover from the
-   * faults, and all other clients have ended. If it fails, the run fails.
+   * faults, and all other clients have ended. If it fails or returns `false`, the run fails.
    */
   readonly verify?: (
     client: SimClient<Input, Output>

@@ -11,6 +11,7 @@
  * run depends only on its options (SIM1). The real clock is read only to enforce `Budget.realMs`.
  */
 import { makeWarnOnce } from "@distri/core/Options"
+import * as Verdict from "@distri/core/Verdict"
 import * as Effect from "effect/Effect"
 import { drive } from "../kernel/drive.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
@@ -190,7 +191,13 @@ function* tryVerify(world: World, options: AnyOptions): Steps<boolean> {
   if (options.verify === undefined) return true
   if (clients.some(({ isDone }) => !isDone)) return false
   const clientIndex = clients.length
-  const verifier = world.makeClient(`c${clientIndex + 1}`, clientIndex, options.verify, "Verify")
+  const verify: AnyOptions["client"] = (client) =>
+    Effect.flatMap(options.verify!(client), (result) => {
+      // Its last call may well give `null` or 0.
+      const no = result === false ? Verdict.refusalOf(result) : Verdict.slipOf(result)
+      return no === undefined ? Effect.void : Effect.die(Verdict.errorOf("verify", no))
+    })
+  const verifier = world.makeClient(`c${clientIndex + 1}`, clientIndex, verify, "Verify")
   // Otherwise `SimClient.untilEnd` would start no round in `verify`.
   recorder.isStopping = false
   verifier.boot()
@@ -207,7 +214,11 @@ const runChecks = (
   view: WorldView<any, any>
 ): void => {
   for (const { rule, problem } of checks) {
-    const detail = problem(view)
-    if (detail !== undefined) world.recordViolation(rule, detail)
+    const detail: unknown = problem(view)
+    if (typeof detail === "string") world.recordViolation(rule, detail)
+    else if (detail !== undefined) {
+      const cure = "a check returns a text that describes the violation, or undefined"
+      world.recordViolation(rule, `it returned ${Verdict.describe(detail)}; ${cure}`)
+    }
   }
 }

@@ -13,8 +13,9 @@ import { Effect, Layer, Logger, Option, Random, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { checkSeed } from "../../src/app/check.ts"
 import * as Coverage from "../../src/app/Coverage.ts"
+import { runScript } from "../../src/app/runScript.ts"
 import * as Sim from "../../src/program/Sim.ts"
-import { Add, Carts, carts, itemsOf, Open, Peek, shop, Total, Touch } from "./shop.ts"
+import { Add, Carts, carts, itemsOf, Missing, Open, Peek, shop, Total, Touch } from "./shop.ts"
 
 /** Even seeds have one node, and no faults. */
 const seeds = [2, 4, 6, 8]
@@ -209,6 +210,30 @@ describe("Sim.check", { timeout }, () => {
         options
       )
       assert.include(yield* failureOf(shop(), options), `"no cart stays" is false`)
+    })
+  )
+
+  it.effect("[SE18] an invariant passes only with a plain yes", () =>
+    Effect.gen(function* () {
+      const replay = { seed: 1, nodes: 1, steps: [] }
+      for (const [invariant, words] of [
+        [() => Effect.succeed(new Missing()), "returned the error Missing"],
+        [() => Effect.succeed(db(Carts).count({})), "returned an Effect that was not yielded"],
+        [() => db(Carts).get("a"), "returned Option.none"],
+        [() => Effect.succeed([true, false]), "returned a list with false"],
+        [() => "too few", `returned "too few"`],
+        [async () => true, "returned a promise"]
+      ] as const) {
+        const invariants = { it: invariant as never }
+        const { finding } = yield* runScript(shop(), { invariants }, replay)
+        assert.include(finding?.detail, words)
+      }
+      const invariants = {
+        nothing: () => {},
+        document: () => Effect.succeedSome({ _id: "a" }),
+        "each of none": () => Effect.forEach([], Effect.succeed)
+      }
+      yield* Sim.check(shop(), { invariants, replay })
     })
   )
 

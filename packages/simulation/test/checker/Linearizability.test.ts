@@ -225,6 +225,14 @@ describe("a model that throws", () => {
     assert.deepInclude(report, { _tag: "ModelFailed", cause: boom })
   })
 
+  it("[SE18] also fails the check if a step returns an error or a promise", () => {
+    for (const next of [boom, Promise.resolve(1)])
+      assert.strictEqual(
+        check({ ...model, step: () => next as never }, history)._tag,
+        "ModelFailed"
+      )
+  })
+
   it("also fails the check if onlyReads is true for a write", () => {
     const report = check({ ...model, onlyReads: () => true }, history)
     assert.strictEqual(report._tag, "ModelFailed")

@@ -145,6 +145,20 @@ describe("Sim.run", () => {
     })
   )
 
+  it.effect("[SE18] a check or a verify that returns no plain yes fails the run", () =>
+    Effect.gen(function* () {
+      const late = Sim.invariant("Late", (async () => undefined) as never)
+      for (const [changes, detail] of [
+        [{ check: [late] }, "it returned a promise; a check returns a text"],
+        [{ verify: () => Effect.succeed(false) }, "verify returned false"],
+        [{ verify: () => Effect.succeed(new RangeError()) }, "verify returned the error RangeError"]
+      ] as const) {
+        const { violations } = yield* Sim.run(options({ ...changes, rounds: 1 }))
+        assert.include(violations[0]?.detail, detail)
+      }
+    })
+  )
+
   it.effect("runs the verify client last", () =>
     Effect.gen(function* () {
       const { violations } = yield* Sim.run(
