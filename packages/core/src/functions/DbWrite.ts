@@ -62,7 +62,7 @@ export interface DbWritten {
 export interface DbWrites<S extends DocumentSchema> {
   /** Returns the id of the document. */
   readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], DuplicateKey, DbWrite>
-  /** Adds all documents or none, and returns their number. Each is one of the mutation's 99 writes. */
+  /** Adds all documents or none, and returns their number. */
   readonly addAll: (
     documents: Iterable<NewDocument<S>>
   ) => Effect.Effect<number, DuplicateKey, DbWrite>
@@ -95,7 +95,6 @@ export interface DbWrites<S extends DocumentSchema> {
     filter: FilterOf<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]>
   ) => Effect.Effect<DbWritten, never, DbWrite>
-  /** The `deleteAll` of a mutation that has the most matches is one write. In any other, each match is one. */
   readonly deleteAll: (
     filter: FilterOf<S["Encoded"]>,
     options?: DeleteAllOptions & SelectOptions<S["Encoded"]>

@@ -47,7 +47,7 @@ export interface Topic<Name extends string, S extends Schema.Top> {
   readonly topic: Name
   readonly schema: S
   /**
-   * Adds an event, exactly if the mutation or consumer that calls this commits. It is one of their 99 writes, and
+   * Adds an event, exactly if the mutation or consumer that calls this commits. It is one of their writes, and
    * conflicts with nothing. An event that does not fit the schema, or has over 512 KiB as JSON, is a defect.
    */
   readonly publish: (event: S["Type"]) => Effect.Effect<void, never, DbWrite>

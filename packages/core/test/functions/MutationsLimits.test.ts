@@ -7,7 +7,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Collection, Database, db, DbWrite } from "../../src/index.ts"
 import { Deadline, Echo } from "../../../harness/cloud.ts"
-import { type Cloud, Denied, Items, items, Look, Run, tagOf, test } from "./mutations.ts"
+import { bodyOf, type Cloud, Denied, Items, items, Look, Run, tagOf, test } from "./mutations.ts"
 
 type Step = Effect.Effect<unknown, unknown, unknown>
 
@@ -27,15 +27,15 @@ const isDefect = Effect.fnUntraced(function* (cloud: Cloud, step: () => Step, ca
 })
 
 describe("limits", () => {
-  test("[FN2] 99 writes, 1,000 reads and 65,536 characters, and no more", function* (cloud) {
+  test("[FN2] 1,000 searches and 65,536 characters, and no more", function* (cloud) {
     const add = items.add({ count: 0 })
     const longest = yield* cloud.run(function* () {
-      yield* Effect.andThen(times(99, add), times(1000, items.get("tea")))
+      yield* Effect.andThen(times(99, add), times(1000, items.count({ code: "a" })))
       return "x".repeat(65_534)
     })
     assert.deepEqual([String(longest).length, yield* cloud.stored.count()], [65_534, 99])
-    yield* isDefect(cloud, () => swallow(times(99, add)), "at most 99 writes")
-    yield* isDefect(cloud, () => swallow(times(1001, items.get("tea"))), "at most 1000 reads")
+    const search = items.count({ code: "a" })
+    yield* isDefect(cloud, () => swallow(times(1001, search)), "at most 1000 reads and writes by")
     yield* isDefect(cloud, () => Effect.succeed("x".repeat(65_535)), "return ids")
     const large = items.add({ count: 0, text: "x".repeat(400_000) })
     yield* isDefect(cloud, () => times(3, large), "TooLarge")
@@ -154,11 +154,6 @@ const waysOf = ({ client, payloadOf, stored }: Cloud, database: Database["Servic
     pure: client.call(Echo, json)
   } satisfies Record<string, Step>
 }
-
-const bodyOf = (step: Step) =>
-  function* () {
-    return yield* step
-  }
 
 describe("what would escape", () => {
   /** The names of the ways that are allowed where `inside` runs them. */

@@ -42,6 +42,11 @@ export class Look extends Query.make("Look", definition) {}
 
 export type Body = () => Generator<any, unknown, any>
 
+export const bodyOf = (step: Effect.Effect<unknown, unknown, unknown>): Body =>
+  function* () {
+    return yield* step
+  }
+
 const start = Effect.fnUntraced(function* (
   size: number,
   options: Partial<CloudNodeOptions>,

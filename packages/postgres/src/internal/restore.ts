@@ -27,8 +27,6 @@ import { copyMark } from "./server/schema.ts"
 import * as Tables from "./sql/tables.ts"
 import * as Write from "./sql/write.ts"
 
-/** The engine needs it, for builds in the background. */
-const languageMin = 3
 /** Of the input between two statements. */
 const pieceBytes = 256 * 1024
 
@@ -66,7 +64,7 @@ export const run = Effect.fnUntraced(function* <E, R>(
       const state = {
         ...backup.state,
         builds,
-        language: Math.max(backup.state.language, languageMin)
+        language: Math.max(backup.state.language, Tables.firstLanguage)
       }
       yield* loader.finish(state, backup.header.cluster)
       yield* send([createIndex])

@@ -1,8 +1,8 @@
 /** One database twice: in the embedded store, and in PostgreSQL behind the engines of two nodes. Compares all they do. */
 import type { Listener } from "@distri/core/log/ExternalDocuments"
+import { firstLanguage } from "../../src/internal/sql/tables.ts"
 import { apply, type Effects } from "@distri/store/apply/apply"
 import type { Command } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
 import type { Result } from "@distri/store/command/Result"
 import { ScanTooLong } from "@distri/store/state/Base"
 import { digest } from "@distri/store/state/Digest"
@@ -53,7 +53,7 @@ export interface Node {
 export class Twins {
   readonly nodes: Array<Node> = []
   /** By version. */
-  readonly embedded: Array<State.State> = [{ ...State.empty, language: Language.latest }]
+  readonly embedded: Array<State.State> = [{ ...State.empty, language: firstLanguage }]
   timeMs = 0
   tally = new Tally()
   /** Whether a limit of the engine may refuse a write, or an old version. */

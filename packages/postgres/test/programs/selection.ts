@@ -12,7 +12,7 @@ export const files = [
   ...inFolder("core/test/database", "NodeLimits ScanLimit"),
   ...inFolder(
     "core/test/functions",
-    "Queries Mutations MutationsKeys MutationsShared MutationsLimits Live Topics Users"
+    "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users"
   ),
   "core/test/client/Persistence",
   "cluster/test/Storage"

@@ -260,7 +260,9 @@ export const Mutation = Schema.Struct({
   seq: Schema.Natural,
   fingerprint: Schema.Natural,
   batch: Batch,
-  outcome: Schema.String
+  outcome: Schema.String,
+  /** Gives `batch` the limits of `Limits.large`, and lets it have any number of deletes by filter. */
+  large: Schema.optionalKey(Schema.Literal(true))
 })
 /** @category models */
 export type Mutation = typeof Mutation.Type

@@ -14,6 +14,21 @@ export const commandMaxBytes = 900 * 1024
 export const batchMax = 100
 /** Mutations that share a command. A power of 2, for `State.orderOf`. @category configuration */
 export const mutationsMax = 256
+/**
+ * The limits of a mutation that is marked `large` (language 4). A command takes one such mutation, so these bound
+ * the work of its entry.
+ *
+ * @category configuration
+ */
+export const large = {
+  writesMax: 10_000,
+  /** Of these, `readsMax` may be searches: all but those that get one document by its id. */
+  readsMax: 10_000,
+  /** Documents that it adds, updates or deletes. */
+  changesMax: 50_000,
+  /** Bytes of the documents that it updates, counted once for each update. */
+  updatedMaxBytes: 64 * 1024 * 1024
+} as const
 /** @category configuration */
 export const collectionsMax = 1000
 /** Indexes of one collection. @category configuration */

@@ -113,8 +113,16 @@ const language3: Row = {
   }
 }
 
+/** Not released yet, so it may still gain names. */
+const language4: Row = {
+  fields: {
+    "CommitMutations.mutations": words("large"),
+    "CommitMutations.mutations.large": words("true")
+  }
+}
+
 /** The row of language `n` is at index `n - 1`. @category configuration */
-export const rows: ReadonlyArray<Row> = [language1, language2, language3]
+export const rows: ReadonlyArray<Row> = [language1, language2, language3, language4]
 
 /**
  * The fields around the operation, which are the same in all languages: a command's language follows from

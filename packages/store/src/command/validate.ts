@@ -18,7 +18,7 @@ import type { Fields, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Command from "./Command.ts"
 import * as Language from "./Language.ts"
-import { batchMax, documentMaxBytes, indexesMax, mutationsMax, readsMax } from "./Limits.ts"
+import { batchMax, documentMaxBytes, indexesMax, large, mutationsMax, readsMax } from "./Limits.ts"
 import type { OperationRefused, Refused } from "./Refusal.ts"
 
 /** Returns the refusal for an invalid operation, or undefined for a valid one. @category predicates */
@@ -62,13 +62,7 @@ const checkOperation = (
     case "AbortBuild":
       return undefined
     case "CommitMutations":
-      return operation.mutations.length > mutationsMax
-        ? { _tag: "LimitReached", what: "mutations in a command", max: mutationsMax }
-        : Work.reduce<Command.Mutation, Refused | undefined>(
-            operation.mutations,
-            undefined,
-            (refused, { batch }) => refused ?? checkBatch(batch, extent, language)
-          )
+      return checkMutations(operation.mutations, extent, language)
     case "SetLanguage":
       return operation.language >= 1
         ? undefined
@@ -114,22 +108,47 @@ export const fingerprint = (operation: Command.Operation): number =>
 export const documentOf = ({ document, newId }: typeof Command.AddDocument.Type): Fields =>
   own(document, "_id") === undefined && newId !== undefined ? { ...document, _id: newId } : document
 
-const checkBatch = (
-  { operations, reads = [] }: typeof Command.Batch.Type,
+const checkMutations = (
+  mutations: ReadonlyArray<Command.Mutation>,
   extent: Extent,
   language?: number
 ): Work.Work<Refused | undefined> => {
-  if (operations.length > batchMax)
-    return { _tag: "LimitReached", what: "operations in a batch", max: batchMax }
-  if (reads.length > readsMax)
-    return { _tag: "LimitReached", what: "reads in a transaction", max: readsMax }
+  if (mutations.length > mutationsMax)
+    return { _tag: "LimitReached", what: "mutations in a command", max: mutationsMax }
+  if (mutations.filter((each) => each.large).length > 1)
+    return { _tag: "LimitReached", what: "large mutations in a command", max: 1 }
+  return Work.reduce<Command.Mutation, Refused | undefined>(
+    mutations,
+    undefined,
+    (refused, each) => refused ?? checkBatch(each.batch, extent, language, each.large)
+  )
+}
+
+const checkBatch = (
+  { operations, reads = [] }: typeof Command.Batch.Type,
+  extent: Extent,
+  language?: number,
+  isLarge = false
+): Work.Work<Refused | undefined> => {
+  // A consumer moves its position with one more operation.
+  const operationsMax = isLarge ? large.writesMax + 1 : batchMax
+  if (operations.length > operationsMax)
+    return { _tag: "LimitReached", what: "operations in a batch", max: operationsMax }
+  if (reads.length > (isLarge ? large.readsMax : readsMax))
+    return {
+      _tag: "LimitReached",
+      what: "reads in a transaction",
+      max: isLarge ? large.readsMax : readsMax
+    }
+  if (isLarge && [reads.filter(Selection.isSearch), operations.filter(hasFilter)].some(isTooMany))
+    return { _tag: "LimitReached", what: "searches in a mutation", max: readsMax }
   if (reads.some(({ position }) => position > operations.length))
     return invalid("reads", "a position is beyond the last operation")
   const limitedTagsSeen = new Set<string>()
   return Work.reduce(operations, undefined, (refused: Refused | undefined, operation, position) => {
     if (refused !== undefined) return refused
     const { _tag } = operation
-    const isLimited = isLimitedToOnePerBatch(operation)
+    const isLimited = isLimitedToOnePerBatch(operation) && !(isLarge && hasFilter(operation))
     const checked =
       isLimited && limitedTagsSeen.has(_tag)
         ? invalid("", `a batch takes one ${_tag}`)
@@ -141,6 +160,9 @@ const checkBatch = (
     )
   })
 }
+
+const hasFilter = (operation: Command.SingleOperation) => "filter" in operation
+const isTooMany = (searches: ReadonlyArray<unknown>) => searches.length > readsMax
 
 /**
  * These operations may scan a whole collection while all other commands wait, so a batch may hold only one of

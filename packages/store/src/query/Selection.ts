@@ -1,12 +1,13 @@
 /** Selects the documents for an update or delete by filter: the matches after its cursor, in sort order. */
-import type { UpdateDocuments } from "../command/Command.ts"
+import type { Read, UpdateDocuments } from "../command/Command.ts"
 import { matchesMax } from "../command/Limits.ts"
 import type { OperationRefused, SortTooLarge } from "../command/Refusal.ts"
 import type { Expression } from "../filter/Filter.ts"
 import { parsePath, type Path } from "../filter/Path.ts"
 import type { Collection, Stored } from "../state/State.ts"
 import * as Base64 from "../value/Base64.ts"
-import { date } from "../value/Compare.ts"
+import { isId } from "../value/Canonical.ts"
+import { date, isObject } from "../value/Compare.ts"
 import type { LogTime } from "../value/LogIndex.ts"
 import { sortFields as withSortedFieldNames } from "../value/Normal.ts"
 import * as Packed from "../value/Packed.ts"
@@ -91,6 +92,16 @@ const withinLimit = <A extends object>(matches: A): A | OperationRefused =>
   Array.isArray(matches) && matches.length > matchesMax
     ? { _tag: "TooManyMatches", max: matchesMax }
     : matches
+
+/** The id, if the read only gets one document. Most reads do, and they need no plan. @category getters */
+export const idOf = ({ count, cursor, due, filter, limit, sort }: Read): string | undefined => {
+  if ((count ?? cursor ?? due ?? limit ?? sort) !== undefined || !isObject(filter)) return undefined
+  const { _id: id } = filter
+  return isId(id) && Object.keys(filter).length === 1 ? id : undefined
+}
+
+/** Whether the read may visit many documents. @category predicates */
+export const isSearch = (read: Read): boolean => idOf(read) === undefined
 
 /** The conditions of a filter that must all hold. @category getters */
 export const conjunctsOf = (filter: Expression): ReadonlyArray<Expression> =>

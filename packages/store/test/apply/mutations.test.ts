@@ -136,3 +136,71 @@ it("[FN1] a commit in the way of language 2 is refused once language 3 is enable
   assert.deepStrictEqual(node.run(create(), early), first)
   assert.isTrue(isConflict(node.run(add("x"), late)))
 })
+
+const times = <A>(length: number, make: (at: number) => A) =>
+  Array.from({ length }, (_, at) => make(at))
+const asLarge = (...args: Parameters<typeof call>) => ({ ...call(...args), large: true })
+const inLanguage4 = (node: Node, ...mutations: ReadonlyArray<object>) => {
+  node.run({ _tag: "SetLanguage", language: 4 })
+  const result = node.apply(node.entry({ _tag: "CommitMutations", mutations }, system, 4)).result!
+  return result._tag === "LimitReached" ? result.what : result._tag
+}
+const { collection } = create()
+const reading = (filter: object) => () => ({ collection, filter, position: 0, hash: 0 })
+const removeAll = { _tag: "DeleteDocuments", collection, filter: {} } as const
+
+it("[ST25] only a large mutation exceeds a batch, and language 3 has none", () => {
+  for (const operations of [times(101, () => plusOne("x")), [removeAll, removeAll]]) {
+    assert.notEqual(inLanguage4(start(), call("a", 1, operations)), "Written")
+    assert.equal(inLanguage4(start(), asLarge("a", 1, operations)), "Written")
+  }
+  const operation = { _tag: "CommitMutations", mutations: [asLarge("a", 1, [])] } as const
+  const data = CommandCodec.encode(start().entry(operation, system, 3).command!)
+  assert.deepEqual(CommandCodec.decode(data), {
+    _tag: "Unsupported",
+    issue: "language 3 has no large"
+  })
+})
+
+it("[ST25] the work of a large mutation is bounded", () => {
+  const grow = update("x", { set: { text: "x".repeat(500_000) } })
+  const cases: ReadonlyArray<readonly [string, ...Array<object>]> = [
+    ["large mutations in a command", asLarge("a", 1, []), asLarge("b", 1, [])],
+    [
+      "operations in a batch",
+      asLarge(
+        "a",
+        1,
+        times(10_002, () => plusOne("x"))
+      )
+    ],
+    ["reads in a transaction", asLarge("a", 1, [], times(10_001, reading({ _id: "x" })))],
+    ["searches in a mutation", asLarge("a", 1, [], times(1001, reading({ n: 1 })))],
+    [
+      "searches in a mutation",
+      asLarge(
+        "a",
+        1,
+        times(1001, () => removeAll)
+      )
+    ],
+    ["bytes that a mutation updates", asLarge("a", 1, [grow, ...times(135, () => plusOne("x"))])]
+  ]
+  for (const [what, ...mutations] of cases) assert.equal(inLanguage4(start(), ...mutations), what)
+})
+
+it("[ST25] @long a large mutation changes at most 50,000 documents", () => {
+  const node = start()
+  for (let at = 0; at < 10; at += 1)
+    node.run(batch(...times(100, (id) => add(`${at} ${id}`, { n: 0 }))))
+  const raise = { _tag: "UpdateDocuments", collection, filter: {}, inc: { n: 1 } } as const
+  const [within, beyond] = [49, 50].map((length) =>
+    asLarge(
+      "a",
+      length,
+      times(length, () => raise)
+    )
+  )
+  assert.equal(inLanguage4(node, within!), "Written")
+  assert.equal(inLanguage4(node, beyond!), "documents that a mutation changes")
+})

@@ -48,8 +48,8 @@ export interface FunctionHost {
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly observe: Observe
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
-  /** Enables the language, unless a node does not support it. Gives up after 5 s. */
-  readonly enableLanguage: (language: number) => Effect.Effect<unknown, Unavailable>
+  /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
+  readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>
   readonly reserve: TransactionHost["reserve"]
   /** `listener` gets each reservation that joins the queue of this node. */
   readonly onReserve: (listener: (reservation: Reservation) => void) => void

@@ -6,7 +6,7 @@
 type Kind = "write" | "transaction" | "read" | "poll"
 
 /** A name in each language from 2 on (`DatabaseServicesV2.ts`). */
-const inLanguages = (name: string) => [name, `${name}/3`]
+const inLanguages = (name: string) => [name, `${name}/3`, `${name}/4`]
 
 const names: Record<Kind, ReadonlyArray<string>> = {
   write: [

@@ -19,7 +19,7 @@ import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Verdict from "../../Verdict.ts"
 import { Attempt, isFault } from "../internal/attempt.ts"
-import { toBatch, writesTime } from "../internal/journal.ts"
+import { isLarge, toCommit, writesTime } from "../internal/journal.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
 import { type Event, positionOf, updateConsumer } from "./storage.ts"
@@ -32,7 +32,7 @@ export interface Runner extends Definition {
 }
 
 export type Outcome =
-  /** At least one event has committed, or a collection was created. */
+  /** At least one event has committed, or the cloud has got what the next one needs. */
   | { readonly _tag: "Advanced" }
   /** What `attempt` has read has changed. */
   | { readonly _tag: "Conflicted"; readonly attempt: Attempt }
@@ -69,12 +69,12 @@ export const run = Effect.fnUntraced(function* (
     const { attempt, exit } = yield* handle(runner, draft, event)
     if (attempt.isUnavailable) return { _tag: "Interrupted" }
     const handled = consumer.handled + done.length
-    if (Exit.isFailure(exit) || attempt.missing.size > 0) {
+    if (Exit.isFailure(exit) || !attempt.canCommit) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
       if (before._tag !== "Advanced") return before
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
-        : yield* Effect.match(attempt.createMissing(host.documents), {
+        : yield* Effect.match(attempt.prepare(host.documents), {
             onSuccess: () => advanced,
             onFailure: afterError
           })
@@ -83,7 +83,7 @@ export const run = Effect.fnUntraced(function* (
     draft = attempt.draft
     const isFull = host.elapsedMs() >= endMs || draft.state.bytes - state.bytes >= roundMaxBytes
     // The next handler must not read a time that the log will replace with its own.
-    if (isFull || writesTime(attempt.writes) || state.language < 3) break
+    if (isFull || isLarge(attempt) || writesTime(attempt.writes) || state.language < 3) break
   }
   return yield* commit(host, state, done)
 })
@@ -124,9 +124,9 @@ const toMutation = (
   { _id: id }: Consumer,
   handled: number,
   event: Event,
-  { reads, writes }: Attempt
+  attempt: Attempt
 ): Mutation => {
-  const batch = toBatch(writes, reads)
+  const { batch, ...size } = toCommit(attempt)
   const advance = updateConsumer(
     id,
     { if: { holder: host.node, handled } },
@@ -138,7 +138,8 @@ const toMutation = (
     seq: handled + 1,
     fingerprint: 0,
     batch: { ...batch, operations: [...batch.operations, advance] },
-    outcome: ""
+    outcome: "",
+    ...size
   }
 }
 

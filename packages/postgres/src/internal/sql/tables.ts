@@ -7,7 +7,6 @@
  * No row is updated by every commit: it would become slow to read while some long transaction keeps the server from
  * vacuuming. In `catalog`, `sessions` and `keys`, a commit adds a row with its version, and deletes the earlier one.
  */
-import * as Language from "@distri/store/command/Language"
 import type { Statement } from "../server.ts"
 import * as Prune from "./prune.ts"
 import * as Read from "./read.ts"
@@ -22,6 +21,9 @@ import * as Write from "./write.ts"
  * lock raises `cloud.format` and drops the old functions. From then on, a node of N refuses the schema by name.
  */
 export const format = 1
+
+/** The log language with which a cloud begins. The engine needs it, and a later one would prevent a rollback. */
+export const firstLanguage = 3
 
 /** A node that holds the write lock, and sends nothing for this long, loses its connection and the lock. */
 export const lockIdleMs = 3000
@@ -81,7 +83,7 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
       from ${schema}.catalog c join ${schema}.stored s on s.collection = c.number`,
     ...functions,
     `insert into ${schema}.leader (term, until) values (0, '-infinity')`,
-    `insert into ${schema}.commits values (0, 0, ${Language.latest}, 0, 0, '')`
+    `insert into ${schema}.commits values (0, 0, ${firstLanguage}, 0, 0, '')`
   ]
   return [
     ...statements.map((sql) => ({ sql })),

@@ -76,10 +76,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     const timeout = Duration.fromInputUnsafe(timeoutInput)
     return tryEnable(used, operations, timeout).pipe(
       Effect.timeout(timeout),
-      // Even if the outcome of `SetLanguage` is unknown, the caller's write has not started.
-      Effect.mapError((error) =>
-        error._tag === "Unavailable" ? error : new Unavailable({ reason: "NoLeader" })
-      ),
+      Effect.mapError(toUnavailable),
       Effect.timed,
       Effect.map(([elapsed, outdated]) => ({
         outdated,
@@ -89,7 +86,10 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   }
 
   return {
-    enable: (language) => tryEnableWithin([language], [], "5 seconds"),
+    enable: (language) =>
+      Effect.map(tryEnableWithin([language], [], "5 seconds"), ({ outdated }) =>
+        reasonsOf(outdated, language)
+      ),
     one: (operation, sender, id, timeout, caller, owner) => {
       const used =
         enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })
@@ -114,6 +114,10 @@ export const withLanguageGate = Effect.fnUntraced(function* (
   }
 })
 
+/** Even if the outcome of `SetLanguage` is unknown, the caller's write has not started. */
+const toUnavailable = (error: { readonly _tag: string }) =>
+  error instanceof Unavailable ? error : new Unavailable({ reason: "NoLeader" })
+
 /**
  * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
  * loss, but enabling it prevents a rollback, so ordinary increments must not enable it. The thresholds leave
@@ -136,13 +140,16 @@ const mayBeInexact = (state: State, operation: Operation): boolean => {
   })
 }
 
+const reasonsOf = (outdated: ReadonlyArray<OutdatedNode>, language: number) =>
+  outdated.filter((node) => node.language < language).map(({ reason }) => reason)
+
 /** If a node lacks the operation's language, converts it to language 1, or fails if that is impossible. */
 const downgrade = (
   operation: Operation,
   outdated: ReadonlyArray<OutdatedNode>
 ): Result.Result<Operation, InvalidCommand> => {
   const language = Language.of(operation)
-  const reasons = outdated.filter((node) => node.language < language).map(({ reason }) => reason)
+  const reasons = reasonsOf(outdated, language)
   if (reasons.length === 0) return Result.succeed(operation)
   return requiredLanguage(operation) > 1
     ? Result.fail(upgradeNeeded(operation, reasons))

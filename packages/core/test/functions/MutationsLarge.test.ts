@@ -1,0 +1,97 @@
+/** Mutations that exceed a plain batch, and the language that they need. */
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Backup from "../../src/database/node/Backup.ts"
+import { TakeBackup } from "../../src/index.ts"
+import { type Body, bodyOf, type Cloud, items, once, test } from "./mutations.ts"
+import * as Topics from "./topics.ts"
+
+const languageOf = ({ client }: Pick<Cloud, "client">) =>
+  Effect.map(Backup.read(client.stream(TakeBackup, {})), ({ state }) => state.language)
+
+const shelf = (name: string, length: number) =>
+  Array.from({ length }, (_, at) => ({ _id: `${name}${at}`, count: 0, shelf: name }))
+const times = <A, E, R>(count: number, step: Effect.Effect<A, E, R>) =>
+  Effect.replicateEffect(step, count, { discard: true })
+
+function* clear() {
+  const first = yield* items.deleteAll({ shelf: "a" })
+  return first.matched + (yield* items.deleteAll({ shelf: "b" })).matched
+}
+
+const large: Record<string, readonly [Body, number]> = {
+  "two deletes by filter": [clear, 0],
+  addAll: [bodyOf(items.addAll(shelf("c", 150))), 390],
+  "a loop of writes": [bodyOf(times(100, items.add({ count: 0 }))), 340],
+  "a loop of reads": [bodyOf(Effect.andThen(times(1001, items.get("a0")), items.delete("a0"))), 239]
+}
+
+for (const [name, [body, left]] of Object.entries(large))
+  test(`[FN24] ${name} commits in language 4`, function* (cloud) {
+    yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
+    assert.notEqual(yield* cloud.run(body), "ServiceFailed", cloud.takeLog())
+    assert.deepEqual([yield* cloud.stored.count(), yield* languageOf(cloud)], [left, 4])
+  })
+
+test("[FN24] [WR14] what fits into a plain batch keeps language 3", function* (cloud) {
+  yield* cloud.stored.addAll([...shelf("a", 98), ...shelf("b", 120)])
+  assert.equal(yield* cloud.run(clear), 218)
+  yield* cloud.run(function* () {
+    yield* Effect.andThen(items.addAll(shelf("c", 99)), times(1000, items.get("c0")))
+  })
+  const failed = yield* cloud.run(function* () {
+    yield* items.addAll([...shelf("d", 150), ...shelf("c", 1)])
+  })
+  assert.deepEqual(
+    [failed, yield* cloud.stored.count(), yield* languageOf(cloud)],
+    ["DuplicateKey", 99, 3]
+  )
+})
+
+test("[FN24] [FN2] a large mutation runs again if a match comes in between", function* (cloud) {
+  yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
+  yield* cloud.run(large["addAll"]![0])
+  const between = yield* once(cloud.stored.add({ count: 0, shelf: "b" }))
+  const deleted = yield* cloud.run(function* () {
+    return yield* Effect.tap(Effect.gen(clear), between)
+  })
+  assert.deepEqual([deleted, yield* cloud.stored.count()], [241, 150])
+})
+
+for (const language of [2, 3])
+  test(
+    `[FN24] the log names the node that keeps a large mutation in language ${language}`,
+    function* (cloud) {
+      yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
+      assert.deepEqual(
+        [yield* cloud.run(clear), yield* cloud.stored.count()],
+        ["ServiceFailed", 240]
+      )
+      assert.match(
+        cloud.takeLog(),
+        new RegExp(`needs language 4 .*7401 .*\`language: ${language}\``)
+      )
+    },
+    { language }
+  )
+
+const fanOut = Topics.Numbers.consume("fan", (number) =>
+  Effect.andThen(items.addAll(shelf(`${number}-`, number)), Topics.append("fan", number))
+)
+
+Topics.test("[FN24] [EV3] a consumer commits large events among small ones", function* (cloud) {
+  yield* cloud.publish(1, 150, 2, 120, 130)
+  yield* cloud.consume(fanOut)
+  assert.deepEqual(yield* cloud.awaitList("fan", 5), [1, 150, 2, 120, 130])
+  assert.equal(yield* cloud.database.documents.count("items"), 403)
+})
+
+Topics.test(
+  "[FN24] a consumer says that it waits for language 4",
+  function* ({ consume, list, logged, publish }) {
+    yield* Effect.andThen(publish(1, 150), consume(fanOut))
+    yield* Topics.until(Effect.sync(() => logged.some((line) => line.includes("needs language 4"))))
+    assert.deepEqual(yield* list("fan"), [1])
+  },
+  { language: 3 }
+)
