@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { FunctionHost } from "../database/node/FunctionHost.ts"
 import { DbRead } from "./DbRead.ts"
 import { toHandler } from "./internal/definition.ts"
+import { ownRun } from "./internal/ownRun.ts"
 import { readerOf } from "./internal/reader.ts"
 
 export { collectionInfos } from "../database/node/internal/descriptions.ts"
@@ -13,5 +14,9 @@ export {
 export type { Steps } from "./internal/definition.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
-export const query = (host: FunctionHost, body: () => unknown) =>
-  Effect.provideService(toHandler(body)(undefined), DbRead, readerOf(host, host.current()))
+export const query = (host: FunctionHost, body: () => unknown) => {
+  const state = host.current()
+  return ownRun({ host, name: "an inspection" }, (own) =>
+    Effect.provideService(toHandler(body)(undefined), DbRead, own.reading(readerOf(host, state)))
+  )
+}

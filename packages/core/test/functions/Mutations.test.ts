@@ -154,7 +154,8 @@ describe("serializability", () => {
       yield* items.add({ _id: "z", count: 0, text: "xy" })
       return [yield* Fiber.join(reader), yield* counting]
     })
-    assert.deepEqual([seen, runs], [[1, 2], 1])
+    // No conflict: three runs are the trial of its fiber (FN22).
+    assert.deepEqual([seen, runs], [[1, 2], 4])
   })
 
   test("[FN2] writes that pause take turns, and an interrupted one is undone", function* (cloud) {

@@ -79,7 +79,7 @@ describe("limits", () => {
     yield* run(function* () {
       late = yield* Effect.forkDetach(Effect.delay(items.add(tea), 100))
     })
-    assert.include(yield* defectOf(Fiber.join(late!)), "the mutation has ended")
+    assert.include(yield* defectOf(Fiber.join(late!)), "after the run of Run had ended")
     assert.equal(yield* stored.count(), 0)
   })
 

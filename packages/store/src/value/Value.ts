@@ -7,8 +7,8 @@
  *
  * **Gotchas**
  *
- * All readers share the stored values. The types are readonly, but mutating a `Date` or `Uint8Array` would
- * still corrupt this node's replica.
+ * All readers share the stored values. A change in place would corrupt this node's replica, so a program gets
+ * only copies (`Copy.ts`).
  */
 
 /** @category models */

@@ -39,6 +39,7 @@ import type { FunctionHost } from "./FunctionHost.ts"
 import * as Aggregations from "./internal/aggregations.ts"
 import * as BuildSteps from "./internal/buildSteps.ts"
 import * as Changes from "./internal/changes.ts"
+import { copying, withCopies } from "./internal/copies.ts"
 import { checkedDocuments } from "../collection/internal/checkedDocuments.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
@@ -225,7 +226,7 @@ export class Database extends Context.Service<
   static readonly layer = (
     options: Options = {}
   ): Layer.Layer<Database, never, ReplicatedLog | Halt | SecureRandom.SecureRandom> =>
-    Layer.effect(Database, Effect.flatMap(make(options), withSpans))
+    Layer.effect(Database, make(options).pipe(Effect.flatMap(withSpans), Effect.map(withCopies)))
 }
 
 const withSpans = (database: Database["Service"]) =>
@@ -309,7 +310,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     )
   const { execute, transaction } = yield* Transactions.make<never>({
     execute: writes.execute,
-    preview: transactionHost.preview,
+    preview: copying(transactionHost.preview),
     reserve,
     // A reservation that names no transaction takes no lock: it only waits for the existing ones.
     awaitReserved: (keys) => reserveOnLeader({ keys, leaseMs: 0 })

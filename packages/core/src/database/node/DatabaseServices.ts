@@ -26,6 +26,7 @@ import {
 } from "../protocol/DocumentServices.ts"
 import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
+import { withoutCopies } from "./internal/copies.ts"
 import { hideSystemCollections } from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../../rpc/Access.ts"
@@ -63,7 +64,7 @@ export class DatabaseServices extends RpcGroup.make(
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
-      const database = hideSystemCollections(yield* Database)
+      const database = hideSystemCollections(withoutCopies(yield* Database))
       const { documents, getAll, getNow, poll: pollWatch } = database
       const { execute, executeAll, openSession } = makeWriteHandlers(database)
 

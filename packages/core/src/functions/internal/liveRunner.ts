@@ -1,6 +1,6 @@
 /** Runs the guards and handlers of live queries: in turns by query, and each for at most a second (FN14). */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -11,7 +11,8 @@ import type * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import { FairQueue } from "../pure/FairQueue.ts"
 import type { Run } from "../pure/Subscribers.ts"
-import { readerOf } from "./reader.ts"
+import { ownRun } from "./ownRun.ts"
+import { type Reader, readerOf } from "./reader.ts"
 import { ReadSet } from "./readSet.ts"
 
 /** A guard or a handler with its arguments. Equal keys must mean equal results. */
@@ -86,8 +87,12 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
     const reads = new ReadSet()
     const endWith = (exit: Ended["exit"]) => ({ run, exit, reads, ms: nowMs() - startMs })
     if (members.size === 0) return endWith(Exit.void)
-    const reader = readerOf(host, state, reads)
-    const fiber = Effect.runForkWith(Context.add(job.context, DbRead, reader))(job.effect)
+    let reader!: Reader
+    const running = ownRun({ host, name: job.service._tag }, (own) => {
+      reader = readerOf(host, state, reads)
+      return Effect.provideService(job.effect, DbRead, own.reading(reader))
+    })
+    const fiber = Effect.runForkWith(job.context)(running)
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && reader.redirected() === undefined) return endWith(exit)
     Effect.raceFirst(Fiber.await(fiber), timeLimit).pipe(

@@ -20,6 +20,7 @@ import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Verdict from "../../Verdict.ts"
 import { Attempt, isFault } from "../internal/attempt.ts"
 import { isLarge, toCommit, writesTime } from "../internal/journal.ts"
+import { ownRun } from "../internal/ownRun.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
 import { type Event, positionOf, updateConsumer } from "./storage.ts"
@@ -96,15 +97,18 @@ interface Handled {
 }
 
 const handle = (runner: Runner, draft: Draft, event: Event) => {
-  const { context, handler, host, name, schema } = runner
-  const attempt = new Attempt(host, host.random, draft)
+  const { context, handler, host, name, schema, topic } = runner
   const handling = Effect.suspend(() => {
     const value = jsonText(schema).decodeStored(event.json)
     return Result.isSuccess(value)
       ? handler(value.success, { id: event.id, time: DateTime.makeUnsafe(event.atMs) })
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
-  return attempt.provide(handling, context).pipe(
+  let attempt: Attempt
+  return ownRun({ host, name: `${topic}/${name}` }, (own) => {
+    attempt = new Attempt(host, host.random, draft)
+    return attempt.provide(handling, context, own)
+  }).pipe(
     Effect.flatMap((result) => {
       const slip = Verdict.slipOf(result)
       return slip ? Effect.die(Verdict.errorOf(`the consumer ${name}`, slip)) : Effect.void

@@ -16,9 +16,11 @@ import { LiveView } from "@distri/store/query/LiveView"
 import { prepare, type Prepared } from "@distri/store/query/Prepared"
 import type { Query } from "@distri/store/query/Query"
 import { equals } from "@distri/store/value/Compare"
+import { copy } from "@distri/store/value/Copy"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Token from "@distri/store/watch/Token"
 import * as Work from "@distri/store/Work"
+import { Unchanged } from "../../collection/internal/unchanged.ts"
 import type { WatchError } from "../../protocol/DatabaseError.ts"
 import type {
   Documents,
@@ -69,12 +71,15 @@ export const make =
       const graceMs = graceMsOf({ outageTimeout })
       const follow = (readOptions: ReadOptions) =>
         Stream.unwrap(followView(source, query, prepared, resultSize, readOptions, graceMs))
+      const copies = new Unchanged<Found, Found>()
+      const copyOf = (kept: Found) => copies.get(kept) ?? copies.set(kept, copy(kept), kept)
       return follow(options).pipe(
         // Each time `follow` ends, read again. With `session` consistency, that read is never older than a
         // result that was already emitted.
         Stream.concat(Stream.forever(follow({ ...options, consistency: "session" }))),
         Stream.map(({ found, version }) => ({ found: found.slice(skip), version })),
-        Stream.changesWith(isSameResult)
+        Stream.changesWith(isSameResult),
+        Stream.map(({ found, version }) => ({ found: found.map(copyOf), version }))
       )
     })
 

@@ -5,6 +5,7 @@ import * as Stream from "effect/Stream"
 import { InvalidQuery } from "@distri/store/command/Refusal"
 import type { Aggregation } from "@distri/store/query/Aggregation"
 import { Query } from "@distri/store/query/Query"
+import { copy } from "@distri/store/value/Copy"
 import * as Options from "../../../Options.ts"
 import type { DecodeOptions, QueryOf } from "../CollectionClient.ts"
 import {
@@ -204,13 +205,13 @@ export const checkedDocuments = <E>(
       }),
     live: (given, options) =>
       Stream.unwrap(
-        checked(findIn.live, given, options, () => Effect.succeed(live(given, options)))
+        checked(findIn.live, given, options, () => Effect.succeed(live(copy(given), options)))
       ),
     // No error of a watch or of `describe` fits, so an issue is a defect.
     watch: (spec) =>
       Stream.suspend(() => {
         checkWatch(spec)
-        return watch(spec)
+        return watch({ ...spec, filter: copy(spec.filter) })
       })
   }
 }

@@ -10,6 +10,7 @@ import type { DocumentDecodeError } from "../CollectionError.ts"
 import type { Documents, Found, LiveResult } from "../../protocol/Documents.ts"
 import type { TypedQueries } from "../TypedQueries.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
+import { Unchanged } from "./unchanged.ts"
 
 /** Applies the `onUndecodable` policy to documents that do not match the schema. */
 type HandleUndecodable = (
@@ -46,7 +47,7 @@ const makeLiveDecoder = <D>(
   handleUndecodable: HandleUndecodable,
   policy?: OnUndecodable
 ) => {
-  const cache = new WeakMap<Found, Result.Result<Found<D>, DocumentDecodeError>>()
+  const cache = new Unchanged<Found, Found<D> | DocumentDecodeError>()
   return Effect.fnUntraced(function* (result: LiveResult) {
     const found: Array<Found<D>> = []
     const undecodable: Array<DocumentDecodeError> = []
@@ -54,12 +55,11 @@ const makeLiveDecoder = <D>(
     for (const stored of result.found) {
       let decoded = cache.get(stored)
       if (decoded === undefined) {
-        decoded = yield* Effect.result(codec.decode(stored))
-        cache.set(stored, decoded)
-        if (Result.isFailure(decoded)) newlyUndecodable.push(decoded.failure)
+        decoded = cache.set(stored, Result.merge(yield* Effect.result(codec.decode(stored))))
+        if ("_tag" in decoded) newlyUndecodable.push(decoded)
       }
-      if (Result.isSuccess(decoded)) found.push(decoded.success)
-      else undecodable.push(decoded.failure)
+      if ("_tag" in decoded) undecodable.push(decoded)
+      else found.push(decoded)
     }
     if (newlyUndecodable.length > 0) yield* handleUndecodable(newlyUndecodable, policy)
     return { ...result, found, ...(undecodable.length > 0 && { undecodable }) }

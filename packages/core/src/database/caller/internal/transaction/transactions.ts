@@ -17,6 +17,7 @@ import { type Batch, Read } from "@distri/store/command/Command"
 import { BatchRefused, InvalidCommand, type Refused } from "@distri/store/command/Refusal"
 import type { Found } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
+import { copy } from "@distri/store/value/Copy"
 import * as Options from "../../../../Options.ts"
 import type { Any, DocumentSchema } from "../../../collection/Collection.ts"
 import type { WriteError } from "../../../protocol/DatabaseError.ts"
@@ -102,10 +103,9 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
+    // It may be encoded much later, or again for a retry.
     guardWrite(() =>
-      hasValidator(operation)
-        ? executeValidated(operation, options)
-        : backend.execute(operation, options)
+      (hasValidator(operation) ? executeValidated : backend.execute)(copy(operation), options)
     )
   const transaction: RunTransaction<E> = (body, options) =>
     traced(
@@ -166,7 +166,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
 
   const runRead = Effect.fnUntraced(function* (query: Read) {
     yield* ensureOpen
-    const read = yield* checkRead(query)
+    const read = yield* checkRead(copy(query))
     const position = operations.length
     const writesSoFar = { _tag: "Batch", operations: [...operations] } as const
     const reply = yield* unwrapBatchError(preview({ write: writesSoFar, read }))
@@ -187,7 +187,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       yield* ensureOpen
       const misspelt = refusalOf(operation)
       if (misspelt !== undefined) return yield* misspelt
-      const write = (yield* withIds(random, operation)) as TransactionWrite
+      const write = (yield* withIds(random, copy(operation))) as TransactionWrite
       const isSingleDocument = write._tag === "AddDocument" || "id" in write
       const refused = isSingleDocument ? Validate.check(write) : notByIdRefusal
       if (refused !== undefined) return yield* refuse(refused)

@@ -1,0 +1,190 @@
+/**
+ * Keeps what a handler reads and writes within one of its runs.
+ *
+ * All values that pass through `db` are copied (FN20), and `db` is refused once the run has ended (FN21).
+ *
+ * A `Cache`, `Effect.cached` or a `RequestResolver` that outlives a run would give the reads of one run to another,
+ * whose commit does not validate them, and whose live result does not follow them (FN22). They work in a fiber of
+ * their own, but so does `Effect.forEach`. A *trial* tells them apart, at the first *use* of a method of a collection
+ * by such a *side fiber* of a handler: that run is dropped, and two start together. If both get there, they share
+ * nothing, and this node trusts the use from then on. No side fiber gets a result before, so no cache has one.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import { memoize } from "effect/Function"
+import * as Latch from "effect/Latch"
+import type { Stored } from "@distri/store/state/State"
+import { copy } from "@distri/store/value/Copy"
+import type { Any } from "../../database/collection/Collection.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import type { DbRead } from "../DbRead.ts"
+import type { DbWrite } from "../DbWrite.ts"
+
+/** The handler `name`, on the node of `host`. */
+export interface Owner {
+  readonly host: FunctionHost
+  readonly name: string
+}
+
+/** Makes a run of the handler, whose `db` must go through `run`. */
+type Begin<A, E> = (run: Run) => Effect.Effect<A, E>
+
+/** Calls `begin` once, and more often for a trial. A success is that of the last call. */
+export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, trials = 0): Effect.Effect<A, E> =>
+  Effect.suspend(() => {
+    const run = new Run(owner)
+    return Effect.flatMap(run.start(begin), (fiber) => {
+      const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
+      if (exit !== undefined) return exit
+      return Effect.andThen(run.settled(fiber), () => {
+        if (run.held === undefined) return Fiber.join(fiber)
+        const next =
+          trials < trialsMax
+            ? Effect.andThen(trial(owner, begin), ownRun(owner, begin, trials + 1))
+            : Effect.die(shared([...run.held][0]!))
+        return Effect.andThen(run.drop(fiber), next)
+      })
+    })
+  })
+
+/** A handler may need a trial for each use, and one more whenever its random numbers took another branch. */
+const trialsMax = 32
+
+const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, begin: Begin<A, E>) {
+  const twins = [new Run(owner), new Run(owner)] as const
+  const fibers = [yield* twins[0].start(begin), yield* twins[1].start(begin)]
+  const settled = twins.map((twin, at) => twin.settled(fibers[at]!))
+  yield* Effect.raceAll(settled)
+  yield* Effect.yieldNow
+  // A twin that is late may wait for the read of the other, so that read has to fail.
+  if (twins.some(({ held }) => held === undefined)) for (const twin of twins) twin.release()
+  yield* Effect.all(settled)
+  for (const use of twins[0].held ?? []) if (twins[1].held?.has(use)) trustedOn(owner.host).add(use)
+  yield* Effect.forEach(twins, (twin, at) => twin.drop(fibers[at]!))
+})
+
+const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
+
+export class Run {
+  /** The fiber of the handler itself. */
+  fiber: Fiber.Fiber<unknown, unknown> | undefined
+  /** The uses at which side fibers wait for a trial. If there is one, the run does not count. */
+  held: Set<string> | undefined
+
+  readonly #owner: Owner
+  #onHeld: (() => void) | undefined
+  #released: Latch.Latch | undefined
+  #hasEnded = false
+  /** The writes of side fibers that have begun and not ended, or that came after the end. */
+  #unfinishedWrites = 0
+
+  constructor(owner: Owner) {
+    this.#owner = owner
+  }
+
+  reading(read: DbRead["Service"]): DbRead["Service"] {
+    return {
+      get: (definition, id) =>
+        this.#refusal(definition, "get") ??
+        Effect.mapEager(read.get(definition, id), (stored) => stored && copyOf(stored)),
+      find: (definition, query) =>
+        this.#refusal(definition, "find") ??
+        Effect.mapEager(read.find(definition, copy(query)), (found) => found.map(copyOf)),
+      count: (definition, query) =>
+        this.#refusal(definition, "count") ?? read.count(definition, copy(query)),
+      group: (definition, query, grouping) =>
+        this.#refusal(definition, "grouping") ??
+        Effect.map(read.group(definition, copy(query), grouping), (groups) => groups.map(copy))
+    }
+  }
+
+  writing(write: DbWrite["Service"]): DbWrite["Service"] {
+    return (definition, operation) => {
+      if (this.#hasEnded) this.#unfinishedWrites += 1
+      const refusal = this.#refusal(definition, "write")
+      if (refusal !== undefined) return refusal
+      const writing = write(definition, copy(operation))
+      if (Fiber.getCurrent() === this.fiber) return writing
+      this.#unfinishedWrites += 1
+      return Effect.ensuring(
+        writing,
+        Effect.sync(() => (this.#unfinishedWrites -= 1))
+      )
+    }
+  }
+
+  start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
+    const running = Effect.withFiber((fiber) => {
+      this.fiber = fiber
+      return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
+    })
+    return Effect.forkChild(running, startImmediately)
+  }
+
+  /** Waits until the run has ended, or is held. */
+  settled(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<void> {
+    return Effect.callback((resume) => {
+      if (this.held !== undefined) return resume(Effect.void)
+      // Not at once, because the side fiber is still running.
+      this.#onHeld = () => resume(Effect.yieldNow)
+      return Effect.sync(fiber.addObserver(() => resume(Effect.void)))
+    })
+  }
+
+  /** Fails the reads and writes that are held. */
+  release(): void {
+    ;(this.#released ??= Latch.makeUnsafe()).openUnsafe()
+  }
+
+  drop(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      // The interruption comes first, so that only a fiber that the run does not own sees a failure.
+      fiber.interruptUnsafe()
+      this.release()
+      return Effect.asVoid(Fiber.await(fiber))
+    })
+  }
+
+  #end<A, E>(exit: Exit.Exit<A, E>, fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<A, E> {
+    this.#hasEnded = true
+    if (Exit.isFailure(exit)) return exit
+    const checked = () => (this.#unfinishedWrites > 0 ? Effect.die(outlived(this.#owner)) : exit)
+    // A child that was forked and never joined has not begun yet.
+    return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
+  }
+
+  #refusal({ collection }: Any, method: string): Effect.Effect<never> | undefined {
+    const owner = this.#owner
+    if (this.#hasEnded && this.held === undefined) {
+      // Nobody may be waiting for this fiber.
+      const error = outlived(owner)
+      return Effect.andThen(Effect.logError(error.message), Effect.die(error))
+    }
+    if (Fiber.getCurrent() === this.fiber) return undefined
+    const use = `${owner.name} makes a ${method} of ${collection}`
+    if (trustedOn(owner.host).has(use)) return undefined
+    ;(this.held ??= new Set()).add(use)
+    this.#onHeld?.()
+    const released = (this.#released ??= Latch.makeUnsafe())
+    return Effect.andThen(released.await, Effect.die(shared(use)))
+  }
+}
+
+const startImmediately = { startImmediately: true }
+
+const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
+
+/** `Fiber` does not declare this member, but Effect keeps it for the primitives of its other versions. */
+const hasChildren = (fiber: object) =>
+  ((fiber as { children?: () => Set<unknown> }).children?.().size ?? 0) > 0
+
+const outlived = ({ name }: Owner) =>
+  new Error(
+    `db was used after the run of ${name} had ended; join each fiber before the handler returns, and keep no context of a run in a variable`
+  )
+
+const shared = (use: string) =>
+  new Error(
+    `${use} through a Cache, Effect.cached or RequestResolver that several runs share, so a run would get what another has read; make it inside the handler, or use db directly`
+  )

@@ -1,0 +1,195 @@
+/** A program changes in place whatever it gets and gives. */
+import { assert } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Queue from "effect/Queue"
+import * as Result from "effect/Result"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { date, isDate } from "@distri/store/value/Compare"
+import { CloudNode, Collection, Database, db, Mutation, Query, User } from "../../src/index.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { type Body, Look, test } from "./mutations.ts"
+
+const Thing = Schema.Struct({
+  _id: Schema.String,
+  day: Schema.Date,
+  bytes: Schema.Uint8Array,
+  list: Schema.Array(Schema.Int),
+  any: Schema.optionalKey(Schema.Any)
+})
+class Things extends Collection.make("things", {
+  document: Thing,
+  indexes: [{ name: "day", keys: ["day"] }]
+}) {}
+const things = db(Things)
+
+const thing = (_id = "a") => ({
+  _id,
+  day: date(1000),
+  bytes: Uint8Array.of(1),
+  list: [1],
+  any: { deep: [{ day: date(1000) }] }
+})
+
+const scramble = <A>(value: A): A => {
+  if (isDate(value)) value.setTime(value.getTime() + 1)
+  else if (value instanceof Uint8Array) value.fill(9)
+  else if (typeof value === "object" && value !== null) {
+    for (const [name, field] of Object.entries(value))
+      if (typeof scramble(field) === "number") Reflect.set(value, name, field + 1)
+    if (Array.isArray(value)) value.push(7)
+  }
+  return value
+}
+
+const after = <A>(value: A, use: (value: A) => Effect.Effect<unknown, unknown, unknown>) =>
+  Effect.map(use(value), () => scramble(value))
+
+const groups = { groupBy: "day", fields: { last: { $max: "any" } } } as never
+
+test("[FN20] a handler changes what db has returned", function* (cloud) {
+  const stored = cloud.client.collection(Things)
+  yield* Effect.andThen(stored.create, stored.add(thing()))
+  const body: Body = function* () {
+    scramble([yield* things.get("a"), yield* things.getOrFail("a"), yield* things.find()])
+    scramble([yield* things.page(), yield* things.distinct("day"), yield* things.aggregate(groups)])
+    assert.deepStrictEqual(yield* things.getOrFail("a"), thing())
+  }
+  assert.isNull(yield* cloud.run(body))
+  assert.isNull(yield* cloud.client.call(Look, cloud.payloadOf(body)))
+  const live = yield* Stream.runHead(cloud.client.live!(Look, cloud.payloadOf(body)))
+  assert.isNull(Option.getOrThrow(live).value)
+})
+
+test("[FN20] a mutation changes what it has given to db", function* (cloud) {
+  const stored = cloud.client.collection(Things)
+  yield* stored.create
+  const outcome = yield* cloud.run(function* () {
+    yield* after(thing("a"), things.add)
+    yield* after([thing("b")], things.addAll)
+    yield* after(thing("c"), (it) => things.replace(it, { upsert: true }))
+    yield* after(thing(), ({ _id, ...set }) => things.update("d", { set }, { upsert: true }))
+    yield* after({ day: date(1000) }, (filter) => things.updateAll(filter, { set: filter }))
+    // The commit validates these reads, and would find another result for another filter.
+    yield* after({ filter: { day: date(1000) } }, things.find)
+    yield* after({ day: date(1000) }, things.count)
+  })
+  assert.isNull(outcome)
+  const { found } = yield* stored.read({})
+  assert.deepStrictEqual(
+    found.map(({ document }) => document),
+    ["a", "b", "c", "d"].map((id) => thing(id))
+  )
+})
+
+class Member extends Schema.Class<Member>("Member")({ id: Schema.String, since: Schema.Date }) {}
+class Me extends User.make("Me", Member) {}
+const Plain = Schema.Struct({ day: Schema.Date, list: Schema.Array(Schema.Int) })
+const Wrapped = Schema.Option(Plain)
+const plain = () => ({ day: date(1000), list: [1] })
+const member = () => new Member({ id: "ada", since: date(1000) })
+
+for (const [name, schema, wrap] of [
+  ["plain", Plain, (value: unknown) => value],
+  ["class", Wrapped, Option.some]
+] as const)
+  simulated(
+    `[FN20] each run gets the user and a ${name} payload as they were sent`,
+    () =>
+      Effect.gen(function* () {
+        const definition = { payload: schema, success: Plain, user: Me }
+        const [Change, Show] = [Mutation.make("Change", definition), Query.make("Show", definition)]
+        let runs = 0
+        const look = function* (payload: unknown) {
+          runs++
+          assert.deepStrictEqual([payload, yield* Me], [wrap(plain()), member()])
+          scramble([payload, yield* Me])
+        }
+        const handlers = Layer.merge(
+          Change.toLayer(function* (payload) {
+            yield* look(payload)
+            yield* things.add(thing())
+            return plain()
+          }),
+          Show.toLayer(look, (payload) =>
+            Effect.sync(
+              () => (Option.isOption(payload) ? Option.getOrThrow(payload) : payload) as never
+            )
+          )
+        )
+        const node = CloudNode.layer(RpcGroup.make(Change, Show), { listen: address(7401) })
+        yield* Layer.build(Layer.provide(node, handlers))
+        const client = yield* startClient([7401], 1)
+        const payload = wrap(plain()) as never
+        yield* Effect.gen(function* () {
+          // The first write to a collection runs twice.
+          assert.deepStrictEqual([yield* client.call(Change, payload), runs], [plain(), 2])
+          assert.deepStrictEqual(yield* client.call(Show, payload), plain())
+          const subscribe = client.subscribe!(Show, payload, () => {})
+          const [first, second] = [yield* subscribe, yield* subscribe]
+          yield* client.synced!
+          scramble(Result.getOrThrow(first.current()!).value)
+          assert.deepStrictEqual(Result.getOrThrow(second.current()!).value, plain())
+        }).pipe(Effect.provideService(Me, member()))
+      }).pipe(Effect.scoped, Effect.provide(Base)) as Effect.Effect<void>
+  )
+
+for (const through of ["Database", "a client"])
+  simulated(
+    `[DB49] a program changes what ${through} gets and gives`,
+    () =>
+      Effect.gen(function* () {
+        const options = { listen: address(7401), collections: [Things] }
+        const node = yield* Layer.build(CloudNode.layer(RpcGroup.make(), options))
+        const database = Context.get(node, Database)
+        const client = yield* startClient([7401], 1)
+        const { documents, transaction } = (
+          through === "Database" ? database : client
+        ) as typeof database
+        const stored = Collection.over(documents, Things)
+
+        // This write waits for its session.
+        const first = thing()
+        const adding = yield* Effect.forkChild(stored.add(first), { startImmediately: true })
+        scramble(first)
+        yield* Fiber.join(adding)
+        yield* transaction(function* (tx) {
+          const second = thing("b")
+          yield* tx.collection(Things).add(second)
+          scramble([second, yield* tx.collection(Things).get("a")])
+          scramble(yield* tx.find({ collection: "things", filter: {} }))
+        })
+
+        const filter = { day: date(1000) }
+        const results = yield* Stream.toQueue(stored.live({ filter }), { capacity: 10 })
+        const events = yield* Stream.toQueue(stored.watch({ filter, from: "start" }), {
+          capacity: 10
+        })
+        const before = yield* Queue.take(results)
+        scramble([before.found[0]!.document, yield* Queue.takeN(events, 3), filter])
+        yield* stored.add(thing("c"))
+        const { found } = yield* Queue.take(results)
+        assert.deepStrictEqual(found[0]!.document, thing())
+        assert.strictEqual(found[1], before.found[1], "an untouched document stays the same object")
+        assert.deepInclude(scramble(yield* Queue.take(events)), { kind: "entered", id: "c" })
+
+        scramble([yield* stored.get("a"), yield* stored.read({}), yield* stored.distinct("day")])
+        scramble([yield* stored.aggregate(groups), yield* database.getAll("things", ["a"])])
+        scramble(yield* stored.update("a", { set: { list: [1] } }, { returning: "after" }))
+        scramble(yield* documents.describe!("things"))
+        const all = yield* client.collection(Things).read({})
+        assert.deepStrictEqual(
+          all.found.map(({ document }) => document),
+          ["a", "b", "c"].map((id) => thing(id))
+        )
+        assert.deepStrictEqual((yield* client.documents.describe!("things"))!.indexes[0]!.keys, [
+          "day"
+        ])
+      }).pipe(Effect.scoped, Effect.provide(Base)) as Effect.Effect<void>
+  )

@@ -1,0 +1,155 @@
+/** Reads and writes that leave their run, through Effect's caches, resolvers and fibers. */
+import { assert } from "@effect/vitest"
+import * as Cache from "effect/Cache"
+import type * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Request from "effect/Request"
+import * as RequestResolver from "effect/RequestResolver"
+import * as Stream from "effect/Stream"
+import type { DbRead } from "../../src/index.ts"
+import { items, Look, many, tagOf, test } from "./mutations.ts"
+import * as Topics from "./topics.ts"
+
+type Reading = Effect.Effect<number, unknown, DbRead>
+const read: Reading = Effect.map(items.getOrFail("a"), ({ count }) => count)
+
+class Get extends Request.Class<{}, number, unknown, DbRead> {}
+const makeResolver = () =>
+  RequestResolver.make<Get>((entries) =>
+    Effect.map(Effect.provideContext(read, entries[0].context), (count) => {
+      for (const entry of entries) entry.completeUnsafe(Exit.succeed(count))
+    })
+  )
+const byKey: (key: number) => Reading = () => read
+const lookup = { capacity: 10, requireServicesAt: "lookup" } as const
+
+/** Each makes something that keeps or batches `read`. */
+const keepers: Record<string, Effect.Effect<Reading>> = {
+  "a resolver": Effect.sync(makeResolver).pipe(Effect.map((it) => Effect.request(new Get(), it))),
+  "a Cache": Effect.map(Cache.make({ ...lookup, lookup: byKey }), Cache.get(0)),
+  "a Cache that keeps no failure": Effect.map(
+    Cache.makeWith(byKey, {
+      ...lookup,
+      timeToLive: (exit) => (Exit.isSuccess(exit) ? "1 hour" : 0)
+    }),
+    Cache.get(0)
+  ),
+  "Effect.cached": Effect.cached(read)
+}
+
+const increment = (reading: Reading) =>
+  function* () {
+    const count = (yield* reading) + 1
+    yield* items.update("a", { set: { count } })
+    return count
+  }
+
+test("[FN22] what several runs share is refused, also in a single call", function* (cloud) {
+  const { client, countOf, payloadOf, run, stored, takeLog } = cloud
+  yield* stored.add({ _id: "a", count: 0 })
+  for (const [name, make] of Object.entries(keepers)) {
+    assert.strictEqual(yield* run(increment(yield* make)), "ServiceFailed", name)
+    assert.include(takeLog(), "Run makes a get of items through a Cache", name)
+    const outcomes = yield* many(10, run(increment(yield* make)))
+    assert.deepStrictEqual(new Set(outcomes), new Set(["ServiceFailed"]), name)
+
+    const [called, followed] = [yield* make, yield* make]
+    const look = (reading: Reading) =>
+      payloadOf(function* () {
+        return yield* reading
+      })
+    assert.strictEqual(yield* tagOf(client.call(Look, look(called))), "ServiceFailed", name)
+    const first = yield* tagOf(Stream.runHead(client.live!(Look, look(followed))))
+    assert.strictEqual(first, "ServiceFailed", name)
+  }
+  assert.strictEqual(yield* countOf("a"), 0)
+})
+
+test("[FN22] a handler that catches the refusal loses no update", function* (cloud) {
+  yield* cloud.stored.add({ _id: "a", count: 0 })
+  const reading = Effect.catchCause(yield* keepers["a resolver"]!, () => read)
+  const outcomes = yield* many(5, cloud.run(increment(reading)))
+  assert.strictEqual(
+    yield* cloud.countOf("a"),
+    outcomes.filter((each) => each !== "ServiceFailed").length
+  )
+})
+
+const viaDeferred = Effect.gen(function* () {
+  const result = yield* Deferred.make<number>()
+  yield* Effect.forkChild(Effect.flatMap(read, (count) => Deferred.succeed(result, count)))
+  return yield* Deferred.await(result)
+})
+const ownWays: Record<string, Reading> = {
+  ...Object.fromEntries(
+    Object.entries(keepers).map(([name, make]) => [name, Effect.flatten(make)])
+  ),
+  "concurrent reads": Effect.map(many(3, read), ([count]) => count!),
+  "a fiber that is joined": Effect.flatMap(Effect.forkChild(read), Fiber.join),
+  "a fiber whose failure nobody sees": viaDeferred
+}
+
+for (const [name, reading] of Object.entries(ownWays))
+  test(`[FN22] ${name} works inside a handler, which sees nothing of the trial`, function* (cloud) {
+    yield* cloud.stored.add({ _id: "a", count: 0 })
+    let defects = 0
+    const watched = Effect.tapDefect(reading, () => Effect.sync(() => defects++))
+    const counts = yield* many(4, cloud.run(increment(watched)))
+    assert.sameMembers(counts, [1, 2, 3, 4])
+    let runs = 0
+    const look = cloud.payloadOf(function* () {
+      runs++
+      return yield* watched
+    })
+    assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 4])
+    assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 5])
+    assert.strictEqual(defects, 0)
+  })
+
+const both = (list: string, number: number) =>
+  Effect.all([Topics.append(list, number), items.count()], { concurrency: 2 })
+
+Topics.test("[FN22] a consumer may read concurrently, but not through a cache", function* (cloud) {
+  const cached = yield* Effect.cached(items.count())
+  yield* cloud.consume(Topics.Numbers.consume("own", (number) => both("own", number)))
+  yield* cloud.consume(
+    Topics.Numbers.consume("kept", (number) =>
+      Effect.andThen(cached, Topics.append("kept", number))
+    )
+  )
+  yield* cloud.publish(1, 2)
+  assert.deepStrictEqual(yield* cloud.awaitList("own", 2), [1, 2])
+  assert.deepStrictEqual(yield* cloud.list("kept"), [])
+})
+
+test("[FN21] a write in a fiber that is not joined fails its mutation", function* (cloud) {
+  const outcome = yield* cloud.run(function* () {
+    yield* items.add({ _id: "a", count: 0 })
+    yield* Effect.forkChild(items.add({ _id: "b", count: 0 }))
+  })
+  assert.strictEqual(outcome, "ServiceFailed")
+  assert.include(cloud.takeLog(), "join each fiber before the handler returns")
+  assert.isUndefined(yield* cloud.countOf("a"))
+})
+
+test("[FN21] db is refused and logged after its run", function* (cloud) {
+  yield* cloud.stored.add({ _id: "a", count: 0 })
+  const calls = [(body: () => Generator<any, void, any>) => cloud.run(body)]
+  calls.push((body) => tagOf(cloud.client.call(Look, cloud.payloadOf(body))))
+  for (const call of calls) {
+    let kept: Context.Context<DbRead> | undefined
+    const body = function* () {
+      yield* Effect.provideContext(read, (kept ??= yield* Effect.context<DbRead>()))
+    }
+    assert.deepStrictEqual([yield* call(body), yield* call(body)], [null, "ServiceFailed"])
+    cloud.takeLog()
+    yield* call(function* () {
+      yield* Effect.forkDetach(read)
+    })
+    yield* Effect.sleep(100)
+    assert.include(cloud.takeLog(), "db was used after the run of")
+  }
+})
