@@ -14,7 +14,7 @@ import { date, isDate } from "@distri/store/value/Compare"
 import { CloudNode, Collection, Database, db, Mutation, Query, User } from "../../src/index.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { type Body, Look, test } from "./mutations.ts"
+import { type Body, Look, many, test } from "./mutations.ts"
 
 const Thing = Schema.Struct({
   _id: Schema.String,
@@ -51,6 +51,11 @@ const scramble = <A>(value: A): A => {
 const after = <A>(value: A, use: (value: A) => Effect.Effect<unknown, unknown, unknown>) =>
   Effect.map(use(value), () => scramble(value))
 
+function* scrambling<A>(value: A) {
+  yield value
+  scramble(value)
+}
+
 const groups = { groupBy: "day", fields: { last: { $max: "any" } } } as never
 
 test("[FN20] a handler changes what db has returned", function* (cloud) {
@@ -72,7 +77,7 @@ test("[FN20] a mutation changes what it has given to db", function* (cloud) {
   yield* stored.create
   const outcome = yield* cloud.run(function* () {
     yield* after(thing("a"), things.add)
-    yield* after([thing("b")], things.addAll)
+    yield* things.addAll(scrambling(thing("b")))
     yield* after(thing("c"), (it) => things.replace(it, { upsert: true }))
     yield* after(thing(), ({ _id, ...set }) => things.update("d", { set }, { upsert: true }))
     yield* after({ day: date(1000) }, (filter) => things.updateAll(filter, { set: filter }))
@@ -86,6 +91,19 @@ test("[FN20] a mutation changes what it has given to db", function* (cloud) {
     found.map(({ document }) => document),
     ["a", "b", "c", "d"].map((id) => thing(id))
   )
+})
+
+test("[FN20] the reply is what the mutation returned, whatever becomes of that object", function* (cloud) {
+  const shared: Array<number> = []
+  const body: Body = function* () {
+    shared.push(yield* Effect.succeed(shared.length))
+    return shared
+  }
+  yield* cloud.run(body)
+  assert.deepStrictEqual(yield* many(2, cloud.run(body)), [
+    [0, 1],
+    [0, 1, 2]
+  ])
 })
 
 class Member extends Schema.Class<Member>("Member")({ id: Schema.String, since: Schema.Date }) {}
@@ -173,7 +191,7 @@ for (const through of ["Database", "a client"])
         })
         const before = yield* Queue.take(results)
         scramble([before.found[0]!.document, yield* Queue.takeN(events, 3), filter])
-        yield* stored.add(thing("c"))
+        yield* stored.addAll(scrambling(thing("c")))
         const { found } = yield* Queue.take(results)
         assert.deepStrictEqual(found[0]!.document, thing())
         assert.strictEqual(found[1], before.found[1], "an untouched document stays the same object")

@@ -1,5 +1,6 @@
 /** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
 import * as Effect from "effect/Effect"
+import { copy } from "@distri/store/value/Copy"
 import type { Any, DocumentSchema } from "../../database/collection/Collection.ts"
 import type { DocumentCodec } from "../../database/collection/internal/documentCodec.ts"
 import * as TypedOperations from "../../database/collection/internal/typedOperations.ts"
@@ -45,7 +46,8 @@ export const makeWrites = (
   return guardWrites<DbWrites<DocumentSchema>>({
     add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
     addAll: (documents) => {
-      const all = Array.from(documents)
+      // An iterator may go on to change what it has yielded.
+      const all = Array.from(documents, copy)
       const batch = Effect.map(Effect.forEach(all, operations.add), (adds): DbOperation => ({
         _tag: "Batch",
         operations: adds

@@ -4,6 +4,7 @@ import type { AddDocument } from "@distri/store/command/Command"
 import { batchMax, documentMaxBytes } from "@distri/store/command/Limits"
 import { BatchRefused, InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import * as Canonical from "@distri/store/value/Canonical"
+import { copy } from "@distri/store/value/Copy"
 import { AddAllFailed } from "../CollectionError.ts"
 import type { Documents, WriteOptions } from "../../protocol/Documents.ts"
 
@@ -78,7 +79,8 @@ const toBatches = Effect.fnUntraced(function* <D>(
       batches.push(batch)
       batchBytes = 0
     }
-    batch.push(add)
+    // An iterator may go on to change what it has yielded.
+    batch.push(copy(add))
     batchBytes += canonical.bytes
   }
   return batches
