@@ -1,4 +1,4 @@
-/** Lets the simulator read a node's database from outside, as a query would. */
+/** Lets the simulator and the gateway read stored documents from outside, as a query would. */
 import * as Effect from "effect/Effect"
 import type { FunctionHost } from "../database/node/FunctionHost.ts"
 import { DbRead } from "./DbRead.ts"
@@ -9,7 +9,8 @@ import { readerOf } from "./internal/reader.ts"
 export { collectionInfos } from "../database/node/internal/descriptions.ts"
 export {
   type DocumentCodec,
-  make as codecOf
+  make as codecOf,
+  upgradeFailed
 } from "../database/collection/internal/documentCodec.ts"
 export type { Steps } from "./internal/definition.ts"
 

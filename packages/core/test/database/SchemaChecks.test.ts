@@ -219,11 +219,13 @@ simulated("[WR12] documents of earlier schemas are read, updated and migrated", 
       Effect.tap(documents.read(query, options), () =>
         options?.cursor ? Effect.void : Effect.orDie(interfere)
       )
+    const issue = (yield* Effect.flip(products.get("p103"))).message
+    const failed = [{ id: "p103", issue }]
     assert.deepStrictEqual(
       yield* Stream.runCollect(Collection.over({ ...documents, read }, Products).migrate),
       [
-        { total: 104, scanned: 100, rewritten: 97, undecodable: 1 },
-        { total: 104, scanned: 104, rewritten: 101, undecodable: 1 }
+        { total: 104, scanned: 100, rewritten: 97, undecodable: 1, failed },
+        { total: 104, scanned: 104, rewritten: 101, undecodable: 1, failed }
       ]
     )
     const { found } = yield* documents.read({

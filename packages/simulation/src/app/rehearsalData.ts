@@ -1,9 +1,9 @@
 /** Compares what is stored with the collections that a release declares. */
 import * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
+import { codecOf, upgradeFailed } from "@distri/core/functions/Inspection"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Schema from "effect/Schema"
 import { pathsIn, type Sighting } from "./rehearsalFindings.ts"
 
 type Documents = Database["Service"]["documents"]
@@ -39,34 +39,33 @@ export const refusedDefinitions = (documents: Documents, collection: Collection.
 /** The documents that fit neither the schema nor one of its upgrades. */
 export const misfits = Effect.fnUntraced(function* (
   documents: Documents,
-  { collection, document: schema, upgrades = [] }: Collection.Any
+  definition: Collection.Any
 ) {
-  const decode = Schema.decodeUnknownEffect(schema)
+  const { collection } = definition
+  const { decode } = codecOf(definition)
   const all: Array<Sighting> = []
-  const check = Effect.fnUntraced(function* (document: Parameters<Collection.Upgrade>[0]) {
-    let stored = document
-    if (yield* Effect.isSuccess(decode(stored))) return
-    for (const upgrade of upgrades) stored = yield* upgrade(stored)
-    yield* decode(stored)
-  })
   let cursor: string | undefined
   do {
     const page = yield* Effect.retry(
       documents.read({ collection }, { limit: pageSize, cursor }),
       whileUnavailable
     )
-    for (const { document } of page.found) {
-      const what = yield* check(document).pipe(
+    for (const found of page.found) {
+      const what = yield* decode(found).pipe(
         Effect.as(undefined),
-        Effect.catch(({ message }) =>
-          Effect.succeed(`do not fit the schema at ${pathsIn(message) || "their top"}`)
+        Effect.catch(({ issue }) =>
+          Effect.succeed(
+            issue.startsWith(upgradeFailed)
+              ? "make an upgrade throw"
+              : `do not fit the schema at ${pathsIn(issue) || "their top"}`
+          )
         ),
-        Effect.catchDefect(() => Effect.succeed("make an upgrade throw"))
+        Effect.catchDefect(() => Effect.succeed("make the schema throw"))
       )
       if (what === undefined) continue
       const cure = "Make the field optional, give it a default, or add a Collection.upgrade."
       const subject = `documents of ${collection}`
-      all.push({ rule: "DocumentMisfit", subject, what, id: String(document["_id"]), cure })
+      all.push({ rule: "DocumentMisfit", subject, what, id: String(found.document["_id"]), cure })
     }
     cursor = page.next
   } while (cursor !== undefined)

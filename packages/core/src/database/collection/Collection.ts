@@ -16,17 +16,15 @@
  * ```
  */
 import * as Arbitrary from "effect/Arbitrary"
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Option from "effect/Option"
-import * as Record from "effect/Record"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
 import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
 import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
-import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import * as Checked from "../../Options.ts"
 import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
@@ -34,7 +32,8 @@ import type { Documents } from "../protocol/Documents.ts"
 import { decoding } from "./internal/checkedDocuments.ts"
 import { make as makeClient } from "./internal/collectionClient.ts"
 import { pickDefined } from "../protocol/internal/pickDefined.ts"
-import { declaredFieldsOf } from "./internal/schemaFields.ts"
+import { makeUpgrade } from "./internal/upgrades/chain.ts"
+import { chainOf } from "./internal/upgrades/Step.ts"
 import { indexFields } from "./internal/writeOptions.ts"
 import type { PathTo } from "./TypedPath.ts"
 
@@ -179,7 +178,8 @@ const checkDefaults = Checked.checker("Collection.over", decoding)
 /**
  * Defines a collection. Nothing is created before `CollectionClient.create`.
  *
- * `name`: a letter, then up to 63 letters, digits, `_` or `-`.
+ * `name`: a letter, then up to 63 letters, digits, `_` or `-`. Throws a `TypeError` if the documents of an
+ * upgrade cannot be told from those of a later schema.
  *
  * @category constructors
  * @since 0.1.0
@@ -196,7 +196,9 @@ export const make = <const Name extends string, S extends DocumentSchema>(
     return pickDefined(index, Object.keys(indexFields))
   })
   // A function, so that a class can extend it and inherit these fields as static members.
-  return Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
+  const definition = Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
+  chainOf(definition).check(definition)
+  return definition
 }
 
 /**
@@ -210,27 +212,19 @@ export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
 /**
  * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
  *
- * A document that does not fit the collection's schema passes through each upgrade that it fits, in order.
- * Its `_id` is kept. If `from` has a fixed set of fields, as a struct does, the top-level fields outside
- * that set are kept too.
+ * A document has the newest schema that it fits, and passes through the upgrades from there on. Its `_id` is
+ * kept. If `from` has a fixed set of fields, as a struct does, the top-level fields outside that set are kept
+ * too.
+ *
+ * `convert` must be synchronous and have no side effects: it runs at each read of an older document, and
+ * `make` tries it on generated ones. If it throws, that document gives a `DocumentDecodeError`.
  *
  * @category constructors
  */
 export const upgrade = <From extends DocumentSchema>(
   from: From,
   convert: (document: From["Type"]) => { readonly [field: string]: Storable | undefined }
-): Upgrade => {
-  const decode = Schema.decodeUnknownEffect(from)
-  const declared = declaredFieldsOf(from.ast)
-  return (stored) =>
-    Effect.match(decode(stored), {
-      onFailure: () => stored,
-      onSuccess: (document) => {
-        const undeclared = Record.filter(stored, (_, name) => declared?.has(name) === false)
-        return normalize({ ...undeclared, ...convert(document), _id: document["_id"] } as Fields)
-      }
-    })
-}
+): Upgrade => makeUpgrade(from, convert)
 
 /**
  * Returns a typed client for the collection, on top of `Database.documents` (on a node) or

@@ -149,8 +149,9 @@ export interface CollectionClient<S extends DocumentSchema, E = never>
   readonly alter: Effect.Effect<Written, WriteError | E>
 
   /**
-   * Rewrites the documents of earlier schemas (see `Collection.upgrade`) in the current one, while other
-   * writes go on. Emits the progress after each page. Safe to interrupt and to repeat.
+   * Rewrites the documents of earlier schemas (see `Collection.upgrade`) in the current one, and stores the
+   * defaults for decoding, while other writes go on. Emits the progress after each page, and goes on past a
+   * document that fails. Safe to interrupt and to repeat.
    */
   readonly migrate: Stream.Stream<MigrationProgress, ReadError | WriteError | E>
 
@@ -299,7 +300,7 @@ export interface CollectionWrites<S extends DocumentSchema, E> {
   /**
    * Sets every field that the schema declares to its value in `document`, or removes the field if
    * `document` lacks it. Undeclared fields are kept, so an older release does not erase what a newer one
-   * added. Arrays and unions are replaced as a whole.
+   * added; only those that an upgrade removes are removed. Arrays and unions are replaced as a whole.
    *
    * This usually takes one request. There are two exceptions:
    *
@@ -417,8 +418,13 @@ export interface MigrationProgress {
   readonly total: number
   readonly scanned: number
   readonly rewritten: number
-  /** These fit no schema, and were left as they are. A warning names each. */
+  /** These were left as they are: they fit no schema, an upgrade threw, or the database refused the result. */
   readonly undecodable: number
+  /**
+   * The first 1,000 documents that need a repair: those, and any whose fields of an earlier schema contradict
+   * the current ones. Absent if there are none. A warning names each.
+   */
+  readonly failed?: ReadonlyArray<{ readonly id: string; readonly issue: string }>
 }
 
 // Distributes over a union, which a plain `Omit` would collapse.

@@ -5,6 +5,8 @@
  * The gateway's schema is the whole collection to a user: stored fields that it lacks are *hidden*.
  */
 import type * as Collection from "@distri/core/database/collection/Collection"
+import type { Found } from "@distri/core/database/protocol/Documents"
+import { codecOf, type DocumentCodec } from "@distri/core/functions/Inspection"
 import { operatorNames, type UpdateDocument } from "@distri/store/command/Command"
 import {
   BatchRefused,
@@ -56,6 +58,7 @@ export const of = memoize((definition: Collection.Any) => {
   const decodeNew = strictDecoder<{ readonly _id?: string }>(NewDocument)
   const decode = Schema.decodeUnknownExit(definition.document)
   const fits = (document: Fields) => decode(document)._tag === "Success"
+  const codec = codecOf(definition)
   const check = <E>(request: Request, toError: (mistake: Mistake) => E) => {
     const mistake = findMistake(request, types)
     if (mistake === undefined) return Effect.void
@@ -89,7 +92,7 @@ export const of = memoize((definition: Collection.Any) => {
     /** A stored document without its hidden fields. */
     visible: (stored: Fields): Effect.Effect<Fields> =>
       definition.upgrades?.length && !fits(stored)
-        ? visibleBeforeUpgrade(stored, definition.upgrades, types)
+        ? visibleBeforeUpgrade(stored, codec, types)
         : Effect.succeed(declaredPart(stored, types) as Fields)
   }
 })
@@ -127,13 +130,11 @@ const keepHiddenFields = (update: typeof UpdateDocument.Type, types: Types) => {
 /** The page upgrades a document itself, so it also gets the fields that an upgrade reads or changes. */
 const visibleBeforeUpgrade = Effect.fnUntraced(function* (
   stored: Fields,
-  upgrades: ReadonlyArray<Collection.Upgrade>,
+  { upgrade }: DocumentCodec<unknown>,
   types: Types
 ) {
-  const upgradeAll = Effect.fnUntraced(function* (document: Fields) {
-    for (const upgrade of upgrades) document = yield* upgrade(document)
-    return document
-  })
+  const upgradeAll = (document: Fields) =>
+    Effect.orElseSucceed(upgrade({ document, rev: 0 } as Found), () => document)
   const upgraded = yield* upgradeAll(stored)
   const visible = { ...(declaredPart(stored, types) as Fields) }
   for (const [name, value] of Object.entries(stored))

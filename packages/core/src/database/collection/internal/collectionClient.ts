@@ -31,7 +31,7 @@ import { create, storedDefinition } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
 import { migrate } from "./migration.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { declaredFieldsOf } from "./schemaFields.ts"
+import { warnOfTextOrder } from "./textOrder.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
 import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
@@ -68,14 +68,14 @@ export const make = <S extends DocumentSchema, E>(
     return { ...page, found, undecodable }
   })
 
-  return {
+  return warnOfTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     create: create(documents, definition),
     alter: Effect.suspend(() =>
       IndexBuilds.run(documents, { _tag: "AlterCollection", ...storedDefinition(definition) })
     ),
-    migrate: migrate(documents, codec),
+    migrate: migrate(documents, definition, codec),
     drop: documents.execute({ _tag: "DeleteCollection", collection }),
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
@@ -107,7 +107,7 @@ export const make = <S extends DocumentSchema, E>(
           Stream.mapEffect(decodeOrReport(decodeEvent(codec), onUndecodable)),
           Stream.filter(Predicate.isNotUndefined)
         )
-  }
+  })
 }
 
 const guardWrites = guard("", ofCollection, failWith)
@@ -122,9 +122,9 @@ const makeWrites = <S extends DocumentSchema, E>(
   definition: Definition<S>,
   codec: DocumentCodec.DocumentCodec<S["Type"]>
 ): CollectionWrites<S, E> => {
-  const { collection, document: schema } = definition
+  const { collection } = definition
   const operations = TypedOperations.make(definition, codec)
-  const replace = ReplaceDocument.make(documents, collection, declaredFieldsOf(schema.ast))
+  const replace = ReplaceDocument.make(documents, collection, ReplaceDocument.fieldsOf(definition))
 
   const execute = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,

@@ -10,6 +10,10 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { Found } from "../../protocol/Documents.ts"
+import { chainOf } from "./upgrades/Step.ts"
+
+/** Begins the `issue` of a document for which an upgrade throws. */
+export const upgradeFailed = "an upgrade failed"
 
 /** Used during validation in place of an `_id` that will be generated later. It has a ULID's length. */
 const placeholderId = "0".repeat(26)
@@ -39,27 +43,24 @@ export const make = <S extends DocumentSchema>(
   ...makeEncoders(definition.document)
 })
 
-const makeDecoders = <S extends DocumentSchema>({
-  collection,
-  document: schema,
-  upgrades = []
-}: Definition<S>) => {
+const makeDecoders = <S extends DocumentSchema>(definition: Definition<S>) => {
+  const { collection, document: schema, upgrades = [] } = definition
   const decodeDocument = Schema.decodeUnknownEffect(schema)
 
-  /** If the document does not fit the current schema, runs all upgrades in order and decodes it again. */
+  /** If the document does not fit the current schema, runs the upgrades that it needs and decodes it again. */
   const upgradeAndDecode = Effect.fnUntraced(function* ({ document, rev }: Found) {
+    const fail = (issue: string) =>
+      new DocumentDecodeError({ collection, id: String(document["_id"]), version: rev, issue })
     let stored = document
     let decoded = yield* Effect.result(decodeDocument(stored))
-    if (decoded._tag === "Failure") for (const migrate of upgrades) stored = yield* migrate(stored)
+    if (decoded._tag === "Failure")
+      stored = yield* Effect.catchDefect(
+        chainOf(definition).upgrade(definition, stored),
+        (defect) => fail(`${upgradeFailed}: ${String(defect)}`)
+      )
     if (stored !== document) decoded = yield* Effect.result(decodeDocument(stored))
     if (decoded._tag === "Success") return { stored, value: decoded.success }
-    const id = String(document["_id"])
-    return yield* new DocumentDecodeError({
-      collection,
-      id,
-      version: rev,
-      issue: decoded.failure.message
-    })
+    return yield* fail(decoded.failure.message)
   })
 
   const upgrade = (found: Found) => Effect.map(upgradeAndDecode(found), ({ stored }) => stored)

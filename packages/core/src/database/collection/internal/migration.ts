@@ -2,27 +2,38 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { UpdateDocument } from "@distri/store/command/Command"
+import { equals } from "@distri/store/value/Compare"
+import { normalize } from "@distri/store/value/Normal"
+import type { Fields } from "@distri/store/value/Value"
+import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { MigrationProgress } from "../CollectionClient.ts"
 import type { DocumentDecodeError } from "../CollectionError.ts"
 import type { ReadError, WriteError } from "../../protocol/DatabaseError.ts"
 import type { Documents, Found } from "../../protocol/Documents.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
+import { chainOf, withMissing } from "./upgrades/Step.ts"
 
 /** The operation that stores the upgraded form of a document, or undefined if it needs none. */
 export const replacementOf = ({ collection, upgrade }: DocumentCodec<unknown>, found: Found) =>
-  Effect.map(upgrade(found), (upgraded): typeof UpdateDocument.Type | undefined =>
-    upgraded === found.document
-      ? undefined
-      : {
-          _tag: "UpdateDocument",
-          collection,
-          id: String(upgraded["_id"]),
-          replace: upgraded,
-          ifRev: found.rev
-        }
+  Effect.map(upgrade(found), (upgraded) =>
+    upgraded === found.document ? undefined : replacing(collection, found, upgraded)
   )
+
+const replacing = (
+  collection: string,
+  { document, rev: ifRev }: Found,
+  replace: Fields
+): typeof UpdateDocument.Type => ({
+  _tag: "UpdateDocument",
+  collection,
+  id: String(document["_id"]),
+  replace,
+  ifRev
+})
 
 /** Executes a replacement. Returns false if another write came first. */
 export const tryReplace = <E>(
@@ -33,10 +44,19 @@ export const tryReplace = <E>(
 const isConflict = (error: unknown): boolean =>
   Predicate.isTagged(error, "RevisionMismatch") || Predicate.isTagged(error, "DocumentNotFound")
 
-const isDecodeError = (error: unknown): error is DocumentDecodeError =>
-  Predicate.isTagged(error, "DocumentDecodeError")
+/** The errors that concern one document. Any other, such as a full database, would stop the next one too. */
+const isOfDocument = (error: unknown): error is Error =>
+  ["DocumentDecodeError", "DuplicateKey", "InvalidDocument", "DocumentTooLarge"].some((tag) =>
+    Predicate.isTagged(error, tag)
+  )
 
-type Outcome = "skipped" | "rewritten" | "undecodable"
+/** Bounds the memory of a migration in which every document fails. */
+const listedMax = 1000
+
+interface Outcome {
+  readonly counted?: "rewritten" | "undecodable"
+  readonly failure?: { readonly id: string; readonly issue: string }
+}
 
 interface PageState {
   /** Absent for the first page. */
@@ -44,38 +64,66 @@ interface PageState {
   readonly progress: MigrationProgress
 }
 
+/** Adds what reads show and the document does not store: the defaults for decoding. */
+const withDefaults = Effect.fnUntraced(function* (schema: DocumentSchema, stored: Fields) {
+  const show = (document: Fields) =>
+    Schema.decodeUnknownEffect(schema)(document).pipe(
+      Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
+      Effect.match({ onFailure: () => undefined, onSuccess: (shown) => normalize(shown as Fields) })
+    )
+  const shown = yield* show(stored)
+  const filled = withMissing(stored, shown)
+  // A schema that reorders a list would give one item the fields of another.
+  return filled === stored || equals(yield* show(filled), shown) ? filled : stored
+})
+
 /** Migrates the documents in `_id` order, and reports the progress after each page. */
 export const migrate = <E>(
   { count, execute, get, read }: Documents<E>,
+  definition: Definition<DocumentSchema>,
   codec: DocumentCodec<unknown>
 ): Stream.Stream<MigrationProgress, ReadError | WriteError | E> => {
-  const { collection } = codec
+  const { collection, document: schema } = definition
 
   const migrateOne = Effect.fnUntraced(function* (
     found: Found
-  ): Effect.fn.Return<"skipped" | "rewritten", DocumentDecodeError | ReadError | WriteError | E> {
-    const replacement = yield* replacementOf(codec, found)
-    if (replacement === undefined) return "skipped"
-    if (yield* tryReplace(execute, replacement)) return "rewritten"
+  ): Effect.fn.Return<Outcome, DocumentDecodeError | ReadError | WriteError | E> {
+    const id = String(found.document["_id"])
+    const upgraded = yield* withDefaults(schema, yield* codec.upgrade(found))
+    const retired = yield* Effect.result(chainOf(definition).retire(definition, upgraded))
+    const document = Result.getOrElse(retired, () => upgraded)
+    const outcome = Result.isFailure(retired) ? { failure: { id, issue: retired.failure } } : {}
+    if (document === found.document) return outcome
+    if (yield* tryReplace(execute, replacing(collection, found, document)))
+      return { ...outcome, counted: "rewritten" }
     // A concurrent write changed or deleted the document.
-    const latest = yield* get(collection, replacement.id)
-    return Option.isSome(latest) ? yield* migrateOne(latest.value) : "skipped"
+    const latest = yield* get(collection, id)
+    return Option.isSome(latest) ? yield* migrateOne(latest.value) : {}
   })
 
-  const migrateOrWarn = (found: Found) =>
-    Effect.catchIf(migrateOne(found), isDecodeError, ({ message }) =>
-      Effect.as(Effect.logWarning(`not migrated: ${message}`), "undecodable" as const)
+  const migrateOrList = (found: Found) =>
+    Effect.catchIf(migrateOne(found), isOfDocument, (error) =>
+      Effect.succeed<Outcome>({
+        counted: "undecodable",
+        failure: { id: String(found.document["_id"]), issue: (error as Error).message }
+      })
     ) as Effect.Effect<Outcome, ReadError | WriteError | E>
 
   const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: PageState) {
     const { found: page, next } = yield* read({ collection }, { cursor })
-    const outcomes = yield* Effect.forEach(page, migrateOrWarn, { concurrency: "unbounded" })
-    const countOf = (outcome: Outcome) => outcomes.filter((each) => each === outcome).length
+    const outcomes = yield* Effect.forEach(page, migrateOrList, { concurrency: "unbounded" })
+    const countOf = (kind: Outcome["counted"]) =>
+      outcomes.filter(({ counted }) => counted === kind).length
+    const failures = outcomes.flatMap(({ failure }) => failure ?? [])
+    for (const { id, issue } of failures)
+      yield* Effect.logWarning(`not migrated: "${id}" of "${collection}": ${issue}`)
+    const failed = [...(progress.failed ?? []), ...failures].slice(0, listedMax)
     const nextProgress: MigrationProgress = {
       total: progress.total,
       scanned: progress.scanned + page.length,
       rewritten: progress.rewritten + countOf("rewritten"),
-      undecodable: progress.undecodable + countOf("undecodable")
+      undecodable: progress.undecodable + countOf("undecodable"),
+      ...(failed.length > 0 && { failed })
     }
     return [
       [nextProgress],

@@ -16,19 +16,29 @@ import { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Document } from "@distri/store/value/Value"
+import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { UpdateOptions } from "../CollectionClient.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { Documents, WriteOptions } from "../../protocol/Documents.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import {
+  declaredFieldsOf,
   toFieldUpdate,
   type FieldUpdate,
   type FieldUpdateOptions,
   type DeclaredFields
 } from "./schemaFields.ts"
+import { chainOf } from "./upgrades/Step.ts"
 
 type Update = typeof UpdateDocument.Type
 type Options = UpdateOptions & WriteOptions
+
+/** The fields that `replace` sets or removes: those of the schema, and those that its upgrades remove. */
+export const fieldsOf = (definition: Definition<DocumentSchema>): DeclaredFields | undefined => {
+  const declared = declaredFieldsOf(definition.document.ast)
+  const retired = chainOf(definition).retiredFields(definition)
+  return declared && new Map([...declared, ...retired.map((name) => [name, undefined] as const)])
+}
 
 /** Builds the update that applies `changes`, or replaces the whole document if `changes` is undefined. */
 export const buildOperation = (

@@ -23,14 +23,15 @@ import { constraintsOf } from "./constraints.ts"
 import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
-import { declaredFieldsOf, toFieldUpdate, schemaAt } from "./schemaFields.ts"
+import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
 import { withValidator } from "./transaction/validators.ts"
 
 export const make = <S extends DocumentSchema>(
-  { collection, document: schema }: Definition<S>,
+  definition: Definition<S>,
   codec: DocumentCodec<S["Type"]>
 ): Operations<S> => {
-  const declaredFields = declaredFieldsOf(schema.ast)
+  const { collection, document: schema } = definition
+  const declaredFields = ReplaceDocument.fieldsOf(definition)
   // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
   const build = (_tag: string, fields: object, options: object | undefined) =>
     ({ _tag, collection, ...fields, ...pickDefined(options, operationOptions) }) as never

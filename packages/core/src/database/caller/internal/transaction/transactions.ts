@@ -31,6 +31,7 @@ import {
 } from "../../../collection/Transaction.ts"
 import { withoutOptions } from "../../../collection/internal/checkedDocuments.ts"
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
+import { warnOfTextOrder } from "../../../collection/internal/textOrder.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
@@ -50,6 +51,7 @@ import * as ValidatedWrites from "./validatedWrites.ts"
 import {
   hasValidator,
   findPendingUpgrades,
+  withChangesOf,
   validate
 } from "../../../collection/internal/transaction/validators.ts"
 
@@ -176,7 +178,11 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   const findStored = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
 
   const tx: Transaction = guardExecute<Transaction>({
-    collection: (collection) => typedCollection(collection as Any, tx, findStored) as never,
+    collection: (collection) =>
+      warnOfTextOrder(
+        collection as Any,
+        typedCollection(collection as Any, tx, findStored)
+      ) as never,
     find: withoutOptions((query: Read) =>
       Effect.map(findStored(query), (found) => found.map(({ document }) => document))
     ),
@@ -194,7 +200,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       // If the document has an older schema, first replace it with its upgraded form. The replacement needs
       // no `ifRev`, because the commit validates the read that found the document.
       for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, findStored))
-        operations.push(replacement)
+        operations.push(withChangesOf(write, replacement) ?? replacement)
       operations.push(write)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
     }, orAbort)

@@ -9,10 +9,11 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Hash from "effect/Hash"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
-import type { UserOperation } from "@distri/store/command/Command"
-import { Refusal } from "@distri/store/command/Refusal"
+import type { UpdateDocument, UserOperation } from "@distri/store/command/Command"
+import { DuplicateKey, Refusal } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import { conflict, isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
@@ -22,13 +23,16 @@ import type { WriteOptions } from "../../../protocol/Documents.ts"
 import { TransactionTimedOut } from "../../../collection/Transaction.ts"
 import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
 import { tryReplace } from "../../../collection/internal/migration.ts"
+import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
 import {
   findPendingUpgrades,
-  validate
+  validate,
+  validatorOf,
+  withChangesOf
 } from "../../../collection/internal/transaction/validators.ts"
 
 /**
@@ -44,6 +48,14 @@ const lockCount = 128
  * refusal, or else a conflict.
  */
 const noMatchHash = 0
+
+type Replacement = typeof UpdateDocument.Type
+
+/** An upgraded document, and the unique index that refuses it. */
+interface Clash {
+  readonly upgrade: Replacement
+  readonly error: DuplicateKey
+}
 
 const isRefusal = Schema.is(Refusal)
 
@@ -76,9 +88,10 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     const upgrades = yield* findPendingUpgrades(write, (read) =>
       Effect.map(preview({ read }), ({ found }) => found)
     )
-    yield* Effect.forEach(upgrades, (each) => tryReplace(backend.execute, each), {
+    const [clash] = (yield* Effect.forEach(upgrades, (each) => upgradeOrClash(backend, each), {
       concurrency: 100
-    })
+    })).flat()
+    if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
     if (upgrades.length > 0) return yield* refuse(conflict)
 
     const outcome = yield* Effect.result(preview({ write }))
@@ -114,4 +127,33 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
             : error
       )
     })
+})
+
+const upgradeOrClash = <E>(backend: Backend<E>, upgrade: Replacement) =>
+  Effect.matchEffect(tryReplace(backend.execute, upgrade), {
+    onSuccess: () => Effect.succeed<Array<Clash>>([]),
+    onFailure: (error) =>
+      error instanceof DuplicateKey ? Effect.succeed([{ upgrade, error }]) : Effect.fail(error)
+  })
+
+/** Stores an upgrade that a unique index has refused together with the update, which may change that key. */
+const prepareCure = Effect.fnUntraced(function* <E>(
+  backend: Backend<E>,
+  write: UserOperation,
+  { error, upgrade }: Clash,
+  idempotencyKey: string | undefined
+): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
+  const changed = withChangesOf(write, upgrade)
+  if (changed === undefined) {
+    const value = `"${upgrade.id}" cannot be upgraded, because ${error.message}. Give it another key with an update by id that has only set and unset`
+    return yield* Object.defineProperty(error, "message", { value })
+  }
+  yield* validatorOf(write)!.check(changed.replace!)
+  const cure = { ...changed, ...pickDefined(write, ["ifRev", "returning"]) }
+  const isStale = (failure: unknown) =>
+    Predicate.isTagged(failure, "RevisionMismatch") && !("ifRev" in write)
+  return (timeout) =>
+    Effect.catchIf(backend.execute(cure, { idempotencyKey, timeout }), isStale, () =>
+      refuse(conflict)
+    )
 })

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import {
+  operatorNames,
   Read,
   type SingleOperation,
   type Update,
@@ -13,6 +14,8 @@ import {
   type UserOperation
 } from "@distri/store/command/Command"
 import type { Preview } from "@distri/store/command/Result"
+import { update as applyUpdate } from "@distri/store/update/Update"
+import type { Document } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
 import type { DocumentCodec } from "../documentCodec.ts"
 import { replacementOf } from "../migration.ts"
@@ -77,3 +80,19 @@ export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   }
   return replacements
 })
+
+/**
+ * If `operation` only sets and unsets fields by id, returns `replacement` with those changes. So the upgraded
+ * document is never stored without them, and an update can cure a key that a unique index would refuse.
+ */
+export const withChangesOf = (
+  operation: UserOperation,
+  replacement: typeof UpdateDocument.Type
+): typeof UpdateDocument.Type | undefined => {
+  if (operation._tag !== "UpdateDocument" || operation.if !== undefined) return undefined
+  const isPlain = operatorNames.every(
+    (name) => name === "set" || name === "unset" || operation[name] === undefined
+  )
+  const changed = isPlain ? applyUpdate(replacement.replace as Document, operation) : undefined
+  return changed?._tag === "Updated" ? { ...replacement, replace: changed.document } : undefined
+}

@@ -1,0 +1,115 @@
+/**
+ * Decides which upgrades a stored document needs, and runs them (DB60).
+ *
+ * A document has the newest schema that it fits. An older schema often fits it too, because a schema ignores
+ * the fields that it does not declare. So an upgrade that would write over such a field has met a newer
+ * document, and its result is dropped. `check` refuses a definition for which these rules would be wrong.
+ */
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import { own } from "@distri/store/filter/Path"
+import { equals } from "@distri/store/value/Compare"
+import type { Fields } from "@distri/store/value/Value"
+import type { DocumentSchema, Upgrade } from "../../Collection.ts"
+import { declaredFieldsOf } from "../schemaFields.ts"
+import { convert, hasAllFieldsOf, isNewer, see } from "./conversion.ts"
+import { confusionOf, removedFieldsOf } from "./samples.ts"
+import { type Chain, type Step, stepOf, withMissing } from "./Step.ts"
+
+export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
+  const step: Step = { from, convert: toNext, chain: { check, upgrade, retiredFields, retire } }
+  const run: Upgrade = (stored) =>
+    Effect.map(convert(step, stored), (result) => result?.document ?? stored)
+  return Object.assign(run, { step })
+}
+
+const check: Chain["check"] = ({ collection, document, upgrades = [] }) => {
+  const steps = upgrades.map(stepOf)
+  const schemas = [...steps.map((step) => step?.from), document]
+  for (const [at, step] of steps.entries())
+    for (const [later, schema] of schemas.entries()) {
+      const confusion = later > at && step && schema && confusionOf(step, schema)
+      if (!confusion) continue
+      const other = later === steps.length ? "its current schema" : `that of upgrades[${later}]`
+      throw new TypeError(
+        `"${collection}" cannot tell a document with the schema of upgrades[${at}] from one with ${other}: ${confusion}. Let the later schema require a new field that the upgrade sets, without a default for decoding: a new name for a field whose meaning changes, or version: Schema.tag(${later + 1}). If no older document is like that, say so in the schema of upgrades[${at}]`
+      )
+    }
+}
+
+const upgrade: Chain["upgrade"] = Effect.fnUntraced(function* (
+  { document, upgrades = [] },
+  stored
+) {
+  const start = yield* findStart(upgrades.map(stepOf), stored)
+  if (start < 0) return stored
+  const upgraded = yield* runAll(upgrades.slice(start), stored)
+  // A schema may declare only the fields that its upgrade reads, and then fits older documents too.
+  const isRight = start === 0 || (yield* see(document, upgraded)) !== undefined
+  return isRight ? upgraded : yield* runAll(upgrades, stored)
+})
+
+/** The position of the first schema that fits, unless a later one fits and sees all the same fields. */
+const findStart = Effect.fnUntraced(function* (
+  steps: ReadonlyArray<Step | undefined>,
+  stored: Fields
+) {
+  if (steps.length === 1) return 0
+  const views = yield* Effect.forEach(steps, (step) =>
+    step === undefined ? Effect.undefined : see(step.from, stored)
+  )
+  return views.findIndex(
+    (view, at) =>
+      steps[at] === undefined ||
+      (view !== undefined && !views.slice(at + 1).some((later) => hasAllFieldsOf(later, view)))
+  )
+})
+
+const runAll = Effect.fnUntraced(function* (upgrades: ReadonlyArray<Upgrade>, stored: Fields) {
+  let document = stored
+  let seen: Fields = {}
+  let hasUpgraded = false
+  for (const each of upgrades) {
+    const step = stepOf(each)
+    if (step === undefined) document = yield* each(document)
+    const result = step && (yield* convert(step, document))
+    if (result === undefined) continue
+    seen = withMissing(result.seen, seen)
+    if (!isNewer(stored, { ...result, seen })) {
+      document = result.document
+      hasUpgraded = true
+      continue
+    }
+    // Older than one upgrade and newer than a later one: a release after this one has written it.
+    if (hasUpgraded) return stored
+    // An older release may have put items of its own into the lists of a newer document.
+    document = Record.map(document, (value, name) => withMissing(value, own(result.document, name)))
+  }
+  return document
+})
+
+const retiredFields: Chain["retiredFields"] = ({ document, upgrades = [] }) => {
+  const declared = declaredFieldsOf(document.ast)
+  const removed = upgrades.map(stepOf).flatMap((step) => (step ? removedFieldsOf(step) : []))
+  return [...new Set(removed)].filter((name) => declared?.has(name) === false)
+}
+
+const retire: Chain["retire"] = Effect.fnUntraced(function* (definition, stored) {
+  let document = stored
+  for (const step of definition.upgrades!.map(stepOf)) {
+    if (step === undefined) continue
+    const removed = removedFieldsOf(step).filter((name) => Object.hasOwn(document, name))
+    const names = removed.filter((name) => retiredFields(definition).includes(name))
+    if (names.length === 0) continue
+    const result = yield* Effect.catchDefect(convert(step, document), () => Effect.undefined)
+    if (result === undefined || !equals(result.document, without(document, names)))
+      return yield* Effect.fail(
+        `it has "${names[0]}" of an earlier schema beside the current fields, with another value, as after a write of an older release. Reads ignore "${names[0]}"; replace the document with the right values`
+      )
+    document = result.document
+  }
+  return document
+})
+
+const without = (document: Fields, names: ReadonlyArray<string>): Fields =>
+  Record.filter(document, (_, name) => !names.includes(name))

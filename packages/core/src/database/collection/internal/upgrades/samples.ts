@@ -1,0 +1,102 @@
+/**
+ * Tries an upgrade on generated documents, to refuse a definition whose versions cannot be told apart (DB61).
+ *
+ * The schemas alone do not show that. If a field goes from `Finite` to `Int`, 20 fits both, which is harmless
+ * if the upgrade rounds, and not if it multiplies by 100. The seed is fixed, so every start decides alike.
+ */
+import * as Arbitrary from "effect/Arbitrary"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Exit from "effect/Exit"
+import { memoize } from "effect/Function"
+import * as Schema from "effect/Schema"
+import * as Canonical from "@distri/store/value/Canonical"
+import { date, equals, isDate, isObject, isPlain } from "@distri/store/value/Compare"
+import { normalize, normalizeValue } from "@distri/store/value/Normal"
+import type { Fields, Value } from "@distri/store/value/Value"
+import type { DocumentSchema } from "../../Collection.ts"
+import { declaredFieldsOf } from "../schemaFields.ts"
+import { convert, isNewer, see } from "./conversion.ts"
+import type { Step } from "./Step.ts"
+
+/** Undefined if the effect throws, fails or waits, as it may for a generated document. */
+const attempt = <A>(begin: () => Effect.Effect<A, unknown>): A | undefined => {
+  const exit = Effect.runSyncExit(Effect.suspend(begin))
+  return Exit.isSuccess(exit) ? exit.value : undefined
+}
+
+const draw = (schema: Schema.Top): ReadonlyArray<unknown> | undefined =>
+  attempt(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { count: 64, size: 4, seed: 1 }))
+
+/** In their stored form. */
+const samplesOf = memoize((schema: DocumentSchema): ReadonlyArray<Fields> => {
+  const encode = Schema.encodeUnknownEffect(schema)
+  const samples =
+    draw(schema)?.map((value) => attempt(() => encode(value))) ?? draw(Schema.toEncoded(schema))
+  return (samples ?? []).filter(isObject).map(toStorable) as Array<Fields>
+})
+
+/** To discard a sample for one such value would leave none of a schema with many fields. */
+const toStorable = (value: unknown): Value => {
+  if (Array.isArray(value)) return value.map(toStorable)
+  if (isObject(value) && isPlain(value)) {
+    const fields = Object.entries(value).filter(
+      ([name, field]) => isStorable({ [name]: 0 }) && field !== undefined
+    )
+    return Object.fromEntries(fields.map(([name, field]) => [name, toStorable(field)]))
+  }
+  if (isStorable(value)) return normalizeValue(value as Value)
+  return typeof value === "string" ? "a" : isDate(value) ? date(0) : 0
+}
+
+const isStorable = (value: unknown) => Canonical.of(value)._tag === "Canonical"
+
+/** What a program reads from a stored document, encoded again so that it can be compared. */
+const readerOf = (schema: DocumentSchema) => {
+  const [decode, encode] = [Schema.decodeUnknownEffect(schema), Schema.encodeUnknownEffect(schema)]
+  return (stored: Fields | undefined) => {
+    const read = attempt(() => Effect.flatMap(decode(stored), (value) => encode(value)))
+    return isStorable(read) ? normalize(read as Fields) : undefined
+  }
+}
+
+/** Why a document of the upgrade's schema cannot be told from one of `later`, if it cannot. */
+export const confusionOf = (step: Step, later: DocumentSchema): string | undefined => {
+  const read = readerOf(later)
+  const fitsBoth = (sample: Fields) =>
+    attempt(() => see(step.from, sample)) !== undefined &&
+    attempt(() => see(later, sample)) !== undefined
+  const older = samplesOf(step.from).filter(fitsBoth)
+  // A record declares every name, so only a field that it lacks shows that a document is older.
+  const isOpen = declaredFieldsOf(step.from.ast) === undefined
+  const newer = isOpen && older.length === 0 ? [] : samplesOf(later).filter(fitsBoth)
+  let [changes, isHarmless] = [false, false]
+  for (const sample of [...older, ...newer]) {
+    const result = attempt(() => convert(step, sample))
+    if (result !== undefined && isNewer(sample, result)) continue
+    const [asNewer, asOlder] = [read(sample), read(result?.document)]
+    changes ||= result !== undefined && !equals(sample, result.document)
+    if (asNewer === undefined || asOlder === undefined) continue
+    isHarmless = true
+    const field = Object.keys({ ...asNewer, ...asOlder }).find(
+      (name) => !equals(asNewer[name], asOlder[name])
+    )
+    if (field !== undefined)
+      return `a document may fit both, and the upgrade changes its "${field}"`
+  }
+  // The samples may lack the one value that the upgrade changes.
+  if (!changes && Equal.equals(step.from.ast, later.ast)) return "they are the same"
+  const neverRuns = older.length > 0 && older.length === samplesOf(step.from).length
+  return neverRuns && !isHarmless ? "the older documents fit both" : undefined
+}
+
+/** The top-level fields that the upgrade removes from every document. */
+export const removedFieldsOf = memoize((step: Step): ReadonlyArray<string> => {
+  const [removed, kept] = [new Set<string>(), new Set<string>()]
+  for (const sample of samplesOf(step.from)) {
+    const upgraded = attempt(() => convert(step, sample))?.document
+    if (upgraded !== undefined)
+      for (const name of Object.keys(sample)) (name in upgraded ? kept : removed).add(name)
+  }
+  return [...removed].filter((name) => !kept.has(name))
+})
