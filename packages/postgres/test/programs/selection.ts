@@ -14,6 +14,7 @@ export const files = [
     "core/test/functions",
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users"
   ),
+  ...inFolder("core/test/functions", "Copies OwnRun"),
   "core/test/client/Persistence",
   "cluster/test/Storage"
 ]
