@@ -31,6 +31,9 @@ export interface SnapshotRefused {
   readonly issue: string
 }
 
+/** The `issue` of a snapshot whose bytes are intact, and whose state was damaged when it was written. */
+export const digestDiffers = "the digest of the state differs"
+
 /** @category models */
 export interface Loaded {
   readonly _tag: "State"
@@ -204,8 +207,7 @@ const makeContentDecoder = <B extends Built, A>(
     if (typeof built === "string") return built
     const { isComplete, results, state } = built
     if (!equals(Records.counts(state, results), expectedCounts)) return "the counts differ"
-    if (isComplete && digestWith(state, results) !== expectedDigest)
-      return "the digest of the state differs"
+    if (isComplete && digestWith(state, results) !== expectedDigest) return digestDiffers
     loaded = end(built, header, expectedDigest)
     return
   }

@@ -3,7 +3,7 @@
  * applied the same entries and their digests differ, a bug made them diverge, and one must load a snapshot.
  *
  * The digest is cheap because every collection maintains the sum of its documents' hashes, and a sum
- * does not depend on order.
+ * does not depend on order. Those hashes are cached; `Audit.ts` checks them.
  *
  * Snapshots store the digest and are verified against it, so its computation must not change.
  */

@@ -65,12 +65,18 @@ const sumOf = <A>(
 export const ofSession = (id: string, session: Session): number => {
   const cached = cache.get(session)
   if (cached !== undefined) return cached
+  const sum = hashSession(id, session)
+  cache.set(session, sum)
+  return sum
+}
+
+/** Like `ofSession`, without the cache. @category getters */
+export const hashSession = (id: string, session: Session): number => {
   const { lowest: lowestSeq, owner, resultBytes, results, seen: lastCommandTime } = session
   Work.spend(Work.entryCost + resultBytes)
   let sum = Fingerprint.of(JSON.stringify([id, owner, lowestSeq, lastCommandTime]))
   for (const [seq, storedResult] of Tree.entries(results))
     sum = Fingerprint.add(sum, ofStoredResult(`${seq} ${id}`, storedResult))
-  cache.set(session, sum)
   return sum
 }
 

@@ -1,0 +1,122 @@
+/** Tests that the audit finds each kind of damage that the digest misses, and nothing else. */
+import { assert, it } from "@effect/vitest"
+import * as fc from "fast-check"
+import { applyBatch } from "../../src/apply/apply.ts"
+import type { Operation, Sender } from "../../src/command/Command.ts"
+import { findDamage } from "../../src/state/Audit.ts"
+import { digest } from "../../src/state/Digest.ts"
+import { type Collection, empty, type State } from "../../src/state/State.ts"
+import * as Tree from "../../src/tree/Tree.ts"
+import { LogIndex, LogTime } from "../../src/value/LogIndex.ts"
+import * as Work from "../../src/Work.ts"
+import { date } from "../model/node.ts"
+import { runs } from "../value/values.ts"
+import { document, make, put, definitions } from "./documents.ts"
+
+const after = (state: State, operations: ReadonlyArray<Operation>, sender?: Sender) =>
+  applyBatch(
+    state,
+    operations.map((operation, at) => ({
+      index: LogIndex.make(state.index + 1 + at),
+      time: LogTime.make(1),
+      command: { language: 1, sender: sender ?? { _tag: "System" }, operation }
+    }))
+  ).state
+
+const add = (n: number): Operation => ({
+  _tag: "AddDocument",
+  collection: "c",
+  document: {
+    _id: `${100 + n}`,
+    n,
+    due: date(1e12),
+    tags: ["x", `${n}`],
+    bytes: Uint8Array.of(1),
+    nested: { a: 1 }
+  }
+})
+
+const build = () => {
+  const indexes = ["n", "tags"].map((name) => ({ name, keys: [name], unique: false }))
+  const filled = after(empty, [
+    { _tag: "CreateCollection", collection: "c", indexes, expires: "due" },
+    { _tag: "OpenSession", owner: "o", session: "s" },
+    ...Array.from({ length: 100 }, (_, n) => add(n))
+  ])
+  const keyed = after(filled, [add(100)], { _tag: "Key", owner: "o", key: "k", fingerprint: 1 })
+  return after(keyed, [add(101)], { _tag: "Session", session: "s", seq: 1, ack: 0 })
+}
+
+const audit = (state: State) => Work.finish(findDamage(() => state))
+const storedOf = ({ documents }: Collection): any => Tree.get(documents, "150")!
+const indexOf = ({ indexes }: Collection, name: string): any => indexes.find((i) => i.name === name)
+const leafOf = (collection: Collection, name: string) =>
+  indexOf(collection, name).entries.root.children[1]
+
+it.each<[string, (collection: Collection, state: any) => unknown, RegExp]>([
+  ["a date", (c) => storedOf(c).document.due.setUTCMonth(1), /document "150" has changed/],
+  ["bytes", (c) => storedOf(c).document.bytes.fill(2), /document "150" has changed/],
+  ["a list", (c) => storedOf(c).document.tags.pop(), /document "150" has changed/],
+  ["a nested field", (c) => (storedOf(c).document.nested.a = 2), /document "150" has changed/],
+  ["a value of no document", (c) => (storedOf(c).document.n = NaN), /document "150" has changed/],
+  ["an expiry time", (c) => (storedOf(c).expiresMs = 0), /document "150" has changed/],
+  ["a revision", (c) => (storedOf(c).rev += 1), /checksum/],
+  ["a separator", (c) => (c.documents.root!.keys[0] = "101"), /document "101" has changed/],
+  ["a count", (c) => (c.documents.root!.children![0]!.size += 1), /checksum/],
+  ["a key of an index", (c) => (leafOf(c, "n").keys[0] += "x"), /index "n" is wrong/],
+  ["a document in an index", (c) => leafOf(c, "n").values.fill(storedOf(c)), /index "n" is wrong/],
+  ["the shapes of an index", (c) => indexOf(c, "tags").shapes.fill(0), /index "tags" is wrong/],
+  [
+    "an entry too many",
+    (c) => {
+      const index = indexOf(c, "tags")
+      const [key] = Tree.first(index.entries)!
+      const added = Tree.set(index.entries, `${key}x`, storedOf(c), Tree.makeEdit())
+      index.entries.root = added.root
+    },
+    /index "tags" has entries/
+  ],
+  ["a broken tree", (c) => (leafOf(c, "n").keys = null), /cannot be read/],
+  ["a key's result", (_, s) => ((Tree.first(s.keys)![1] as any).result.matched = 7), /result/],
+  ["a session", (_, s) => ((Tree.first(s.sessions)![1] as any).lowest = 7), /result/]
+])("[DB50] the audit finds a change of %s, which the digest misses", (_, damage, expected) => {
+  const state = build()
+  const before = digest(state)
+  assert.isUndefined(audit(state))
+  damage(Tree.get(state.collections, "c")!, state)
+  assert.strictEqual(digest(state), before)
+  assert.match(audit(state) ?? "nothing", expected)
+})
+
+it("[DB50] the audit finds nothing in what writes have made", () => {
+  fc.assert(
+    fc.property(fc.array(document, { maxLength: 12 }), (documents) => {
+      const collection = documents.reduce((soFar, each, at) => {
+        const done = put(soFar, each, 40 + at)
+        return done._tag === "Put" ? done.collection : soFar
+      }, make(definitions))
+      const collections = Tree.set(empty.collections, "c", collection, Tree.makeEdit())
+      assert.isUndefined(audit({ ...empty, collections }))
+    }),
+    runs(50)
+  )
+})
+
+it.each([false, true])(
+  "[DB50] the audit pauses, and goes on with later states (damage: %s)",
+  (is) => {
+    let state = build()
+    let work = Work.step(() => findDamage(() => state), 2000)
+    let pauses = 0
+    for (; Work.isPaused(work); work = Work.step(work.resume, 2000)) {
+      const filter = { _id: `${100 + pauses++}` }
+      state = after(state, [{ _tag: "DeleteDocuments", collection: "c", filter }])
+      if (pauses !== 10) continue
+      state = after(state, [add(899)])
+      const { documents } = Tree.get(state.collections, "c")!
+      if (is) (Tree.get(documents, "999")!.document as any).nested.a = 2
+    }
+    assert.isAbove(pauses, 20)
+    assert.match(work ?? "nothing", is ? /"999" has changed/ : /nothing/)
+  }
+)
