@@ -55,12 +55,13 @@ const make = Effect.fnUntraced(function* (options: JetStreamOptions) {
     )
 
   const state = new LogState()
-  const { leads, resign, status } = yield* Lease.start(streams, state, self)
+  const { leads, ...lease } = yield* Lease.start(streams, state, self)
+  const { status } = lease
   // The NATS servers replicate the log, so no node is a voter or learner.
   const members = Stream.tick("1 second").pipe(
     Stream.mapEffect(() => Effect.andThen(state.ensureRunning, status)),
     Stream.map(({ leader }) => ({ voters: [], learners: [], leader: leader?.node })),
     Stream.changes
   )
-  return LogEngine.of({ log: yield* Log.make(streams, state, { leads, members }), status, resign })
+  return LogEngine.of({ log: yield* Log.make(streams, state, { leads, members }), ...lease })
 })

@@ -1,10 +1,13 @@
-import { Collection } from "@distri/core"
+import { CloudNode, Collection, Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { address, Base, startClient, startNode } from "../../harness/cloud.ts"
+import { damages, Tasks, victim } from "../../harness/damage.ts"
 import { withServer } from "../../harness/nats/withServer.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 import { until } from "./support.ts"
@@ -40,6 +43,36 @@ withServer(
     yield* Effect.gen(function* () {
       const { stats } = yield* startNode(3, [], engine)
       assert.deepInclude((yield* stats).collections[0], { name: "notes", documents: 10 })
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  }
+)
+
+withServer(
+  "[DB52] [DB54] a leader that differs is repaired, and its shared snapshot replaced @long",
+  function* (options) {
+    const start = (port: number) =>
+      CloudNode.layer(RpcGroup.make(), {
+        listen: address(port),
+        collections: [Tasks],
+        ...on(options)
+      }).pipe(
+        Layer.build,
+        Effect.map((context) => ({
+          ...Context.get(context, Database),
+          ...Context.get(context, CloudNode)
+        }))
+      )
+    yield* Effect.gen(function* () {
+      const { documents, host, integrity, stats } = (yield* Effect.forEach([1, 2, 3], start))[0]!
+      yield* documents.execute({ _tag: "AddDocument", collection: "tasks", document: victim })
+      damages.write(host!.current())
+      yield* documents.execute({ _tag: "CreateCollection", collection: "other" })
+      yield* integrity!.writeSnapshot
+      yield* until(Effect.sync(() => integrity!.status().repairs === 1))
+      assert.strictEqual((yield* stats).role, "replica")
+      assert.strictEqual(yield* documents.count("tasks"), 1)
+      const newcomer = yield* start(4)
+      assert.strictEqual(yield* newcomer.documents.count("tasks"), 1)
     }).pipe(Effect.scoped, Effect.provide(Base))
   }
 )

@@ -1,4 +1,5 @@
 /** The service that streams a backup to a client. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -32,5 +33,10 @@ export class TakeBackup extends Service.make("distri/TakeBackup", {
 export const layer = TakeBackup.toLayer(({ local }) =>
   Stream.unwrap(
     Effect.map(Database, ({ backup, localBackup = backup }) => (local ? localBackup : backup))
+  ).pipe(
+    Stream.catchCause((cause) => {
+      const error = Cause.squash(cause)
+      return error instanceof Unavailable ? Stream.fail(error) : Stream.failCause(cause)
+    })
   )
 )

@@ -24,7 +24,7 @@ import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
 import { EngineStats } from "./EngineStats.ts"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
-import { type Detailed, Stats } from "./Stats.ts"
+import { damagedDigest, type Detailed, Stats } from "./Stats.ts"
 import { SummarizeWork } from "./workflows/WorkflowServices.ts"
 import {
   Incarnation,
@@ -92,8 +92,10 @@ export const layerStats = Layer.mergeAll(
       const { mayCall } = (yield* readers).server
       if (!maySeeCollections(mayCall, yield* currentCaller)) return { slowQueries: [], builds: [] }
       const { documents, slowQueries } = yield* Database
-      const builds = yield* Effect.orDie(
-        documents.builds?.({ consistency: "local" }) ?? Effect.undefined
+      // A local read fails only while the replica is damaged.
+      const builds = yield* Effect.orElseSucceed(
+        documents.builds?.({ consistency: "local" }) ?? Effect.undefined,
+        () => undefined
       )
       return {
         slowQueries: slowQueries?.list() ?? [],
@@ -256,6 +258,7 @@ export const make = Effect.fnUntraced(function* (options: {
       ...nodeFields,
       ...status,
       ...digest,
+      ...(database.integrity?.status().state === "damaged" && { digest: damagedDigest }),
       ...logStatsOf(logStatus),
       ...counters,
       ...requestStats,

@@ -13,6 +13,8 @@ export interface Simulator {
   /** Set when the node begins to start. */
   options?: CloudNodeOptions
   services?: ReadonlyMap<string, Service.Any>
+  /** `Integrity.findProblem`. */
+  findReplicaProblem?: (() => string | undefined) | undefined
   /** Set when it has started. */
   node?: CloudNode["Service"]
   context?: Context.Context<never>

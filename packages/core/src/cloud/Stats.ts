@@ -74,12 +74,15 @@ export class Stats extends Schema.Class<Stats>("Stats")({
   capacity: Schema.Number,
   /** Database version: the index of the last log entry this node applied. */
   version: Schema.Number,
-  /** A hash of the database, equal on all nodes at the same version. */
+  /** A hash of the database, equal on all nodes at the same version. `damaged` while the node repairs it. */
   digest: Schema.String,
   /** Where an acknowledged log entry is stored: `memory`, `os` (written but not synced) or `disk`. */
   durability: Schema.String,
   collections: Schema.Array(CollectionInfo)
 }) {}
+
+/** The `digest` of a node whose replica differs, until it is repaired. @category constants */
+export const damagedDigest = "damaged"
 
 /**
  * Whether the node uses an external engine: other servers keep its log, which then has a term but no voters.
@@ -170,6 +173,14 @@ export const render = (stats: Stats): string => {
           ] as const
       ),
     ["DB Version", `${stats.version} (${stats.role}, ${stats.durability})`],
+    ...(stats.digest === damagedDigest
+      ? [
+          [
+            "DB Replica",
+            "differs, and serves nothing until it is repaired: see the node's log"
+          ] as const
+        ]
+      : []),
     ["DB Voters", describeVoters(stats)],
     ...(stats.collections.length === 0
       ? [["DB Data", "no collections"] as const]

@@ -61,6 +61,8 @@ export class LogEngine extends Context.Service<
     readonly servers?: () => EngineServers
     /** Gives up the leadership, if this node has it, and never takes it again. */
     readonly resign: Effect.Effect<void>
+    /** While the node is set aside, it does not lead. Needless if the engine keeps the documents. */
+    readonly setAside?: (isAside: boolean) => void
   }
 >()("@distri/core/log/LogEngine") {}
 

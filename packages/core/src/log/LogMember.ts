@@ -86,6 +86,12 @@ export class LogMember extends Context.Service<
     readonly transferLeadership: Effect.Effect<void, Unavailable>
 
     /**
+     * For a node whose replica is damaged. While it is set aside, it gives up the lead whenever another node can
+     * take it, and hands out no snapshot. It still stores entries and votes.
+     */
+    readonly setAside?: ((isAside: boolean) => void) | undefined
+
+    /**
      * Removes this node from the members, so that the quorum no longer depends on it. Data that only this
      * node holds is lost when it stops. On `Unavailable` the node remains a member, for example because it
      * is the last one.

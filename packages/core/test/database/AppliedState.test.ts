@@ -4,7 +4,7 @@ import * as State from "@distri/store/state/State"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import * as Effect from "effect/Effect"
 import * as Scheduler from "effect/Scheduler"
-import { makeAppliedState } from "../../src/database/node/internal/replica.ts"
+import { makeAppliedState } from "../../src/database/node/internal/appliedState.ts"
 
 it.effect("a wait for an index ends wherever the scheduler preempts its fiber", () =>
   Effect.gen(function* () {

@@ -31,6 +31,12 @@ const Lease = Schema.Struct({
   isShortOfRoom: Schema.optional(Schema.Boolean)
 })
 
+const initialLease: typeof Lease.Type = {
+  term: 0,
+  commit: 0,
+  faultTolerance: Monitor.outageFaultTolerance
+}
+
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 export const start = Effect.fnUntraced(function* (
@@ -38,11 +44,7 @@ export const start = Effect.fnUntraced(function* (
   state: LogState,
   { address, node }: EngineNode["Service"]
 ) {
-  let lease: typeof Lease.Type = {
-    term: 0,
-    commit: 0,
-    faultTolerance: Monitor.outageFaultTolerance
-  }
+  let lease = initialLease
   const { get, compareAndSet } = makeRegister(streams, "lease", Lease, lease)
   const monitor = Monitor.make(streams, state)
   const lock = yield* Semaphore.make(1)
@@ -50,6 +52,8 @@ export const start = Effect.fnUntraced(function* (
   let seen = { revision: -1, sinceMs: 0 }
   let renewedAtMs = -Infinity
   let hasResigned = false
+  /** A holder that is set aside stops renewing, so another node takes over after `leaseMs`. */
+  let isAside = false
   const isHolder = () => lease.holder?.node === node && lease.holder.address === address
 
   const read = Effect.gen(function* () {
@@ -64,7 +68,7 @@ export const start = Effect.fnUntraced(function* (
     yield* read
     const isFree = lease.holder === undefined || (yield* nowMs) - seen.sinceMs > leaseMs
     const hasLostEntries = state.regression !== undefined
-    if (hasResigned || hasLostEntries || !(isFree || isHolder())) return
+    if (hasResigned || isAside || hasLostEntries || !(isFree || isHolder())) return
     // A new holder takes over what its predecessor found, until a snapshot of its own fits.
     state.snapshotLacksRoom ||= !isHolder() && state.isShortOfRoom
     const faultTolerance = yield* monitor.inspect
@@ -102,8 +106,9 @@ export const start = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(Effect.forever(Effect.delay(acquireOrRenew, renewEvery)))
   return {
     resign,
+    setAside: (value: boolean) => void (isAside = value),
     /** Unlike `isHolder`, false once the lease may have expired. */
-    leads: Effect.map(nowMs, (ms) => isHolder() && ms - renewedAtMs < leaseMs),
+    leads: Effect.map(nowMs, (ms) => !isAside && isHolder() && ms - renewedAtMs < leaseMs),
     status: Effect.sync((): EngineStatus => ({
       leader: lease.holder,
       term: lease.term,

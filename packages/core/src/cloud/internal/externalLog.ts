@@ -59,7 +59,7 @@ const seedsCheckedMax = 7
 const leaderCheckIntervalMs = 750
 
 const make = Effect.gen(function* () {
-  const { log, resign, servers, status } = yield* LogEngine
+  const { log, resign, servers, setAside, status } = yield* LogEngine
   const { address } = yield* EngineNode
   const pool = yield* ConnectionPool
 
@@ -94,6 +94,7 @@ const make = Effect.gen(function* () {
     // The node has no role to wait for. It only tries to reach the leader before it reports ready.
     awaitRole: connectToLeader,
     transferLeadership: resign,
+    setAside,
     // Only a node with the embedded engine calls `join`. It gets no reply, because any reply would let it
     // bootstrap a second cloud.
     join: () => Effect.andThen(warnOfEmbeddedNode, Effect.never),

@@ -18,6 +18,7 @@ import { NameRegistry } from "../../nodes/NameRegistry.ts"
 import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
+import type { NodeState } from "../../rpc/UpdateInfo.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
@@ -56,6 +57,8 @@ export const startNode = Effect.fnUntraced(function* (
     self: names.self,
     capacity: options.capacity
   })
+  const { integrity } = yield* Database
+  tellSimulator({ findReplicaProblem: integrity?.findProblem })
   const detailedStats = NodeReport.detailedStats(server, report, cluster)
   // The handlers of the stats services were built earlier, and wait for this value.
   yield* Deferred.succeed(yield* NodeReport.StatsSource, { detailedStats, server })
@@ -91,6 +94,7 @@ export const startNode = Effect.fnUntraced(function* (
   yield* announceState
 
   yield* Effect.forkScoped(reportHalt(halt, report))
+  yield* Effect.forkScoped(reportRepairs(report, announceState))
   // Added last, so that it runs first.
   yield* Effect.addFinalizer(() =>
     drain({
@@ -112,6 +116,26 @@ export const startNode = Effect.fnUntraced(function* (
   }
   tellSimulator({ node: started, context: Fiber.getCurrent()!.context })
   return started
+})
+
+/** A node is not `ready` while its replica is damaged, so that clients and load balancers turn to the others. */
+const reportRepairs = Effect.fnUntraced(function* (
+  report: NodeReport.NodeReport,
+  announce: Effect.Effect<void>
+) {
+  const { barrier, integrity } = yield* Database
+  if (integrity === undefined) return
+  const change = (from: NodeState, to: NodeState) =>
+    Effect.flatMap(report.state, (state) =>
+      state === from ? Effect.andThen(report.setState(to), announce) : Effect.void
+    )
+  for (;;) {
+    yield* integrity.awaitDamage
+    yield* change("ready", "catchingUp")
+    yield* integrity.awaitRepair
+    yield* Effect.ignore(barrier)
+    yield* change("catchingUp", "ready")
+  }
 })
 
 /** If the node halts, sets its state to `failed` and logs the cause. */

@@ -129,8 +129,15 @@ const registerEngine = ({ gauge }: Instruments.Instruments, servers: () => Engin
 
 const registerDatabase = (
   { counter, gauge }: Instruments.Instruments,
-  { slowQueries, usage }: Database["Service"]
+  { integrity, slowQueries, usage }: Database["Service"]
 ) => {
+  if (integrity !== undefined) {
+    const { status } = integrity
+    gauge("distri.database.differs", "1 if the replica is damaged, or no majority agrees.", () =>
+      Number(status().state !== "ok")
+    )
+    counter("distri.database.repairs", "Repairs of the replica.", () => status().repairs)
+  }
   // Only a custom `Database` lacks them.
   if (slowQueries !== undefined)
     counter(

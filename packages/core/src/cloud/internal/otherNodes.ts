@@ -94,7 +94,7 @@ const toOutdated = (node: string, view: NodeView | undefined): OutdatedNode => (
     : `${node} has not reported its release (is it running?)`
 })
 
-const isRunning = ({ info, status }: NodeView) =>
+export const isRunning = ({ info, status }: NodeView) =>
   status !== "down" && info.state !== "draining" && info.state !== "stopped"
 
 const hasListedServices = (view: NodeView | undefined) =>

@@ -36,6 +36,7 @@ import { databaseKey } from "../protocol/internal/databaseKey.ts"
 import type { ReadError, WatchError, WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents, Found, Queries, ReadOptions } from "../protocol/Documents.ts"
 import type { FunctionHost } from "./FunctionHost.ts"
+import type { Integrity } from "./Integrity.ts"
 import * as Aggregations from "./internal/aggregations.ts"
 import * as BuildSteps from "./internal/buildSteps.ts"
 import * as Changes from "./internal/changes.ts"
@@ -44,6 +45,7 @@ import { checkedDocuments } from "../collection/internal/checkedDocuments.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
 import { followRevisions } from "./internal/followRevisions.ts"
+import { start as startChecks } from "./internal/integrity/integrity.ts"
 import { guardReads } from "../caller/internal/isolation.ts"
 import * as LiveQuery from "../caller/internal/liveQuery.ts"
 import { limitsOf, type Usage, usageOf, warnBeforeFull } from "./internal/limits.ts"
@@ -198,8 +200,14 @@ export class Database extends Context.Service<
      */
     readonly barrier: Effect.Effect<LogIndex, Unavailable>
 
-    /** Fails if this node's replica has stopped permanently. It then serves only `local` reads. */
+    /**
+     * Fails if this node's replica has stopped permanently. It then serves only `local` reads. Also fails, with the
+     * reason `Behind`, while a damaged replica is repaired.
+     */
     readonly running: Effect.Effect<void, Unavailable>
+
+    /** Whether the replica is right. Absent if an engine keeps the documents. */
+    readonly integrity?: Integrity
 
     /** The size of the database, and how close it is to its limits. */
     readonly usage?: () => Usage
@@ -241,11 +249,18 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const { changesMax, home = "local", memory } = options
   const budgets = memoryBudgets(memory?.heapBytes)
   const changes = yield* Changes.make({ changesMax, footprintMax: budgets.changes })
-  const logSnapshots = yield* Snapshots.make(options.compactAfterBytes ?? 24 * mebibyte)
+  const logSnapshots = yield* Snapshots.make(options.compactAfterBytes ?? 24 * mebibyte, {
+    condemn: (damage) => replica.condemn(damage),
+    damage: () => replica.damage()
+  })
   const cursors = SnapshotCursors.make(budgets.cursors)
   const transactionSnapshots = TransactionHosts.makeSnapshots(budgets.cursors)
   const followers = new Set<Replica.ChangeListener>()
   const slowQueries = yield* SlowQueries.make
+  const dropOldStates = () => {
+    cursors.clear()
+    transactionSnapshots.clear()
+  }
   const changeListener = {
     searched: slowQueries.recordWrite,
     push: (index: LogIndex, entryChanges: ReadonlyArray<Change | Dropped>) => {
@@ -257,12 +272,11 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
     reset: (index: LogIndex, collections: State["collections"]) => {
       logSnapshots.restored(index)
       changes.reset(index, collections)
-      cursors.clear()
-      transactionSnapshots.clear()
+      dropOldStates()
       for (const follower of followers) follower.reset(index, collections)
     }
   }
-  const replica = yield* Replica.make(changeListener, logSnapshots.applied)
+  const replica: Replica.Replica = yield* Replica.make(changeListener, logSnapshots.applied)
   replica.subscribe(slowQueries.onState)
   const reads = yield* Reads.make(replica, cursors, home, slowQueries.observe)
   const { documents: external } = yield* ReplicatedLog
@@ -272,18 +286,19 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
   yield* Effect.forkScoped(logSnapshots.makeRoomWhenFull(replica.state))
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
-  const eachSecond = Effect.all([
-    reads.sweep,
-    Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep),
-    warnBeforeFull(() => usageOf(replica.current(), limits), external !== undefined)
-  ])
-  yield* Expiry.run(replica, eachSecond)
+  const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
+  const warn = warnBeforeFull(() => usageOf(replica.current(), limits), external !== undefined)
+  yield* Expiry.run(replica, /* each second */ Effect.all([reads.sweep, sweepSnapshots, warn]))
   yield* BuildSteps.run(replica, limits)
   const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
   const transactionHost = yield* TransactionHosts.make(reads, transactionSnapshots, home, (each) =>
     onReserve.forEach((listener) => listener(each))
   )
+  const checks = Replica.isOwn(replica) && {
+    integrity: yield* startChecks(replica, logSnapshots, dropOldStates)
+  }
   return {
+    checks,
     followers,
     onReserve,
     limits,
@@ -352,6 +367,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     time: Effect.map(replica.state, ({ time }) => time),
     barrier: reads.barrier,
     running: replica.ensureRunning,
+    ...parts.checks,
     usage: () => usageOf(replica.current(), limits),
     slowQueries: parts.slowQueries,
     collections: Effect.map(replica.state, collectionInfos),
@@ -364,12 +380,12 @@ const backupsOf = (
   { reads, replica }: Effect.Success<ReturnType<typeof startParts>>,
   cluster: string
 ) => {
-  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
-  const encode = (state: State) => Snapshots.encode(state, { cluster, term: 0, members: [] })
+  const encode = (state: State) => Snapshots.encodeAudited(state, cluster, replica)
   return {
     // Without options, the read is linearizable.
     backup: Stream.unwrap(Effect.map(reads.stateFor({}), encode)),
-    localBackup: Stream.unwrap(Effect.map(replica.state, encode))
+    // Its released type has no error. `TakeBackup` turns the defect back into one.
+    localBackup: Stream.orDie(Stream.unwrap(Effect.map(replica.state, encode)))
   }
 }
 

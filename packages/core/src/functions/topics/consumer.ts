@@ -147,7 +147,8 @@ const work = Effect.fnUntraced(function* (local: Local) {
   let refusals = 0
   yield* Effect.addFinalizer(() => turn.release)
   while (!local.isStopping) {
-    const state = host.current()
+    // Fails while the replica is damaged.
+    const state = yield* host.stateFor({ consistency: "local" })
     const consumer = getConsumer(state, id)
     if (consumer?.holder !== host.node) return
     const events = yield* host.run(() => nextEvents(state, consumer, local.roundSize))

@@ -59,6 +59,10 @@ export const make = (options: Options): LogMember["Service"] => {
     receive: (from, bytes) => receive(raftNode(), from, bytes),
     join: (request) => Effect.sync(() => answerPoll(options, request)),
     recordSnapshotProgress: (member) => raftNode()?.transfers.recordProgress(member, nowMs()),
+    setAside: (isAside) => {
+      const raft = raftNode()
+      if (raft !== undefined) raft.isAside = isAside
+    },
     awaitIsolated: pollUntil(options.isIsolated),
     awaitRole: pollUntil(hasRole),
     transferLeadership: transferLeadership(optionsWithLeader),

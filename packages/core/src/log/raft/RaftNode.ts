@@ -86,6 +86,8 @@ export class RaftNode {
   readonly transfers: OutgoingTransfers
   readonly disk: GroupCommit
   readonly lastContactMs: LastContact
+  /** See `LogMember.setAside`. */
+  isAside = false
   readonly #options: Options
   readonly #raft: Raft
   readonly #electionTimeoutMs: number
@@ -158,9 +160,9 @@ export class RaftNode {
     return this.view.role === "leader"
   }
 
-  /** Undefined while the disk is healthy. */
+  /** Undefined while the disk is healthy. A node that is set aside reports a blocked one, which every release heeds. */
   get diskProblem(): DiskProblem | undefined {
-    return this.disk.problem
+    return this.isAside ? { state: "blocked", reason: "its replica is damaged" } : this.disk.problem
   }
 
   /** Whether a membership change in progress is removing this leader from the voters. */
@@ -209,7 +211,10 @@ export class RaftNode {
 
   /** Compacts applied entries in memory only. Their snapshot is written when a node first needs it. */
   compactInMemory(through: LogIndex): void {
-    const compaction = this.#snapshots.compactionThrough(through)
+    // The database is ahead of this log if it has loaded the snapshot of another node.
+    const compaction = this.#snapshots.compactionThrough(
+      Math.min(through, this.committed.lastIndex)
+    )
     if (compaction !== undefined) this.enqueue({ _tag: "SnapshotTaken", ...compaction })
   }
 

@@ -5,7 +5,7 @@
  * - `linearizable`: until a new barrier is applied.
  * - `bounded`: the same, unless the last barrier began at most `maxLag` ago.
  * - `session`: until the highest version that the caller has seen is applied (unrelated to write sessions).
- * - `local`: does not wait.
+ * - `local`: does not wait, and fails only while the replica is condemned.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -106,7 +106,7 @@ export const make = Effect.fnUntraced(function* (
     { log: callerLogId, seen }: Pick<Request, "log" | "seen">
   ): State | undefined => {
     const state = replica.current()
-    if (consistency === "local") return state
+    if (consistency === "local") return replica.damage() === undefined ? state : undefined
     if (consistency === "linearizable") return undefined
     if (!replica.isRunning()) return undefined
     if (consistency === "bounded")

@@ -4,19 +4,22 @@
  *
  * If continuing would make this node diverge from the others, the fiber stops and logs the remedy. The last
  * state stays readable, and writes are rejected.
+ *
+ * A replica that has diverged already is *condemned*: it serves nothing until `integrity/` replaces its state.
  */
 import * as Effect from "effect/Effect"
+import * as FiberHandle from "effect/FiberHandle"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { applyInSteps, type AppliedBatch, type Entry } from "@distri/store/apply/apply"
+import type { AppliedBatch, Entry } from "@distri/store/apply/apply"
 import type { LargeSearch } from "@distri/store/apply/Draft"
 import type { Command } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import type { Result } from "@distri/store/command/Result"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
-import { type State, empty } from "@distri/store/state/State"
+import type { State } from "@distri/store/state/State"
 import { next, type LogIndex } from "@distri/store/value/LogIndex"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
@@ -26,12 +29,15 @@ import {
   consume,
   Corrupt,
   entryBytes,
+  type EntryHandler,
   ReplicatedLog,
   type LogEntry,
-  Unavailable
+  type Unavailable
 } from "../../../log/ReplicatedLog.ts"
 import * as Sha256 from "../../../sha256.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
+import { type AppliedState, makeAppliedState } from "./appliedState.ts"
+import { Checkpoints } from "./integrity/checkpoints.ts"
 
 /** Receives changes before the state that contains them is published. */
 export interface ChangeListener {
@@ -40,23 +46,6 @@ export interface ChangeListener {
   readonly reset: (index: LogIndex, collections: State["collections"]) => void
   /** Called for each write by filter that has examined many documents. */
   readonly searched?: (search: LargeSearch, timeMs: number) => void
-}
-
-/** Holds the latest applied state. One fiber publishes states; all others read them or wait. */
-export interface AppliedState {
-  readonly state: Effect.Effect<State>
-  /** Reads the state synchronously. */
-  readonly current: () => State
-  readonly publish: (state: State) => void
-  /** Calls `subscriber` with the current state, and then with each published state. */
-  readonly subscribe: (subscriber: (state: State) => void) => void
-  /** Fails the caller, and all waits for entries not yet applied. If called twice, keeps the first reason. */
-  readonly stop: (reason: Unavailable["reason"]) => Effect.Effect<never, Unavailable>
-  /** Succeeds until `stop` is called, and then fails with its reason. */
-  readonly ensureRunning: Effect.Effect<void, Unavailable>
-  readonly isRunning: () => boolean
-  /** Waits until all entries up to `index` are applied. */
-  readonly awaitApplied: (index: number) => Effect.Effect<State, Unavailable>
 }
 
 export interface Replica extends AppliedState {
@@ -68,6 +57,18 @@ export interface Replica extends AppliedState {
   readonly cacheDecoded: (data: Uint8Array, command: Command) => void
 }
 
+/** A replica that applies the log itself, as opposed to one whose engine keeps the documents. */
+export interface OwnReplica extends Replica {
+  readonly checkpoints: Checkpoints
+  /** Counts the calls of `replace`. */
+  readonly generation: () => number
+  readonly stopApplying: Effect.Effect<void>
+  /** After `stopApplying`: continues from `state`, which is of a later version, and serves again. */
+  readonly replace: (state: State) => Effect.Effect<void>
+}
+
+export const isOwn = (replica: Replica): replica is OwnReplica => "replace" in replica
+
 /**
  * Starts the apply fiber. `onApplied` is called after each batch, and its effect runs before the next batch.
  * `bytes` is the size of the batch's entries, and `pauses` is how often the batch yielded to other fibers.
@@ -77,18 +78,19 @@ export const make = Effect.fnUntraced(function* (
   onApplied: (state: State, bytes: number, pauses: number) => Effect.Effect<unknown> | undefined
 ): Effect.fn.Return<Replica, never, ReplicatedLog | Halt | Scope.Scope> {
   const log = yield* ReplicatedLog
-  const halt = yield* Halt
   // When a fiber waits for an index, `hurry` requests the leader's commit index without the usual delay.
   const appliedState = yield* makeAppliedState(log.hurry)
   if (log.documents !== undefined) return yield* follow(log.documents, listener, appliedState)
   const pacer = yield* Pacer.make
   const results = makeRecentResults()
   const decodedCommands = new WeakMap<Uint8Array, Command>()
+  const checkpoints = new Checkpoints()
 
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
     const { issue, supported } = decodeAll(entries, decodedCommands)
-    const stopIfUnsupported = issue === undefined ? undefined : logAndStop("Unsupported", issue)
+    const stopIfUnsupported =
+      issue === undefined ? undefined : logAndStop(appliedState, "Unsupported", issue)
     const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
       const effects = recordApplied(supported, applied, results, listener)
       appliedState.publish(state)
@@ -96,7 +98,7 @@ export const make = Effect.fnUntraced(function* (
       if (followUp !== undefined) effects.push(followUp)
       return effects.length === 0 ? undefined : Effect.all(effects, { discard: true })
     }
-    const startApply = () => applyInSteps(appliedState.current(), supported)
+    const startApply = () => checkpoints.apply(appliedState.current(), supported)
     // Decoding a large entry has used up a step of work, so the fiber yields before it applies the batch.
     const work = entries.some(isLarge) ? new Work.Paused(startApply) : pacer.slice(startApply)
     return Work.isPaused(work)
@@ -106,23 +108,64 @@ export const make = Effect.fnUntraced(function* (
       : finishBatch(work, 0)
   }
 
+  const jumpTo = (state: State) => {
+    listener.reset(state.index, state.collections)
+    appliedState.publish(state)
+  }
+  const applyLog = yield* makeApplyLog(appliedState, pacer, applyBatch, jumpTo)
+  const applying = yield* FiberHandle.make()
+  const startApplying = FiberHandle.run(applying, applyLog, { startImmediately: false })
+  yield* startApplying
+  let generation = 0
+  const replica: OwnReplica = {
+    ...appliedState,
+    progress: pacer.sliceCount,
+    resultAt: results.at,
+    cacheDecoded: (data: Uint8Array, command: Command) => void decodedCommands.set(data, command),
+    checkpoints,
+    generation: () => generation,
+    stopApplying: FiberHandle.clear(applying),
+    replace: (state: State) =>
+      Effect.suspend(() => {
+        generation += 1
+        checkpoints.clear()
+        jumpTo(state)
+        appliedState.acquit()
+        return Effect.asVoid(startApplying)
+      })
+  }
+  return replica
+})
+
+const logAndStop = ({ stop }: AppliedState, reason: Unavailable["reason"], detail: string) =>
+  Effect.andThen(Effect.logError(stopMessage(reason, detail)), stop(reason))
+
+/** Returns the loop that applies the log from the current state on, until the replica stops. */
+const makeApplyLog = Effect.fnUntraced(function* (
+  appliedState: AppliedState,
+  pacer: Pacer.Pacer,
+  applyBatch: EntryHandler<Unavailable>,
+  jumpTo: (state: State) => void
+) {
+  const log = yield* ReplicatedLog
+  const halt = yield* Halt
   /** Restores the latest snapshot, if it is ahead of the replica. */
   const restore = Effect.gen(function* () {
     const latest = yield* log.snapshots.latest
     const { index } = yield* appliedState.state
     if (Option.isNone(latest) || latest.value.index <= index) return
-    const state = yield* decodeSnapshot(pacer, log.snapshots.read(latest.value))
-    listener.reset(state.index, state.collections)
-    appliedState.publish(state)
+    jumpTo(yield* decodeSnapshot(pacer, log.snapshots.read(latest.value)))
   }).pipe(
-    Effect.tapErrorTag("Corrupt", ({ message }) => Effect.logError(`${message}; retrying`)),
+    Effect.tapErrorTag("Corrupt", ({ message }) =>
+      // Its bytes are as they were written, so no retry helps. Earlier releases wrote damaged states too.
+      message.endsWith(Snapshot.digestDiffers)
+        ? Effect.sync(() => appliedState.condemn("its snapshot was written from a damaged state"))
+        : Effect.logError(`${message}; retrying`)
+    ),
     retryWithBackoff
   )
 
-  const logAndStop = (reason: Unavailable["reason"], detail: string) =>
-    Effect.andThen(Effect.logError(stopMessage(reason, detail)), appliedState.stop(reason))
-
-  yield* Effect.gen(function* () {
+  return Effect.gen(function* () {
     yield* restore
     const { index } = yield* appliedState.state
     yield* consume(log, next(index), applyBatch)
@@ -131,22 +174,15 @@ export const make = Effect.fnUntraced(function* (
     Effect.catchTag("Compacted", () => Effect.void),
     Effect.forever,
     Effect.catchTags({
-      LogRegressed: ({ _tag, message }) => logAndStop(_tag, message),
+      LogRegressed: ({ _tag, message }) => logAndStop(appliedState, _tag, message),
       WrongCluster: ({ _tag, theirs }) =>
-        logAndStop(_tag, `the log belongs to the cloud "${theirs}"`),
+        logAndStop(appliedState, _tag, `the log belongs to the cloud "${theirs}"`),
       Unavailable: ({ reason }) => appliedState.stop(reason)
     }),
     // A defect of this fiber stops the whole node. An error has stopped only the replica, above.
     halt.guard,
-    Effect.ignore,
-    Effect.forkScoped
+    Effect.ignore
   )
-  return {
-    ...appliedState,
-    progress: pacer.sliceCount,
-    resultAt: results.at,
-    cacheDecoded: (data: Uint8Array, command: Command) => void decodedCommands.set(data, command)
-  }
 })
 
 /** The engine has applied the entries. */
@@ -202,7 +238,7 @@ const runToEnd = Effect.fnUntraced(function* <A>(pacer: Pacer.Pacer, work: Work.
   return { result, pauses }
 })
 
-const decodeSnapshot = Effect.fnUntraced(function* <E>(
+export const decodeSnapshot = Effect.fnUntraced(function* <E>(
   pacer: Pacer.Pacer,
   chunks: Stream.Stream<Uint8Array, E>
 ) {
@@ -261,62 +297,6 @@ const stopMessage = (reason: Unavailable["reason"], detail: string) =>
       ? "Run the newer release on this node, and restart it."
       : "Restart this node to follow the current log, with a new data folder if it uses one. Data that only this node holds stays in the old folder, or is lost if the node runs in memory."
   }`
-
-/** A fiber that waits until `index` is applied. */
-interface Waiter {
-  readonly index: number
-  readonly resume: (result: Effect.Effect<State, Unavailable>) => void
-}
-
-/** `onWait` is called whenever a fiber starts waiting for an index. */
-export const makeAppliedState = Effect.fnUntraced(function* (
-  onWait: () => void = () => {}
-): Effect.fn.Return<AppliedState, never, Scope.Scope> {
-  let current = empty
-  const waiters = new Set<Waiter>()
-  let stopped: Unavailable | undefined
-  const subscribers = new Set<(state: State) => void>()
-
-  const stop = (reason: Unavailable["reason"]): Effect.Effect<never, Unavailable> =>
-    Effect.suspend(() => {
-      const error = stopped ?? new Unavailable({ reason })
-      stopped = error
-      for (const { resume } of waiters) resume(Effect.fail(error))
-      return Effect.fail(error)
-    })
-  yield* Effect.addFinalizer(() => Effect.ignore(stop("Stopping")))
-
-  return {
-    state: Effect.sync(() => current),
-    current: () => current,
-    publish: (state: State): void => {
-      current = state
-      for (const { index, resume } of waiters)
-        if (index <= state.index) resume(Effect.succeed(state))
-      for (const subscriber of subscribers) subscriber(state)
-    },
-    subscribe: (subscriber: (state: State) => void): void => {
-      subscribers.add(subscriber)
-      subscriber(current)
-    },
-    stop,
-    ensureRunning: Effect.suspend(() =>
-      stopped === undefined ? Effect.void : Effect.fail(stopped)
-    ),
-    isRunning: () => stopped === undefined,
-    // Checks and registers in one step: a fiber can be preempted between two steps, and would miss a state.
-    awaitApplied: (index: number) =>
-      Effect.callback<State, Unavailable>((resume) => {
-        if (current.index >= index) return resume(Effect.succeed(current))
-        if (stopped !== undefined) return resume(Effect.fail(stopped))
-        const waiter: Waiter = { index, resume: (exit) => waiters.delete(waiter) && resume(exit) }
-        waiters.add(waiter)
-        // A wait for `Infinity` ends only when the replica stops.
-        if (index !== Infinity) onWait()
-        return Effect.sync(() => waiters.delete(waiter))
-      })
-  }
-})
 
 /**
  * The size of `RecentResults`. It is enough because only about one batch of entries is applied between a

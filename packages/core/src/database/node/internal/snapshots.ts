@@ -17,6 +17,8 @@
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
  * - the log is in memory, and cannot discard entries without one.
+ *
+ * A state is audited before its snapshot counts, so that damage in memory reaches no disk and no other node (DB54).
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -24,10 +26,13 @@ import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import { findDamage } from "@distri/store/state/Audit"
 import type { State } from "@distri/store/state/State"
 import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
-import { ReplicatedLog, type Unavailable } from "../../../log/ReplicatedLog.ts"
+import * as Work from "@distri/store/Work"
+import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import * as Sha256 from "../../../sha256.ts"
+import type { AppliedState } from "./appliedState.ts"
 
 const mebibyte = 1024 * 1024
 const pageBytes = 4096
@@ -49,13 +54,19 @@ export interface Snapshots {
   ) => Effect.Effect<unknown> | undefined
   /** Makes room whenever the log is full. A full log takes no entries, so `applied` is no longer called. */
   readonly makeRoomWhenFull: (state: Effect.Effect<State>) => Effect.Effect<never>
+  /** Begins to write a snapshot that another node needs, unless one is being written. */
+  readonly request: (state: State) => Effect.Effect<unknown>
   /** Writes a snapshot whenever another node needs one that does not exist yet. */
   readonly writeWhenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
 }
 
+/** The replica whose states are encoded. */
+export type Owner = Pick<AppliedState, "condemn" | "damage">
+
 /** A compaction in memory is due at the latest after `compactAfterBytes` bytes of entries were applied. */
 export const make = Effect.fnUntraced(function* (
-  compactAfterBytes: number
+  compactAfterBytes: number,
+  owner: Owner = { condemn: () => {}, damage: () => undefined }
 ): Effect.fn.Return<Snapshots, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
   const scope = yield* Effect.scope
@@ -84,9 +95,10 @@ export const make = Effect.fnUntraced(function* (
    */
   const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
     Effect.gen(function* () {
+      if (owner.damage() !== undefined) return
       writingIndex = state.index
       growth.recordSnapshot()
-      nextCompactionIndex = yield* writeAndCompact(log, state, through)
+      nextCompactionIndex = yield* writeAndCompact(log, state, through, owner)
       isTailNeeded ||= isRequested
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
@@ -119,7 +131,10 @@ export const make = Effect.fnUntraced(function* (
     return Effect.void
   }
 
+  const request = (state: State) => takeSnapshot(state, nextCompactionIndex, /* isRequested */ true)
+
   return {
+    request,
     restored: (index: LogIndex) => {
       growth.recordSnapshot()
       nextCompactionIndex = index
@@ -138,9 +153,7 @@ export const make = Effect.fnUntraced(function* (
     writeWhenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
       (log.wanted ?? Effect.never).pipe(
         Effect.andThen(state),
-        Effect.flatMap((current) =>
-          takeSnapshot(current, nextCompactionIndex, /* isRequested */ true)
-        ),
+        Effect.flatMap(request),
         Effect.forever
       )
   }
@@ -182,11 +195,14 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number) => {
 const writeAndCompact = Effect.fnUntraced(function* (
   log: ReplicatedLog["Service"],
   state: State,
-  through: LogIndex
+  through: LogIndex,
+  owner: Owner
 ) {
-  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
-  const header = { cluster: log.info.cluster, term: 0, members: [] }
-  const { index } = yield* log.snapshots.write(state.index, encode(state, header))
+  // The log takes a stream that cannot fail, and discards the snapshot of one that is interrupted.
+  const chunks = encodeAudited(state, log.info.cluster, owner).pipe(
+    Stream.catchTag("Unavailable", () => Stream.fromEffect(Effect.interrupt))
+  )
+  const { index } = yield* log.snapshots.write(state.index, chunks)
   yield* log.trim(through)
   return index
 })
@@ -206,6 +222,32 @@ const warnAndBackOff = ({ message, reason }: Unavailable) =>
 /** Twice the size of the database in bytes, clamped to a range given in MiB. */
 const twiceSizeClamped = ({ bytes }: State, minMiB: number, maxMiB: number): number =>
   Math.min(Math.max(minMiB * mebibyte, 2 * bytes), maxMiB * mebibyte)
+
+/**
+ * Like `encode`, but fails at the end if the state is damaged, or at once if its replica is condemned. The audit
+ * comes last, so that it also finds what has changed while the state was encoded.
+ */
+export const encodeAudited = (
+  state: State,
+  cluster: string,
+  { condemn, damage }: Owner
+): Stream.Stream<Uint8Array, Unavailable> => {
+  const ensureSound = Effect.suspend(() =>
+    damage() === undefined ? Effect.void : Effect.fail(new Unavailable({ reason: "Behind" }))
+  )
+  const audit = Effect.gen(function* () {
+    let work = Work.step(() => findDamage(() => state))
+    for (; Work.isPaused(work); work = Work.step(work.resume)) yield* Effect.yieldNow
+    if (work !== undefined) condemn(work)
+    yield* ensureSound
+  })
+  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
+  const chunks = Stream.suspend(() => encode(state, { cluster, term: 0, members: [] }))
+  return Stream.onEnd(
+    Stream.tap(chunks, () => ensureSound),
+    audit
+  )
+}
 
 /** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */
 export const encode = (state: State, header: Snapshot.Header): Stream.Stream<Uint8Array> =>

@@ -43,7 +43,7 @@ import type { OpenChanges } from "../../caller/internal/liveQuery.ts"
 import type { Changes, Subscription } from "./changes.ts"
 import * as Freshness from "./freshness.ts"
 import type { ReadConsistency, SessionPosition } from "./readConsistency.ts"
-import type { AppliedState } from "./replica.ts"
+import type { AppliedState } from "./appliedState.ts"
 import { readHistory } from "./watchHistory.ts"
 import {
   graceMsOf,

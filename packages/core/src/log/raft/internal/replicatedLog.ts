@@ -222,14 +222,13 @@ export const makeLocal = (options: LocalOptions): Log => {
       ),
     hurry: () => options.raftNode()?.requestCommitIndex(),
     snapshots: {
-      // If entries were compacted in memory only, first waits until their snapshot is written.
-      latest: withNode((raftNode) =>
-        Effect.map(raftNode.awaitSnapshot, () =>
-          Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toSnapshotRef)
-        )
-      ),
+      latest: withNode(latestSnapshot),
       read: ({ id }, offset) =>
-        Stream.unwrap(withNode(() => Effect.succeed(storage.snapshots.read(id, offset)))),
+        Stream.unwrap(
+          withNode(({ isAside }) =>
+            isAside ? failAside : Effect.succeed(storage.snapshots.read(id, offset))
+          )
+        ),
       write: (index, data) =>
         withNode((raftNode) => guard(writeSnapshot(raftNode, storage, index, data)))
     },
@@ -248,6 +247,17 @@ export const makeLocal = (options: LocalOptions): Log => {
     leads: Effect.sync(() => options.raftNode()?.isLeader ?? false)
   }
 }
+
+/** The snapshots of a node that is set aside may hold its damage. */
+const failAside = Effect.fail(new Unavailable({ reason: "SnapshotGone" }))
+
+/** If entries were compacted in memory only, first waits until their snapshot is written. */
+const latestSnapshot = (raftNode: RaftNode) =>
+  raftNode.isAside
+    ? failAside
+    : Effect.map(raftNode.awaitSnapshot, () =>
+        Option.map(Option.fromUndefinedOr(raftNode.latestSnapshot), toSnapshotRef)
+      )
 
 const propose = (raftNode: RaftNode, data: Uint8Array, id: string, deadlineMs: number) =>
   Effect.callback<LogIndex, Overloaded | Unavailable | Ambiguous>((resume) => {
@@ -315,9 +325,9 @@ const localBarrier = (raftNode: RaftNode) =>
   })
 
 const trim = (raftNode: RaftNode, through: LogIndex): Effect.Effect<void> => {
-  const { latestSnapshot } = raftNode
-  if (latestSnapshot === undefined) return Effect.void
-  return compact(raftNode, latestSnapshot, Math.min(through, latestSnapshot.index) + 1)
+  const { latestSnapshot: latest } = raftNode
+  if (latest === undefined) return Effect.void
+  return compact(raftNode, latest, Math.min(through, latest.index) + 1)
 }
 
 const membership = ({ view: { configuration, leader } }: RaftNode) => ({

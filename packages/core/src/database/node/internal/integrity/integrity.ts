@@ -1,0 +1,134 @@
+/**
+ * Finds out whether this node's replica differs from what the log says (DB50, DB51), and then has it repaired.
+ *
+ * ```
+ *   audit: do the documents and indexes match the digest?  ──no──┐
+ *                                                                ├─> replica.condemn ─> repair.ts
+ *   comparison: does the digest match that of the majority? ─no──┘
+ * ```
+ *
+ * Neither writes to the log. The nodes of an idle cloud stop comparing once a majority has confirmed them.
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { findDamage } from "@distri/store/state/Audit"
+import * as Work from "@distri/store/Work"
+import { Halt } from "../../../../Halt.ts"
+import type { ReplicatedLog } from "../../../../log/ReplicatedLog.ts"
+import { coarseSleep, coarseSleepUntil } from "../../../../sharedTimer.ts"
+import * as Pacer from "../../../caller/internal/pacer.ts"
+import type { Integrity } from "../../Integrity.ts"
+import { type Digest, judge } from "../../pure/Majority.ts"
+import type { OwnReplica } from "../replica.ts"
+import type { Snapshots } from "../snapshots.ts"
+import { OtherReplicas } from "./otherReplicas.ts"
+import * as Repair from "./repair.ts"
+
+const compareEveryMs = 5000
+/** A dispute counts after this many comparisons in a row: the node that would settle it may only lag. */
+const disputesMin = 3
+/** An audit rests this many times as long as it has worked, so it takes 5 % of a core. */
+const restRatio = 19
+/** The time between two audits. */
+const auditGapMs = 15_000
+/** Without writes, the gap is at least this many times the work of an audit. */
+const idleGapRatio = 200
+
+/** Starts the checks and the repair. `onCondemned` drops what else refers to the damaged state. */
+export const start = Effect.fnUntraced(function* (
+  replica: OwnReplica,
+  snapshots: Snapshots,
+  onCondemned: () => void
+): Effect.fn.Return<Integrity, never, ReplicatedLog | Halt | Scope.Scope> {
+  const { guard } = yield* Halt
+  const pacer = yield* Pacer.make
+  const digests = Effect.suspend(() =>
+    pacer.start(() => replica.checkpoints.upTo(replica.current()))
+  )
+  const record: Repair.Record = { alarms: 0, repairs: 0, dispute: undefined, obstacle: undefined }
+  const loops = [
+    yield* makeAudit(replica),
+    yield* makeComparison(replica, digests, record),
+    yield* Repair.make(replica, record, onCondemned)
+  ]
+  for (const loop of loops)
+    yield* Effect.forkScoped(guard(Effect.forever(loop, { disableYield: true })))
+  return {
+    status: () => {
+      const { alarms, dispute, obstacle, repairs } = record
+      if (replica.damage() !== undefined)
+        return { state: "damaged", advice: obstacle, alarms, repairs }
+      return { state: dispute === undefined ? "ok" : "disputed", advice: dispute, alarms, repairs }
+    },
+    digests: Effect.suspend(() => (replica.isRunning() ? digests : Effect.succeed([]))),
+    awaitDamage: replica.awaitDamage,
+    awaitRepair: replica.awaitRepair,
+    writeSnapshot: Effect.flatMap(replica.state, snapshots.request),
+    findProblem: () =>
+      record.firstAlarm ?? replica.damage() ?? Work.finish(findDamage(replica.current))
+  }
+})
+
+/** Returns one audit, with the gap before it. */
+const makeAudit = Effect.fnUntraced(function* (replica: OwnReplica) {
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  let last = { version: -1, endedAtMs: nowMs(), workMs: 0 }
+  const dueAtMs = () =>
+    last.endedAtMs +
+    Math.max(auditGapMs, replica.current().index === last.version ? idleGapRatio * last.workMs : 0)
+
+  return Effect.gen(function* () {
+    yield* coarseSleepUntil(dueAtMs)
+    yield* replica.awaitRepair
+    const audited = replica.generation()
+    const version = replica.current().index
+    let work: Work.Work<string | undefined> = new Work.Paused(() => findDamage(replica.current))
+    let workMs = 0
+    while (Work.isPaused(work)) {
+      const startMs = nowMs()
+      work = Work.step<string | undefined>(work.resume)
+      // The limits are for a simulated clock, and for a process that was suspended during the step.
+      const stepMs = Math.min(Math.max(1, nowMs() - startMs), 50)
+      workMs += stepMs
+      if (Work.isPaused(work)) yield* Effect.sleep(restRatio * stepMs)
+    }
+    last = { version, endedAtMs: nowMs(), workMs }
+    if (work !== undefined && audited === replica.generation()) replica.condemn(work)
+  })
+})
+
+/** Returns one comparison, with the gap before it. */
+const makeComparison = Effect.fnUntraced(function* (
+  replica: OwnReplica,
+  digests: Effect.Effect<ReadonlyArray<Digest>>,
+  record: Repair.Record
+) {
+  const { poll, self } = yield* OtherReplicas
+  let confirmed: string | undefined
+  let disputes = 0
+
+  return Effect.gen(function* () {
+    yield* coarseSleep(compareEveryMs)
+    // A digest covers the version.
+    if (!replica.isRunning() || (yield* digests)[0]!.digest === confirmed) return
+    const { panel, votes } = yield* poll
+    const own = { node: self, digests: yield* digests }
+    if (!replica.isRunning()) return
+    const verdict = judge(own, panel.includes(self) ? [own, ...votes] : votes, panel.length)
+    disputes = verdict._tag === "Disputed" ? disputes + 1 : 0
+    if (verdict._tag === "Confirmed")
+      confirmed = own.digests.find(({ version }) => version === verdict.version)!.digest
+    if (verdict._tag === "Outvoted")
+      replica.condemn(`${verdict.others.join(", ")} have other data at version ${verdict.version}`)
+    if (verdict._tag !== "Disputed") record.dispute = undefined
+    else if (disputes === disputesMin) {
+      record.dispute = `Start the nodes that are down. If that gives no majority, save each replica with "distri backup FILE --node NODE", and restore the right one into a new cloud.`
+      yield* Repair.raiseAlarm(
+        record,
+        `this node has other data than ${verdict.others.join(", ")} at version ${verdict.version}, and no majority agrees; all keep serving, and none is overwritten. ${record.dispute}`
+      )
+    }
+  })
+})
