@@ -1,11 +1,13 @@
 import { type EngineServers, NodeId, type Stats } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import type { Work } from "../src/internal/api.ts"
+import type { Reply } from "../src/internal/overview/nodes.ts"
 import { type State, step } from "../src/internal/overview/overview.ts"
 import { summaryOf } from "./runner.ts"
 
 /** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */
-type Poll = Readonly<Record<string, Partial<Stats.Stats & { servers: EngineServers }> | null>>
+type Poll = Readonly<Record<string, Partial<Stats.Stats & Extras> | null>>
+type Extras = { servers: EngineServers; replica: Partial<Reply["replica"]> }
 
 const voters = ["a", "b", "c"]
 const load = { inFlight: 0, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.1 }
@@ -41,7 +43,15 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
         ...poll[node]
       } as Stats.Stats
       const overloaded = { queue: stats.refused["Overloaded"] ?? 0 }
-      const reply = { stats, overloaded, servers: poll[node]?.servers }
+      const replica = {
+        state: "ok",
+        alarms: 0,
+        repairs: 0,
+        log: "",
+        digests: [],
+        ...poll[node]?.replica
+      }
+      const reply = { stats, overloaded, servers: poll[node]?.servers, replica }
       return {
         info: { node: NodeId.make(node), address: node, services: [] },
         reply: poll[node] === null ? undefined : reply
@@ -85,6 +95,26 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ]
 ])("[DA3] the verdict on %s", (_, polls, expected) => {
   assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+const damaged = { state: "catchingUp", digest: "damaged", replica: { state: "damaged" } } as const
+const stuck = { ...damaged, replica: { state: "damaged", advice: "Restart it." } }
+const disputed = { replica: { state: "disputed", advice: "Add a node." } }
+const repaired = { replica: { repairs: 1 } }
+
+it.each<[string, ReadonlyArray<Poll>, RegExp]>([
+  ["a damaged replica", [{ b: damaged }], /^warning .*replica of b differs.*being replaced/],
+  ["a repair that cannot go on", [{ b: stuck }], /^warning .*of b differs.*Restart it/],
+  ["no sound replica", [{ a: stuck, b: stuck, c: stuck }], /^critical .*a, b.* c differs/],
+  ["a dispute", [{ a: disputed, b: disputed }], /^warning .*no majority.*a and b.*Add a node/],
+  ["a repair after a difference", [...diverged, { b: repaired }], /^ok/]
+])("[DA16] the verdict on %s", (_, polls, expected) => {
+  assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+it("[DA16] damage and its repair are events", () => {
+  const texts = after({ b: damaged }, { b: repaired }).events.map(({ text }) => text)
+  assert.includeMembers(texts, ["b found its replica damaged.", "b repaired its replica."])
 })
 
 const standby = { name: "s", isSynchronous: true }

@@ -2,6 +2,7 @@
 import type { Client } from "@distri/core/client/Client"
 import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
+import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
@@ -87,15 +88,19 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
         ? call(DashboardStats, undefined, options)
         : Effect.undefined,
       servers: offers(EngineStats._tag) ? call(EngineStats, undefined, options) : Effect.undefined,
+      replica: offers(ReplicaStats._tag)
+        ? call(ReplicaStats, undefined, options)
+        : Effect.undefined,
       indexes: offers(IndexStats._tag) ? call(IndexStats, undefined, options) : Effect.undefined
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),
-      ({ detailed, extras, indexes, kinds, servers }) => ({
+      ({ detailed, extras, indexes, kinds, replica, servers }) => ({
         ...detailed,
         ...extras,
         ...indexes,
         kinds,
+        replica,
         servers
       })
     )

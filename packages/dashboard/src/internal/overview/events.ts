@@ -1,4 +1,5 @@
 /** Compares two consecutive polls of the nodes, and derives the dashboard's events, such as "restarted". */
+import { damagedDigest } from "@distri/core/cloud/Stats"
 import { groupBy } from "effect/Array"
 import { duration, list } from "../../page/format.ts"
 import type { CloudEvent, Level } from "../api.ts"
@@ -49,6 +50,11 @@ function* changesOf(
     if (newStats.state === "draining") yield ["unknown", "began to drain"]
     if (newStats.state === "failed") yield ["critical", "failed"]
   }
+  if (oldStats.digest !== damagedDigest && newStats.digest === damagedDigest)
+    yield ["warning", "found its replica damaged"]
+  // A repair can take less time than lies between two polls.
+  if ((node.reply?.replica?.repairs ?? 0) > (before.lastReply?.replica?.repairs ?? Infinity))
+    yield ["warning", "repaired its replica"]
   const isRefusing = Boolean(node.row.metrics.refused)
   const beganToRefuse = isRefusing && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs
   if (beganToRefuse) yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]

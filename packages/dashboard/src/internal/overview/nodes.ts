@@ -1,5 +1,6 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
 import type { DashboardStats } from "@distri/core/cloud/PublicServices"
+import type { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { IndexStats } from "@distri/core/database/protocol/IndexStats"
@@ -16,6 +17,7 @@ export type ErrorCount = Extras["errors"][number]
 export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly stats: Stats.Stats
   readonly servers?: EngineServers | null | undefined
+  readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
 
@@ -133,7 +135,8 @@ const levelOf = (stats: Stats.Stats | undefined, overLimit: ReadonlyArray<Metric
     : "warning"
 }
 
-const stateOf = ({ leader, role, state }: Stats.Stats) => {
+const stateOf = ({ digest, leader, role, state }: Stats.Stats) => {
+  if (digest === Stats.damagedDigest) return "repairs its replica"
   if (state !== "ready") return state === "catchingUp" ? "catching up" : state
   return leader === undefined ? "has no leader" : role
 }

@@ -1,6 +1,6 @@
 /** A pure state machine: takes the replies of one poll, and returns all that the page shows. */
 import { summarize } from "@distri/core/cloud/EngineStats"
-import { leaderOf, type Stats } from "@distri/core/cloud/Stats"
+import { damagedDigest, leaderOf, type Stats } from "@distri/core/cloud/Stats"
 import { historyLength, max } from "../../page/series.ts"
 import type { CloudEvent, Overview, Verdict, Work } from "../api.ts"
 import { nodeEvents } from "./events.ts"
@@ -17,8 +17,12 @@ export interface Poll {
   readonly work?: Work | undefined
 }
 
-/** The hash of a node's database at one version. `incarnation` tells the restarts of the node apart. */
-type Digest = Pick<Stats, "digest" | "incarnation" | "node" | "version">
+/** The hash of a node's database at one version. */
+type Digest = Pick<Stats, "digest" | "node" | "version"> & { readonly life: string }
+
+/** Changes when a node restarts, when it finds its replica damaged, and when it has repaired it. */
+const lifeOf = ({ replica, stats }: Reply) =>
+  `${stats.incarnation} ${replica?.repairs} ${replica?.state === "damaged"}`
 
 export interface State {
   readonly overview: Overview
@@ -112,17 +116,20 @@ const workingLeader = (nodes: ReadonlyArray<TrackedNode>) => {
 
 /**
  * Detects replicas that have diverged. Under load, nodes seldom report the same version in one poll, so the
- * state keeps the digests of earlier polls. When a node restarts, its digests and its divergence are dropped.
+ * state keeps the digests of earlier polls. When a node restarts or is repaired, its digests and its divergence
+ * are dropped.
  */
 const compareDigests = (previous: State | undefined, nodes: State["nodes"]) => {
-  const isCurrent = ({ incarnation, node }: Digest) =>
-    nodes.get(node)?.lastReply?.stats.incarnation === incarnation
+  const isCurrent = ({ life, node }: Digest) => {
+    const reply = nodes.get(node)?.lastReply
+    return reply !== undefined && lifeOf(reply) === life
+  }
   const digests = previous?.digests.filter(isCurrent) ?? []
   let divergentNodes = previous?.divergentNodes.every(isCurrent) ? previous.divergentNodes : []
   for (const { reply } of nodes.values()) {
-    if (reply?.stats.state !== "ready") continue
-    const { digest, incarnation, node, version } = reply.stats
-    const reported = { digest, incarnation, node, version }
+    if (reply?.stats.state !== "ready" || reply.stats.digest === damagedDigest) continue
+    const { digest, node, version } = reply.stats
+    const reported = { digest, life: lifeOf(reply), node, version }
     const other = digests.find((known) => known.version === version)
     if (other === undefined) digests.push(reported)
     else if (other.digest !== digest && divergentNodes.length === 0)

@@ -89,6 +89,9 @@ const cloudVerdict = (facts: Facts): Verdict => {
       engine.summary,
       [engine.detail, nodeProblem(facts)].join(" ").trim()
     )
+  const replicas = replicaVerdict(facts)
+  if (replicas !== undefined && (leader !== undefined || replicas.level === "critical"))
+    return replicas
   if (leader === undefined)
     return isLogExternal ? externalLeaderlessVerdict(facts) : embeddedLeaderlessVerdict(facts)
   if (divergentNodes.length > 0)
@@ -114,6 +117,24 @@ const cloudVerdict = (facts: Facts): Verdict => {
         ? `A cloud needs three ${noun}s to survive the loss of one.`
         : "A voter is out of contact with the leader, is behind, or has a full disk.")
   )
+}
+
+/** What the nodes have found out about their own replicas, if anything is wrong (DA16). */
+const replicaVerdict = ({ nodes }: Facts): Verdict | undefined => {
+  const inState = (state: string) => nodes.filter(({ reply }) => reply?.replica?.state === state)
+  const [damaged, disputed] = [inState("damaged"), inState("disputed")]
+  const advice = [...disputed, ...damaged].flatMap(({ reply }) => reply!.replica!.advice ?? [])[0]
+  if (disputed.length > 0)
+    return verdict(
+      "warning",
+      "Nodes hold different data, and no majority agrees.",
+      `${listNames(disputed)}: nothing is overwritten. ${advice}`
+    )
+  if (damaged.length === 0) return undefined
+  const detail = `The replica of ${listNames(damaged)} differs, and serves nothing. ${advice ?? "It is being replaced with a snapshot from the others."}`
+  return nodes.every((node) => isSilent(node) || damaged.includes(node))
+    ? verdict("critical", "Writes have stopped: no replica is sound.", detail)
+    : verdict("warning", "Writes go on. A replica is damaged.", detail)
 }
 
 const externalLeaderlessVerdict = ({ leaderlessForMs }: Facts): Verdict =>
