@@ -1,6 +1,7 @@
 /**
  * The checks that can be passed to `Sim.run`. Even without a check, a run reports that a program failed, that
- * it exceeded `Options.budget`, or that the program used a real timer or real I/O.
+ * it exceeded `Options.budget`, that a node's replica has differed, or that the program used a real timer or real
+ * I/O.
  */
 import type * as Context from "effect/Context"
 import * as Result from "effect/Result"

@@ -62,6 +62,7 @@ export class Machine {
   private readonly options: Options
   /** Only in a run without `hardware`. */
   private readonly disk: BuiltInDisk | undefined
+  private replicaProblem: string | undefined = undefined
   private wallOffsetMs = 0
   /** The number of `fullDisk` faults that have not ended. */
   private fullDiskCount = 0
@@ -91,8 +92,15 @@ export class Machine {
     return this.startCount > 0 && this.process === undefined && this.restartAfterMs === undefined
   }
 
+  /** Why the replica of a node on this machine has differed, in this life or an earlier one (DB56). */
+  findReplicaProblem(): string | undefined {
+    return (this.replicaProblem ??= this.cloud.findReplicaProblem?.())
+  }
+
   boot(): void {
     if (this.process !== undefined) return
+    // The next node replaces what this machine knows of the last one.
+    this.findReplicaProblem()
     const { net, host, journal, hardware = this.disk, id, program, onExit } = this.options
     this.restartAfterMs = undefined
     this.isTerminating = false

@@ -91,6 +91,7 @@ const makeReport = (
     world.recordViolation(kernel.stopReason.rule, kernel.stopReason.detail)
   const strays = describeStrays(world)
   if (strays !== "") world.recordViolation("Stray", strays)
+  if (!world.hasFailed) checkReplicas(world)
   if (!world.hasFailed) checkPlan(world, options)
   return {
     seed: options.seed,
@@ -108,6 +109,14 @@ const makeReport = (
     history: recorder.history.operations,
     faults,
     skipped: world.skipped
+  }
+}
+
+/** A replica repairs itself, so that no other check would show that it has differed. */
+const checkReplicas = (world: World): void => {
+  for (const node of world.nodes) {
+    const problem = node.findReplicaProblem()
+    if (problem !== undefined) world.recordViolation("ReplicaDiffers", `${node.name}: ${problem}`)
   }
 }
 
