@@ -45,7 +45,11 @@ const audit = Work.fn(function* (latest: () => State): Work.Steps<Damage> {
 
 function* checkDocuments(latest: () => Collection | undefined): Work.Steps<Damage> {
   let lastId: string | undefined
-  const within = (id: string) => (lastId === undefined || id > lastId ? 0 : -1)
+  // Generated ids ascend. Without an end, the audit would never leave a collection that grows fast enough.
+  const first = latest()
+  const endId = first && Tree.last(first.documents)?.[0]
+  if (endId === undefined) return undefined
+  const within = (id: string) => (id > endId ? 1 : lastId === undefined || id > lastId ? 0 : -1)
   for (;;) {
     const collection = latest()
     if (collection === undefined) return undefined

@@ -112,11 +112,26 @@ it.each([false, true])(
       const filter = { _id: `${100 + pauses++}` }
       state = after(state, [{ _tag: "DeleteDocuments", collection: "c", filter }])
       if (pauses !== 10) continue
-      state = after(state, [add(899)])
+      state = after(state, [
+        { ...add(899), document: { _id: "199a", nested: { a: 1 } } } as Operation
+      ])
       const { documents } = Tree.get(state.collections, "c")!
-      if (is) (Tree.get(documents, "999")!.document as any).nested.a = 2
+      if (is) (Tree.get(documents, "199a")!.document as any).nested.a = 2
     }
     assert.isAbove(pauses, 20)
-    assert.match(work ?? "nothing", is ? /"999" has changed/ : /nothing/)
+    assert.match(work ?? "nothing", is ? /"199a" has changed/ : /nothing/)
   }
 )
+
+it("[DB50] the audit ends, however fast a collection grows", () => {
+  let state = build()
+  let work = Work.step(() => findDamage(() => state), 2000)
+  for (let n = 200; Work.isPaused(work); work = Work.step(work.resume, 2000)) {
+    assert.isBelow(n, 800)
+    // A queue: more documents come than one step examines, and the oldest go.
+    const filter = { n: { $lt: n - 100 } }
+    const added = [add(n++), add(n++), add(n++)]
+    state = after(state, [...added, { _tag: "DeleteDocuments", collection: "c", filter }])
+  }
+  assert.isUndefined(work)
+})

@@ -37,8 +37,8 @@ export class CopyReplica extends Service.make("distri/CopyReplica", {
 }) {}
 
 const replyTimeout = "3 seconds"
-/** A copy holds a state in memory. It is given up if its reader takes no chunk for this long. */
-const readerTimeout = "1 minute"
+/** A copy holds a state in memory. It is given up if its reader takes no chunk for this long, which allows for building indexes. */
+const readerTimeout = "5 minutes"
 const gone = new Unavailable({ reason: "SnapshotGone" })
 
 const copyHandler = Effect.gen(function* () {
