@@ -13,14 +13,17 @@ import type { Stored } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
-import type { QueryOf } from "../database/collection/CollectionClient.ts"
+import type { OnUndecodable, QueryOf } from "../database/collection/CollectionClient.ts"
+import type { DocumentDecodeError } from "../database/collection/CollectionError.ts"
 import {
+  decoding,
   querySynonyms,
   typedAggregation,
   typedQuery,
   withoutOptions
 } from "../database/collection/internal/checkedDocuments.ts"
 import type { DocumentCodec } from "../database/collection/internal/documentCodec.ts"
+import type { Found } from "../database/protocol/Documents.ts"
 import { pickDefined } from "../database/protocol/internal/pickDefined.ts"
 import type {
   AccumulatorOf,
@@ -32,6 +35,7 @@ import type {
 import * as Options from "../Options.ts"
 import { isSuccessExit } from "../rpc/codec/bodies.ts"
 import { die } from "./internal/die.ts"
+import type { Meter } from "./internal/meter.ts"
 
 /** With a cursor, `skip` is 0. */
 type FindRead = Read & { readonly skip?: number }
@@ -48,6 +52,10 @@ export class DbRead extends Context.Service<
       query: GroupQuery,
       grouping: Aggregation.Grouping
     ) => Effect.Effect<ReadonlyArray<Fields>>
+    /** Whether `find` and `page` by default leave out a document that does not fit the schema. */
+    readonly skips?: boolean
+    /** @internal */
+    readonly meter?: Meter
   }
 >()("@distri/core/DbRead, which only the handler of a Query or a Mutation has") {}
 
@@ -61,13 +69,25 @@ export interface DbPage<D> {
   readonly next?: string
   /** With `total: true`: how many documents match, on all pages. */
   readonly total?: number
+  /** The documents that this page has skipped, because they do not fit the schema; absent if all fit. */
+  readonly undecodable?: ReadonlyArray<DocumentDecodeError>
 }
 
-type Limited<S extends DocumentSchema> = QueryOf<S["Encoded"]> & {
+interface Window {
   /** Matches to leave out before the first result; default 0. */
   readonly skip?: number | undefined
   readonly limit?: number | undefined
 }
+
+type Limited<S extends DocumentSchema> = QueryOf<S["Encoded"]> &
+  Window & {
+    /**
+     * What to do about a document that does not fit the schema. Default: `skip` in the handler of a query, and
+     * `fail`, which is a defect, wherever the result decides something: in a guard, a mutation or a consumer. A
+     * skipped document counts towards `skip`, `limit` and `total`.
+     */
+    readonly onUndecodable?: OnUndecodable | undefined
+  }
 
 type Paged<S extends DocumentSchema> = Limited<S> & {
   readonly cursor?: string | undefined
@@ -83,7 +103,8 @@ export interface DbReads<S extends DocumentSchema> {
   /**
    * The matches after `cursor`, which is the `next` of a page with the same sort. `limit`: default 100, at
    * most 1,000. Writes between two pages do not repeat or hide an unchanged document. `skip` applies to the first
-   * page, the one without a cursor.
+   * page, the one without a cursor. A page also ends at 512 KiB, and sooner if a mutation's result would be too
+   * large, so only `next` tells whether more follow.
    */
   readonly page: {
     (
@@ -102,22 +123,41 @@ export interface DbReads<S extends DocumentSchema> {
   /** The distinct values at `path`, in ascending order. It has the limits of `aggregate`. */
   readonly distinct: <Path extends PathOf<S["Encoded"]>>(
     path: Path,
-    filter?: FilterOf<S["Encoded"]>
+    filter?: FilterOf<S["Encoded"]>,
+    options?: Window
   ) => Effect.Effect<ReadonlyArray<DistinctValue<S["Encoded"], Path>>, never, DbRead>
 }
 
 // Strict, because the result of a read may decide what a mutation writes.
 const settings = { strict: true, noun: "field", synonyms: { ...querySynonyms, offset: "skip" } }
+const ofTheHandler = "that belongs to the query or to its call"
+const strictly = {
+  strict: true,
+  synonyms: {
+    consistency: ofTheHandler,
+    maxLag: ofTheHandler,
+    timeout: ofTheHandler,
+    onUndecodable: "only find and page may skip a document"
+  }
+}
 type TableOf<Method extends "find" | "page"> = Options.FlatTable<
   Parameters<DbReads<DocumentSchema>[Method]>[0] & {}
 >
-const ofFind: TableOf<"find"> = { ...typedQuery, skip: true, limit: true }
+const window = { skip: true, limit: true } as const
+const ofFind: TableOf<"find"> = {
+  ...typedQuery,
+  ...window,
+  onUndecodable: decoding.onUndecodable as Options.Rule
+}
 const ofPage: TableOf<"page"> = { ...ofFind, cursor: true, total: Options.boolean }
 const checkFind = Options.checker<{}>("the query of find", ofFind, settings)
 const checkPage = Options.checker<{}>("the query of page", ofPage, settings)
 const checkAggregation = Options.checker<{}>("the query of aggregate", typedAggregation, settings)
 
-type PageRead = FindRead & { readonly total?: boolean }
+const checkDistinct = Options.checker<Window>("distinct of db", window, strictly)
+const checkNone = Options.checker<{}>("get or count of db", {}, strictly)
+
+type Checked = FindRead & { readonly total?: boolean; readonly onUndecodable?: OnUndecodable }
 
 const checkNatural = (field: string, value: number | undefined) => {
   if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return
@@ -125,83 +165,139 @@ const checkNatural = (field: string, value: number | undefined) => {
   throw new TypeError(`the ${field} of a read is a whole number from 0, and not ${shown}`)
 }
 
-const readOf = (collection: string, query: object, check?: typeof checkFind): FindRead => {
+const readOf = (collection: string, query: object, check?: typeof checkFind): Checked => {
   check?.(query)
-  const read: FindRead = { collection, filter: {}, ...pickDefined(query) }
+  const read: Checked = { collection, filter: {}, ...pickDefined(query) }
   checkNatural("skip", read.skip)
   checkNatural("limit", read.limit)
   return read
 }
 
-export const makeReads = (
-  definition: Any,
-  codec: DocumentCodec<DocumentSchema["Type"]>
-): DbReads<DocumentSchema> => {
-  const { collection } = definition
-  const decode = (stored: Stored) => {
-    const decoded = codec.decode(stored)
-    return isSuccessExit(decoded)
-      ? Effect.succeed(decoded.value.document)
-      : Effect.map(Effect.orDie(decoded), ({ document }) => document)
+type Codec = DocumentCodec<DocumentSchema["Type"]>
+
+/** For a document that must not be mistaken for a missing one. */
+export const decodeOrDie = (codec: Codec, stored: Found): Effect.Effect<DocumentSchema["Type"]> => {
+  const decoded = codec.decode(stored)
+  return isSuccessExit(decoded)
+    ? Effect.succeed(decoded.value.document)
+    : Effect.map(Effect.orDie(decoded), ({ document }) => document)
+}
+
+const decodeAll = Effect.fnUntraced(function* (
+  codec: Codec,
+  found: ReadonlyArray<Stored>,
+  { meter, skips }: DbRead["Service"],
+  given: OnUndecodable | undefined
+) {
+  const policy = given ?? (skips ? "skip" : "fail")
+  const documents: Array<DocumentSchema["Type"]> = []
+  const undecodable: Array<DocumentDecodeError> = []
+  for (const stored of found) {
+    const decoded = yield* Effect.result(codec.decode(stored))
+    if (decoded._tag === "Success") documents.push(decoded.success.document)
+    else if (policy === "fail") return yield* Effect.die(decoded.failure)
+    else {
+      undecodable.push(decoded.failure)
+      if (policy === "skip") meter?.noteSkipped(decoded.failure)
+      else yield* policy(decoded.failure)
+    }
   }
-  const get = (id: string) => {
+  return undecodable.length === 0 ? { documents } : { documents, undecodable }
+})
+
+/** The first of `found` that make a page: at least one. */
+const cut = (found: ReadonlyArray<Stored>, limit: number, meter: Meter | undefined) => {
+  if (meter === undefined) return found.slice(0, limit)
+  let [length, bytes] = [0, 0]
+  for (const stored of found) {
+    if (length === limit || (length > 0 && bytes + stored.bytes > meter.pageMaxBytes)) break
+    length += 1
+    bytes += stored.bytes
+  }
+  if (length > 1) meter.largestPageBytes = Math.max(meter.largestPageBytes, bytes)
+  return found.slice(0, length)
+}
+
+const readPage = Effect.fnUntraced(function* (definition: Any, codec: Codec, query: object = {}) {
+  const { collection } = definition
+  const { onUndecodable, total: withTotal, ...read } = readOf(collection, query, checkPage)
+  // Only the sort and the cursor. The read parses the filter.
+  const selection = Selection.parse({ ...read, filter: {} })
+  if (selection._tag !== "Selection")
+    return yield* "path" in selection && selection.path === "cursor"
+      ? new CursorInvalid()
+      : die(selection)
+  const limit = Math.max(1, Math.min(read.limit ?? pageDefault, pageMax))
+  const skip = read.cursor === undefined ? (read.skip ?? 0) : 0
+  const reader = yield* DbRead
+  // One more shows whether another page follows.
+  const found = yield* reader.find(definition, { ...read, skip, limit: limit + 1 })
+  const shown = cut(found, limit, reader.meter)
+  // Before the documents are decoded, because a schema may change them.
+  const next = found.length > shown.length && {
+    next: Work.finish(Selection.cursorAfter(selection, shown.at(-1)!))
+  }
+  const decoded = yield* decodeAll(codec, shown, reader, onUndecodable)
+  const total = withTotal === true && {
+    total: yield* reader.count(definition, { collection, filter: read.filter, count: true })
+  }
+  return { ...decoded, ...total, ...next }
+})
+
+export const makeReads = (definition: Any, codec: Codec): DbReads<DocumentSchema> => {
+  const { collection } = definition
+  const get = (id: string, options: unknown) => {
+    checkNone(options)
     if (typeof id === "string") return DbRead.use((read) => read.get(definition, id))
     throw new TypeError(`an id is a string, but a read of ${collection} got ${String(id)}`)
   }
-  const find = (query: FindRead) => DbRead.use((read) => read.find(definition, query))
   const group = (query: object, parsed: ReturnType<typeof Aggregation.parse>) =>
     parsed._tag === "Grouping"
-      ? DbRead.use((read) => read.group(definition, { ...query, collection }, parsed))
+      ? DbRead.use((read) =>
+          Effect.map(read.group(definition, { ...query, collection }, parsed), (groups) => {
+            if (!("limit" in query)) read.meter?.noteGroups(collection, groups)
+            return groups
+          })
+        )
       : die(parsed)
-  const count = (filter: unknown) =>
-    DbRead.use((read) => read.count(definition, { ...readOf(collection, { filter }), count: true }))
-
-  const page = Effect.fnUntraced(function* (query: object = {}) {
-    const { total: withTotal, ...read }: PageRead = readOf(collection, query, checkPage)
-    // Only the sort and the cursor. The read parses the filter.
-    const selection = Selection.parse({ ...read, filter: {} })
-    if (selection._tag !== "Selection")
-      return yield* "path" in selection && selection.path === "cursor"
-        ? new CursorInvalid()
-        : die(selection)
-    const limit = Math.max(1, Math.min(read.limit ?? pageDefault, pageMax))
-    const skip = read.cursor === undefined ? (read.skip ?? 0) : 0
-    // One more shows whether another page follows.
-    const found = yield* find({ ...read, skip, limit: limit + 1 })
-    const documents = yield* Effect.forEach(found.slice(0, limit), decode)
-    const total = withTotal === true && { total: yield* count(read.filter) }
-    return found.length <= limit
-      ? { documents, ...total }
-      : {
-          documents,
-          ...total,
-          next: Work.finish(Selection.cursorAfter(selection, found[limit - 1]!))
-        }
-  })
 
   return {
-    get: (id) =>
-      Effect.flatMap(get(id), (stored) =>
-        stored === undefined ? Effect.succeedNone : Effect.mapEager(decode(stored), Option.some)
+    get: (id, options?: unknown) =>
+      Effect.flatMap(get(id, options), (stored) =>
+        stored === undefined
+          ? Effect.succeedNone
+          : Effect.mapEager(decodeOrDie(codec, stored), Option.some)
       ),
-    getOrFail: (id) =>
-      Effect.flatMap(get(id), (stored) =>
-        stored === undefined ? new DocumentNotFound({ collection, id }) : decode(stored)
+    getOrFail: (id, options?: unknown) =>
+      Effect.flatMap(get(id, options), (stored) =>
+        stored === undefined ? new DocumentNotFound({ collection, id }) : decodeOrDie(codec, stored)
       ),
-    find: withoutOptions((query: object = {}) =>
-      Effect.flatMap(find(readOf(collection, query, checkFind)), (found) =>
-        Effect.forEach(found, decode)
+    find: withoutOptions((query: object = {}) => {
+      const { onUndecodable, ...read } = readOf(collection, query, checkFind)
+      return DbRead.use((reader) =>
+        reader.find(definition, read).pipe(
+          Effect.flatMap((found) => decodeAll(codec, found, reader, onUndecodable)),
+          Effect.map(({ documents }) => documents)
+        )
       )
-    ),
-    page: withoutOptions(page) as DbReads<DocumentSchema>["page"],
-    count,
+    }),
+    page: withoutOptions((query?: object) => readPage(definition, codec, query)) as never,
+    count: (filter: unknown, options?: unknown) => {
+      checkNone(options)
+      return DbRead.use((read) =>
+        read.count(definition, { ...readOf(collection, { filter }), count: true })
+      )
+    },
     aggregate: withoutOptions((aggregation: object) => {
       checkAggregation(aggregation)
       return group(aggregation, Aggregation.parse({ ...aggregation, collection })) as never
     }),
-    distinct: (path, filter) =>
-      Effect.map(group({ filter }, Aggregation.parseDistinct(path)), (groups) =>
+    distinct: (path, filter, options) => {
+      checkDistinct(options)
+      const query = { filter, ...pickDefined(options ?? {}) }
+      return Effect.map(group(query, Aggregation.parseDistinct(path)), (groups) =>
         groups.map(({ _id }) => _id)
       ) as never
+    }
   }
 }

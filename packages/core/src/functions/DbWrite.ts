@@ -1,6 +1,7 @@
 /** The writes of `db`, and the service through which they join the transaction of a mutation. */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
+import type * as Option from "effect/Option"
 import {
   type AddDocument,
   type DeleteDocuments,
@@ -18,6 +19,7 @@ import type { TransactionWrite } from "../database/collection/Transaction.ts"
 import type {
   Changes,
   Guard,
+  Returning,
   SelectOptions,
   UpdateAllOptions,
   Upsert
@@ -34,7 +36,7 @@ export class DbWrite extends Context.Service<
   (collection: Any, operation: DbOperation) => Effect.Effect<Partial<DbWritten>, DbError>
 >()("@distri/core/DbWrite, which only the handler of a Mutation has") {}
 
-/** An operation on the documents of one collection, without `returning`. @category models */
+/** An operation on the documents of one collection. Only one by filter may have `returning`. @category models */
 export type DbOperation =
   | TransactionWrite
   | typeof UpdateDocuments.Type
@@ -82,6 +84,12 @@ export interface DbWrites<S extends DocumentSchema> {
     changes: Changes<S["Encoded"]>,
     options?: Omit<UpdateAllOptions<S["Encoded"]>, "cursor">
   ) => Effect.Effect<DbWritten, DuplicateKey, DbWrite>
+  /** Like `updateOne`, but returns the document: as it was, unless `returning` is `"after"`. */
+  readonly findOneAndUpdate: (
+    filter: FilterOf<S["Encoded"]>,
+    changes: Changes<S["Encoded"]>,
+    options?: SelectOptions<S["Encoded"]> & Upsert & Returning
+  ) => Effect.Effect<Option.Option<S["Type"]>, DuplicateKey, DbWrite>
   readonly replace: (
     document: DocumentInput<S>,
     options?: Guard<S["Encoded"]> & Upsert
@@ -95,6 +103,11 @@ export interface DbWrites<S extends DocumentSchema> {
     filter: FilterOf<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]>
   ) => Effect.Effect<DbWritten, never, DbWrite>
+  /** Like `deleteOne`, but returns the document. */
+  readonly findOneAndDelete: (
+    filter: FilterOf<S["Encoded"]>,
+    options?: SelectOptions<S["Encoded"]>
+  ) => Effect.Effect<Option.Option<S["Type"]>, never, DbWrite>
   readonly deleteAll: (
     filter: FilterOf<S["Encoded"]>,
     options?: DeleteAllOptions & SelectOptions<S["Encoded"]>

@@ -18,6 +18,9 @@ export type { Steps } from "./internal/definition.ts"
 export const query = (host: FunctionHost, body: () => unknown) => {
   const state = host.current()
   return ownRun({ host, name: "an inspection" }, (own) =>
-    Effect.provideService(toHandler(body)(undefined), DbRead, own.reading(readerOf(host, state)))
+    Effect.provideService(toHandler(body)(undefined), DbRead, {
+      ...own.reading(readerOf(host, state, own.meter)),
+      skips: false
+    })
   )
 }

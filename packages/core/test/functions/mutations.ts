@@ -40,6 +40,9 @@ export class Run extends Mutation.make("Run", definition) {}
 export class RunToo extends Mutation.make("RunToo", definition) {}
 export class Look extends Query.make("Look", definition) {}
 
+/** Its guard runs the body too. */
+export class Guarded extends Query.make("Guarded", definition) {}
+
 export type Body = () => Generator<any, unknown, any>
 
 export const bodyOf = (step: Effect.Effect<unknown, unknown, unknown>): Body =>
@@ -59,7 +62,8 @@ const start = Effect.fnUntraced(function* (
   const handlers = Layer.mergeAll(
     Run.toLayer(handler),
     RunToo.toLayer(handler),
-    Look.toLayer(handler)
+    Look.toLayer(handler),
+    Guarded.toLayer((at) => Effect.asVoid(handler(at)), handler)
   )
   const ports = [7401, 7402, 7403].slice(0, size)
   const network = yield* makeNetwork
@@ -67,7 +71,7 @@ const start = Effect.fnUntraced(function* (
     Context.add(
       yield* Layer.build(handlers),
       NodeServices,
-      Services.add(Run, RunToo, Look) as never
+      Services.add(Run, RunToo, Look, Guarded) as never
     )
   )
   const nodes = yield* withHandlers(network.startAll(ports, options))
@@ -131,6 +135,10 @@ export const inBothLanguages: typeof test = (name, body, options) => {
 
 export const tagOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A, E, R>) =>
   effect.pipe(Effect.catch(({ _tag }) => Effect.succeed(_tag)))
+
+/** Runs `body` as a query. */
+export const look = ({ client, payloadOf }: Cloud, body: Body) =>
+  tagOf(client.call(Look, payloadOf(body)))
 
 export const many = <A, E, R>(count: number, effect: Effect.Effect<A, E, R>) =>
   Effect.replicateEffect(effect, count, { concurrency: "unbounded" })

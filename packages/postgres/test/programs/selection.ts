@@ -12,7 +12,7 @@ export const files = [
   ...inFolder("core/test/database", "NodeLimits ScanLimit"),
   ...inFolder(
     "core/test/functions",
-    "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users"
+    "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
   ...inFolder("core/test/functions", "Copies OwnRun"),
   "core/test/client/Persistence",

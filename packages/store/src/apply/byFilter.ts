@@ -35,7 +35,7 @@ export const remove = Work.fn(function* (
 /**
  * Updates the matches. Once the updated documents add up to `selectionMaxBytes`, an update with a `limit`
  * stops and returns the cursor `next`. An update without a `limit` is refused at that point, and so is one in
- * a batch, because a batch returns no cursor.
+ * a batch, because a batch returns no cursor. A large mutation has a higher limit.
  *
  * @category combinators
  */
@@ -59,7 +59,9 @@ export const update = Work.fn(function* (
   let matched = 0
   let modified = 0
   for (const stored of matches) {
-    if (draft.updatedBytes >= selectionMaxBytes) {
+    const excess = Draft.checkLarge(draft)
+    if (excess !== undefined) return excess
+    if (!draft.isLarge && draft.updatedBytes >= selectionMaxBytes) {
       if (op.limit === undefined || isInBatch) return tooManyBytes
       break
     }

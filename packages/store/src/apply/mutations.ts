@@ -8,8 +8,6 @@
  * result, and one with a lower `seq` is a late duplicate. A key that a user gives always has `seq` 0.
  */
 import type { Batch, CommitMutations, Mutation, Sender } from "../command/Command.ts"
-import * as Limits from "../command/Limits.ts"
-import type { Refused } from "../command/Refusal.ts"
 import type { Result } from "../command/Result.ts"
 import { conflict } from "../command/retries.ts"
 import type { State, StoredResult } from "../state/State.ts"
@@ -38,21 +36,7 @@ export const find = ({ keys }: State, key: string): StoredResult | undefined =>
   Tree.get(keys, nameOf(key))
 
 /** Applies a batch to a draft that has a savepoint. */
-type ApplyBatch = (
-  draft: Draft.Draft,
-  batch: typeof Batch.Type,
-  isLarge: boolean | undefined
-) => Work.Work<Result>
-
-/** Refuses a large mutation that has done too much, after it has changed `changes` documents. @category predicates */
-export const checkLarge = ({ updatedBytes }: Draft.Draft, changes: number): Refused | undefined => {
-  const { changesMax, updatedMaxBytes } = Limits.large
-  if (changes > changesMax)
-    return { _tag: "LimitReached", what: "documents that a mutation changes", max: changesMax }
-  return updatedBytes > updatedMaxBytes
-    ? { _tag: "LimitReached", what: "bytes that a mutation updates", max: updatedMaxBytes }
-    : undefined
-}
+type ApplyBatch = (draft: Draft.Draft, batch: typeof Batch.Type) => Work.Work<Result>
 
 /**
  * Applies `CommitMutations`. `matched` is the number of mutations that have committed. If none has, the result
@@ -76,9 +60,8 @@ export const commit = Work.fn(function* (
     for (; position < count; position += 1) {
       const { batch, fingerprint, key, large, outcome, seq } = mutations[position]!
       draft.updatedBytes = 0
-      const work = hasEnded(draft.state, mutations[position]!)
-        ? conflict
-        : applyBatch(draft, batch, large)
+      draft.isLarge = large === true
+      const work = hasEnded(draft.state, mutations[position]!) ? conflict : applyBatch(draft, batch)
       const result = Work.isReady(work) ? work : yield* Work.wait(work)
       if (result._tag !== "Written" && position === 0) return result
       if (result._tag !== "Written") break

@@ -162,7 +162,7 @@ it("[ST25] only a large mutation exceeds a batch, and language 3 has none", () =
   })
 })
 
-it("[ST25] the work of a large mutation is bounded", () => {
+it("[ST25] @long the work of a large mutation is bounded", () => {
   const grow = update("x", { set: { text: "x".repeat(500_000) } })
   const cases: ReadonlyArray<readonly [string, ...Array<object>]> = [
     ["large mutations in a command", asLarge("a", 1, []), asLarge("b", 1, [])],

@@ -11,6 +11,7 @@ import type { Pacer } from "../caller/internal/pacer.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
 import type { ChangeListener } from "./internal/replica.ts"
 import type { Observe } from "./internal/slowQueries.ts"
+import type { Warn } from "./internal/warnings.ts"
 import type { Reservation, TransactionHost } from "../protocol/internal/transaction/protocol.ts"
 
 export interface Commit {
@@ -22,6 +23,8 @@ export interface Commit {
   /** Whether a dry run of the writes made the database larger. If not, a full database accepts it. */
   readonly grows: boolean
   readonly timeoutMs: number
+  /** Gets the size of the command. */
+  readonly onEncoded?: ((bytes: number) => void) | undefined
 }
 
 export interface FunctionHost {
@@ -47,6 +50,7 @@ export interface FunctionHost {
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly observe: Observe
+  readonly warn: Warn
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
   /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
   readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>

@@ -9,14 +9,30 @@ import {
   guard,
   ofAdd,
   ofMutation,
+  ofOperations,
   type Tables
 } from "../../database/collection/internal/writeOptions.ts"
-import { type DbOperation, DbWrite, type DbWrites } from "../DbWrite.ts"
+import type { Found } from "../../database/protocol/Documents.ts"
+import { decodeOrDie } from "../DbRead.ts"
+import {
+  type DbError,
+  type DbOperation,
+  DbWrite,
+  type DbWrites,
+  type DbWritten
+} from "../DbWrite.ts"
+
+/** A write with `returning` has `found`. */
+export type Returned = Partial<DbWritten> & { readonly found?: ReadonlyArray<Found> }
 
 const guardWrites = guard(
   "a mutation's ",
   {
-    ...(ofMutation satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>),
+    ...({
+      ...ofMutation,
+      findOneAndUpdate: ofOperations.updateOne,
+      findOneAndDelete: ofMutation.deleteOne
+    } satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>),
     ...ofAdd,
     addAll: {}
   },
@@ -42,6 +58,10 @@ export const makeWrites = (
     (target: unknown, options?: object) =>
       write(operations[method](target as never, options))
   const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
+  const first = (writing: Effect.Effect<Returned, DbError, DbWrite>) =>
+    Effect.flatMap(writing, ({ found }) =>
+      found?.[0] === undefined ? Effect.succeedNone : Effect.asSome(decodeOrDie(codec, found[0]))
+    ) as never
 
   return guardWrites<DbWrites<DocumentSchema>>({
     add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
@@ -57,6 +77,15 @@ export const makeWrites = (
     update: (...args) => Effect.asVoid(updateById(...args)),
     updateOne: update("updateOne") as never,
     updateAll: update("updateAll") as never,
+    findOneAndUpdate: (filter, changes, options) =>
+      first(
+        update("updateOne")(filter, changes, {
+          ...options,
+          returning: options?.returning ?? "before"
+        })
+      ),
+    findOneAndDelete: (filter, options) =>
+      first(other("deleteOne")(filter, { ...options, returning: "before" })),
     replace: (...args) => Effect.asVoid(replace(...args)),
     delete: (...args) => Effect.asVoid(deleteById(...args)) as never,
     deleteOne: other("deleteOne") as never,

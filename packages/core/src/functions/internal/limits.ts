@@ -1,6 +1,10 @@
-/** The limits of a handler that depend on the amount of data, each with its cure. */
-import { batchMax, large, readsMax } from "@distri/store/command/Limits"
+/**
+ * The limits of a handler that depend on the amount of data, each with its cure. No small test meets them, so a node
+ * warns when a handler has used half of one (FN27).
+ */
+import * as Store from "@distri/store/command/Limits"
 import { InvalidCommand } from "@distri/store/command/Refusal"
+import { resultMaxBytes } from "../LiveService.ts"
 
 export interface Limit {
   readonly max: number
@@ -9,40 +13,102 @@ export interface Limit {
   readonly cure: string
 }
 
+const limit = (max: number, what: string, cure: string): Limit => ({ max, what, cure })
+
 const inParts = "do a part, and publish an event whose consumer does the next part"
+const withOneFind = "read many documents with one find and $in"
 
-export const writes: Limit = {
-  max: large.writesMax,
-  what: "writes",
-  cure: `change many documents with one updateAll or deleteAll, or ${inParts}`
-}
-export const reads: Limit = {
-  max: large.readsMax,
-  what: "reads",
-  cure: "read many documents with one find"
-}
-export const searches: Limit = {
-  max: readsMax,
-  what: "reads and writes by filter",
-  cure: "join their filters with $in"
-}
-export const changes: Limit = {
-  max: large.changesMax,
-  what: "changed documents",
-  cure: inParts
-}
-export const updatedBytes: Limit = {
-  max: large.updatedMaxBytes,
-  what: "bytes of updated documents",
-  cure: inParts
-}
+export const readsOfQuery = limit(20_000, "reads", withOneFind)
+export const depth = limit(32, "levels of queries in queries", "use a loop or a plain function")
+export const found = limit(Store.matchesMax, "documents in a find", "give it a limit, or use page")
+export const skipped = limit(
+  Store.sortMax,
+  "documents, with those of skip",
+  "continue with the cursor of page instead"
+)
+export const list = limit(
+  Store.longListMax,
+  "values in an $in or $nin",
+  "split the list, or store a field that selects these documents"
+)
+export const groups = limit(
+  Store.pageMaxBytes,
+  "bytes of groups or distinct values",
+  "give the read a limit and a skip"
+)
 
-export const errorOf = ({ cure, max, what }: Limit): Error =>
-  new Error(`a mutation may have at most ${max} ${what}; ${cure}`)
+export const liveBytes = limit(
+  resultMaxBytes,
+  "bytes in a live result",
+  "return one page, or fewer fields"
+)
+export const liveMs = limit(1000, "ms for a live run", "give its reads an index or a limit")
+export const consumerMs = limit(60_000, "ms for an event", "offer a job for long work")
+
+export const writes = limit(
+  Store.large.writesMax,
+  "writes",
+  `change many documents with one updateAll or deleteAll, or ${inParts}`
+)
+export const reads = limit(Store.large.readsMax, "reads", withOneFind)
+export const searches = limit(
+  Store.readsMax,
+  "reads and writes by filter",
+  "join their filters with $in"
+)
+export const matches = limit(
+  Store.matchesMax,
+  "matches in an updateAll or deleteAll",
+  `give it a limit and a filter that leaves out what is done, and publish an event whose consumer does the next part`
+)
+export const grouped = limit(
+  Store.matchesMax,
+  "documents behind an aggregate or distinct",
+  "keep the total in a document, or compute it in a query"
+)
+export const changes = limit(Store.large.changesMax, "changed documents", inParts)
+export const updatedBytes = limit(
+  Store.large.updatedMaxBytes,
+  "bytes of updated documents",
+  inParts
+)
+export const commitBytes = limit(
+  Store.commandMaxBytes,
+  "bytes of writes, events and filters",
+  `${inParts}. If it updates documents of an earlier schema, which it then stores whole, run migrate first`
+)
+export const documentBytes = limit(
+  Store.documentMaxBytes,
+  "bytes in a document or an event",
+  "keep a list that grows in a collection of its own, and put only ids into an event"
+)
+export const indexEntries = limit(
+  Store.indexEntriesMax,
+  "entries of one document in an index",
+  "keep a list that grows in a collection of its own, and search long texts without $suffixes"
+)
+/** Every node keeps each outcome for as long as its key. */
+export const outcome = limit(
+  64 * 1024,
+  "characters of JSON in its result or error",
+  "return ids or one page, and read the rest with a query"
+)
+
+export const errorOf = (name: string, { cure, max, what }: Limit, cause?: Error): Error =>
+  new Error(`${name} may have at most ${max} ${what}; ${cure}`, cause && { cause })
+
+/** The errors of the store advise what a client can do. */
+export const withCure = (name: string, error: Error & { readonly _tag: string }): Error => {
+  if (error._tag === "TooLarge") return errorOf(name, commitBytes, error)
+  if (error._tag === "DocumentTooLarge") return errorOf(name, documentBytes, error)
+  if (error._tag !== "LimitReached" || !("max" in error)) return error
+  const met = [changes, updatedBytes].find(({ max }) => max === error.max)
+  return met === undefined ? error : errorOf(name, met, error)
+}
 
 /** Not the error of `upgradeNeeded`, at which a call goes to another node: a pinned language is no passing fault. */
 export const needsLanguage4 = (outdated: ReadonlyArray<string>) =>
   new InvalidCommand({
     path: "",
-    issue: `a mutation with more than ${batchMax - 1} writes or ${readsMax} reads needs language 4 on every node, but ${outdated.join(", ")}. Until then each document of addAll is a write, and so is each match of a deleteAll other than the largest. Upgrade these nodes, or remove their option. Nothing was written`
+    issue: `a mutation with more than ${Store.batchMax - 1} writes, ${Store.readsMax} reads or 4 MiB of updated documents needs language 4 on every node, but ${outdated.join(", ")}. Until then each document of addAll is a write, and so is each match of a deleteAll other than the largest. Upgrade these nodes, or remove their option. Nothing was written`
   })

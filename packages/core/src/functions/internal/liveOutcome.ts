@@ -9,9 +9,15 @@ import * as Parts from "../../rpc/codec/Parts.ts"
 import { BodyTooLarge, ServiceFailed } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { type Outcome, refusal, resultMaxBytes } from "../LiveService.ts"
+import * as Limits from "./limits.ts"
+import type { Meter } from "./meter.ts"
 
 /** Logs a defect, or an error that the query does not declare, and reports it as `ServiceFailed`. */
-export type OutcomeOf = (service: Service.Any, exit: Exit.Exit<unknown, unknown>) => Outcome
+export type OutcomeOf = (
+  service: Service.Any,
+  exit: Exit.Exit<unknown, unknown>,
+  meter?: Meter
+) => Outcome
 
 export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
   const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -21,11 +27,14 @@ export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
     fork(Effect.logError(`${service} failed (${reference})`, cause))
     return refusal(new ServiceFailed({ service, node, reference }))
   }
-  const outcomeOf: OutcomeOf = (service, exit) => {
+  const outcomeOf: OutcomeOf = (service, exit, meter) => {
     const text = encode(service, exit)
     if (Result.isFailure(text)) return failed(service, text.failure)
     const json = text.success
-    const bytes = json.length * 3 > resultMaxBytes ? utf8Bytes(json) : 0
+    const bytes = json.length * 6 > resultMaxBytes ? utf8Bytes(json) : 0
+    // A page does not grow beyond its limit.
+    if (bytes > resultMaxBytes || bytes - (meter?.largestPageBytes ?? 0) > resultMaxBytes / 4)
+      meter?.note(Limits.liveBytes, bytes)
     return bytes > resultMaxBytes
       ? refusal(new BodyTooLarge({ bytes, maxBytes: resultMaxBytes }))
       : { kind: Exit.isSuccess(exit) ? "success" : "failure", json, ended: false }

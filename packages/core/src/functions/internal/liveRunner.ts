@@ -11,6 +11,7 @@ import type * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import { FairQueue } from "../pure/FairQueue.ts"
 import type { Run } from "../pure/Subscribers.ts"
+import type { Meter } from "./meter.ts"
 import { ownRun } from "./ownRun.ts"
 import { type Reader, readerOf } from "./reader.ts"
 import { ReadSet } from "./readSet.ts"
@@ -30,6 +31,7 @@ export interface Ended {
   readonly run: Run<Job>
   readonly exit: Exit.Exit<unknown, unknown>
   readonly reads: ReadSet
+  readonly meter: Meter | undefined
   readonly ms: number
 }
 
@@ -85,11 +87,12 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
   const start = (run: Run<Job>, state: State, startMs: number): Ended | undefined => {
     const { job, members } = run.view
     const reads = new ReadSet()
-    const endWith = (exit: Ended["exit"]) => ({ run, exit, reads, ms: nowMs() - startMs })
+    let meter: Meter | undefined
+    const endWith = (exit: Ended["exit"]) => ({ run, exit, reads, meter, ms: nowMs() - startMs })
     if (members.size === 0) return endWith(Exit.void)
     let reader!: Reader
     const running = ownRun({ host, name: job.service._tag }, (own) => {
-      reader = readerOf(host, state, reads)
+      reader = readerOf(host, state, (meter = own.meter), reads)
       return Effect.provideService(job.effect, DbRead, own.reading(reader))
     })
     const fiber = Effect.runForkWith(job.context)(running)

@@ -11,6 +11,7 @@ import { Overloaded } from "../../rpc/RpcError.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import { type Outcome, refusal } from "../LiveService.ts"
 import type { View } from "../pure/Subscribers.ts"
+import * as Limits from "./limits.ts"
 import { LiveLimits } from "./liveLimits.ts"
 import type { OutcomeOf } from "./liveOutcome.ts"
 import { type Ended, type Job, tooSlow } from "./liveRunner.ts"
@@ -46,12 +47,13 @@ export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instrumen
     stale,
     toRetry: toRetry as ReadonlySet<View<Job>>,
     /** Returns the outcome of the run. */
-    store: ({ exit, ms, reads, run }: Ended): Outcome => {
+    store: ({ exit, meter, ms, reads, run }: Ended): Outcome => {
       const { version, view } = run
       const { isGuard, service } = view.job
       if (view.members.size === 0) return noMemory
       record(service._tag, ms)
-      const outcome = isGuard && Exit.isSuccess(exit) ? allowed : outcomeOf(service, exit)
+      const outcome = isGuard && Exit.isSuccess(exit) ? allowed : outcomeOf(service, exit, meter)
+      if (exit !== tooSlow) meter?.note(Limits.liveMs, ms)
       if (view.latest !== run) return outcome
       const bytes = outcome.json.length + readBytes * reads.size
       const fits = totalBytes + bytes - (sizes.get(view) ?? 0) <= viewsMaxBytes

@@ -22,6 +22,7 @@ import { redirect, type Request } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as SlotKey from "../../rpc/SlotKey.ts"
 import * as Sha256 from "../../sha256.ts"
+import * as Limits from "./limits.ts"
 import * as ScratchOutcomes from "./scratchOutcomes.ts"
 
 /** The result or the typed error as JSON. A defect may quote anything, so only the node's log has its cause. */
@@ -34,6 +35,7 @@ export interface Outcome {
 export interface Ending {
   readonly outcome: Outcome
   readonly exit: Exit.Exit<unknown, unknown>
+  readonly isTooLarge?: boolean
 }
 
 /** Names a call. Another service or payload has another `fingerprint`. */
@@ -44,8 +46,6 @@ export interface CallId {
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
 }
 
-/** Every node keeps each outcome for as long as its key. */
-const jsonMaxLength = 64 * 1024
 /** Of the 128 bytes of a key, the rest is for its number in the chain of `scratchOutcomes.ts`. */
 const keyMaxBytes = 120
 
@@ -131,9 +131,9 @@ export const encode = (service: Service.Any, exit: Exit.Exit<unknown, unknown>):
   const defect = (issue: string, cause?: unknown) =>
     ofDefect(Exit.die(new Error(`${service._tag} ${issue}`, { cause })))
   const within = (kind: Outcome["kind"], json: string, own: Ending["exit"]): Ending =>
-    json.length <= jsonMaxLength
+    json.length <= Limits.outcome.max
       ? { outcome: { kind, json }, exit: own }
-      : defect(`has an outcome of more than ${jsonMaxLength} characters as JSON; return ids`)
+      : { ...ofDefect(Exit.die(Limits.errorOf(service._tag, Limits.outcome))), isTooLarge: true }
   if (Exit.isSuccess(exit)) {
     const slip = slipOf(service, exit.value)
     if (slip) return ofDefect(Exit.die(Verdict.errorOf(`the handler of ${service._tag}`, slip)))

@@ -20,11 +20,13 @@ import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
+import { Meter } from "./meter.ts"
 
 /** The handler `name`, on the node of `host`. */
 export interface Owner {
   readonly host: FunctionHost
   readonly name: string
+  readonly pageMaxBytes?: number | undefined
 }
 
 /** Makes a run of the handler, whose `db` must go through `run`. */
@@ -71,6 +73,7 @@ export class Run {
   fiber: Fiber.Fiber<unknown, unknown> | undefined
   /** The uses at which side fibers wait for a trial. If there is one, the run does not count. */
   held: Set<string> | undefined
+  readonly meter: Meter
 
   readonly #owner: Owner
   #onHeld: (() => void) | undefined
@@ -81,10 +84,13 @@ export class Run {
 
   constructor(owner: Owner) {
     this.#owner = owner
+    this.meter = new Meter(owner.host, owner.name, owner.pageMaxBytes)
   }
 
   reading(read: DbRead["Service"]): DbRead["Service"] {
     return {
+      meter: this.meter,
+      skips: read.skips === true,
       get: (definition, id) =>
         this.#refusal(definition, "get") ??
         Effect.mapEager(read.get(definition, id), (stored) => stored && copyOf(stored)),
@@ -116,7 +122,7 @@ export class Run {
 
   start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
     const running = Effect.withFiber((fiber) => {
-      this.fiber = fiber
+      this.fiber = this.meter.fiber = fiber
       return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
     })
     return Effect.forkChild(running, startImmediately)

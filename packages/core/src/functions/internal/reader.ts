@@ -11,12 +11,16 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import type { DbRead } from "../DbRead.ts"
 import { die, type Mistake } from "./die.ts"
+import * as Limits from "./limits.ts"
+import type { Meter } from "./meter.ts"
 import type { ReadSet } from "./readSet.ts"
 
-/** The reads of one run. A join that gets each document by its id stays below it. */
-const readsMax = 20_000
-
-const select = <A>(read: Read, use: (selection: Selection.Selection) => Effect.Effect<A>) => {
+const select = <A>(
+  meter: Meter,
+  read: Read,
+  use: (selection: Selection.Selection) => Effect.Effect<A>
+) => {
+  meter.noteLists(read)
   const selection = Selection.parse(read)
   return selection._tag === "Selection" ? use(selection) : die(selection)
 }
@@ -27,22 +31,30 @@ export type Reader = DbRead["Service"] & {
 }
 
 /** A collection that does not exist is empty, so a query works before the first write creates it. */
-export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): Reader => {
-  const { groupAt, observe } = host
+export const readerOf = (
+  host: FunctionHost,
+  state: State,
+  meter: Meter,
+  readSet?: ReadSet
+): Reader => {
+  const { groupAt } = host
   let reads = 0
   let redirected: Effect.Effect<never> | undefined
   const orElsewhere = ({ message }: Error) => (redirected = redirect(message))
   const open = (name: string) => {
-    if (++reads > readsMax) throw new Error(`a query may make at most ${readsMax} reads`)
+    const excess = meter.check(Limits.readsOfQuery, ++reads)
+    if (excess !== undefined) throw excess
     return Tree.get(state.collections, name)
   }
-  const run = <A>(begin: () => Work.Work<A>) => host.run(begin).pipe(Effect.catch(orElsewhere))
+  const run = <A>(begin: () => Work.Work<A>) =>
+    meter.track(host.run(begin).pipe(Effect.catch(orElsewhere)))
   const untilNextExpiry = (collection: Collection | undefined) => {
     if (readSet === undefined || collection?.options.expires === undefined) return Effect.void
     const add = () => readSet.addNextExpiry(collection, state.time)
     return collection.base === undefined ? Effect.sync(add) : run(add)
   }
   return {
+    skips: true,
     redirected: () => redirected,
     get: ({ collection: name }, id) => {
       const collection = open(name)
@@ -56,42 +68,57 @@ export const readerOf = (host: FunctionHost, state: State, readSet?: ReadSet): R
         : run(() => Base.get(collection, id)).pipe(Effect.map(take))
     },
     find: ({ collection: name }, read) =>
-      select(read, (selection) => {
+      select(meter, read, (selection) => {
         const collection = open(name)
-        const { skip = 0 } = read
-        const search = run<ReadonlyArray<Stored> | Mistake>(() =>
-          collection === undefined
-            ? []
-            : observe("find", state, read, () =>
-                skip === 0
-                  ? Selection.select(selection, collection, state.time)
-                  : Selection.selectPast(selection, collection, state.time, skip)
-              )
+        const search = run(() =>
+          collection ? findIn(host, state, collection, read, selection) : []
         )
         return Effect.flatMap(search, (found) => {
           // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
           readSet?.addRange(name, selection, "_tag" in found ? [] : found)
-          const result = "_tag" in found ? die(found) : Effect.succeed(found)
-          return skip > 0 ? Effect.andThen(untilNextExpiry(collection), result) : result
+          const result = resultOf(meter, read, found)
+          return read.skip ? Effect.andThen(untilNextExpiry(collection), result) : result
         })
       }),
     count: ({ collection: name }, read) =>
-      select(read, (selection) => {
+      select(meter, read, (selection) => {
         const collection = open(name)
         readSet?.addRange(name, selection, [])
         if (collection === undefined) return Effect.succeed(0)
-        const count = run(() => observe("count", state, read, () => countIn(state, read)))
+        const count = run(() => host.observe("count", state, read, () => countIn(state, read)))
         return Effect.andThen(untilNextExpiry(collection), count)
       }),
     group: ({ collection: name }, query, grouping) =>
-      select({ collection: name, filter: query.filter ?? {} }, (selection) => {
+      select(meter, { collection: name, filter: query.filter ?? {} }, (selection) => {
         const collection = open(name)
         readSet?.addRange(name, selection, [])
         if (collection === undefined) return Effect.succeed([])
         const groups = Effect.catchTag(groupAt(state, query, grouping), "Unavailable", orElsewhere)
-        return Effect.andThen(untilNextExpiry(collection), Effect.orDie(groups))
+        return Effect.andThen(untilNextExpiry(collection), meter.track(Effect.orDie(groups)))
       })
   }
+}
+
+const findIn = (
+  { observe }: FunctionHost,
+  state: State,
+  collection: Collection,
+  read: Read & { readonly skip?: number },
+  selection: Selection.Selection
+): Work.Work<ReadonlyArray<Stored> | Mistake> =>
+  observe("find", state, read, () =>
+    read.skip
+      ? Selection.selectPast(selection, collection, state.time, read.skip)
+      : Selection.select(selection, collection, state.time)
+  )
+
+const resultOf = (meter: Meter, read: Read, found: ReadonlyArray<Stored> | Mistake) => {
+  if ("_tag" in found)
+    return found._tag === "TooManyMatches"
+      ? Effect.die(Limits.errorOf(meter.name, Limits.found))
+      : die(found)
+  meter.noteMatches(read, Limits.found, found.length)
+  return Effect.succeed(found)
 }
 
 const countIn = Work.fn(countMatches)

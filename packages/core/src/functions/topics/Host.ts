@@ -11,7 +11,8 @@ export const make = Effect.fnUntraced(function* (node: string) {
   const { documents, host } = yield* Database
   const random = yield* SecureRandom.SecureRandom
   const clock = yield* Clock.Clock
-  const runSync = Effect.runSyncWith(yield* Effect.context<never>())
+  const context = yield* Effect.context<Database>()
+  const runSync = Effect.runSyncWith(context)
   let prefix: string | undefined
   let count = 0
   /** The ids of one process sort in the order in which it has made them (EV2). */
@@ -20,6 +21,8 @@ export const make = Effect.fnUntraced(function* (node: string) {
   return {
     ...host!,
     node,
+    /** Has the handlers that the node was given. */
+    context,
     documents,
     random,
     newId,

@@ -45,6 +45,9 @@ const stopTimeout = "3 seconds"
 const releaseTimeoutMs = 1000
 /** A single event that is refused this often in a row has failed. Fewer times, another write may be the cause. */
 const refusalsMax = 3
+/** So many faults of the cloud in a row take at least 5 s, and are logged; then again after about five minutes. */
+const lastingFaults = 20
+const faultsPerWarning = 1200
 
 export const start = Effect.fnUntraced(function* (
   runner: Round.Runner,
@@ -145,6 +148,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
   const { host, id } = local
   let turn = local.newTurn()
   let refusals = 0
+  let faults = 0
   yield* Effect.addFinalizer(() => turn.release)
   while (!local.isStopping) {
     // Fails while the replica is damaged.
@@ -156,6 +160,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
     host.hurry()
     const outcome = yield* Round.run(local, state, consumer, events)
     refusals = outcome._tag === "Refused" && events.length === 1 ? refusals + 1 : 0
+    faults = outcome._tag === "Interrupted" ? faults + 1 : 0
     switch (outcome._tag) {
       case "Advanced":
         local.roundSize = Math.min(2 * local.roundSize, mutationsMax)
@@ -176,6 +181,10 @@ const work = Effect.fnUntraced(function* (local: Local) {
           Cause.fail(outcome.error)
         )
       case "Interrupted":
+        if (faults % faultsPerWarning === lastingFaults)
+          yield* Effect.logWarning(
+            `the consumer ${id} cannot commit the event ${events[0]!.id}, and retries it while later events wait: ${outcome.reason}`
+          )
         yield* Effect.andThen(Effect.sleep(pollMs), host.latest)
         break
       case "Failed":

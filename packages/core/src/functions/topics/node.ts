@@ -1,4 +1,5 @@
 /** Gives a node its `Topics`. Until the cloud has an event or a consumer, that starts no fiber. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
@@ -9,15 +10,17 @@ import { Halt } from "../../Halt.ts"
 import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
+import { queriesFor, type Services } from "../internal/serve.ts"
 import * as Consumer from "./consumer.ts"
 import * as Host from "./Host.ts"
 import { addEvent, consumers, Events } from "./storage.ts"
 import { type Definition, Topics } from "./Topics.ts"
 import * as Upkeep from "./upkeep.ts"
 
-export const layer = (node: string) => Layer.effect(Topics, make(node))
+/** `offered`: the services of the node. */
+export const layer = (node: string, offered: Services) => Layer.effect(Topics, make(node, offered))
 
-const make = Effect.fnUntraced(function* (node: string) {
+const make = Effect.fnUntraced(function* (node: string, offered: Services) {
   const host = yield* Host.make(node)
   const { guard } = yield* Halt
   const fork = yield* FiberSet.makeRuntime<ReplicatedLog>()
@@ -32,7 +35,12 @@ const make = Effect.fnUntraced(function* (node: string) {
   let waiters: Waiters | undefined
   const consume = Effect.fnUntraced(function* (definition: Definition) {
     const wake = yield* (waiters ??= makeWaiters(host))(definition)
-    const context = Tracing.withoutSpan(yield* Effect.context<never>())
+    const own = Tracing.withoutSpan(yield* Effect.context<never>())
+    const name = `the consumer ${definition.topic}/${definition.name}`
+    const context = Context.merge(
+      own,
+      yield* queriesFor(name, offered, Context.merge(host.context, own))
+    )
     yield* Consumer.start({ ...definition, host, context }, wake, guard)
   })
 

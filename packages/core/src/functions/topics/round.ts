@@ -20,6 +20,8 @@ import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Verdict from "../../Verdict.ts"
 import { Attempt, isFault } from "../internal/attempt.ts"
 import { isLarge, toCommit, writesTime } from "../internal/journal.ts"
+import * as Limits from "../internal/limits.ts"
+import type { Meter } from "../internal/meter.ts"
 import { ownRun } from "../internal/ownRun.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
@@ -38,9 +40,9 @@ export type Outcome =
   /** What `attempt` has read has changed. */
   | { readonly _tag: "Conflicted"; readonly attempt: Attempt }
   /** Nothing has committed. Fewer events, or a later version, may. */
-  | { readonly _tag: "Refused"; readonly error: WriteError }
+  | { readonly _tag: "Refused"; readonly error: Error }
   /** The cloud has a fault, and the outcome may be unknown. */
-  | { readonly _tag: "Interrupted" }
+  | { readonly _tag: "Interrupted"; readonly reason: string }
   /** All before `event` have committed. `handled` counts the consumer's events up to there. */
   | {
       readonly _tag: "Failed"
@@ -67,8 +69,11 @@ export const run = Effect.fnUntraced(function* (
   const done: Array<Handled> = []
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
+    const startMs = host.elapsedMs()
     const { attempt, exit } = yield* handle(runner, draft, event)
-    if (attempt.isUnavailable) return { _tag: "Interrupted" }
+    if (Exit.isSuccess(exit)) attempt.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
+    if (attempt.isUnavailable)
+      return { _tag: "Interrupted", reason: "the engine cannot load its documents" }
     const handled = consumer.handled + done.length
     if (Exit.isFailure(exit) || !attempt.canCommit) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
@@ -77,7 +82,7 @@ export const run = Effect.fnUntraced(function* (
         ? { _tag: "Failed", event, handled, cause: exit.cause }
         : yield* Effect.match(attempt.prepare(host.documents), {
             onSuccess: () => advanced,
-            onFailure: afterError
+            onFailure: (error) => afterError(error, attempt.meter)
           })
     }
     done.push({ attempt, mutation: toMutation(host, consumer, handled, event, attempt) })
@@ -105,8 +110,8 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
   let attempt: Attempt
-  return ownRun({ host, name: `${topic}/${name}` }, (own) => {
-    attempt = new Attempt(host, host.random, draft)
+  return ownRun({ host, name: `the consumer ${topic}/${name}` }, (own) => {
+    attempt = new Attempt(host, host.random, draft, own.meter)
     return attempt.provide(handling, context, own)
   }).pipe(
     Effect.flatMap((result) => {
@@ -149,20 +154,26 @@ const toMutation = (
 
 const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) => {
   const mutations = done.map(({ mutation }) => mutation)
+  const { meter } = done.at(-1)!.attempt
   const conflicted = (at: number): Outcome => ({ _tag: "Conflicted", attempt: done[at]!.attempt })
   const committing = host.commit({
     operation: language < 3 ? mutations[0]!.batch : { _tag: "CommitMutations", mutations },
     sender: { _tag: "System" },
     id: host.newId(),
     grows: done.some(({ attempt }) => attempt.grows),
-    timeoutMs: commitTimeoutMs
+    timeoutMs: commitTimeoutMs,
+    // All but the last event have less than `roundMaxBytes`.
+    onEncoded: (bytes) =>
+      meter.note(Limits.commitBytes, bytes - (done.length > 1 ? roundMaxBytes : 0))
   })
   return Effect.match(committing, {
     onSuccess: ({ matched }) =>
       language < 3 || matched === done.length ? advanced : conflicted(matched),
-    onFailure: (error) => (isConflict(error) ? conflicted(0) : afterError(error))
+    onFailure: (error) => (isConflict(error) ? conflicted(0) : afterError(error, meter))
   })
 }
 
-const afterError = (error: WriteError): Outcome =>
-  isFault(error) ? { _tag: "Interrupted" } : { _tag: "Refused", error }
+const afterError = (error: WriteError, { name }: Meter): Outcome =>
+  isFault(error)
+    ? { _tag: "Interrupted", reason: error.message }
+    : { _tag: "Refused", error: Limits.withCure(name, error) }

@@ -121,7 +121,7 @@ const findInSecondArgument = Options.issueFinder(
   {},
   {
     sibling: {
-      table: { ...typedAggregation, cursor: true, total: true },
+      table: { ...typedAggregation, ...decoding, cursor: true, total: true },
       position: "the query, the first argument"
     }
   }

@@ -48,9 +48,10 @@ export const make = Effect.fnUntraced(function* (replica: Replica, propose: Prop
     })
   }
 
-  const commit: FunctionHost["commit"] = ({ grows, id, operation, sender, timeoutMs }) =>
+  const commit: FunctionHost["commit"] = ({ grows, id, onEncoded, operation, sender, timeoutMs }) =>
     Effect.suspend(() => {
       const data = CommandCodec.encode({ language: Language.of(operation), sender, operation })
+      onEncoded?.(data.length)
       // An entry that does not decode would stop every replica.
       return Effect.flatMap(
         pacer.start(() => decode(data)),

@@ -1,10 +1,14 @@
 /** Builds the `FunctionHost` from the parts of a node's database. */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import type { Reads } from "./reads.ts"
 import type { ChangeListener, Replica } from "./replica.ts"
 import { shareBarrier } from "./sharedBarrier.ts"
+import { makeWarn } from "./warnings.ts"
 import type { Writes } from "./writes.ts"
 
 interface Parts {
@@ -21,6 +25,12 @@ export const makeHost = Effect.fnUntraced(function* (
   reserve: FunctionHost["reserve"]
 ) {
   const { documents, hurry } = yield* ReplicatedLog
+  const context = yield* Effect.context<never>()
+  // An engine waits and retries, which the clock of a query does not allow.
+  const withClock =
+    documents === undefined
+      ? identity
+      : Effect.provideService(Clock.Clock, Context.get(context, Clock.Clock))
   return {
     isExternal: documents !== undefined,
     current: replica.current,
@@ -31,10 +41,11 @@ export const makeHost = Effect.fnUntraced(function* (
     stateNow: reads.stateNow,
     latest: yield* shareBarrier(reads.stateFor),
     pace: reads.pacer.run,
-    run: reads.run,
+    run: (begin) => withClock(reads.run(begin)),
     recall: documents?.recall,
     observe: reads.observe,
-    groupAt,
+    warn: makeWarn(context),
+    groupAt: (...args) => withClock(groupAt(...args)),
     commit: writes.commit,
     enableLanguage: writes.enableLanguage,
     reserve,

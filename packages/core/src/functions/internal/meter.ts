@@ -1,0 +1,98 @@
+/** Measures one run of a handler against `limits.ts`, and warns at half of a limit (FN27). */
+import * as Effect from "effect/Effect"
+import type { Read } from "@distri/store/command/Command"
+import { isObject } from "@distri/store/value/Compare"
+import type { Fields } from "@distri/store/value/Value"
+import type { DocumentDecodeError } from "../../database/collection/CollectionError.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import * as Limits from "./limits.ts"
+
+/** A third of a live result is left for what a query adds to a page. */
+const pageDefaultBytes = 512 * 1024
+
+export class Meter {
+  /** Of the handler. */
+  readonly name: string
+  /** A page ends before the document that would exceed this, unless that is its first. */
+  readonly pageMaxBytes: number
+  /** Of the pages that could have been shorter. */
+  largestPageBytes = 0
+  /** The fiber of the handler itself. */
+  fiber: object | undefined
+
+  readonly #host: Pick<FunctionHost, "warn">
+  #pending = 0
+  #steps = 0
+
+  constructor(host: Pick<FunctionHost, "warn">, name: string, pageMaxBytes = pageDefaultBytes) {
+    this.pageMaxBytes = pageMaxBytes
+    this.#host = host
+    this.name = name
+  }
+
+  /** Warns if `used` is over half of the limit. `where`: the collection, if the limit is that of one read or write. */
+  note(limit: Limits.Limit, used: number, where?: string): void {
+    if (2 * used <= limit.max) return
+    const { cure, max, what } = limit
+    const subject = where === undefined ? this.name : `${this.name}, on "${where}",`
+    this.#host.warn(
+      what,
+      subject,
+      () => `${subject} has ${Math.round(used)} ${what}, and fails beyond ${max}; ${cure}`
+    )
+  }
+
+  /** Like `note`, but returns an error beyond the limit. */
+  check(limit: Limits.Limit, used: number): Error | undefined {
+    this.#steps += 1
+    return used > limit.max ? Limits.errorOf(this.name, limit) : void this.note(limit, used)
+  }
+
+  /** `limit` is that of its matches, which a read with a lower limit of its own never meets. */
+  noteMatches(read: Read, limit: Limits.Limit, matches: number): void {
+    if ((read.limit ?? Infinity) > limit.max) this.note(limit, matches, read.collection)
+  }
+
+  noteLists(read: Read): void {
+    this.note(Limits.list, longestList(read.filter), read.collection)
+  }
+
+  noteGroups(collection: string, groups: ReadonlyArray<Fields>): void {
+    if (groups.length > 1000) this.note(Limits.groups, JSON.stringify(groups).length, collection)
+  }
+
+  noteSkipped({ collection, id, message }: DocumentDecodeError): void {
+    this.#host.warn(
+      `skipped in ${collection}`,
+      id,
+      () => `${this.name} skips a document: ${message}`
+    )
+  }
+
+  /** Takes a read that may pause. */
+  track<A>(read: Effect.Effect<A>): Effect.Effect<A> {
+    return Effect.suspend(() => {
+      this.#pending += 1
+      this.#steps += 1
+      return Effect.onExit(read, () => Effect.sync(() => (this.#pending -= 1)))
+    })
+  }
+
+  /** Stays equal only while the run waits for something else than a read. */
+  get progress(): number {
+    return this.#pending > 0 ? NaN : this.#steps
+  }
+}
+
+const longestList = (filter: unknown): number => {
+  let longest = 0
+  if (Array.isArray(filter))
+    for (const each of filter) longest = Math.max(longest, longestList(each))
+  else if (isObject(filter))
+    for (const name in filter) {
+      const value = filter[name]
+      const isList = (name === "$in" || name === "$nin") && Array.isArray(value)
+      longest = Math.max(longest, isList ? value.length : longestList(value))
+    }
+  return longest
+}
