@@ -283,7 +283,31 @@ export const storageBugs = {
   ])
 }
 
-export const bugs = { ...raftBugs, ...shellBugs, ...nodeBugs, ...storageBugs }
+/** Each leaves out a copy between a program and Distri. */
+export const sharingBugs = {
+  readNotCopied: bug("FN20", [
+    "core/src/functions/internal/ownRun.ts",
+    "copy(stored.document)",
+    "{ ...stored.document }"
+  ]),
+  writeNotCopied: bug("FN20", [
+    "core/src/functions/internal/ownRun.ts",
+    "copy(operation)",
+    "operation"
+  ]),
+  payloadNotCopied: bug("FN20", [
+    "core/src/functions/internal/fresh.ts",
+    `if (typeof value !== "object" || value === null) return`,
+    "return"
+  ]),
+  liveResultNotCopied: bug("FN20", [
+    "core/src/client/internal/live.ts",
+    "copy(shared)",
+    "shared && { ...shared }"
+  ])
+}
+
+export const bugs = { ...raftBugs, ...shellBugs, ...nodeBugs, ...storageBugs, ...sharingBugs }
 
 export type BugName = keyof typeof bugs
 

@@ -13,6 +13,7 @@ export {
   upgradeFailed
 } from "../database/collection/internal/documentCodec.ts"
 export type { Steps } from "./internal/definition.ts"
+export { type Intermediary, Witness } from "./internal/witness.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
 export const query = (host: FunctionHost, body: () => unknown) => {

@@ -31,6 +31,7 @@ import {
   type Unless,
   type WithoutSlip
 } from "./internal/definition.ts"
+import { witnessed } from "./internal/witness.ts"
 import { type EventInfo, Topics } from "./topics/Topics.ts"
 
 export type { EventInfo }
@@ -91,8 +92,9 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       `Topic.make takes a name and the schema of an event: Topic.make("${topic}", Schema.Struct({ id: Schema.String }))`
     )
   checkMake(options)
-  const publish = (event: unknown) =>
+  const publish = witnessed("db", `${topic}.publish`, (event: unknown) =>
     DbWrite.use((write) => Topics.use((topics) => topics.publish(write, topic, schema, event)))
+  )
   const consume = (
     name: string,
     body: (event: unknown, info: EventInfo) => unknown,
@@ -103,7 +105,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       throw new TypeError(`write ${topic}.consume("${name}", function* (event) { ... })`)
     checkConsume(options)
     const handler = (event: unknown, info: EventInfo) =>
-      toHandler((each) => body(each, info))(event)
+      toHandler((each) => body(each, info), `the consumer ${name}`)(event)
     // `Layer.fresh`, so that each node of one program runs it.
     return Layer.fresh(
       Layer.effectDiscard(Topics.use((topics) => topics.consume({ topic, name, schema, handler })))

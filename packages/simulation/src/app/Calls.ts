@@ -13,6 +13,7 @@ import type { SuccessfulCall } from "./CheckOptions.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import type { Call } from "./Script.ts"
+import type { Sharing } from "./Sharing.ts"
 
 /** A call whose references are resolved. */
 export interface Request {
@@ -44,9 +45,11 @@ export class Calls {
   private readonly client: FullClient
   private readonly onEnd: OnEnd
   private readonly memory: Memory
+  private readonly sharing: Sharing | undefined
   private readonly successes: Array<Request & { readonly result: unknown }> = []
 
-  constructor(client: FullClient, memory: Memory, onEnd: OnEnd) {
+  constructor(client: FullClient, memory: Memory, onEnd: OnEnd, sharing?: Sharing) {
+    this.sharing = sharing
     this.client = client
     this.onEnd = onEnd
     this.memory = memory
@@ -92,8 +95,16 @@ export class Calls {
   /** Follows a query until the scope closes. Returns a function that gives its latest answer. */
   follow(request: Request) {
     const { payload, service } = request
-    const subscribe = this.client.subscribe(service as never, payload as never, () => {})
-    return Effect.map(asUser(request, subscribe), ({ current }) => (): Answer => {
+    const subscribe = Effect.suspend(() => {
+      const subscriber = {}
+      return this.client.subscribe(service as never, payload as never, (result) => {
+        const value = Result.isSuccess(result) ? result.success.value : undefined
+        this.sharing?.noteOwn(`a live result of ${service._tag}`, value, "subscriber", subscriber)
+      })
+    })
+    // The first only shows what two subscribers share.
+    const both = Effect.andThen(subscribe, subscribe)
+    return Effect.map(asUser(request, both), ({ current }) => (): Answer => {
       const latest = current()
       if (latest === undefined) return undefined
       return answerOf(
@@ -120,7 +131,14 @@ export class Calls {
         : this.client
             .stream(service as never, payload as never, options)
             .pipe(Stream.take(5), Stream.interruptWhen(Effect.sleep(500)), Stream.runCollect)
-    return Effect.exit(asUser(request, sending as Effect.Effect<unknown, unknown>))
+    return Effect.map(Effect.exit(asUser(request, sending as Effect.Effect<unknown>)), (exit) => {
+      this.sharing?.note(`the payload or user of a call of ${service._tag}`, [
+        payload,
+        request.user
+      ])
+      this.sharing?.noteExit(`a call of ${service._tag}`, exit)
+      return exit
+    })
   }
 }
 

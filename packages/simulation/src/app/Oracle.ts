@@ -10,10 +10,12 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
+import type { Machine } from "../program/Machine.ts"
 import type { World } from "../program/World.ts"
 import type { Answer, Calls, Request } from "./Calls.ts"
 import type { CheckOptions } from "./CheckOptions.ts"
 import type { Memory } from "./Memory.ts"
+import type { Sharing } from "./Sharing.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
 import { finishWorkflows } from "./workflows.ts"
 
@@ -23,6 +25,7 @@ export interface Parts {
   readonly client: FullClient
   readonly memory: Memory
   readonly calls: Calls
+  readonly sharing: Sharing
 }
 
 export type Checking = Effect.Effect<void, Violation, SecureRandom>
@@ -52,6 +55,7 @@ export class Oracle {
 
   /** What has changed since the last time. Fails if such a document does not fit its schema. */
   readonly changes = Effect.fnUntraced({ self: this }, function* (this: Oracle, step: number) {
+    yield* this.checkSharing
     const changes = this.parts.memory.observe(this.database.host!.current(), step)
     for (const { collection, stored } of changes) {
       const codec = this.codecs.get(collection)
@@ -63,6 +67,13 @@ export class Oracle {
     }
     return changes
   })
+
+  get checkSharing(): Effect.Effect<void, Violation> {
+    const { sharing, world } = this.parts
+    return Effect.suspend(() =>
+      sharing.check(new Map(world.nodes.map((node) => [node.name, stateOf(node)])))
+    )
+  }
 
   follow(request: Request) {
     return Effect.map(this.parts.calls.follow(request), (latest) => {
@@ -135,6 +146,8 @@ export class Oracle {
     )
   }
 }
+
+const stateOf = ({ cloud }: Machine) => Context.getUnsafe(cloud.context!, Database).host!.current()
 
 /** Why the result of an invariant is no yes (SE18). A text describes a violation, as in `Sim.invariant`. */
 const judgeResult = (value: unknown): string | undefined => {

@@ -62,7 +62,8 @@ export class Player {
     const { kind, repeat } = Service.optionsOf(request.service)
     if (call.live) yield* this.oracle.follow(request)
     // A query cannot write.
-    if (kind === "query") return void (yield* calls.make(request))
+    if (kind === "query")
+      return yield* Effect.andThen(calls.make(request), this.oracle.checkSharing)
     const complaint = `${name} has repeat: "${repeat}", so clients retry it freely, but it has`
     if (repeat === "read" || repeat === "pure")
       yield* this.withoutChanges(calls.make(request), "ReadWrites", name, complaint)

@@ -17,6 +17,7 @@ import { drawSteps } from "./drawSteps.ts"
 import { Memory, setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
+import { Sharing } from "./Sharing.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
@@ -72,6 +73,7 @@ class Run {
   private readonly restless: ReadonlySet<string>
   /** Set for a run that only watches, for so long, what changes after its last step. */
   private readonly idleMs: number | undefined
+  private readonly sharing = new Sharing()
   private world!: World
   private calls: Calls | undefined
   private coverage = Coverage.empty
@@ -112,7 +114,8 @@ class Run {
 
   private get simulation(): AnyOptions {
     const { fetch } = this.options
-    const observers = Layer.merge(
+    const observers = Layer.mergeAll(
+      this.sharing.layer,
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)
     )
@@ -153,13 +156,13 @@ class Run {
   private readonly playAll = Effect.fnUntraced(
     { self: this },
     function* (this: Run) {
-      const { options, plan, world } = this
+      const { options, plan, sharing, world } = this
       const services = world.nodes[0]!.cloud.services
       this.problem = findProblem(services, plan, options)
       if (services === undefined || this.problem !== undefined) return
       const [client, memory] = [yield* Client, new Memory()]
-      const calls = (this.calls = new Calls(client, memory, this.onEnd))
-      const player = new Player({ world, options, client, memory, calls }, this.restless)
+      const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
+      const player = new Player({ world, options, client, memory, calls, sharing }, this.restless)
       const { oracle } = player
       if (options.setup !== undefined)
         yield* options.setup.pipe(

@@ -1,0 +1,144 @@
+/**
+ * Changes in place what calls get and give, and finds the objects that Distri shares with a program (SIM45).
+ *
+ * Any such value may be, or hold, a constant of the program, which must not change for good. So:
+ *
+ * - What a handler or caller has held is changed after the step, while the replicas are compared with their
+ *   fingerprints, and is then restored. No other code runs in between.
+ * - `db` and `publish` get copies of their arguments, which are changed for good as soon as they return. A commit
+ *   that comes later must not have a trace of that.
+ * - Two runs, reads or subscribers must not get one object. Only the outermost counts, since a schema may put
+ *   its default value into both.
+ */
+import { DbWrite } from "@distri/core/functions/DbWrite"
+import { type Intermediary, Witness } from "@distri/core/functions/Inspection"
+import type { State, Stored } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Canonical from "@distri/store/value/Canonical"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import { copy, hasTrace, isChangeable, scramble, whileScrambled } from "./inPlace.ts"
+import { show, Violation } from "./Violation.ts"
+
+const blame = "A program may change its values in place, so please report this as a bug of Distri"
+
+export class Sharing {
+  /** Since the last check, each with its description. */
+  private held: Array<readonly [what: string, value: unknown]> = []
+  private readonly owners = new WeakMap<object, object>()
+  private readonly searched = new WeakSet<Stored>()
+  private violation: Violation | undefined
+
+  /** For the nodes. */
+  get layer(): Layer.Layer<never> {
+    return Layer.succeed(Witness, { handler: this.runHandler, db: this.callDb })
+  }
+
+  /** Notes a value that the program has held. `what`: "the result of Post". */
+  note(what: string, value: unknown): void {
+    if (typeof value === "object" && value !== null) this.held.push([what, value])
+  }
+
+  noteExit(name: string, exit: Exit.Exit<unknown, unknown>): void {
+    if (Exit.isSuccess(exit)) this.note(`the result of ${name}`, exit.value)
+    else this.note(`the error of ${name}`, Option.getOrUndefined(Cause.findErrorOption(exit.cause)))
+  }
+
+  /** Like `note`, for a value that only `owner` may get. `other`: what else may have got it. */
+  noteOwn(what: string, value: unknown, other: string, owner: object = {}): void {
+    this.note(what, value)
+    if (!isChangeable(value)) return
+    if ((this.owners.get(value) ?? owner) !== owner)
+      this.report(what, `is the same object as that of another ${other}`)
+    this.owners.set(value, owner)
+  }
+
+  /** Fails if anything that was noted is shared. `replicas`: by the names of their nodes. */
+  check(replicas: ReadonlyMap<string, State>): Effect.Effect<void, Violation> {
+    const documents = [...replicas].flatMap(([node, state]) => documentsOf(node, state))
+    const findChanged = (value: unknown) =>
+      whileScrambled(value, () => documents.find(({ stored }) => !isIntact(stored)))
+    const { held } = this
+    this.held = []
+    if (held.length > 0 && findChanged(held) !== undefined) {
+      const isDamaged = findChanged(undefined) !== undefined
+      const [what, value] = isDamaged
+        ? ["a value that the program has changed"]
+        : held.find(([, each]) => findChanged(each))!
+      const { place } = findChanged(value)!
+      this.report(what, `shares an object with ${place}: a change in place changes the replica`)
+    }
+    for (const { place, stored } of documents) {
+      if (this.searched.has(stored)) continue
+      this.searched.add(stored)
+      if (!hasTrace(JSON.stringify(stored.document))) continue
+      const how = `was changed after the call, and ${place} has the change: ${show(stored.document)}`
+      this.report("an argument of db or publish", how)
+    }
+    return this.violation ?? Effect.void
+  }
+
+  private report(subject: string, how: string): void {
+    const detail = `${subject} ${how}. ${blame}`
+    this.violation ??= new Violation({ rule: "Shared", subject, detail })
+  }
+
+  private readonly runHandler: Intermediary = (name, handler, [payload]) =>
+    Effect.withFiber(({ context }) => {
+      const users = [...context.mapUnsafe].filter(([key]) => key.startsWith("User/"))
+      // A query gets the values of its guard, and of the handler that runs it.
+      const isOwn = Option.isSome(Context.getOption(context, DbWrite))
+      const note = (what: string, value: unknown) =>
+        isOwn ? this.noteOwn(what, value, "run") : this.note(what, value)
+      note(`the payload of ${name}`, payload)
+      for (const [, user] of users) note(`the user of ${name}`, user)
+      return Effect.onExit(handler(payload), (exit) => Effect.sync(() => this.noteExit(name, exit)))
+    })
+
+  private readonly callDb: Intermediary = (name, method, args) => {
+    this.note(`an argument of ${name}`, args)
+    // The effect may run twice, so each run gets copies of these. `addAll` also takes an iterator.
+    const kept = copy(args.map((arg) => (isIterator(arg) ? Array.from(arg) : arg)))
+    return Effect.suspend(() => {
+      const copies: Array<object> = []
+      return Effect.onExit(method(...copy(kept, copies)), (exit) =>
+        Effect.sync(() => {
+          copies.forEach(scramble)
+          this.noteExit(name, exit)
+          if (Exit.isFailure(exit)) return
+          for (const document of documentsIn(exit.value))
+            this.noteOwn(`a document of ${name}`, document, "read")
+        })
+      )
+    })
+  }
+}
+
+const isIterator = (value: unknown): value is Iterable<unknown> =>
+  Symbol.iterator in Object(value) && typeof Object(value).next === "function"
+
+/** In the result of `get`, `getOrFail`, `find` or `page`. */
+const documentsIn = (result: unknown): ReadonlyArray<unknown> => {
+  const found = Option.isOption(result) ? Option.getOrUndefined(result) : result
+  const isPage = !("_id" in Object(found)) && Array.isArray(Object(found).documents)
+  return [isPage ? Object(found).documents : found].flat().filter((each) => "_id" in Object(each))
+}
+
+const documentsOf = (node: string, { collections }: State) =>
+  Array.from(Tree.entries(collections)).flatMap(([collection, { documents }]) =>
+    Array.from(Tree.entries(documents), ([id, stored]) => ({
+      stored,
+      get place() {
+        return `the document ${show(id)} of ${collection} on ${node}`
+      }
+    }))
+  )
+
+const isIntact = ({ document, fingerprint }: Stored) => {
+  const measured = Canonical.measure(document)
+  return measured._tag !== "Issue" && measured.fingerprint === fingerprint
+}
