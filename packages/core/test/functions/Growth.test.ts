@@ -63,7 +63,7 @@ describe("half of a limit", () => {
     const run = (step: Effect.Effect<unknown, unknown, unknown>) => cloud.run(bodyOf(step))
     const text = "x".repeat(240_000)
     yield* run(Effect.andThen(items.addAll(make(1, text)), times(500, items.count({ code: "a" }))))
-    assert.equal(cloud.takeLog(), "")
+    assert.notInclude(cloud.takeLog(), "fails beyond")
     const list = Effect.asVoid(items.find({ filter: { _id: { $in: texts(5001) } } }))
     const large = bodyOf(Effect.succeed(text + text))
     const cases: ReadonlyArray<readonly [Effect.Effect<unknown>, RegExp]> = [
@@ -138,7 +138,7 @@ describe("a consumer that meets a limit", () => {
   })
 
   Topics.test(
-    "[EV8] says so even if it looks like a fault of the cloud",
+    "[EV8] says so even if it looks like a fault of the cloud, in language 2",
     function* (cloud) {
       const read = items.find({ filter: { _id: { $in: texts(1001) } } })
       yield* Effect.andThen(

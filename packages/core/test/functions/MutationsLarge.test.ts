@@ -1,9 +1,10 @@
 /** Mutations that exceed a plain batch, and the language that they need. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Backup from "../../src/database/node/Backup.ts"
-import { TakeBackup } from "../../src/index.ts"
-import { type Body, bodyOf, type Cloud, items, once, test } from "./mutations.ts"
+import { Collection, db, TakeBackup } from "../../src/index.ts"
+import { type Body, bodyOf, type Cloud, Items, items, once, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
 
 const languageOf = ({ client }: Pick<Cloud, "client">) =>
@@ -56,6 +57,18 @@ test("[FN24] [FN2] a large mutation runs again if a match comes in between", fun
     return yield* Effect.tap(Effect.gen(clear), between)
   })
   assert.deepEqual([deleted, yield* cloud.stored.count()], [241, 150])
+})
+
+test("[FN24] an updateAll upgrades more matches than a batch has writes", function* (cloud) {
+  const document = Schema.Struct({ _id: Schema.String, count: Schema.Int, most: Schema.Int })
+  const Capped = Collection.make("items", {
+    document: document.check(Schema.makeFilter(({ count, most }) => count <= most)),
+    upgrades: [Collection.upgrade(Items.document, (old) => ({ ...old, most: 3 }))]
+  })
+  yield* cloud.stored.addAll(shelf("a", 120))
+  const raised = yield* cloud.run(bodyOf(db(Capped).updateAll({}, { inc: { count: 1 } })))
+  assert.deepEqual(raised, { matched: 120, modified: 120 })
+  assert.equal(yield* cloud.client.documents.count("items", { count: 1, most: 3 }), 120)
 })
 
 for (const language of [2, 3])
