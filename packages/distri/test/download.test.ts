@@ -9,9 +9,9 @@ const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/inter
 
 // If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
 it.each([
-  { page: "hooks", kilobytesMax: 143, hasDatabase: false },
-  { page: "promises", kilobytesMax: 150, hasDatabase: false },
-  { page: "effect", kilobytesMax: 206, hasDatabase: true }
+  { page: "hooks", kilobytesMax: 145, hasDatabase: false },
+  { page: "promises", kilobytesMax: 152, hasDatabase: false },
+  { page: "effect", kilobytesMax: 208, hasDatabase: true }
 ])(
   "a page with $page downloads at most $kilobytesMax kB, and no code of a node",
   async ({ hasDatabase, kilobytesMax, page }) => {

@@ -17,6 +17,7 @@ import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
 import { suspendIfUnreadable, type UnreadableRuns } from "./engine.ts"
 import type { Entities } from "./entities.ts"
+import * as ExactValues from "./exactValues.ts"
 
 interface Options {
   readonly entities: Entities
@@ -71,13 +72,13 @@ export const guard = (
         : sharding.sendOutgoing(message, discard),
     makeClient: (entity) =>
       Effect.map(
-        sharding.makeClient(entity),
+        sharding.makeClient(ExactValues.entity(entity)),
         (clientOf) => (id) =>
           new Proxy(clientOf(id), {
             get: (client, tag) => {
               const method: unknown = Reflect.get(client, tag)
               return typeof method === "function"
-                ? guardCall(entity as never, id, String(tag), method as never)
+                ? guardCall(ExactValues.entity(entity) as never, id, String(tag), method as never)
                 : method
             }
           })

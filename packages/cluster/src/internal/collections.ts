@@ -10,6 +10,7 @@ import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { Documents } from "@distri/core/database/protocol/Documents"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -230,7 +231,7 @@ export const toJson = (
   value: unknown,
   bytesMax = 500 * 1024
 ): Effect.Effect<string, MessageTooLarge> => {
-  const text = JSON.stringify(value)
+  const text = JsonMarks.stringify(value)
   // Even when escaped again, a character takes less than four bytes.
   if (text.length * 4 <= bytesMax) return Effect.succeed(text)
   // The database measures a document as JSON, in which the text is escaped once more.

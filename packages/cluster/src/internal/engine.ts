@@ -14,6 +14,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { type WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../ClusterError.ts"
 import { retryTransient } from "./collections.ts"
+import * as ExactValues from "./exactValues.ts"
 import type { MessageReads } from "./messageReads.ts"
 import { entityOfRun, outcomeOf, primaryKeyOfRun, racePrefix, shorten } from "./envelopes.ts"
 import type { Runs } from "./runs.ts"
@@ -104,14 +105,34 @@ const holdFinalizers = (unreadable: UnreadableRuns) =>
 const findRun = (reads: MessageReads, workflow: Workflow.Any, executionId: string) =>
   Effect.orDie(retryTransient(reads.byPrimaryKey(primaryKeyOfRun(workflow._tag, executionId))))
 
+const replyOfRun = Effect.fnUntraced(function* (
+  reads: MessageReads,
+  workflow: Workflow.Any,
+  executionId: string
+) {
+  const request = Option.getOrUndefined(yield* findRun(reads, workflow, executionId))
+  return request && Option.getOrUndefined(yield* Effect.orDie(reads.lastReplyOf(request)))
+})
+
+/** Effect's own would decode the result without its marks. */
+const poll = Effect.fnUntraced(function* (
+  reads: MessageReads,
+  workflow: Workflow.Any,
+  executionId: string
+) {
+  const reply = yield* replyOfRun(reads, workflow, executionId)
+  if (reply?._tag !== "WithExit") return Option.none()
+  const exit = yield* Schema.decodeUnknownEffect(ExactValues.exitOfRun(workflow))(reply.exit)
+  return Option.some(yield* exit)
+}, Effect.orDie)
+
 const explainInterruption = Effect.fnUntraced(function* <E>(
   reads: MessageReads,
   workflow: Workflow.Any,
   executionId: string,
   cause: Cause.Cause<E>
 ) {
-  const request = Option.getOrUndefined(yield* findRun(reads, workflow, executionId))
-  const reply = request && Option.getOrUndefined(yield* Effect.orDie(reads.lastReplyOf(request)))
+  const reply = yield* replyOfRun(reads, workflow, executionId)
   if (outcomeOf(reply).state !== "cancelled") return yield* Effect.failCause(cause)
   const cancellation = new RunCancelled({ workflow: workflow._tag, executionId })
   return yield* Effect.failCause(Cause.annotate(cause, Cancellation.context(cancellation)))
@@ -127,22 +148,27 @@ interface Options {
   readonly awaited: Awaited
 }
 
+/** Effect's caller sends the request of a suspended run again after each delay. */
+const pollingOf = (
+  { reads, runs }: Pick<Options, "reads" | "runs">,
+  workflow: Workflow.Any,
+  executionId: string,
+  schedule = defaultPolling
+) =>
+  Schedule.modifyDelay(
+    schedule,
+    Effect.fnUntraced(function* ({ duration }) {
+      const ended = runs.awaitEnd(entityOfRun(workflow._tag, executionId))
+      yield* Effect.timeoutOption(Effect.delay(ended, "10 millis"), duration)
+      if (Option.isSome(yield* findRun(reads, workflow, executionId))) return 0
+      return yield* Effect.die(
+        new WorkDeleted({ what: `the run ${executionId} of ${workflow._tag}` })
+      )
+    })
+  )
+
 export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Options): Engine => {
   const names = makeStepNames(reads)
-
-  /** Effect's caller sends the request of a suspended run again after each delay. */
-  const pollingOf = (workflow: Workflow.Any, executionId: string, schedule = defaultPolling) =>
-    Schedule.modifyDelay(
-      schedule,
-      Effect.fnUntraced(function* ({ duration }) {
-        const ended = runs.awaitEnd(entityOfRun(workflow._tag, executionId))
-        yield* Effect.timeoutOption(Effect.delay(ended, "10 millis"), duration)
-        if (Option.isSome(yield* findRun(reads, workflow, executionId))) return 0
-        return yield* Effect.die(
-          new WorkDeleted({ what: `the run ${executionId} of ${workflow._tag}` })
-        )
-      })
-    )
 
   return {
     ...engine,
@@ -154,7 +180,12 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
       ),
     execute: (workflow, options) => {
       const { executionId, suspendedRetrySchedule: given } = options
-      const suspendedRetrySchedule = pollingOf(workflow, executionId, given as never)
+      const suspendedRetrySchedule = pollingOf(
+        { reads, runs },
+        workflow,
+        executionId,
+        given as never
+      )
       return Effect.catchCause(
         engine.execute(workflow, { ...options, suspendedRetrySchedule }),
         (cause) =>
@@ -170,7 +201,7 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
         orWait(
           unreadable,
           `the step ${activity.name}`,
-          engine.activityExecute(activity, attempt),
+          engine.activityExecute(ExactValues.activity(activity), attempt),
           new Workflow.Suspended({})
         )
       ),
@@ -179,7 +210,7 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
       const read = orWait(
         unreadable,
         `the deferred ${name}`,
-        engine.deferredResult(deferred),
+        engine.deferredResult(ExactValues.deferred(deferred)),
         Option.none()
       )
       if (!name.startsWith(racePrefix))
@@ -193,6 +224,9 @@ export const guard = (engine: Engine, { awaited, reads, runs, unreadable }: Opti
         )
       )
     },
+    deferredDone: (deferred, options) =>
+      engine.deferredDone(ExactValues.deferred(deferred), options),
+    poll: (workflow, executionId) => poll(reads, workflow, executionId) as never,
     scheduleClock: (workflow, options) =>
       Effect.flatMap(CurrentTransaction, (transaction) => {
         if (transaction.isOpen) transaction.hasSlept = true

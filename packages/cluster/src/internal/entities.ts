@@ -15,6 +15,7 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Request } from "./collections.ts"
 import { cronPrefix, envelopeOf, hashOfEntity, isOfWorkflow, workflowPrefix } from "./envelopes.ts"
+import * as ExactValues from "./exactValues.ts"
 import type { Ownership } from "./runnerStorage.ts"
 
 type AnyEntity = Entity.Entity<string, Rpc.AnyWithProps>
@@ -84,7 +85,8 @@ export const make = (ownership: Ownership) => {
   const register =
     (sharding: Sharding["Service"], guardCron: Guard): Sharding["Service"]["registerEntity"] =>
     (anyEntity, build, options) => {
-      const entity = anyEntity as unknown as AnyEntity
+      const exact = ExactValues.entity(anyEntity)
+      const entity = exact as unknown as AnyEntity
       const isRun = isOfWorkflow(entity.type)
       const guards = isRun
         ? [trackSignals(signalled, notify)]
@@ -98,7 +100,7 @@ export const make = (ownership: Ownership) => {
         ? { maxIdleTime: "1 second" as const }
         : {}
       return Effect.gen(function* () {
-        yield* sharding.registerEntity(anyEntity, guarded as unknown as typeof build, {
+        yield* sharding.registerEntity(exact, guarded as unknown as typeof build, {
           ...options,
           ...idle
         })

@@ -1,5 +1,6 @@
 /** Reads what Effect's workflows and cron put into stored requests and replies. These names are Effect's. */
 import type { RunState } from "@distri/core/cloud/workflows/Work"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
@@ -21,7 +22,7 @@ export const hashOfEntity = (address: { readonly entityType: string; readonly en
   hashOf(address.entityType, address.entityId)
 
 export const envelopeOf = (request: Request): Envelope.PartialRequestEncoded =>
-  JSON.parse(request.envelope)
+  JsonMarks.parse(request.envelope) as Envelope.PartialRequestEncoded
 
 /** When a request or reply was made, by the clock of its node. */
 export const timeOf = (id: string): number => Snowflake.timestamp(Snowflake.Snowflake(id))
@@ -103,7 +104,7 @@ const describe = (reasons: Reasons): string =>
     reasons
       .flatMap((reason) => {
         if (reason._tag === "Interrupt") return []
-        const value = reason._tag === "Fail" ? reason.error : reason.defect
+        const value = JsonMarks.withoutMarks(reason._tag === "Fail" ? reason.error : reason.defect)
         const { _tag, message, name = _tag } = (value ?? {}) as Record<string, unknown>
         if (typeof name === "string" && typeof message === "string") return `${name}: ${message}`
         return typeof value === "string" && value !== "" ? value : String(JSON.stringify(value))

@@ -5,6 +5,7 @@
  * another has taken over.
  */
 import { Database } from "@distri/core/database/node/Database"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type { Operators } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -50,7 +51,7 @@ export const dueIn = (delay: Duration.Input) => ({
   currentDate: { at: Math.ceil(Duration.toMillis(delay)) }
 })
 
-export const itemOf = ({ item }: Job) => JSON.parse(item) as { element: unknown; id: string }
+export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
 
 /** Once a job has ended, `at` is its end time, by which it is deleted. */
 const giveUp = Effect.fnUntraced(function* (job: Job, { name }: TakeOptions, cause: string) {

@@ -8,6 +8,7 @@
 import { Database } from "@distri/core/database/node/Database"
 import type { ReadError } from "@distri/core/database/protocol/DatabaseError"
 import type { Found } from "@distri/core/database/protocol/Documents"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as MessageStorage from "effect/cluster/MessageStorage"
@@ -31,7 +32,7 @@ export const replyOf = ({
   document
 }: {
   readonly document: { readonly reply: string }
-}): Reply.Encoded => JSON.parse(document.reply)
+}): Reply.Encoded => JsonMarks.parse(document.reply) as Reply.Encoded
 
 const idsPerReadMax = 1000
 

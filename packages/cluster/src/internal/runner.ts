@@ -12,7 +12,6 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as Clients from "./clients.ts"
 import * as Collections from "./collections.ts"
@@ -20,6 +19,7 @@ import * as Cron from "./cron.ts"
 import * as Deletion from "./deletion.ts"
 import * as Engine from "./engine.ts"
 import * as Entities from "./entities.ts"
+import * as ExactValues from "./exactValues.ts"
 import * as MessageReads from "./messageReads.ts"
 import * as Messages from "./messageStorage.ts"
 import * as Operator from "./operator/handlers.ts"
@@ -116,15 +116,12 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
         WorkflowEngine.useSync((engine) => Engine.guard(engine, parts))
       )
     ),
-    Layer.provideMerge([ClusterWorkflowEngine.layer, PersistedQueue.layer]),
+    Layer.provideMerge([ClusterWorkflowEngine.layer, ExactValues.layerQueues(queues.store)]),
     Layer.provideMerge(Layer.effect(Sharding.Sharding, Sharding.Sharding.useSync(guardSharding))),
     Layer.provide(RunnerServer.layer),
     Layer.provideMerge(Sharding.layer),
     Layer.provideMerge(StoredReplies.layer(parts.reads, messages.awaitEnd)),
-    Layer.provideMerge([
-      Layer.succeed(MessageStorage, storage),
-      Layer.succeed(PersistedQueue.PersistedQueueStore, queues.store)
-    ]),
+    Layer.provideMerge(Layer.succeed(MessageStorage, storage)),
     Layer.provide([
       Layer.succeed(RunnerStorage, { ...runnerStorage, getRunners }),
       // The lease is the health check: no other runner could take a shard before the lease has expired.

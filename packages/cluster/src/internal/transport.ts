@@ -13,6 +13,7 @@
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
 import { Database } from "@distri/core/database/node/Database"
 import { CallFailed } from "@distri/core/log/RaftTransport"
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { RpcClientProtocol } from "effect/cluster/Runners"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -92,7 +93,8 @@ const makeServer = RpcServer.Protocol.make(
       // behind the sender's, catch up first, so that the runner finds the request.
       if ((yield* version) < Number(senderVersion))
         yield* Effect.ignore(Effect.timeout(barrier, "1 second"))
-      for (const message of messages) yield* deliver(id, JSON.parse(message))
+      for (const message of messages)
+        yield* deliver(id, JsonMarks.parse(message) as RpcMessage.FromClientEncoded)
       return []
     }, Effect.setContext(context))
     const handleReceive = Effect.fnUntraced(function* (body: ReadonlyArray<string>) {
@@ -214,7 +216,7 @@ const makeClient = (nodeName: string) =>
       })
       const receiveBatch = Effect.fnUntraced(function* (key: ReadonlyArray<string>) {
         for (const text of yield* call(topics.receive, key)) {
-          const response: RpcMessage.FromServerEncoded = JSON.parse(text)
+          const response = JsonMarks.parse(text) as RpcMessage.FromServerEncoded
           // A response that belongs to no request, such as a defect of the server, ends the channel.
           if (!("requestId" in response)) return yield* new CallFailed({ started: true })
           const request = channel.requestsByWireId.get(response.requestId)

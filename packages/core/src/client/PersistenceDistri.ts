@@ -18,11 +18,15 @@ import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Persistable from "effect/persistence/Persistable"
 import * as Persistence from "effect/persistence/Persistence"
+import * as PrimaryKey from "effect/PrimaryKey"
 import { matchesMax } from "@distri/store/command/Limits"
 import type { Fields } from "@distri/store/value/Value"
 import { keyDigest } from "../keyDigest.ts"
 import * as Checked from "../Options.ts"
+import { exactJson } from "../rpc/codec/exactJson.ts"
+import * as JsonMarks from "../rpc/codec/jsonMarks.ts"
 import * as Table from "./internal/boundedTable.ts"
 
 /** @category configuration */
@@ -40,10 +44,45 @@ const checkOptions = Checked.checker<Options>(place, Table.boundsTable)
 export const layer = (
   options: Options = {}
 ): Layer.Layer<Persistence.Persistence | Persistence.BackingPersistence> =>
-  Layer.provideMerge(
-    Layer.fresh(Persistence.layer),
-    Layer.effect(Persistence.BackingPersistence, makeBacking(options))
+  Layer.unwrap(
+    Effect.map(makeBacking(options), (backingWith) =>
+      Layer.merge(
+        Layer.effect(
+          Persistence.Persistence,
+          Persistence.Persistence.useSync(withExactValues)
+        ).pipe(
+          Layer.provide(Layer.fresh(Persistence.layer)),
+          Layer.provide(backingWith(JsonMarks.parse))
+        ),
+        // A program that reads the backing store itself gets JSON without marks.
+        backingWith(JSON.parse)
+      )
+    )
   )
+
+/** Effect derives the JSON of a value from the schemas of its key, so each key gets other schemas (FN30). */
+const withExactValues = ({ make }: Persistence.Persistence["Service"]) =>
+  Persistence.Persistence.of({
+    make: (options) =>
+      Effect.map(make(options), (store) => ({
+        ...store,
+        get: (key) => store.get(exactKey(key)),
+        getMany: (keys) => store.getMany(Array.from(keys, exactKey)),
+        set: (key, exit) => store.set(exactKey(key), exit),
+        setMany: (entries) =>
+          store.setMany(Array.from(entries, ([key, exit]) => [exactKey(key), exit] as const))
+      }))
+  })
+
+const exactKey = <K extends Persistable.Any>(key: K): K => {
+  const { error, success } = key[Persistable.symbol]
+  return Object.create(key, {
+    [PrimaryKey.symbol]: { value: () => PrimaryKey.value(key) },
+    [Persistable.symbol]: { value: { success: exactJson(success), error: exactJson(error) } }
+  })
+}
+
+type Parse = (text: string) => unknown
 
 const concurrency = 64
 
@@ -52,7 +91,7 @@ const makeBacking = Effect.fnUntraced(function* (options: Options) {
   const opened = yield* Table.open(place, "distri-cache", options, (table) => table)
   const warnOnce = Checked.makeWarnOnce()
 
-  const makeStore = (storeId: string): Persistence.BackingPersistenceStore => {
+  const makeStore = (storeId: string, parse: Parse): Persistence.BackingPersistenceStore => {
     const prefix = `${keyDigest(storeId)} `
     const idOf = (key: string) => prefix + keyDigest(key)
     const use = <A>(action: (table: Table.Table) => Effect.Effect<A, { message: string }>) =>
@@ -60,7 +99,7 @@ const makeBacking = Effect.fnUntraced(function* (options: Options) {
         const message = `the cache "${storeId}" failed: ${cause.message}`
         return new Persistence.PersistenceError({ message, cause })
       })
-    const get = (key: string) => use((table) => read(table, idOf(key)))
+    const get = (key: string) => use((table) => read(table, idOf(key), parse))
     const set = (key: string, value: object, ttl: Duration.Duration | undefined) =>
       use((table) =>
         Effect.flatMap(write(table, idOf(key), value, ttl), (issue) => {
@@ -88,7 +127,10 @@ const makeBacking = Effect.fnUntraced(function* (options: Options) {
       clear: use((table) => deleteFrom(table, prefix))
     }
   }
-  return Persistence.BackingPersistence.of({ make: (id) => Effect.sync(() => makeStore(id)) })
+  return (parse: Parse) =>
+    Layer.succeed(Persistence.BackingPersistence, {
+      make: (id) => Effect.sync(() => makeStore(id, parse))
+    })
 })
 
 /** As base64, this fits into a document. */
@@ -97,7 +139,10 @@ const partBytes = 256 * 1024
 /** Returns why the value is not stored, if it is not. */
 const write = Effect.fnUntraced(
   function* (table: Table.Table, id: string, value: object, ttl = Duration.infinity) {
-    const json = yield* Effect.try({ try: () => JSON.stringify(value), catch: (e) => e as Error })
+    const json = yield* Effect.try({
+      try: () => JsonMarks.stringify(value),
+      catch: (e) => e as Error
+    })
     const bytes = new TextEncoder().encode(json)
     if (bytes.length > (yield* table.bytesMax) / 4)
       return `it takes more than a quarter of bytesMax; raise that option of ${place}`
@@ -128,7 +173,7 @@ const write = Effect.fnUntraced(
   )
 )
 
-const read = Effect.fnUntraced(function* (table: Table.Table, id: string) {
+const read = Effect.fnUntraced(function* (table: Table.Table, id: string, parse: Parse) {
   const first = (yield* table.get(id))?.document
   if (first === undefined) return undefined
   const {
@@ -145,7 +190,7 @@ const read = Effect.fnUntraced(function* (table: Table.Table, id: string) {
     if (part === undefined) return undefined
     json += decoder.decode(part["bytes"] as Uint8Array, { stream: true })
   }
-  return JSON.parse(json) as object
+  return parse(json) as object
 })
 
 const deleteFrom = (table: Table.Table, prefix: string) =>

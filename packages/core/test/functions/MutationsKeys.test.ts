@@ -1,4 +1,7 @@
 /** Whose an idempotency key is, and the stored format of keys and outcomes. */
+import { apply } from "@distri/store/apply/apply"
+import * as State from "@distri/store/state/State"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -64,17 +67,63 @@ simulated("[FN3] users of two kinds have separate keys, also with equal ids", ()
   }).pipe(Effect.provide(Base))
 )
 
+const Change = Schema.Struct({ assignee: Schema.optional(Schema.NullOr(Schema.String)) })
+class Edit extends Mutation.make("Edit", { payload: Change, success: Change }) {}
+
+simulated.each([2, 3])(
+  "[FN32] a key is not reused for `null` in the place of `undefined`, in language %i",
+  (language) =>
+    Effect.gen(function* () {
+      const node = CloudNode.layer(RpcGroup.make(Edit), { listen: address(7401), language })
+      yield* Layer.build(
+        Layer.provide(node, [Edit.toLayer(Effect.succeed), MemoryTransport.layerAs(cloudKey)])
+      )
+      const { call } = yield* clientAs(cloudKey)
+      const edit = (assignee: null | undefined, idempotencyKey: string) =>
+        Effect.match(call(Edit, { assignee }, { idempotencyKey }), {
+          onSuccess: (change) => change.assignee,
+          onFailure: ({ _tag }) => _tag
+        })
+      for (const [first, other] of [
+        [undefined, null],
+        [null, undefined]
+      ] as const) {
+        const results = yield* Effect.forEach([first, other, first], (each) =>
+          edit(each, `${first}`)
+        )
+        assert.deepEqual(results, [first, "InvalidPayload", first])
+      }
+    }).pipe(Effect.provide(Base))
+)
+
+it("[FN32] a retry with `undefined` finds the outcome that release 0.1.0 has stored", () => {
+  const id = Outcomes.callIdOf(Edit, { assignee: undefined }, { idempotencyKey: "k" }, undefined)
+  assert.equal(id.fingerprint, Fingerprint.of('Edit {"assignee":null}'))
+  const outcome = { kind: "success", json: '{"assignee":null}' } as const
+  const mutations = [Outcomes.toMutation(id, { _tag: "Batch", operations: [] }, outcome)]
+  const operation = { _tag: "CommitMutations", mutations } as const
+  const command = { language: 3, sender: { _tag: "System" }, operation } as const
+  const entry = { index: 1 as never, time: State.empty.time, command }
+  const { state } = apply({ ...State.empty, language: 3 }, entry)
+  assert.deepEqual(Outcomes.statusOf(state, id), { _tag: "Ended", outcome })
+})
+
 const idOf = (service: Service.Any, idempotencyKey: string) =>
   Outcomes.callIdOf(service, undefined, { idempotencyKey }, "ada")
 
 it("[FN1] keys and outcomes keep their stored format", () => {
   const [key, fingerprint] = ['["k"]', 197040121978776]
-  assert.deepEqual(idOf(Plain, "k"), { key, fingerprint, place: { key, seq: 0, fingerprint } })
+  assert.deepEqual(idOf(Plain, "k"), {
+    key,
+    fingerprint,
+    marks: "",
+    place: { key, seq: 0, fingerprint }
+  })
   assert.equal(idOf(Plain, "k".repeat(200)).key, "#OrFdWdOfg/Pa4S+L1B9EmBYeENfiY6Z6Q7lZ/4WuxcA=")
   assert.equal(idOf(Mine, "k").key, JSON.stringify([Me.key, "ada", "k"]))
   const inSlot = { key: "s ", seq: 7, fingerprint: 4165669171345334 }
   assert.deepEqual(idOf(Mine, "distri-slot/s/7").place, inSlot)
-  const { outcome } = Outcomes.encode(Plain, Exit.succeed(7))
+  const { outcome } = Outcomes.encode(Plain, idOf(Plain, "k"), Exit.succeed(7))
   const batch = { _tag: "Batch", operations: [] } as const
   assert.equal(Outcomes.toMutation(idOf(Plain, "k"), batch, outcome).outcome, "success 7")
   assert.deepEqual(ScratchOutcomes.addTo(batch, outcome).operations, [

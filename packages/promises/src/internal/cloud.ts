@@ -3,6 +3,7 @@ import type { CallOptions as ClientOptions, SendOptions } from "@distri/core/cli
 import type { LazyClient } from "@distri/core/client/LazyClient"
 import * as Options from "@distri/core/Options"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
+import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type * as Service from "@distri/core/rpc/Service"
 import * as User from "@distri/core/rpc/User"
@@ -98,7 +99,8 @@ const makeCalls = ({ actor, client, runner }: Setup): Calls => {
   /** A call by name has no definition that says which user of the context to send. */
   const byName = (options: ClientOptions): SendOptions => ({
     ...options,
-    user: actor && Schema.encodeUnknownSync(Schema.toCodecJson(actor.kind.schema))(actor.user)
+    user:
+      actor && (Schema.encodeUnknownSync(exactJson(actor.kind.schema))(actor.user) as Schema.Json)
   })
 
   return {

@@ -105,7 +105,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     if (message.payload.length > payloadMaxLength) return yield* invalid(payloadTooLong)
     const decoded = jsonText(payloadSchema).decode(message.payload)
     // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
-    const payload = Result.map(Result.flatMap(decoded, jsonText(payloadSchema).encode), asInCall)
+    const payload = Result.flatMap(decoded, jsonText(payloadSchema).encode)
     if (Result.isFailure(payload)) return yield* invalid(payload.failure)
     if (intercept === undefined) return jobsOf(definition, payload.success, undefined)
 
@@ -125,10 +125,6 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     throw new Error("the middleware of a live query must run the effect that it wraps, or fail")
   })
 }
-
-/** A call sends its texts as UTF-8, which replaces half of a character. `JSON.stringify` escapes it instead. */
-const asInCall = (json: string) =>
-  json.replaceAll(/\\(?:\\|ud[89a-f]..)/g, (escape) => (escape.length > 2 ? "\ufffd" : escape))
 
 const decode = (schema: Schema.Top, text: string) =>
   Result.getOrThrow(jsonText(schema).decode(text))

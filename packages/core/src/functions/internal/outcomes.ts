@@ -17,6 +17,8 @@ import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import * as Verdict from "../../Verdict.ts"
 import { slipOf } from "../../rpc/internal/results.ts"
+import { hasAmbiguity } from "../../rpc/codec/exactJson.ts"
+import { toWhiteSpace } from "../../rpc/codec/jsonMarks.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { redirect, type Request } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -42,6 +44,11 @@ export interface Ending {
 export interface CallId {
   readonly key: string
   readonly fingerprint: number
+  /**
+   * A hash of the payload's marks, as white space, or nothing if its schema needs none. It precedes the JSON of the
+   * outcome, because `fingerprint` must be that of release 0.1.0, which has no marks (FN32).
+   */
+  readonly marks: string
   /** Where language 3 stores its outcome: under `key`, or in the slot that a generated key names. */
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
 }
@@ -61,17 +68,21 @@ export const callIdOf = (
   // A user's key is not scoped by its caller too, because the retry may come through another gateway (FN3).
   const text = JSON.stringify(user === undefined ? [idempotencyKey] : [user.key, userId, sentKey])
   const key = utf8Bytes(text) <= keyMaxBytes ? text : hashOf(text)
-  const json = Result.merge(jsonText(service.payloadSchema).encode(payload))
+  const marked = Result.merge(jsonText(service.payloadSchema).encode(payload))
+  const json = marked.trimEnd()
+  const marks = hasAmbiguity(service.payloadSchema)
+    ? toWhiteSpace(Fingerprint.of(marked.slice(json.length)) % 2 ** 24)
+    : ""
   const fingerprint = Fingerprint.of(`${service._tag} ${json}`)
   const inSlot = SlotKey.parse(sentKey)
-  if (inSlot === undefined) return { key, fingerprint, place: { key, seq: 0, fingerprint } }
+  if (inSlot === undefined) return { key, fingerprint, marks, place: { key, seq: 0, fingerprint } }
   // One slot serves all users of its client, so the user is a part of the fingerprint instead of the key.
   const place = {
     key: `${inSlot.slot} ${user === undefined ? (sent?.owner ?? "") : ""}`,
     seq: inSlot.seq,
     fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
   }
-  return { key, fingerprint, place }
+  return { key, fingerprint, marks, place }
 }
 
 const hashOf = (text: string) => {
@@ -89,6 +100,13 @@ export type Status =
 const open: Status = { _tag: "Open", refusals: 0 }
 
 export const statusOf = (state: State, id: CallId): Status => {
+  const status = storedStatusOf(state, id)
+  if (status._tag !== "Ended" || id.marks === "") return status
+  const { json } = status.outcome
+  return json.startsWith(id.marks) || json === json.trimStart() ? status : { _tag: "KeyReused" }
+}
+
+const storedStatusOf = (state: State, id: CallId): Status => {
   const { fingerprint, key, seq } = id.place
   const stored = Mutations.find(state, key)
   if (stored?.mutation === undefined || stored.mutation.seq < seq)
@@ -127,12 +145,16 @@ export const ofDefect = (exit: Exit.Exit<unknown, unknown>): Ending => ({
 })
 
 /** A value that cannot be stored makes the ending a defect. */
-export const encode = (service: Service.Any, exit: Exit.Exit<unknown, unknown>): Ending => {
+export const encode = (
+  service: Service.Any,
+  { marks }: CallId,
+  exit: Exit.Exit<unknown, unknown>
+): Ending => {
   const defect = (issue: string, cause?: unknown) =>
     ofDefect(Exit.die(new Error(`${service._tag} ${issue}`, { cause })))
   const within = (kind: Outcome["kind"], json: string, own: Ending["exit"]): Ending =>
-    json.length <= Limits.outcome.max
-      ? { outcome: { kind, json }, exit: own }
+    json.trimEnd().length <= Limits.outcome.max
+      ? { outcome: { kind, json: marks + json }, exit: own }
       : { ...ofDefect(Exit.die(Limits.errorOf(service._tag, Limits.outcome))), isTooLarge: true }
   if (Exit.isSuccess(exit)) {
     const slip = slipOf(service, exit.value)

@@ -11,6 +11,7 @@ import * as Schema from "effect/Schema"
 import { hold } from "./DecodeBudget.ts"
 import { withIsoDates } from "./isoDates.ts"
 import { largeNumbers, roundingIssue, type Steps, syntaxIssue } from "./jsonDiagnostics.ts"
+import { plainJson } from "./plainJson.ts"
 import * as ValueLimits from "./ValueLimits.ts"
 
 /**
@@ -70,9 +71,7 @@ const makeDecoder = (schema: Schema.Top): AnyBytesCodec["decode"] => {
 const makeEncoder = (schema: Schema.Top): AnyBytesCodec["encode"] => {
   if (isBytes(schema)) return (bytes) => Effect.succeed(bytes)
   if (isVoid(schema)) return () => Effect.succeed(new Uint8Array())
-  const encode = Schema.encodeEffect(
-    Schema.fromJsonString(Schema.toCodecJson(schema)) as unknown as Schema.Codec<unknown, string>
-  )
+  const encode = plainJson(schema)
   const toBytes = (success: unknown) =>
     Effect.mapBoth(encode(success), {
       onSuccess: (text) => new TextEncoder().encode(text),

@@ -7,16 +7,15 @@
  * connection. The suffix is part of the wire format.
  */
 import * as Effect from "effect/Effect"
-import * as Schema from "effect/Schema"
 import * as SchemaJITCompiler from "effect/schema/SchemaJITCompiler"
 import * as SchemaAST from "effect/SchemaAST"
 import type { ClientConnection } from "../ClientConnection.ts"
 import type * as Service from "../Service.ts"
 import type { Target } from "../Wire.ts"
 import * as Fingerprint from "./Fingerprint.ts"
-import { withIsoDates } from "./isoDates.ts"
 import { lossCheckOf, noLossCheck } from "./jsonLoss.ts"
 import * as Parts from "./Parts.ts"
+import { plainJson } from "./plainJson.ts"
 import * as ServiceCodec from "./ServiceCodec.ts"
 import * as ValueLimits from "./ValueLimits.ts"
 
@@ -43,12 +42,10 @@ export const encoderOf = (
   service: Service.Any
 ): ((value: unknown) => Effect.Effect<Uint8Array, unknown>) => {
   const { success } = Parts.of(service)
-  const codec = withIsoDates(Schema.toCodecJson(success)) as unknown as Schema.Codec<unknown>
-  SchemaJITCompiler.enable(SchemaAST.flip(codec.ast))
-  const encode = Schema.encodeUnknownEffect(codec)
+  const encode = plainJson(success, ({ ast }) => SchemaJITCompiler.enable(SchemaAST.flip(ast)))
   return ValueLimits.checkingInput<Uint8Array, unknown>(
     success.ast,
-    (value) => Effect.mapEager(encode(value), (json) => utf8.encode(JSON.stringify(json))),
+    (value) => Effect.mapEager(encode(value), (text) => utf8.encode(text)),
     (excess) => excess
   )
 }

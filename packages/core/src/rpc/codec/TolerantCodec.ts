@@ -100,7 +100,7 @@ const declarationToValueAst = (ast: SchemaAST.Declaration): SchemaAST.AST => {
  * Reduces a value that has no schema type to what JSON preserves, so that it is a `Value`. The object around
  * it lets `undefined` pass.
  */
-const throughJson = {
+export const throughJson = {
   decode: SchemaGetter.passthrough<unknown>(),
   encode: SchemaGetter.transform(
     (value: unknown): unknown => JSON.parse(JSON.stringify({ value })).value

@@ -24,5 +24,5 @@ export const rewriteSchema = (change: Transform): ((schema: Schema.Top) => Schem
 /** Effect has no public function for this. */
 export const withEncoding = (
   ast: SchemaAST.AST,
-  encoding: ReadonlyArray<SchemaAST.Link>
+  encoding: ReadonlyArray<SchemaAST.Link> | undefined
 ): SchemaAST.AST => Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, { encoding })

@@ -19,6 +19,7 @@ import { schemaMismatch } from "../codec/Compatibility.ts"
 import { Lease } from "../codec/DecodeBudget.ts"
 import * as Fingerprint from "../codec/Fingerprint.ts"
 import * as JsonResult from "../codec/JsonResult.ts"
+import { plainJson } from "../codec/plainJson.ts"
 import * as Parts from "../codec/Parts.ts"
 import { CurrentRequest, type Request } from "../RequestContext.ts"
 import { Overloaded, type RpcError } from "../RpcError.ts"
@@ -183,9 +184,7 @@ const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
  */
 const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
-  const errorToJson = Schema.encodeUnknownEffect(
-    Schema.fromJsonString(Schema.toCodecJson(error)) as unknown as Schema.Codec<unknown, string>
-  )
+  const errorToJson = plainJson(error)
   const codecOf = ({ decode, encode }: JsonCodec.AnyBytesCodec) => ({
     decode: (body: Uint8Array, params: ReadonlyArray<string> = []) =>
       Effect.mapErrorEager(decode(body, params), (issue) => invalidPayload(service, issue)),

@@ -1,10 +1,12 @@
 /** Serves `GET /live/NAME?payload=JSON` for a query: one event for each result. A GET, for `EventSource`. */
 import * as LiveGroups from "@distri/core/client/LiveGroups"
+import type { Outcome } from "@distri/core/functions/LiveService"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -14,7 +16,13 @@ import { event, eventsType, type Exchange } from "../http/exchange.ts"
 import { queryDecoder, stringParameter } from "../http/parameters.ts"
 import type { ApiRoute } from "../http/route.ts"
 import type { ExposedQuery, Pages } from "../live/pages.ts"
-import { describeHeaders, errorResponses, failureMapper, groupErrorsByStatus } from "./services.ts"
+import {
+  describeHeaders,
+  errorResponses,
+  failureMapper,
+  groupErrorsByStatus,
+  jsonEncoder
+} from "./services.ts"
 
 export const liveRoutes = (pages: Pages): ReadonlyArray<ApiRoute> =>
   Array.from(pages.queries.values(), (exposed) => liveRoute(pages, exposed))
@@ -26,6 +34,13 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
   const decodeQuery = queryDecoder(parameters)
   const { decode } = JsonCodec.fromSchemas(payload, success)
   const onFailure = failureMapper(groupErrorsByStatus(error))
+  const toJson = jsonEncoder(success)
+  // Once for each result, however many streams get it. Its JSON is plain already unless it has marks or a null.
+  const plainOf = memoize((outcome: Outcome) =>
+    /null|\r/.test(outcome.json)
+      ? Effect.runSync(toJson(Result.getOrThrow(LiveGroups.decode(exposed.query, outcome))))
+      : outcome.json
+  )
   const result = Schema.Struct({ value: success, version: Schema.Natural })
   return {
     method: "GET",
@@ -41,7 +56,7 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
         )
       ),
     handle: (exchange, value) => {
-      const events = eventsOf(pages, exposed, exchange, value)
+      const events = eventsOf(pages, exposed, plainOf, exchange, value)
       return exchange.sendStream(
         eventsType,
         events.pipe(Stream.catch((failure) => Stream.fromEffect(onFailure(failure))))
@@ -59,7 +74,13 @@ const liveRoute = (pages: Pages, exposed: ExposedQuery): ApiRoute => {
 }
 
 /** Subscribes as the user of `exchange`, and anew whenever a repeated login returns a different user. */
-const eventsOf = (pages: Pages, exposed: ExposedQuery, exchange: Exchange, payload: unknown) => {
+const eventsOf = (
+  pages: Pages,
+  exposed: ExposedQuery,
+  plainOf: (outcome: Outcome) => string,
+  exchange: Exchange,
+  payload: unknown
+) => {
   const headers = selectHeaders(pages.forwardHeaders, exchange.request.headers)
   let follow: (() => void) | undefined
   exchange.recheck = Effect.map(exchange.recheck, () => follow?.())
@@ -69,7 +90,7 @@ const eventsOf = (pages: Pages, exposed: ExposedQuery, exchange: Exchange, paylo
       const outcome = exposed.conform(answer)
       emit(
         outcome.kind === "success"
-          ? Result.succeed(event(`{"value":${outcome.json},"version":${version}}`))
+          ? Result.succeed(event(`{"value":${plainOf(outcome)},"version":${version}}`))
           : (LiveGroups.decode(exposed.query, answer.kind === "broken" ? answer : outcome) as never)
       )
     })
