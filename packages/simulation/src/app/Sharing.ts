@@ -22,6 +22,7 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { copy, hasTrace, isChangeable, scramble, whileScrambled } from "./inPlace.ts"
+import { withSecondRuns } from "./keptReads.ts"
 import { show, Violation } from "./Violation.ts"
 
 const blame = "A program may change its values in place, so please report this as a bug of Distri"
@@ -35,7 +36,11 @@ export class Sharing {
 
   /** For the nodes. */
   get layer(): Layer.Layer<never> {
-    return Layer.succeed(Witness, { handler: this.runHandler, db: this.callDb })
+    const witness = { handler: this.runHandler, db: this.callDb }
+    return Layer.succeed(
+      Witness,
+      withSecondRuns(witness, (found) => (this.violation ??= found))
+    )
   }
 
   /** Notes a value that the program has held. `what`: "the result of Post". */

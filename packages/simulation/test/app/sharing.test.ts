@@ -1,8 +1,11 @@
 import { assert, it } from "@effect/vitest"
+import { CloudNode, Collection, db, Query } from "@distri/core"
 import { date } from "@distri/store/value/Compare"
-import { Effect, Option } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import { whileScrambled } from "../../src/app/inPlace.ts"
+import { runScript } from "../../src/app/runScript.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { constants, diary, finding } from "./diary.ts"
 
@@ -11,6 +14,35 @@ it.effect("[SIM45] passes a program that stores and returns its constants, and k
     const before = structuredClone(constants)
     assert.isUndefined(yield* finding)
     assert.deepStrictEqual(constants, before)
+  })
+)
+
+class Rates extends Collection.make("rates", { document: Schema.Struct({ _id: Schema.String }) }) {}
+class Rate extends Query.make("Rate", {
+  payload: Schema.Array(Schema.String),
+  success: Schema.Int
+}) {}
+
+it.effect("[SIM46] finds a query that keeps a read in a variable, and no other", () =>
+  Effect.gen(function* () {
+    let kept: number | undefined
+    const keeping = Rate.toLayer(function* () {
+      return (kept ??= yield* db(Rates).count())
+    })
+    const emptying = Rate.toLayer(function* (ids) {
+      while (ids.length > 0) yield* db(Rates).get((ids as Array<string>).pop()!)
+      return 0
+    })
+    const steps = [{ call: "Rate", payload: ["a"] }]
+    const [found, none] = yield* Effect.forEach([keeping, emptying], (handler) =>
+      runScript(
+        (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Rate), options), handler),
+        {},
+        { seed: 1, nodes: 1, steps }
+      )
+    )
+    assert.match(found!.finding!.detail, /^the handler of Rate calls db\(rates\).count, but not/)
+    assert.isUndefined(none!.finding)
   })
 )
 
