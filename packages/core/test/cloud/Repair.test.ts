@@ -250,12 +250,13 @@ test("[DB52] a node whose log has filled up meanwhile is repaired @long", functi
   }
   node.damage("write")
   yield* node.found
-  for (let n = 0; n < 200; n += 1)
+  // More than the node's log takes, and too few for the leader to send it a snapshot.
+  for (let n = 0; n < 115; n += 1)
     yield* client.collection(Tasks).add({ ...victim, _id: `${n}`, owner: "b".repeat(500) + n })
   yield* Effect.sleep("30 seconds")
   yield* node.repaired(4)
   yield* client.collection(Tasks).add({ ...victim, _id: "later" })
-  assert.strictEqual(yield* node.database.documents.count("tasks"), 202)
+  assert.strictEqual(yield* node.database.documents.count("tasks"), 117)
 })
 
 test("[DB55] repairs that repeat wait longer, and live queries move meanwhile @long", function* () {
