@@ -1,9 +1,10 @@
-import { Database } from "@distri/core"
+import { Collection, Database } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
 import { Writable } from "node:stream"
 import { distri } from "../src/Distri.ts"
 import * as Program from "../src/Program.ts"
@@ -32,6 +33,46 @@ it.live("[CM16] replaces an index in one write or by a build, and lists a failed
     assert.match((yield* succeed("db index items")).stderr, duplicate)
     assert.match(yield* text("db index items --cancel"), /by_n +n +yes$/)
     assert.strictEqual(yield* text("db index"), "")
+  })
+)
+
+it.live.each([false, true])("[DB65] the commands add what is missing (by builds: %s)", (byBuilds) =>
+  Effect.gen(function* () {
+    const { context, succeed } = yield* startNode()
+    const { documents, missingIndexes } = Context.get(context, Database)
+    const text = Schema.String
+    const Items = Collection.make("items", {
+      document: Schema.Struct({ _id: text, a: text, b: text, until: Schema.Date }),
+      indexes: [
+        { name: "notUnique", keys: ["a"], unique: true },
+        { name: "otherKeys", keys: ["b", "a"] },
+        { name: "otherName", keys: ["until"] },
+        { name: "absent", keys: ["b.$folded"] }
+      ],
+      expires: "until"
+    })
+    const indexes = Object.entries({ notUnique: "a", otherKeys: "b", by_until: "until" }).map(
+      ([name, key]) => ({ name, keys: [key] })
+    )
+    yield* documents.execute({
+      _tag: "CreateCollection",
+      collection: "items",
+      indexes,
+      documentsMax: 9
+    })
+    if (byBuilds) yield* enableBuilds(documents)
+    yield* Collection.over(documents, Items).add({ a: "a", b: "b", until: new Date(4e12) })
+    const commands = missingIndexes!.now().map(({ command }) => command)
+    assert.deepStrictEqual(commands, [
+      "distri db index items a --name notUnique --unique --drop notUnique",
+      "distri db index items b,a --name otherKeys --drop otherKeys",
+      "distri db index items 'b.$folded' --name absent",
+      "distri db index items --expires until"
+    ])
+    for (const command of commands)
+      yield* succeed(command.replace(/^distri /, "").replaceAll("'", ""))
+    assert.isEmpty(missingIndexes!.now())
+    assert.strictEqual((yield* documents.describe!("items"))?.documentsMax, 9)
   })
 )
 

@@ -58,6 +58,24 @@ simulated("[DA10] adds up the slow queries of the nodes that report them", () =>
   }).pipe(Effect.provide(Platform))
 )
 
+simulated("[DA17] the verdict names an index that a client misses, until it is there", () =>
+  Effect.gen(function* () {
+    const { a, client } = yield* start
+    const sample = Effect.map(yield* makeSampler(client, 0), ({ verdict }) => verdict)
+    const before = yield* sample
+    const index = { name: "text", keys: ["text"] } as const
+    const Indexed = Collection.make("notes", { document: Notes.document, indexes: [index] })
+    yield* Effect.andThen(client.collection(Indexed).get("any"), Effect.sleep("3 seconds"))
+    const { detail, level } = yield* sample
+    assert.deepStrictEqual(
+      [level, detail.split("run: ")[1]],
+      ["warning", "distri db index notes text --name text"]
+    )
+    yield* a.execute({ _tag: "CreateIndex", collection: "notes", index })
+    assert.deepStrictEqual(yield* Effect.delay(sample, 100), before)
+  }).pipe(Effect.provide(Platform))
+)
+
 simulated("[DA11] lists a build with its progress, and then why it has failed", () =>
   Effect.gen(function* () {
     const { a, client } = yield* start

@@ -42,6 +42,18 @@ it.live.each([
 )
 
 it.live(
+  "[DB66] an index that only the handlers declare is reported with its command @long",
+  () =>
+    Effect.map(deploy("previous", "unlisted"), ({ finding }) =>
+      assert.match(
+        finding!.detail,
+        /^after the deploy: the collection orders lacks the unique index "email"\n.*: distri db index orders email --name email --unique$/
+      )
+    ),
+  timeoutMs
+)
+
+it.live(
   "[SIM31] a compatible deploy passes, and one that the old release cannot follow fails its rollback @long",
   () =>
     Effect.gen(function* () {

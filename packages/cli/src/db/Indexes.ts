@@ -21,9 +21,14 @@ export const index = Command.make(
     name: textFlag("name", "NAME", "The name of the new index. Default: made from its fields"),
     unique: booleanFlag("unique", "The new index rejects two documents with the same values"),
     indexToDrop: textFlag("drop", "NAME", "Deletes this index"),
+    expires: textFlag(
+      "expires",
+      "FIELD",
+      "Deletes each document once the date in this field has passed, also those that are stored"
+    ),
     cancel: booleanFlag("cancel", "Cancels the build of the collection, or dismisses a failed one")
   },
-  Effect.fnUntraced(function* ({ cancel, collection, fields, indexToDrop, name, unique }) {
+  Effect.fnUntraced(function* ({ cancel, collection, expires, fields, indexToDrop, name, unique }) {
     const lacksFields = fields === undefined && (unique || name !== undefined)
     const isMongoSyntax = fields !== undefined && /[{:]/.test(fields) // such as {city:1}
     if (lacksFields || isMongoSyntax)
@@ -31,12 +36,15 @@ export const index = Command.make(
         `name the fields of the new index, as in: distri db index ${collection ?? "users"} city,age`
       )
     if (collection === undefined)
-      return yield* cancel || indexToDrop !== undefined
+      return yield* cancel || (indexToDrop ?? expires) !== undefined
         ? failCommand(`name the collection; "distri db index" lists the builds`)
         : listBuilds
     if (cancel && (fields ?? indexToDrop) !== undefined)
       return yield* failCommand("give --cancel without FIELDS and --drop")
+    if (expires !== undefined && (cancel || (fields ?? indexToDrop) !== undefined))
+      return yield* failCommand("give --expires without FIELDS, --drop and --cancel")
     if (cancel) yield* cancelBuild(collection)
+    else if (expires !== undefined) yield* setExpiry(collection, expires)
     else if (fields !== undefined) {
       const defaultName = `by_${fields.replaceAll(/\W+/g, "_")}`.slice(0, 64)
       const created = { name: name ?? defaultName, keys: splitList(fields), unique }
@@ -52,6 +60,7 @@ export const index = Command.make(
     "distri db index users",
     "distri db index users email --unique",
     "distri db index users --drop by_email",
+    "distri db index sessions --expires until",
     "distri db index",
     "distri db index users --cancel"
   ),
@@ -129,6 +138,16 @@ const replace = Effect.fnUntraced(function* (
   )
 })
 
+const setExpiry = Effect.fnUntraced(function* (collection: string, expires: string) {
+  const definition = yield* definitionOf(collection)
+  if (definition === undefined)
+    return yield* failCommand("the nodes run a release that cannot change the expiry")
+  const running = yield* buildOf(collection)
+  // The same command again joins its own build.
+  if (running?.expires !== expires || running.indexes.length > 0) yield* noteCancelled(running)
+  yield* build({ _tag: "AlterCollection", collection, ...definition, expires })
+})
+
 const drop = Effect.fnUntraced(function* (collection: string, name: string) {
   const running = yield* buildOf(collection)
   yield* (yield* getDocuments).execute({ _tag: "DeleteIndex", collection, index: name })
@@ -160,6 +179,7 @@ const listIndexes = Effect.fnUntraced(function* (collection: string) {
     FIELDS: (one) => one.keys.join(", "),
     UNIQUE: (one) => (one.unique ? "yes" : "no")
   })
+  if (definition.expires !== undefined) yield* note(`documents expire by "${definition.expires}"`)
   if (status !== undefined) yield* note(`the build of ${subjectOf(status)} ${stateOf(status)}`)
 })
 

@@ -17,6 +17,7 @@ import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity as CallerIdentity } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/node/DatabaseServices.ts"
 import { IndexStats } from "../database/protocol/IndexStats.ts"
+import { MissingIndexes } from "../database/protocol/MissingIndexes.ts"
 import { DetailedStats, DashboardStats, StatsService } from "./PublicServices.ts"
 import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
@@ -64,7 +65,7 @@ const readers = Effect.flatMap(StatsSource, Deferred.await)
 const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
 
 /**
- * The handlers of Stats, DetailedStats, DashboardStats, EngineStats and IndexStats.
+ * The handlers of Stats, DetailedStats, DashboardStats, EngineStats, IndexStats and MissingIndexes.
  *
  * @category layers
  * @since 0.1.0
@@ -85,6 +86,15 @@ export const layerStats = Layer.mergeAll(
       return servers !== undefined && maySeeCollections(mayCall, yield* currentCaller)
         ? servers()
         : null
+    })
+  ),
+  MissingIndexes.toLayer(
+    Effect.fnUntraced(function* ({ declared }) {
+      const { mayCall } = (yield* readers).server
+      const { missingIndexes } = yield* Database
+      if (!missingIndexes || !maySeeCollections(mayCall, yield* currentCaller)) return []
+      if (declared !== undefined) yield* missingIndexes.report(declared)
+      return missingIndexes.confirmed()
     })
   ),
   IndexStats.toLayer(

@@ -5,6 +5,7 @@ import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/
 import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import { IndexStats } from "@distri/core/database/protocol/IndexStats"
+import { MissingIndexes } from "@distri/core/database/protocol/MissingIndexes"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
 import * as Clock from "effect/Clock"
@@ -91,16 +92,20 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       replica: offers(ReplicaStats._tag)
         ? call(ReplicaStats, undefined, options)
         : Effect.undefined,
+      missingIndexes: offers(MissingIndexes._tag)
+        ? call(MissingIndexes, {}, options)
+        : Effect.undefined,
       indexes: offers(IndexStats._tag) ? call(IndexStats, undefined, options) : Effect.undefined
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),
-      ({ detailed, extras, indexes, kinds, replica, servers }) => ({
+      ({ detailed, extras, indexes, kinds, missingIndexes, replica, servers }) => ({
         ...detailed,
         ...extras,
         ...indexes,
         kinds,
         replica,
+        missingIndexes,
         servers
       })
     )

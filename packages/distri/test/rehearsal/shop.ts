@@ -5,7 +5,14 @@ import { Effect, Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 
-export type Release = "previous" | "good" | "required" | "activity" | "unique" | "one-way"
+export type Release =
+  | "previous"
+  | "good"
+  | "required"
+  | "activity"
+  | "unique"
+  | "one-way"
+  | "unlisted"
 
 const fields = { _id: Schema.String, email: Schema.String, cents: Schema.Int }
 const Before = Schema.Struct(fields)
@@ -13,7 +20,7 @@ const After = Schema.Struct({ ...fields, currency: Schema.String })
 
 const ordersOf = (release: Release) => {
   const hasCurrency = release === "good" || release === "required"
-  const indexes = { good: [false], unique: [true] }[release as string] ?? []
+  const indexes = { good: [false], unique: [true], unlisted: [true] }[release as string] ?? []
   const Orders = Collection.make("orders", {
     document: (hasCurrency ? After : Before) as typeof Before,
     indexes: indexes.map((unique) => ({ name: "email", keys: ["email"] as const, unique })),
@@ -73,7 +80,9 @@ export const shop = (release: Release) => (options: CloudNodeOptions) => {
   const services = RpcGroup.make(Place, Discount, Price)
   return reminders(release).pipe(
     Layer.provide(ClusterDistri.layer({ sharding: { shardsPerGroup: 6 } })),
-    Layer.provideMerge(CloudNode.layer(services, { ...options, collections: [Orders] })),
+    Layer.provideMerge(
+      CloudNode.layer(services, { ...options, collections: release === "unlisted" ? [] : [Orders] })
+    ),
     Layer.provide(handlers)
   )
 }

@@ -36,6 +36,15 @@ export const refusedDefinitions = (documents: Documents, collection: Collection.
     })
   )
 
+/** What a node lacks of the definitions that it declares, or that its handlers and clients have used. */
+export const missingIndexes = (database: Database["Service"] | undefined): Array<Sighting> =>
+  (database?.missingIndexes?.now() ?? []).map(({ collection, command, what }) => ({
+    rule: "IndexMissing",
+    subject: `the collection ${collection}`,
+    what: `lacks ${what}`,
+    cure: `To add it, run: ${command}`
+  }))
+
 /** The documents that fit neither the schema nor one of its upgrades. */
 export const misfits = Effect.fnUntraced(function* (
   documents: Documents,

@@ -30,8 +30,8 @@ import { isOfTheCloud } from "./defects.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
 import { Memory, setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
-import { misfits, refusedDefinitions } from "./rehearsalData.ts"
-import { Findings, isCertain, type Sighting, withoutData } from "./rehearsalFindings.ts"
+import { misfits, missingIndexes, refusedDefinitions } from "./rehearsalData.ts"
+import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { finishWork } from "./workflows.ts"
 
 type Side = "old" | "new"
@@ -231,7 +231,11 @@ class Director {
       )
     )
     const sightings = (found ?? []).flat(2).filter((each) => !this.oldMisfits.has(idOf(each)))
-    for (const sighting of sightings) this.findings.add(sighting)
+    const missing = this.world.nodes.flatMap(({ cloud }) =>
+      missingIndexes(cloud.context && Context.getOrUndefined(cloud.context, Database))
+    )
+    const once = new Map(missing.map((each) => [keyOf(each), each]))
+    for (const sighting of [...sightings, ...once.values()]) this.findings.add(sighting)
     return sightings.filter(({ id }) => id !== undefined)
   }
 

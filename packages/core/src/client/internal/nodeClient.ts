@@ -11,6 +11,7 @@ import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import type { Home } from "../../cloud/internal/handlerClient.ts"
 import * as Collection from "../../database/collection/Collection.ts"
+import { onUseOf, withOnUse } from "../../database/collection/internal/uses.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { Placement, PreferredNode } from "../../nodes/Placement.ts"
@@ -97,7 +98,7 @@ const deferred = (client: Effect.Effect<FullClient>): FullClient => {
       Stream.unwrap(
         Effect.map(client, (ready) => (select(ready) as Method<Stream.Stream<unknown>>)(...args))
       )) as F
-  const documents: Required<FullClient["documents"]> = {
+  const methods: Required<FullClient["documents"]> = {
     execute: effect(({ documents }) => documents.execute),
     read: effect(({ documents }) => documents.read),
     get: effect(({ documents }) => documents.get),
@@ -110,6 +111,9 @@ const deferred = (client: Effect.Effect<FullClient>): FullClient => {
     watch: stream(({ documents }) => documents.watch),
     live: stream(({ documents }) => documents.live)
   }
+  const documents = withOnUse(methods, (definition) =>
+    Effect.flatMap(client, (ready) => onUseOf(ready.documents)?.(definition) ?? Effect.void)
+  )
   return {
     call: effect(({ call }) => call),
     upload: effect(({ upload }) => upload),

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Collection from "../../database/collection/Collection.ts"
 import { checkedDocuments } from "../../database/collection/internal/checkedDocuments.ts"
+import { usingInTransactions, withOnUse } from "../../database/collection/internal/uses.ts"
 import { guardReads } from "../../database/caller/internal/isolation.ts"
 import * as LiveQuery from "../../database/caller/internal/liveQuery.ts"
 import * as Pacer from "../../database/caller/internal/pacer.ts"
@@ -10,6 +11,7 @@ import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { CallError } from "../CallError.ts"
 import type { DatabaseMembers, MakeOthers } from "./members.ts"
+import { makeOnUse } from "./missingIndexes.ts"
 import * as RemoteDocuments from "./remoteDocuments.ts"
 import * as RemoteWatch from "./remoteWatch.ts"
 import * as RemoteWrites from "./remoteWrites.ts"
@@ -26,7 +28,8 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
   const { execute, transaction } = yield* RemoteWrites.make(call, callDetailed)
   const { read } = remoteDocuments
   const openChanges = RemoteWatch.openChanges(call, table)
-  const documents = tracedDocuments(
+  const onUse = yield* makeOnUse(call, remoteDocuments)
+  const traced = tracedDocuments(
     checkedDocuments(
       guardReads<CallError>({
         ...remoteDocuments,
@@ -38,9 +41,10 @@ export const makeDatabase: MakeOthers<DatabaseMembers> = Effect.fnUntraced(funct
       })
     )
   )
+  const documents = withOnUse(traced, onUse)
   return {
     documents,
-    transaction,
+    transaction: usingInTransactions(transaction, onUse),
     collection: (collection) => Collection.over(documents, collection)
   } satisfies DatabaseMembers
 })

@@ -37,7 +37,7 @@ export const createCollections = Effect.fnUntraced(function* (
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
-  const { documents } = yield* Database
+  const { documents, missingIndexes } = yield* Database
   return yield* Effect.forEach(
     collections,
     (collection) =>
@@ -53,6 +53,8 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
             `the collection "${collection.collection}" could not be created as this node declares it: ${message}`
           )
         ),
+        // From now on, also if an operator drops an index.
+        Effect.map(() => missingIndexes?.onUse(collection)),
         Effect.catchDefect((defect) =>
           Effect.logError("a collection that this node declares is invalid", defect)
         )

@@ -42,6 +42,7 @@ import * as BuildSteps from "./internal/buildSteps.ts"
 import * as Changes from "./internal/changes.ts"
 import { copying, withCopies } from "./internal/copies.ts"
 import { checkedDocuments } from "../collection/internal/checkedDocuments.ts"
+import { usingInTransactions, withOnUse } from "../collection/internal/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
 import { followRevisions } from "./internal/followRevisions.ts"
@@ -50,6 +51,7 @@ import { guardReads } from "../caller/internal/isolation.ts"
 import * as LiveQuery from "../caller/internal/liveQuery.ts"
 import { limitsOf, type Usage, usageOf, warnBeforeFull } from "./internal/limits.ts"
 import { makeHost } from "./internal/makeHost.ts"
+import * as MissingIndexes from "./internal/missingIndexes.ts"
 import { OtherNodes } from "./internal/otherNodes.ts"
 import * as Pacer from "../caller/internal/pacer.ts"
 import * as Reads from "./internal/reads.ts"
@@ -215,6 +217,9 @@ export class Database extends Context.Service<
     /** The reads of this node that have examined far more documents than they returned. */
     readonly slowQueries?: Pick<SlowQueries.SlowQueries, "list" | "total">
 
+    /** The indexes and the expiry that the definitions in use declare, and that the database lacks. */
+    readonly missingIndexes?: MissingIndexes.MissingIndexes
+
     /** The application's collections and those of `@distri/cluster`, but no other system collections. */
     readonly collections: Effect.Effect<ReadonlyArray<CollectionInfo>>
 
@@ -286,9 +291,11 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const watches = yield* Watch.make({ ...reads, changes, replica, home, external })
   yield* Effect.forkScoped(logSnapshots.makeRoomWhenFull(replica.state))
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
+  const missingIndexes = MissingIndexes.make(replica, reads)
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
   const warn = warnBeforeFull(() => usageOf(replica.current(), limits), external !== undefined)
-  yield* Expiry.run(replica, /* each second */ Effect.all([reads.sweep, sweepSnapshots, warn]))
+  const eachSecond = Effect.all([reads.sweep, sweepSnapshots, warn, missingIndexes.check])
+  yield* Expiry.run(replica, eachSecond)
   yield* BuildSteps.run(replica, limits)
   const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
   const transactionHost = yield* TransactionHosts.make(reads, transactionSnapshots, home, (each) =>
@@ -307,7 +314,8 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
     writes,
     watches,
     transactionHost,
-    slowQueries
+    slowQueries,
+    missingIndexes
   }
 })
 
@@ -316,7 +324,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { cluster } = info
   const { reserveOnLeader } = yield* OtherNodes
   const parts = yield* startParts(options)
-  const { limits, reads, replica, transactionHost, watches, writes } = parts
+  const { limits, missingIndexes, reads, replica, transactionHost, watches, writes } = parts
   // The leader queues the reservations (advisory locks) of all nodes and clients. If this node leads or
   // reaches no leader, `reserveOnLeader` returns false, and `reserve` uses this node's own queue.
   const reserve: TransactionHost["reserve"] = (reservation) =>
@@ -336,22 +344,26 @@ const make = Effect.fnUntraced(function* (options: Options) {
   )
 
   return Database.of({
-    documents: checkedDocuments<never>(
-      guardReads<never>({
-        execute,
-        read: reads.read,
-        get: reads.get,
-        count: reads.count,
-        explain: reads.explain,
-        describe: (name, readOptions = {}) =>
-          Effect.flatMap(reads.stateFor(readOptions), describeCollection(name)),
-        builds: (readOptions = {}) => Effect.map(reads.stateFor(readOptions), buildStatuses),
-        ...aggregations,
-        live: LiveQuery.make({ ...reads, openChanges: Watch.localChanges(watches.poll) }),
-        watch: watches.watch
-      })
+    documents: withOnUse(
+      checkedDocuments<never>(
+        guardReads<never>({
+          execute,
+          read: reads.read,
+          get: reads.get,
+          count: reads.count,
+          explain: reads.explain,
+          describe: (name, readOptions = {}) =>
+            Effect.flatMap(reads.stateFor(readOptions), describeCollection(name)),
+          builds: (readOptions = {}) => Effect.map(reads.stateFor(readOptions), buildStatuses),
+          ...aggregations,
+          live: LiveQuery.make({ ...reads, openChanges: Watch.localChanges(watches.poll) }),
+          watch: watches.watch
+        })
+      ),
+      missingIndexes.onUse
     ),
-    transaction,
+    transaction: usingInTransactions(transaction, missingIndexes.onUse),
+    missingIndexes,
     host: yield* makeHost(parts, groupAt, reserve),
     ...transactionHost,
     executeForRemoteCaller: writes.executeForRemoteCaller,

@@ -8,6 +8,7 @@ import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
 import type { Pacer } from "../caller/internal/pacer.ts"
+import type { MissingIndexes } from "./internal/missingIndexes.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
 import type { ChangeListener } from "./internal/replica.ts"
 import type { Observe } from "./internal/slowQueries.ts"
@@ -51,6 +52,8 @@ export interface FunctionHost {
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly observe: Observe
   readonly warn: Warn
+  /** Notes that a handler uses the definition, whose indexes the database may lack. */
+  readonly onUse: MissingIndexes["onUse"]
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
   /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
   readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>

@@ -7,6 +7,7 @@ import * as Base from "@distri/store/state/Base"
 import type { Collection, State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
+import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import type { DbRead } from "../DbRead.ts"
@@ -41,10 +42,11 @@ export const readerOf = (
   let reads = 0
   let redirected: Effect.Effect<never> | undefined
   const orElsewhere = ({ message }: Error) => (redirected = redirect(message))
-  const open = (name: string) => {
+  const open = (definition: Any) => {
+    host.onUse(definition)
     const excess = meter.check(Limits.readsOfQuery, ++reads)
     if (excess !== undefined) throw excess
-    return Tree.get(state.collections, name)
+    return Tree.get(state.collections, definition.collection)
   }
   const run = <A>(begin: () => Work.Work<A>) =>
     meter.track(host.run(begin).pipe(Effect.catch(orElsewhere)))
@@ -56,42 +58,42 @@ export const readerOf = (
   return {
     skips: true,
     redirected: () => redirected,
-    get: ({ collection: name }, id) => {
-      const collection = open(name)
+    get: (definition, id) => {
+      const collection = open(definition)
       const take = (stored: Stored | undefined) => {
         const visible = stored !== undefined && stored.expiresMs > state.time ? stored : undefined
-        readSet?.addId(name, id, visible)
+        readSet?.addId(definition.collection, id, visible)
         return visible
       }
       return collection?.base === undefined
         ? Effect.succeed(take(collection && Tree.get(collection.documents, id)))
         : run(() => Base.get(collection, id)).pipe(Effect.map(take))
     },
-    find: ({ collection: name }, read) =>
+    find: (definition, read) =>
       select(meter, read, (selection) => {
-        const collection = open(name)
+        const collection = open(definition)
         const search = run(() =>
           collection ? findIn(host, state, collection, read, selection) : []
         )
         return Effect.flatMap(search, (found) => {
           // A read that is refused is recorded too, so that the query recovers when its matches are fewer.
-          readSet?.addRange(name, selection, "_tag" in found ? [] : found)
+          readSet?.addRange(definition.collection, selection, "_tag" in found ? [] : found)
           const result = resultOf(meter, read, found)
           return read.skip ? Effect.andThen(untilNextExpiry(collection), result) : result
         })
       }),
-    count: ({ collection: name }, read) =>
+    count: (definition, read) =>
       select(meter, read, (selection) => {
-        const collection = open(name)
-        readSet?.addRange(name, selection, [])
+        const collection = open(definition)
+        readSet?.addRange(definition.collection, selection, [])
         if (collection === undefined) return Effect.succeed(0)
         const count = run(() => host.observe("count", state, read, () => countIn(state, read)))
         return Effect.andThen(untilNextExpiry(collection), count)
       }),
-    group: ({ collection: name }, query, grouping) =>
-      select(meter, { collection: name, filter: query.filter ?? {} }, (selection) => {
-        const collection = open(name)
-        readSet?.addRange(name, selection, [])
+    group: (definition, query, grouping) =>
+      select(meter, { collection: query.collection, filter: query.filter ?? {} }, (selection) => {
+        const collection = open(definition)
+        readSet?.addRange(definition.collection, selection, [])
         if (collection === undefined) return Effect.succeed([])
         const groups = Effect.catchTag(groupAt(state, query, grouping), "Unavailable", orElsewhere)
         return Effect.andThen(untilNextExpiry(collection), meter.track(Effect.orDie(groups)))

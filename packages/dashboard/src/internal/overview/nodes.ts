@@ -4,6 +4,7 @@ import type { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { IndexStats } from "@distri/core/database/protocol/IndexStats"
+import type { MissingIndex } from "@distri/core/database/protocol/MissingIndexes"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { duration } from "../../page/format.ts"
@@ -18,6 +19,7 @@ export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly stats: Stats.Stats
   readonly servers?: EngineServers | null | undefined
   readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
+  readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
 

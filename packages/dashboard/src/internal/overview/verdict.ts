@@ -1,6 +1,7 @@
 /** Derives the dashboard's health summary: whether writes work, and the cause and remedy of any problem. */
 import { usesExternalEngine, type Stats } from "@distri/core/cloud/Stats"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
+import { describeMissing } from "@distri/core/database/protocol/MissingIndexes"
 import { counted, duration, list, number, percent } from "../../page/format.ts"
 import { sum } from "../../page/series.ts"
 import { isNearlyFull } from "../../page/space.ts"
@@ -35,10 +36,12 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
   detail
 })
 
-/** While writes go on, a problem of workflows makes the verdict yellow. One of the nodes comes first. */
+/** While writes go on, a problem of workflows or indexes makes the verdict yellow. One of the nodes comes first. */
 export const verdictOf = (facts: Facts): Verdict => {
   const cloud = cloudVerdict(facts)
-  const problems = facts.leader && facts.work ? Array.from(workProblems(facts.work)) : []
+  const problems = facts.leader
+    ? [...(facts.work ? workProblems(facts.work) : []), ...indexProblems(facts)]
+    : []
   if (problems.length === 0) return cloud
   const isCloudHealthy = cloud.level === "ok"
   const details = [
@@ -50,6 +53,21 @@ export const verdictOf = (facts: Facts): Verdict => {
     isCloudHealthy ? `Writes go on. ${problems[0]!.summary}` : cloud.summary,
     details.filter(Boolean).join(" ")
   )
+}
+
+const namedIndexesMax = 5
+
+function* indexProblems({ nodes }: Facts) {
+  const missing = nodes.flatMap((node) =>
+    isSilent(node) ? [] : (node.lastReply!.missingIndexes ?? [])
+  )
+  const sentences = [...new Set(missing.map(describeMissing))]
+  if (sentences.length === 0) return
+  const more = sentences.length > namedIndexesMax ? ["The logs of the nodes name more."] : []
+  yield {
+    summary: "An index or an expiry is missing.",
+    detail: [...sentences.slice(0, namedIndexesMax), ...more].join(" · ")
+  }
 }
 
 /** The most urgent first. */

@@ -34,15 +34,17 @@ import * as ReplaceDocument from "./replaceDocument.ts"
 import { warnOfTextOrder } from "./textOrder.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
+import { using } from "./uses.ts"
 import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
 
 export const make = <S extends DocumentSchema, E>(
-  documents: Documents<E>,
+  given: Documents<E>,
   definition: Definition<S>,
   { onUndecodable: defaultPolicy = "skip" }: DecodeOptions = {}
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
+  const documents = using(given, definition)
   const codec = DocumentCodec.make(definition)
   const writes = makeWrites(documents, definition, codec)
   const { operations } = writes
@@ -71,12 +73,8 @@ export const make = <S extends DocumentSchema, E>(
   return warnOfTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
-    create: create(documents, definition),
-    alter: Effect.suspend(() =>
-      IndexBuilds.run(documents, { _tag: "AlterCollection", ...storedDefinition(definition) })
-    ),
+    ...makeDefinitionChanges(given, definition),
     migrate: migrate(documents, definition, codec),
-    drop: documents.execute({ _tag: "DeleteCollection", collection }),
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>
@@ -109,6 +107,18 @@ export const make = <S extends DocumentSchema, E>(
         )
   })
 }
+
+/** These change the indexes, and so are no use that would miss one. */
+const makeDefinitionChanges = <E>(
+  documents: Documents<E>,
+  definition: Definition<DocumentSchema>
+) => ({
+  create: create(documents, definition),
+  alter: Effect.suspend(() =>
+    IndexBuilds.run(documents, { _tag: "AlterCollection", ...storedDefinition(definition) })
+  ),
+  drop: documents.execute({ _tag: "DeleteCollection", collection: definition.collection })
+})
 
 const guardWrites = guard("", ofCollection, failWith)
 const guardOperations = guard("operations.", { ...ofOperations, ...ofAdd }, dieWith)

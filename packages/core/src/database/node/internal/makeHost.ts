@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
+import type { MissingIndexes } from "./missingIndexes.ts"
 import type { Reads } from "./reads.ts"
 import type { ChangeListener, Replica } from "./replica.ts"
 import { shareBarrier } from "./sharedBarrier.ts"
@@ -14,13 +15,14 @@ import type { Writes } from "./writes.ts"
 interface Parts {
   readonly followers: Set<ChangeListener>
   readonly onReserve: Set<Parameters<FunctionHost["onReserve"]>[0]>
+  readonly missingIndexes: MissingIndexes
   readonly reads: Reads
   readonly replica: Replica
   readonly writes: Writes
 }
 
 export const makeHost = Effect.fnUntraced(function* (
-  { followers, onReserve, reads, replica, writes }: Parts,
+  { followers, missingIndexes, onReserve, reads, replica, writes }: Parts,
   groupAt: FunctionHost["groupAt"],
   reserve: FunctionHost["reserve"]
 ) {
@@ -44,6 +46,7 @@ export const makeHost = Effect.fnUntraced(function* (
     run: (begin) => withClock(reads.run(begin)),
     recall: documents?.recall,
     observe: reads.observe,
+    onUse: missingIndexes.onUse,
     warn: makeWarn(context),
     groupAt: (...args) => withClock(groupAt(...args)),
     commit: writes.commit,

@@ -1,0 +1,74 @@
+/** Names the indexes and the expiry that a definition declares and the cloud lacks (DB65). */
+import * as Schema from "effect/Schema"
+import { IndexSchema } from "@distri/store/command/Command"
+import { equals } from "@distri/store/value/Compare"
+import * as Service from "../../rpc/Service.ts"
+import type { Description } from "./Documents.ts"
+
+/** The part of a collection's definition that a program relies on. @category schemas */
+export const Declared = Schema.Struct({
+  collection: Schema.String,
+  indexes: Schema.Array(IndexSchema),
+  expires: Schema.optionalKey(Schema.String)
+})
+/** @category models */
+export type Declared = typeof Declared.Type
+
+/** @category schemas */
+export const MissingIndex = Schema.Struct({
+  collection: Schema.String,
+  /** Such as `the unique index "email"`. */
+  what: Schema.String,
+  /** The command that adds it. */
+  command: Schema.String
+})
+/** @category models */
+export type MissingIndex = typeof MissingIndex.Type
+
+/**
+ * Lists what a node misses. A client that misses something sends its definition as `declared`. A caller that
+ * may not read the database gets an empty list, and is not heard. Nodes of earlier releases do not offer it.
+ *
+ * @category services
+ */
+export class MissingIndexes extends Service.make("distri/MissingIndexes", {
+  payload: Schema.Struct({ declared: Schema.optionalKey(Declared) }),
+  success: Schema.Array(MissingIndex),
+  repeat: "read",
+  always: true,
+  bodyBytesMax: 32 * 1024
+}) {}
+
+/** Undefined if the definition declares nothing that could be missing. */
+export const declaredBy = ({ collection, expires, indexes }: Declared): Declared | undefined =>
+  indexes.length === 0 && expires === undefined
+    ? undefined
+    : { collection, indexes, ...(expires !== undefined && { expires }) }
+
+/** An index with the same keys serves under any name, and a unique one serves for one that is not. */
+export const missingIn = (stored: Description, declared: Declared): ReadonlyArray<MissingIndex> => {
+  const { collection, expires } = declared
+  const missing = (what: string, ...words: ReadonlyArray<string>): MissingIndex => ({
+    collection,
+    what,
+    command: ["distri db index", ...[collection, ...words].map(quoted)].join(" ")
+  })
+  const indexes = declared.indexes.flatMap(({ keys, name, unique }) => {
+    if (stored.indexes.some((index) => equals(index.keys, keys) && (index.unique || !unique)))
+      return []
+    const isTaken = stored.indexes.some((index) => index.name === name)
+    const flags = [...(unique ? ["--unique"] : []), ...(isTaken ? ["--drop", name] : [])]
+    const what = `the ${unique ? "unique " : ""}index "${name}"`
+    return [missing(what, keys.join(","), "--name", name, ...flags)]
+  })
+  return expires === undefined || expires === stored.expires
+    ? indexes
+    : [...indexes, missing(`the expiry by "${expires}"`, "--expires", expires)]
+}
+
+/** For a shell, which would expand the `$` of `title.$folded`. */
+const quoted = (word: string) =>
+  /^[\w.,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+
+export const describeMissing = ({ collection, command, what }: MissingIndex): string =>
+  `"${collection}" lacks ${what} of its definition. To add it, run: ${command}`

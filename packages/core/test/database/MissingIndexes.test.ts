@@ -1,0 +1,121 @@
+/** A definition declares an index and an expiry that its collection was created without. */
+import { assert } from "@effect/vitest"
+import { Context, Effect, Layer, Logger, Schema, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { MissingIndexes } from "../../src/database/protocol/MissingIndexes.ts"
+import {
+  Client,
+  CloudNode,
+  type CloudNodeOptions,
+  Collection,
+  Database,
+  db,
+  Mutation,
+  Query,
+  Service
+} from "../../src/index.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+
+const document = Schema.Struct({ _id: Schema.String, code: Schema.String, until: Schema.Date })
+const indexes = [{ name: "code", keys: ["code"], unique: true }] as const
+class Items extends Collection.make("items", { document, indexes, expires: "until" }) {}
+
+class Read extends Query.make("Read") {}
+class Write extends Mutation.make("Write") {}
+class Plain extends Service.make("Plain") {}
+const Handlers = Layer.mergeAll(
+  Read.toLayer(() => Effect.asVoid(db(Items).get("a"))),
+  Write.toLayer(() => Effect.asVoid(db(Items).deleteAll({ code: "a" }))),
+  Plain.toLayer(() =>
+    Effect.flatMap(Client, ({ collection }) => Effect.ignore(collection(Items).count()))
+  )
+)
+
+const warnings = [
+  `"items" lacks the unique index "code" of its definition. To add it, run: distri db index items code --name code --unique`,
+  `"items" lacks the expiry by "until" of its definition. To add it, run: distri db index items --expires until`
+]
+
+const logInto = (lines: Array<string>) =>
+  Logger.layer([
+    Logger.make(({ logLevel, message }) => {
+      if (logLevel === "Warn" && String(message).includes(" lacks ")) lines.push(String(message))
+    })
+  ])
+
+const start = Effect.fnUntraced(function* (options?: Partial<CloudNodeOptions>) {
+  const ofNode: Array<string> = []
+  const context = yield* Layer.build(
+    CloudNode.layer(RpcGroup.make(Read, Write, Plain), { listen: address(1), ...options }).pipe(
+      Layer.provide([Handlers, logInto(ofNode)])
+    )
+  )
+  const database = Context.get(context, Database)
+  const earlier = Collection.over(database.documents, Collection.make("items", { document }))
+  yield* options?.collections ? earlier.alter : earlier.create
+  const client = yield* startClient([1])
+  const listed = Effect.delay(client.call(MissingIndexes, {}), "5 seconds")
+  return { client, database, listed, ofNode }
+})
+type Cloud = Effect.Success<ReturnType<typeof start>>
+
+const uses: Record<string, (cloud: Cloud) => Effect.Effect<unknown, unknown>> = {
+  "a query": ({ client }) => client.call(Read, undefined),
+  "a mutation": ({ client }) => client.call(Write, undefined),
+  "a handler's client": ({ client }) => client.call(Plain, undefined),
+  Database: ({ database }) => Collection.over(database.documents, Items).get("a"),
+  "a node's transaction": ({ database }) =>
+    database.transaction((tx) => tx.collection(Items).count()),
+  "a client": ({ client }) => client.collection(Items).get("a"),
+  "a client's watch": ({ client }) => Stream.runHead(client.collection(Items).watch()),
+  "a client's transaction": ({ client }) => client.transaction((tx) => tx.collection(Items).count())
+}
+
+for (const [name, use] of Object.entries(uses))
+  simulated(`[DB65] what ${name} misses is logged once, and listed until it is there`, () =>
+    Effect.gen(function* () {
+      const cloud = yield* start()
+      const ofClient: Array<string> = []
+      const useNow = Effect.provide(use(cloud), logInto(ofClient))
+      yield* Effect.andThen(useNow, useNow)
+      assert.lengthOf(yield* cloud.listed, 2)
+      assert.deepStrictEqual(ofClient, name.startsWith("a client") ? warnings : [])
+      assert.deepStrictEqual(cloud.ofNode, warnings)
+      yield* cloud.client.collection(Items).alter
+      assert.isEmpty(yield* cloud.listed)
+    }).pipe(Effect.provide(Base))
+  )
+
+simulated("[DB65] a node misses what is dropped from its collections", () =>
+  Effect.gen(function* () {
+    const { listed, ofNode } = yield* start({ collections: [Items] })
+    assert.lengthOf(yield* listed, 2)
+    assert.deepStrictEqual(ofNode, warnings)
+  }).pipe(Effect.provide(Base))
+)
+
+simulated("[DB65] nothing is missed while a build runs, and again once it is cancelled", () =>
+  Effect.gen(function* () {
+    // A build waits while the database is nearly full.
+    const { client, database, listed, ofNode } = yield* start({
+      databaseLimits: { maxBytes: 100_000 }
+    })
+    const { execute } = database.documents
+    const collection = "items"
+    yield* execute({
+      _tag: "AddDocument",
+      collection,
+      document: { code: "a", text: "x".repeat(99_000) }
+    })
+    yield* execute({ _tag: "CreateIndex", collection, index: indexes[0], background: true })
+    const ofClient: Array<string> = []
+    const use = Effect.provide(client.collection(Items).count(), logInto(ofClient))
+    yield* Effect.andThen(use, client.call(Read, undefined))
+    assert.deepStrictEqual([yield* listed, ofNode, ofClient], [[], [], []])
+    yield* execute({ _tag: "AlterCollection", collection })
+    for (let round = 0; round < 2; round++) yield* Effect.delay(use, "1 minute")
+    assert.lengthOf(yield* listed, 2)
+    assert.deepStrictEqual([ofNode, ofClient], [warnings, warnings])
+  }).pipe(Effect.provide(Base))
+)
