@@ -11,22 +11,9 @@ import { db } from "../../src/index.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { test } from "../functions/mutations.ts"
 import { writer } from "./nodes.ts"
+import { adding, define, doc, locale, name, orFree, type Parts, role, toCents } from "./releases.ts"
 
 const { Array: List, Finite, Int, optionalKey, String: Text, Struct } = Schema
-const doc = <F extends Schema.Struct.Fields>(fields: F) => Struct({ _id: Text, ...fields })
-type Parts = ReadonlyArray<Schema.Top | ((old: any) => unknown)>
-/** Takes schemas in the order of their releases, with an upgrade between each two. */
-const define = (...parts: Parts) =>
-  Collection.make("items", {
-    document: parts.at(-1) as Schema.Codec<any, any>,
-    upgrades: parts.flatMap((part, at) =>
-      at % 2 === 1 ? [Collection.upgrade(parts[at - 1] as never, part as never)] : []
-    )
-  })
-const adding = (fields: object) => (old: object) => ({ ...old, ...fields })
-const orFree = Text.pipe(Schema.withDecodingDefaultKey(Effect.succeed("free")))
-const toCents = ({ price }: { price: number }) => ({ price: Math.round(price * 100) })
-const [name, role, locale] = [Text, Schema.Literals(["admin", "member"]), Text]
 const users = [
   doc({ name }),
   adding({ role: "member" }),
@@ -171,62 +158,6 @@ describe("[DB60] a document gets the upgrades after its own version, once", () =
         }
       })
     )
-})
-
-const kinds = [
-  Text,
-  Schema.Number,
-  Schema.Unknown,
-  Schema.Date,
-  Schema.Json,
-  Schema.Uint8Array,
-  Schema.DateTimeUtcFromDate,
-  Schema.BigIntFromString,
-  Text.check(Schema.isPattern(/^\w+@\w+$/)),
-  Schema.optional(Text),
-  Schema.OptionFromNullOr(Int)
-]
-const many = Object.fromEntries([...kinds, ...kinds].map((kind, at) => [`f${at}`, kind]))
-const priced = doc({ price: Finite })
-it.each<[string, Parts]>([
-  ["another meaning", [priced, toCents, priced]],
-  ["another meaning and a narrower type", [priced, toCents, doc({ price: Int })]],
-  [
-    "another meaning among many fields",
-    [
-      Schema.toEncoded(doc({ ...many, price: Finite })),
-      (old) => ({ ...old, ...toCents(old) }),
-      doc({ ...many, price: Int })
-    ]
-  ],
-  ["another meaning, of a part of the fields", [priced, toCents, doc({ name, price: Int })]],
-  [
-    "another meaning, two releases ago",
-    [priced, toCents, priced, adding({ name: "" }), doc({ name, price: Int })]
-  ],
-  [
-    "a renamed optional field",
-    [
-      doc({ tel: optionalKey(Text) }),
-      ({ tel }) => ({ phone: tel }),
-      doc({ phone: optionalKey(Text) })
-    ]
-  ],
-  [
-    "a value for an optional field",
-    [doc({}), adding({ plan: "a" }), doc({ plan: optionalKey(Text) })]
-  ],
-  ["another value than the default", [doc({}), adding({ plan: "legacy" }), doc({ plan: orFree })]],
-  [
-    "one changed value",
-    [doc({ name }), (old) => (old.name === "todo" ? { name: "open" } : old), doc({ name })]
-  ],
-  [
-    "an upgrade that takes few values",
-    [doc({ name }), (old) => ({ name: new URL(old.name).host }), doc({ name, n: optionalKey(Int) })]
-  ]
-])("[DB61] a definition is refused for %s", (_, parts) => {
-  assert.throws(() => define(...parts), TypeError, /"items" cannot tell .* version: Schema.tag/)
 })
 
 const open = Effect.fnUntraced(function* (
@@ -384,12 +315,3 @@ simulated("[DB63] migrate lists a document whose removed field an older release 
     assert.deepStrictEqual(yield* all, { a: { cents: 100, euros: 25 }, b: { cents: 7 } })
   })
 )
-
-it("[DB61] an added field is accepted among many fields", () => {
-  const definition = define(
-    Schema.toEncoded(doc(many)),
-    adding({ role: "member" }),
-    doc({ ...many, role })
-  )
-  assert.lengthOf(definition.upgrades!, 1)
-})

@@ -9,13 +9,14 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as Canonical from "@distri/store/value/Canonical"
 import { date, equals, isDate, isObject, isPlain } from "@distri/store/value/Compare"
 import { normalize, normalizeValue } from "@distri/store/value/Normal"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
-import { declaredFieldsOf } from "../schemaFields.ts"
+import { declaredFieldsOf, schemaAt } from "../schemaFields.ts"
 import { convert, isNewer, see } from "./conversion.ts"
 import type { Step } from "./Step.ts"
 
@@ -62,6 +63,8 @@ const readerOf = (schema: DocumentSchema) => {
 
 /** Why a document of the upgrade's schema cannot be told from one of `later`, if it cannot. */
 export const confusionOf = (step: Step, later: DocumentSchema): string | undefined => {
+  const drawable = withoutUndrawable(step.from, later)
+  if (drawable !== undefined) return confusionOf({ ...step, from: drawable[0] }, drawable[1])
   const read = readerOf(later)
   const fitsBoth = (sample: Fields) =>
     attempt(() => see(step.from, sample)) !== undefined &&
@@ -81,13 +84,48 @@ export const confusionOf = (step: Step, later: DocumentSchema): string | undefin
     const field = Object.keys({ ...asNewer, ...asOlder }).find(
       (name) => !equals(asNewer[name], asOlder[name])
     )
-    if (field !== undefined)
+    if (field !== undefined && !isNewerText(step, later, sample, field))
       return `a document may fit both, and the upgrade changes its "${field}"`
   }
   // The samples may lack the one value that the upgrade changes.
   if (!changes && Equal.equals(step.from.ast, later.ast)) return "they are the same"
   const neverRuns = older.length > 0 && older.length === samplesOf(step.from).length
   return neverRuns && !isHarmless ? "the older documents fit both" : undefined
+}
+
+/** Two structs without the fields that they share and the generator cannot fill, as for a custom filter. */
+const withoutUndrawable = (older: DocumentSchema, later: DocumentSchema) => {
+  if (samplesOf(older).length > 0) return undefined
+  const [a, b] = [older, later].map((schema) =>
+    schema.ast.checks === undefined
+      ? (schema as { fields?: Schema.Struct.Fields }).fields
+      : undefined
+  )
+  if (a === undefined || b === undefined) return undefined
+  const names = Object.keys(a).filter(
+    (name) => Equal.equals(a[name]!.ast, b[name]?.ast) && draw(a[name] as Schema.Top) === undefined
+  )
+  const without = (fields: Schema.Struct.Fields) =>
+    Schema.Struct(
+      Record.filter(fields, (_, name) => !names.includes(name))
+    ) as never as DocumentSchema
+  return names.length === 0 ? undefined : ([without(a), without(b)] as const)
+}
+
+/**
+ * Whether a field has gone from any text to a format, or to literals, and so shows itself that `sample` is
+ * newer. A literal does not if the upgrade knows it, that is, treats it otherwise than any text.
+ */
+const isNewerText = (step: Step, later: DocumentSchema, sample: Fields, field: string): boolean => {
+  const withOlderText = samplesOf(step.from).flatMap(({ [field]: text }) =>
+    typeof text === "string" ? [{ ...sample, [field]: text }] : []
+  )
+  const fitsLater = (document: Fields) => attempt(() => see(later, document)) !== undefined
+  if (typeof sample[field] !== "string" || withOlderText.length === 0) return false
+  if (withOlderText.some(fitsLater)) return false
+  const resultOf = (document: Fields) => attempt(() => convert(step, document))?.document[field]
+  const isFormat = schemaAt(later.ast, field)?.ast._tag === "String"
+  return isFormat || equals(resultOf(sample), resultOf(withOlderText[0]!))
 }
 
 /** The top-level fields that the upgrade removes from every document. */
