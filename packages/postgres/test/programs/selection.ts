@@ -14,7 +14,7 @@ export const files = [
     "core/test/functions",
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
-  ...inFolder("core/test/functions", "Copies OwnRun"),
+  ...inFolder("core/test/functions", "Copies OwnRun EmptyLists"),
   "core/test/client/Persistence",
   "cluster/test/Storage"
 ]

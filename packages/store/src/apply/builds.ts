@@ -22,6 +22,7 @@ import type { Build, Collection, Definition, RunningBuild, Stored } from "../sta
 import * as Work from "../Work.ts"
 import * as Draft from "./Draft.ts"
 import { expire, expireUntil, hasLoadedEnough, isExpired } from "./expiry.ts"
+import * as uniqueness from "./uniqueness.ts"
 
 /**
  * Begins to build `target`, in place of any other build of the collection. Joins a running build of the same
@@ -171,7 +172,7 @@ function* add(draft: Draft.Draft, build: RunningBuild, stored: Stored): Work.Ste
   const delta = yield* Work.wait(Collections.deltaOf(build.partial, undefined, record.stored))
   if (delta._tag !== "Growth") return failed(build, delta, id)
   let cleared = build
-  for (const conflict of Collections.uniqueConflicts(build.partial, stored.document, delta)) {
+  for (const conflict of uniqueness.conflictsOf(draft, build.partial, stored.document, delta)) {
     const { _id: holderId } = conflict.stored.document
     // Undefined if it was removed for another of its keys.
     const holder = Base.get(collectionOf(draft, build), holderId)

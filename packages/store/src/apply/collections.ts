@@ -22,6 +22,7 @@ import * as Work from "../Work.ts"
 import * as builds from "./builds.ts"
 import * as Draft from "./Draft.ts"
 import { countUnexpired, expireUntil } from "./expiry.ts"
+import * as uniqueness from "./uniqueness.ts"
 
 /** @category combinators */
 export const create = (draft: Draft.Draft, op: typeof CreateCollection.Type): Draft.Outcome => {
@@ -58,7 +59,7 @@ export const alter = Work.fn(function* (
   let putOrRefusal = yield* Work.wait(Collections.withOptions(pruned, target.options))
   for (const index of requested)
     if (putOrRefusal._tag === "Put" && !pruned.indexes.some(isSameIndex(index)))
-      putOrRefusal = yield* Work.wait(Collections.withIndex(putOrRefusal.collection, index))
+      putOrRefusal = yield* Work.wait(uniqueness.withIndex(draft, putOrRefusal.collection, index))
   if (putOrRefusal._tag !== "Put") return putOrRefusal
   return redefine(draft, before, putOrRefusal.collection)
 })
@@ -94,7 +95,7 @@ export const createIndex = Work.fn(function* (
   if (refused !== undefined) return refused
   // The build indexes every stored document, so remove the expired ones first.
   const unexpired = yield* Work.wait(removeAllExpired(draft, before))
-  const putOrRefusal = yield* Work.wait(Collections.withIndex(unexpired, requested))
+  const putOrRefusal = yield* Work.wait(uniqueness.withIndex(draft, unexpired, requested))
   if (putOrRefusal._tag !== "Put") return putOrRefusal
   return redefine(draft, before, putOrRefusal.collection)
 })

@@ -113,7 +113,10 @@ const language3: Row = {
   }
 }
 
-/** Not released yet, so it may still gain names. */
+/**
+ * Not released yet, so it may still gain names. Once it is enabled, documents may also share an empty list under a
+ * unique index, which has no name: see `apply/emptyLists.ts`.
+ */
 const language4: Row = {
   fields: {
     "CommitMutations.mutations": words("large"),

@@ -70,6 +70,8 @@ export class ReplacePlan {
   private readonly expirations: Array<Step> = []
   private readonly stored = { documents: 0, bytes: 0 }
   private readonly nowMs: number
+  /** While the end state has at most one empty list under an index, the writes are ordered to need no language 4. */
+  private emptyList: Indexes.EmptyList = "value"
   /** How many documents of the input are stored already. */
   matched = 0
 
@@ -88,7 +90,7 @@ export class ReplacePlan {
       return { position, reason: Schema.decodeSync(OperationRefusal)(measured) }
     const { delta, stored } = measured
     if (stored.expiresMs <= this.nowMs) return void this.expired.set(document._id, position)
-    const [rival] = this.wanting(document, delta)
+    const [rival] = this.wanting(document, delta, /* stays */ true)
     if (rival !== undefined)
       return this.duplicate(
         { document, position },
@@ -118,7 +120,7 @@ export class ReplacePlan {
     const { bytes } = measured.delta
     this.stored.documents += 1
     this.stored.bytes += bytes
-    for (const { index, item } of this.wanting(document, measured.delta)) {
+    for (const { index, item } of this.wanting(document, measured.delta, holder === undefined)) {
       if (holder === undefined)
         return this.duplicate(
           item,
@@ -191,13 +193,14 @@ export class ReplacePlan {
     return delta._tag === "Growth" ? ({ _tag: "Measured", stored, delta } as const) : delta
   }
 
-  /** The other items that have a unique key of `document`. */
-  private wanting(document: Document, delta: Collections.Delta) {
-    return Collections.uniqueConflicts(
-      { ...this.empty, indexes: this.wanted },
-      document,
-      delta
-    ).map(({ index, stored }) => ({ index, item: this.items.get(stored.document._id)! }))
+  /** The other items that have a unique key of `document`. If that `stays`, they may share an empty list. */
+  private wanting(document: Document, delta: Collections.Delta, stays: boolean) {
+    const wanted = { ...this.empty, indexes: this.wanted }
+    const conflicts = Collections.uniqueConflicts(wanted, document, delta, this.emptyList)
+    if (stays && conflicts.some(({ isOfEmptyList }) => isOfEmptyList)) this.emptyList = "missing"
+    return conflicts
+      .filter(({ isOfEmptyList }) => !isOfEmptyList || this.emptyList === "value")
+      .map(({ index, stored }) => ({ index, item: this.items.get(stored.document._id)! }))
   }
 
   private deletion(id: string, position: number): Step {

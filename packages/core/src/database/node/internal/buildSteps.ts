@@ -7,11 +7,15 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import type { Operation } from "@distri/store/command/Command"
+import { isNeededByStep } from "@distri/store/apply/emptyLists"
+import type { ContinueBuild, Operation } from "@distri/store/command/Command"
 import * as Base from "@distri/store/state/Base"
 import * as Builds from "@distri/store/state/Builds"
 import type { RunningBuild, State } from "@distri/store/state/State"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import * as Pacer from "../../caller/internal/pacer.ts"
+import { emptyListsNeedLanguage4 } from "../../protocol/internal/language.ts"
+import type { FunctionHost } from "../FunctionHost.ts"
 import type { Limits } from "./limits.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
@@ -30,7 +34,11 @@ const noRoom =
   "the database has no room for the new index; delete documents, raise databaseLimits, or give each node more memory, and run it again"
 
 /** Forks the loop into the scope. */
-export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits) {
+export const run = Effect.fnUntraced(function* (
+  replica: Replica,
+  limits: Limits,
+  enableLanguage: FunctionHost["enableLanguage"]
+) {
   const log = yield* ReplicatedLog
   const propose = yield* proposeAsLeader(replica)
   const clock = yield* Clock.Clock
@@ -49,6 +57,17 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
   let turn = 0
   let lastIndex = 0
 
+  const runWork = log.documents?.run ?? (yield* Pacer.make).run
+
+  /** Enables language 4 if the step needs it (ST24). */
+  const nextOf = Effect.fnUntraced(function* (state: State, build: RunningBuild) {
+    const next = stepOf(build)
+    const mayNeed = state.language < 4 && build.target.indexes.some(({ unique }) => unique)
+    if (!mayNeed || !(yield* runWork(() => isNeededByStep(state, build, next.limit)))) return next
+    const outdated = yield* enableLanguage(4)
+    return outdated.length === 0 ? next : abortOf(build, emptyListsNeedLanguage4(outdated).issue)
+  })
+
   /** Returns how long to rest. */
   const step = Effect.gen(function* () {
     const leads = yield* log.leads
@@ -59,7 +78,7 @@ export const run = Effect.fnUntraced(function* (replica: Replica, limits: Limits
     const isFull = leads && !hasRoom(state, limits)
     if (!isFull) roomAtMs = startMs
     if (!leads || build === undefined || (isFull && startMs - roomAtMs < roomWaitMs)) return idleMs
-    const index = yield* propose(isFull ? abortOf(build) : stepOf(build))
+    const index = yield* propose(isFull ? abortOf(build, noRoom) : yield* nextOf(state, build))
     if (isFull) roomAtMs = nowMs()
     const isAlone = index === build.id + 1 || index === lastIndex + 1
     lastIndex = index
@@ -80,15 +99,15 @@ const isRunning = (build: State["builds"][number]) => build._tag === "Running"
 const hasRoom = (state: State, { heap, maxBytes }: Limits) =>
   Math.max((state.bytes + Builds.bytes(state)) / maxBytes, heap.utilization(state)) < utilizationMax
 
-const stepOf = ({ collection, partial }: RunningBuild): Operation => ({
+const stepOf = ({ collection, partial }: RunningBuild): typeof ContinueBuild.Type => ({
   _tag: "ContinueBuild",
   collection,
   limit: Math.min(Math.max(stepMin, Base.size(partial)), stepMax)
 })
 
-const abortOf = ({ collection, id }: RunningBuild): Operation => ({
+const abortOf = ({ collection, id }: RunningBuild, issue: string): Operation => ({
   _tag: "AbortBuild",
   collection,
   build: id,
-  issue: noRoom
+  issue
 })

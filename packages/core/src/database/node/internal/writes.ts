@@ -25,6 +25,7 @@ import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
+import { withEmptyLists } from "./emptyListGate.ts"
 import * as GroupedCommits from "./groupedCommits.ts"
 import { withLanguageGate } from "./languageGate.ts"
 import type { Limits } from "./limits.ts"
@@ -65,7 +66,7 @@ export const make = Effect.fnUntraced(function* (
   const pacer = yield* Pacer.make
   const unlimited = yield* Propose.make(replica, limits, pacer)
   const limited = yield* withScanLimit(unlimited, replica, pacer, maxScanned)
-  const propose = yield* withLanguageGate(limited, replica)
+  const propose = yield* withEmptyLists(yield* withLanguageGate(limited, replica), replica, pacer)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
   const openSession = Effect.fnUntraced(function* (

@@ -32,5 +32,12 @@ export const upgradeNeeded = (operation: Operation, outdated: ReadonlyArray<stri
   })
 }
 
+/** Its path is not `language`, at which a call would go to another node. */
+export const emptyListsNeedLanguage4 = (outdated: ReadonlyArray<string>) =>
+  new InvalidCommand({
+    path: "",
+    issue: `a second document with an empty list under a unique index needs language 4 on every node, but ${outdated.join(", ")}. Upgrade these nodes, or remove their option; until then leave the field out. Nothing was written`
+  })
+
 export const isLanguageTooOld = (error: unknown): boolean =>
   error instanceof InvalidCommand && error.path === "language"
