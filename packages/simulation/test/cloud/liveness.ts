@@ -33,6 +33,8 @@ interface Progress {
   lostMs: number
   /** When each running node was found to have started, or was last found without a vote during a stall. */
   upMs: ReadonlyMap<string, number>
+  /** During a stall, how many voters each node counts, and when that number last fell. */
+  readonly counts: Map<string, { readonly voters: number; readonly sinceMs: number }>
 }
 
 export const withLiveness = <Input, Output, Extra>(
@@ -43,7 +45,14 @@ export const withLiveness = <Input, Output, Extra>(
     ...options,
     client: (client) =>
       Effect.suspend(() => {
-        const own: Progress = { writeMs: 0, watchMs: 0, reached: [], lostMs: 0, upMs: new Map() }
+        const own: Progress = {
+          writeMs: 0,
+          watchMs: 0,
+          reached: [],
+          lostMs: 0,
+          upMs: new Map(),
+          counts: new Map()
+        }
         progress.set(client.name, own)
         const probing = Effect.provide(
           probe(client.name, own),
@@ -90,8 +99,15 @@ const findStall = (
     const { lostMs, watchMs, writeMs } = own
     // Reading the stats at every check would be slow.
     const isStalling = world.nowMs - Math.min(writeMs, watchMs) > progressWithinMs / 3
+    const stats = new Map(isStalling ? running.map((node) => [node, statsOf(world, node)]) : [])
     const upMs = (node: string) =>
-      isStalling && !votes(statsOf(world, node)) ? undefined : own.upMs.get(node)
+      isStalling && !votes(stats.get(node)!) ? undefined : own.upMs.get(node)
+    if (!isStalling) own.counts.clear()
+    for (const [node, { voters }] of stats) {
+      const { sinceMs = 0, voters: before = 0 } = own.counts.get(node) ?? {}
+      const hasShrunk = voters.length < before
+      own.counts.set(node, { voters: voters.length, sinceMs: hasShrunk ? world.nowMs : sinceMs })
+    }
     own.upMs = new Map(running.map((node) => [node, upMs(node) ?? world.nowMs]))
     const limitMs =
       world.nowMs - lostMs > progressWithinMs ? progressWithinMs : amidFailuresWithinMs
@@ -99,6 +115,8 @@ const findStall = (
     if (!isLate(writeMs) && !isLate(watchMs)) continue
     const majority = healthyMajority(world, client, limitMs, own.upMs)
     if (majority === undefined) continue
+    // Two of four voters are no majority. They become one when the others remove a third.
+    if (majority.some((node) => !isLate(own.counts.get(node)?.sinceMs ?? 0))) continue
     const what = isLate(writeMs)
       ? `no write of ${client} succeeded`
       : `the watch of ${client} stood still`
