@@ -91,8 +91,12 @@ const isDefined = Schema.makeFilter(
   (value: unknown) => value !== undefined || "JSON would lose undefined; send null"
 )
 
-/** A call replaces half of a character with U+FFFD, except in an untyped part. */
-const hasLoneSurrogate = (leaf: unknown) => typeof leaf === "string" && /\p{Surrogate}/u.test(leaf)
+/**
+ * A call replaces half of a character with U+FFFD, except in an untyped part. An old browser lacks the method, and
+ * leaves that to the node, which encodes a live payload again.
+ */
+const hasLoneSurrogate = (leaf: unknown) =>
+  typeof leaf === "string" && (leaf as { isWellFormed?(): boolean }).isWellFormed?.() === false
 
 const binaryOf = memoize((ast: AST) => SchemaBinary.toCodec(codecOf(ast)) as unknown as Codec)
 
