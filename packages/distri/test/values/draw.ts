@@ -121,10 +121,13 @@ const instances =
     return { name: name + own.name, schema, value: () => schema.make(own.value()) }
   }
 
+/** As a struct without a required field does, even in a call, or in the constructor of a message. */
+const takesAnyObject = (schema: Codec) =>
+  Option.isSome(Schema.decodeUnknownOption(schema)({})) || Option.isSome(schema.makeOption({}))
+
 const union: Make = (random, draw) => {
-  // A struct without a required field takes any object, even in a call.
   const members = [draw(), draw(), ...some(random, draw)].map((member) =>
-    Option.isSome(Schema.decodeUnknownOption(member.schema)({})) ? inField(member) : member
+    takesAnyObject(member.schema) ? inField(member) : member
   )
   return {
     name: `Union(${members.map(({ name }) => name).join(", ")})`,
