@@ -68,6 +68,18 @@ test("[FN22] what several runs share is refused, also in a single call", functio
   assert.strictEqual(yield* countOf("a"), 0)
 })
 
+test("[FN22] concurrent reads do not vouch for what the handler shares", function* (cloud) {
+  yield* cloud.stored.add({ _id: "a", count: 0 })
+  const [others, last] = [many(2, read), (counts: Array<number>) => counts.at(-1)!]
+  assert.strictEqual(yield* cloud.run(increment(Effect.timeout(read, 1000))), 1)
+  for (const [name, make] of Object.entries(keepers)) {
+    const after = Effect.andThen(others, yield* make)
+    const beside = Effect.map(Effect.all([read, yield* make], { concurrency: 2 }), last)
+    for (const reading of [after, beside])
+      assert.strictEqual(yield* cloud.run(increment(reading)), "ServiceFailed", name)
+  }
+})
+
 test("[FN22] a handler that catches the refusal loses no update", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })
   const reading = Effect.catchCause(yield* keepers["a resolver"]!, () => read)
@@ -114,7 +126,13 @@ const both = (list: string, number: number) =>
 
 Topics.test("[FN22] a consumer may read concurrently, but not through a cache", function* (cloud) {
   const cached = yield* Effect.cached(items.count())
-  yield* cloud.consume(Topics.Numbers.consume("own", (number) => both("own", number)))
+  const mails: Array<number> = []
+  yield* cloud.run(function* () {
+    yield* items.add({ count: 0 })
+  })
+  yield* cloud.consume(
+    Topics.Numbers.consume("own", (number) => (mails.push(number), both("own", number)))
+  )
   yield* cloud.consume(
     Topics.Numbers.consume("kept", (number) =>
       Effect.andThen(cached, Topics.append("kept", number))
@@ -122,17 +140,23 @@ Topics.test("[FN22] a consumer may read concurrently, but not through a cache", 
   )
   yield* cloud.publish(1, 2)
   assert.deepStrictEqual(yield* cloud.awaitList("own", 2), [1, 2])
+  assert.deepStrictEqual(mails, [1, 2])
   assert.deepStrictEqual(yield* cloud.list("kept"), [])
 })
 
 test("[FN21] a write in a fiber that is not joined fails its mutation", function* (cloud) {
-  const outcome = yield* cloud.run(function* () {
-    yield* items.add({ _id: "a", count: 0 })
-    yield* Effect.forkChild(items.add({ _id: "b", count: 0 }))
-  })
-  assert.strictEqual(outcome, "ServiceFailed")
-  assert.include(cloud.takeLog(), "join each fiber before the handler returns")
+  const forking = (child: Effect.Effect<unknown, unknown, unknown>) =>
+    cloud.run(function* () {
+      yield* items.add({ _id: "a", count: 0 })
+      yield* Effect.forkChild(child)
+    })
+  const add = items.add({ _id: "b", count: 0 })
+  for (const child of [add, Effect.delay(add, 5)]) {
+    assert.strictEqual(yield* forking(child), "ServiceFailed")
+    assert.include(cloud.takeLog(), "join or interrupt that fiber")
+  }
   assert.isUndefined(yield* cloud.countOf("a"))
+  assert.isNull(yield* forking(Effect.log("added")))
 })
 
 test("[FN21] db is refused and logged after its run", function* (cloud) {

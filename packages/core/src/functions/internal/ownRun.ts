@@ -5,9 +5,9 @@
  *
  * A `Cache`, `Effect.cached` or a `RequestResolver` that outlives a run would give the reads of one run to another,
  * whose commit does not validate them, and whose live result does not follow them (FN22). They work in a fiber of
- * their own, but so does `Effect.forEach`. A *trial* tells them apart, at the first *use* of a method of a collection
- * by such a *side fiber* of a handler: that run is dropped, and two start together. If both get there, they share
- * nothing, and this node trusts the use from then on. No side fiber gets a result before, so no cache has one.
+ * their own, but so does `Effect.forEach`. A *trial* tells them apart, when such a *side fiber* first uses `db`
+ * at a *site* of a handler: that run is dropped, and two start together. If both get there, they share nothing, and
+ * this node trusts the site from then on. No side fiber gets a result before, so no cache has one.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -20,6 +20,7 @@ import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
+import { hasChildren, mayBeKept, siteOf } from "./fibers.ts"
 import { Meter } from "./meter.ts"
 
 /** The handler `name`, on the node of `host`. */
@@ -27,13 +28,15 @@ export interface Owner {
   readonly host: FunctionHost
   readonly name: string
   readonly pageMaxBytes?: number | undefined
+  /** A trial would repeat its effects outside the cloud, so plain concurrency starts none. */
+  readonly mayHaveEffects?: boolean
 }
 
 /** Makes a run of the handler, whose `db` must go through `run`. */
 type Begin<A, E> = (run: Run) => Effect.Effect<A, E>
 
 /** Calls `begin` once, and more often for a trial. A success is that of the last call. */
-export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, trials = 0): Effect.Effect<A, E> =>
+export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effect.Effect<A, E> =>
   Effect.suspend(() => {
     const run = new Run(owner)
     return Effect.flatMap(run.start(begin), (fiber) => {
@@ -42,17 +45,20 @@ export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, trials = 0): Effe
       return Effect.andThen(run.settled(fiber), () => {
         if (run.held === undefined) return Fiber.join(fiber)
         const next =
-          trials < trialsMax
-            ? Effect.andThen(trial(owner, begin), ownRun(owner, begin, trials + 1))
-            : Effect.die(shared([...run.held][0]!))
+          misses < missesMax
+            ? Effect.flatMap(trial(owner, begin), (hasPassed) =>
+                ownRun(owner, begin, hasPassed ? 0 : misses + 1)
+              )
+            : Effect.die(shared([...run.held.values()][0]!))
         return Effect.andThen(run.drop(fiber), next)
       })
     })
   })
 
-/** A handler may need a trial for each use, and one more whenever its random numbers took another branch. */
-const trialsMax = 32
+/** A right handler fails a trial too, if its random numbers take another branch. */
+const missesMax = 32
 
+/** Returns whether a site has passed. */
 const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, begin: Begin<A, E>) {
   const twins = [new Run(owner), new Run(owner)] as const
   const fibers = [yield* twins[0].start(begin), yield* twins[1].start(begin)]
@@ -62,8 +68,10 @@ const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, begin: Begin<A, E
   // A twin that is late may wait for the read of the other, so that read has to fail.
   if (twins.some(({ held }) => held === undefined)) for (const twin of twins) twin.release()
   yield* Effect.all(settled)
-  for (const use of twins[0].held ?? []) if (twins[1].held?.has(use)) trustedOn(owner.host).add(use)
+  const passed = [...(twins[0].held?.keys() ?? [])].filter((site) => twins[1].held?.has(site))
+  for (const site of passed) trustedOn(owner.host).add(site)
   yield* Effect.forEach(twins, (twin, at) => twin.drop(fibers[at]!))
+  return passed.length > 0
 })
 
 const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
@@ -71,14 +79,15 @@ const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
 export class Run {
   /** The fiber of the handler itself. */
   fiber: Fiber.Fiber<unknown, unknown> | undefined
-  /** The uses at which side fibers wait for a trial. If there is one, the run does not count. */
-  held: Set<string> | undefined
+  /** The sites at which side fibers wait for a trial, with what they do. If there is one, the run does not count. */
+  held: Map<string, string> | undefined
   readonly meter: Meter
 
   readonly #owner: Owner
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #hasEnded = false
+  #mayWrite = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
 
@@ -106,6 +115,7 @@ export class Run {
   }
 
   writing(write: DbWrite["Service"]): DbWrite["Service"] {
+    this.#mayWrite = true
     return (definition, operation) => {
       if (this.#hasEnded) this.#unfinishedWrites += 1
       const refusal = this.#refusal(definition, "write")
@@ -154,9 +164,10 @@ export class Run {
 
   #end<A, E>(exit: Exit.Exit<A, E>, fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<A, E> {
     this.#hasEnded = true
-    if (Exit.isFailure(exit)) return exit
-    const checked = () => (this.#unfinishedWrites > 0 ? Effect.die(outlived(this.#owner)) : exit)
-    // A child that was forked and never joined has not begun yet.
+    if (Exit.isFailure(exit) || !this.#mayWrite) return exit
+    const checked = () =>
+      this.#unfinishedWrites > 0 || hasChildren(fiber) ? Effect.die(unjoined(this.#owner)) : exit
+    // A child that was never joined has not begun yet. One that only logs ends at once.
     return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
   }
 
@@ -167,10 +178,14 @@ export class Run {
       const error = outlived(owner)
       return Effect.andThen(Effect.logError(error.message), Effect.die(error))
     }
-    if (Fiber.getCurrent() === this.fiber) return undefined
+    const fiber = Fiber.getCurrent()!
+    if (fiber === this.fiber) return undefined
+    const frames = siteOf(fiber, this.fiber!)
+    if (owner.mayHaveEffects && !mayBeKept(frames)) return undefined
     const use = `${owner.name} makes a ${method} of ${collection}`
-    if (trustedOn(owner.host).has(use)) return undefined
-    ;(this.held ??= new Set()).add(use)
+    const site = frames + use
+    if (trustedOn(owner.host).has(site)) return undefined
+    ;(this.held ??= new Map()).set(site, use)
     this.#onHeld?.()
     const released = (this.#released ??= Latch.makeUnsafe())
     return Effect.andThen(released.await, Effect.die(shared(use)))
@@ -181,9 +196,10 @@ const startImmediately = { startImmediately: true }
 
 const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
 
-/** `Fiber` does not declare this member, but Effect keeps it for the primitives of its other versions. */
-const hasChildren = (fiber: object) =>
-  ((fiber as { children?: () => Set<unknown> }).children?.().size ?? 0) > 0
+const unjoined = ({ name }: Owner) =>
+  new Error(
+    `${name} has returned before a fiber that it forked, whose writes would be lost; join or interrupt that fiber, or offer a job`
+  )
 
 const outlived = ({ name }: Owner) =>
   new Error(

@@ -19,7 +19,7 @@ export const withoutRandom = { nextIntUnsafe: noRandom, nextDoubleUnsafe: noRand
 
 const noTime = Effect.die(
   new Error(
-    "a query cannot read the time or sleep, because it runs again only when the data changes; pass the time in the payload, or let documents expire"
+    "a query cannot read the time or sleep, because it runs again only when the data changes; pass the time in the payload, or let documents expire. Effect.retry, Effect.repeat and Effect.withLogSpan read the time too: use a loop, or Effect.withSpan"
   )
 )
 

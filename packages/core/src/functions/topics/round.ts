@@ -110,7 +110,7 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
   let attempt: Attempt
-  return ownRun({ host, name: `the consumer ${topic}/${name}` }, (own) => {
+  return ownRun({ host, name: `the consumer ${topic}/${name}`, mayHaveEffects: true }, (own) => {
     attempt = new Attempt(host, host.random, draft, own.meter)
     return attempt.provide(handling, context, own)
   }).pipe(
