@@ -14,6 +14,7 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
+import { isPlain } from "@distri/store/value/Compare"
 
 /** `what` completes "it returned ...", and has none of the value's data. @category models */
 export interface No {
@@ -43,7 +44,7 @@ export const returnedError = (name: string): No => ({
 
 /**
  * Why `value` is no yes, for a check that passes by returning nothing, `true`, or what it has found. An `Option`,
- * a `Result` and a list count as what they hold. `emptyListPasses`: for a check of each of no items.
+ * a `Result`, a list and an object without an id count as what they hold. `emptyListPasses`: for a check of each of no items.
  *
  * @category getters
  */
@@ -58,6 +59,8 @@ export const refusalOf = (value: unknown, emptyListPasses = false): No | undefin
   }
   const slip = slipOf(value)
   if (slip !== undefined) return slip
+  const [field] = decidingFieldsOf(value).flatMap((each) => refusalOf(each, emptyListPasses) ?? [])
+  if (field !== undefined) return { ...field, what: `an object with ${field.what}` }
   if (Effect.isEffect(value)) return notYielded("an Effect")
   if (typeof value === "function") return { what: "a function", cure: "call it" }
   if (Fiber.isFiber(value) || Stream.isStream(value))
@@ -69,6 +72,16 @@ export const refusalOf = (value: unknown, emptyListPasses = false): No | undefin
     Result.isResult(value) ||
     Cause.isCause(value)
   return isNo ? { what: describe(value), cure: plainNo } : undefined
+}
+
+/** A document or a user, which may hold anything. */
+const hasId = (value: unknown) => "_id" in Object(value) || "id" in Object(value)
+
+/** For a page, or the result of `Effect.all({ ... })`. Beside a document, a flag or a list is only information. */
+const decidingFieldsOf = (value: unknown): ReadonlyArray<unknown> => {
+  if (!Predicate.isObject(value) || !isPlain(value) || hasId(value)) return []
+  const fields = Object.values(value)
+  return fields.some(hasId) ? fields.filter(Predicate.isObject) : fields
 }
 
 const plainNo =

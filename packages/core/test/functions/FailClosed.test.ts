@@ -32,14 +32,27 @@ const noes: Cases = [
   [() => 0, "0"],
   [() => [], "an empty list"],
   [() => [true, false], "a list with false"],
+  [() => ({ seat: Option.none() }), "an object with Option.none"],
+  [() => ({ documents: [] }), "an object with an empty list"],
   [() => Option.none(), "Option.none"],
   [() => Option.some(false), "false"],
   [() => Result.fail(denied), "a failed Result"],
   [() => Effect.succeed(true), "an Effect that was not yielded"],
   [() => () => true, "a function"],
+  [() => ({ room: { _id: "a" }, seat: Option.none() }), "an object with Option.none"],
+  [() => "not a member", "a text like a reason to refuse"],
   [() => "closed", "the error that it declares"]
 ]
-const yeses = [undefined, true, 1, "admin", { _id: "a", banned: false }, Option.some({}), [{}]]
+const yeses = [
+  undefined,
+  true,
+  1,
+  "admin",
+  { _id: "a", banned: false },
+  Option.some({}),
+  [{}],
+  { room: { _id: "a" }, isOwner: false }
+]
 
 /** Starts a node. `refuses` asserts that a call ends in a defect, and that the log says why. */
 const start = Effect.fnUntraced(function* (group: any, handlers: Layer.Layer<never>) {
@@ -246,4 +259,12 @@ it("[SE17] a callers function that returns no reason and not undefined refuses, 
     }
   for (const rule of [() => "for the shop", () => assert.fail("no name")])
     assert.isUndefined(judgeCaller(rule, { identity, isLocal: true }, () => {}))
+})
+
+test("a union that a call cannot carry names its service and the cure", function* () {
+  const members = [Schema.Struct({ ok: Schema.String }), Schema.Struct({ error: Schema.String })]
+  const Odd = Query.make("Odd", { success: Schema.Union(members) })
+  const handler = Odd.toLayer(() => Effect.succeed({ ok: "" }))
+  const exit = yield* Effect.exit(start(RpcGroup.make(Odd), handler))
+  assert.match(String(exit), /Odd has a union .* give each struct a tag/)
 })

@@ -33,8 +33,22 @@ export const withoutSlip = (service: Service.Any, role: string, run: Run): Run =
 /** Ends `guard` with a defect unless its result is a yes. */
 export const withYes = (service: Service.Any, guard: Run): Run =>
   Effect.flatMapEager(guard, (value) =>
-    orDie(service, "the guard", value, Verdict.refusalOf(value) ?? plainErrorOf(service, value))
+    orDie(
+      service,
+      "the guard",
+      value,
+      Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
+    )
   )
+
+/** `callers` refuses with a text. A role or an id has no space. */
+const reasonOf = (value: unknown) =>
+  typeof value === "string" && value.includes(" ")
+    ? {
+        what: "a text like a reason to refuse",
+        cure: "to say no, fail with an error; to say yes, return nothing"
+      }
+    : undefined
 
 const orDie = ({ _tag }: Service.Any, role: string, value: unknown, no: Verdict.No | undefined) =>
   no === undefined ? Effect.succeed(value) : Effect.die(Verdict.errorOf(`${role} of ${_tag}`, no))

@@ -4,6 +4,7 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as Scope from "effect/Scope"
@@ -58,7 +59,7 @@ export const bodyCodecsOf = (service: Service.Any): ((target: Target) => BodyCod
     )
   // These two are built eagerly, so that a schema that cannot be serialized fails at startup.
   const codecs: Partial<Record<Target["mode"], BodyCodec>> = {
-    typed: withinBudget(service, schemaCodec(service, "typed")),
+    typed: withinBudget(service, typedCodec(service)),
     bytes: withinBudget(service, bytesCodec(service))
   }
   const fingerprint = Fingerprint.of(service)
@@ -182,6 +183,19 @@ const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
  * The codec for raw bytes (`Client.sendData`). Typed errors are JSON. For a stream, the service's `bytes`
  * option converts each item. With an input stream, `params[0]` holds the other payload fields as JSON.
  */
+/** Effect's error names no service. */
+const typedCodec = (service: Service.Any) =>
+  Result.getOrThrowWith(
+    Result.try(() => schemaCodec(service, "typed")),
+    (cause) =>
+      String(cause).includes("not uniquely identifiable")
+        ? new TypeError(
+            `${service._tag} has a union whose members a call cannot tell apart; give each struct a tag, as Schema.TaggedStruct does`,
+            { cause }
+          )
+        : cause
+  )
+
 const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
   const errorToJson = plainJson(error)
