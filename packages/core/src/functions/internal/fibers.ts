@@ -20,6 +20,7 @@ const framesMax = 12
 /** Tells most places apart at which `side` may be, by the kinds of its outermost frames. `main` has started it. */
 export const siteOf = (side: Any, main: Any): string => {
   let site = side.context === main.context ? "" : "Context "
+  // oxlint-disable-next-line eslint/no-underscore-dangle -- the name is that of Effect
   for (const frame of (side as Internals)._stack?.slice(0, framesMax) ?? [])
     site += `${String(frame["~effect/Effect/identifier"])} `
   return site
