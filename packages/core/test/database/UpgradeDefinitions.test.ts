@@ -50,6 +50,17 @@ it.each<[string, Parts]>([
       doc({ role: roles })
     ]
   ],
+  [
+    "another meaning for one text",
+    [
+      doc({ currency: Text, price: Finite }),
+      (old) => ({
+        ...old,
+        price: Math.round(old.currency === "EUR" ? old.price * 100 : old.price)
+      }),
+      doc({ currency: Text, price: Int })
+    ]
+  ],
   ["another meaning, of a part of the fields", [priced, toCents, doc({ name, price: Int })]],
   [
     "another meaning, two releases ago",
@@ -112,4 +123,32 @@ it.each<[string, Parts]>([
   ]
 ])("[DB61] a definition is accepted with %s", (_, parts) => {
   assert.doesNotThrow(() => define(...parts))
+})
+
+const bio = optionalKey(Text)
+const renamed = (convert: (old: any) => object, shared: Schema.Struct.Fields = { bio }): Parts => [
+  doc({ n: Text, ...shared }),
+  convert,
+  doc({ name, ...shared })
+]
+it.each<[string, Parts]>([
+  ["bio", renamed(({ n }) => ({ name: n }))],
+  ["bio", renamed((old) => ({ name: old.bio ?? old.n }))],
+  ["bio", renamed(({ n, ...old }) => ({ name: n, sku: old.sku }), { bio, sku })],
+  [
+    "all.0.bio",
+    renamed(({ all, n }) => ({ name: n, all: all.map(({ id }: any) => ({ id })) }), {
+      all: Schema.Array(Schema.Struct({ id: Int, bio }))
+    })
+  ]
+])("[DB67] a definition is refused if an upgrade forgets %s", (path, parts) => {
+  assert.throws(() => define(...parts), TypeError, `loses "${path}"`)
+})
+
+it.each<(old: any) => object>([
+  ({ n, ...rest }) => ({ ...rest, name: n }),
+  ({ n }) => ({ name: n, bio: undefined }),
+  (old) => ({ name: old.n, ...(old.bio?.length > 100 && { bio: old.bio }) })
+])("[DB67] an upgrade may keep or remove an optional field: %#", (convert) => {
+  assert.doesNotThrow(() => define(...renamed(convert)))
 })

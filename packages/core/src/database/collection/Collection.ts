@@ -179,7 +179,7 @@ const checkDefaults = Checked.checker("Collection.over", decoding)
  * Defines a collection. Nothing is created before `CollectionClient.create`.
  *
  * `name`: a letter, then up to 63 letters, digits, `_` or `-`. Throws a `TypeError` if the documents of an
- * upgrade cannot be told from those of a later schema.
+ * upgrade cannot be told from those of a later schema, or if an upgrade forgets a field that both have.
  *
  * @category constructors
  * @since 0.1.0
@@ -213,8 +213,8 @@ export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
  * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
  *
  * A document has the newest schema that it fits, and passes through the upgrades from there on. Its `_id` is
- * kept. If `from` has a fixed set of fields, as a struct does, the top-level fields outside that set are kept
- * too.
+ * kept, and so are the fields that `from` does not declare, at any depth. A top-level field from which `convert`
+ * computes another is removed, unless a later schema declares it.
  *
  * `convert` must be synchronous and have no side effects: it runs at each read of an older document, and
  * `make` tries it on generated ones. If it throws, that document gives a `DocumentDecodeError`.

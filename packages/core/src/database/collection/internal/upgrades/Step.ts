@@ -8,7 +8,7 @@ import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema, Upgrade } from "../../Collection.ts"
 
-type Any = Definition<DocumentSchema>
+export type Any = Definition<DocumentSchema>
 
 /** The functions on all upgrades of a definition. */
 export interface Chain {
@@ -26,6 +26,8 @@ export interface Step {
   readonly from: DocumentSchema
   readonly convert: (document: never) => unknown
   readonly chain: Chain
+  /** The top-level fields to remove from what `convert` returns. */
+  readonly superseded?: ReadonlyArray<string>
 }
 
 /** Undefined for a function that `Collection.upgrade` has not made. */

@@ -6,15 +6,17 @@
  * document, and its result is dropped. `check` refuses a definition for which these rules would be wrong.
  */
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
 import { own } from "@distri/store/filter/Path"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema, Upgrade } from "../../Collection.ts"
 import { declaredFieldsOf } from "../schemaFields.ts"
-import { convert, hasAllFieldsOf, isNewer, see } from "./conversion.ts"
-import { confusionOf, removedFieldsOf } from "./samples.ts"
-import { type Chain, type Step, stepOf, withMissing } from "./Step.ts"
+import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
+import { forgottenFieldOf, isSource, removedFieldsOf } from "./fields.ts"
+import { confusionAt, confusionOf } from "./samples.ts"
+import { type Any, type Chain, type Step, stepOf, withMissing } from "./Step.ts"
 
 export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
   const step: Step = { from, convert: toNext, chain: { check, upgrade, retiredFields, retire } }
@@ -23,30 +25,55 @@ export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgr
   return Object.assign(run, { step })
 }
 
-const check: Chain["check"] = ({ collection, document, upgrades = [] }) => {
-  const steps = upgrades.map(stepOf)
-  const schemas = [...steps.map((step) => step?.from), document]
-  for (const [at, step] of steps.entries())
-    for (const [later, schema] of schemas.entries()) {
-      const confusion = later > at && step && schema && confusionOf(step, schema)
-      if (!confusion) continue
-      const other = later === steps.length ? "its current schema" : `that of upgrades[${later}]`
+/** The schema of each upgrade, and the current one. A plain function has none. */
+const schemasOf = ({ document, upgrades = [] }: Any) => [
+  ...upgrades.map((each) => stepOf(each)?.from),
+  document
+]
+
+/** A field is superseded if its upgrade computes another from it, and no later schema declares it (DB63). */
+const stepsOf = memoize((definition: Any) => {
+  const declared = schemasOf(definition).map((schema) => schema && declaredFieldsOf(schema.ast))
+  return definition.upgrades!.map(stepOf).map((step, at): Step | undefined => {
+    const superseded = [...(declared[at]?.keys() ?? [])].filter(
+      (name) =>
+        name !== "_id" &&
+        declared.slice(at + 1).every((later) => later?.has(name) === false) &&
+        isSource(step!, name)
+    )
+    return superseded.length === 0 ? step : { ...step!, superseded }
+  })
+})
+
+const check: Chain["check"] = (definition) => {
+  for (const [at, step] of definition.upgrades!.map(stepOf).entries())
+    for (const [later, schema] of schemasOf(definition).entries()) {
+      if (later <= at || step === undefined || schema === undefined) continue
+      refuseIf(confusionOf(step, schema), definition, at, later)
+      const path = forgottenFieldOf(step, schema)
+      if (path === undefined) continue
       throw new TypeError(
-        `"${collection}" cannot tell a document with the schema of upgrades[${at}] from one with ${other}: ${confusion}. Let the later schema require a new field that the upgrade sets, without a default for decoding: a new name for a field whose meaning changes, or version: Schema.tag(${later + 1}). If no older document is like that, say so in the schema of upgrades[${at}]`
+        `upgrades[${at}] of "${definition.collection}" loses "${path}", which a later schema has too. Return it, as with a spread of the old fields. To remove it, return it as undefined`
       )
     }
 }
 
-const upgrade: Chain["upgrade"] = Effect.fnUntraced(function* (
-  { document, upgrades = [] },
-  stored
-) {
-  const start = yield* findStart(upgrades.map(stepOf), stored)
+const refuseIf = (confusion: string | undefined, definition: Any, at: number, later: number) => {
+  if (confusion === undefined) return
+  const { collection, upgrades } = definition
+  const other = later === upgrades!.length ? "its current schema" : `that of upgrades[${later}]`
+  throw new TypeError(
+    `"${collection}" cannot tell a document with the schema of upgrades[${at}] from one with ${other}: ${confusion}. Let the later schema require a new field that the upgrade sets, without a default for decoding: a new name for a field whose meaning changes, or version: Schema.tag(${later + 1}). If no older document is like that, say so in the schema of upgrades[${at}]`
+  )
+}
+
+const upgrade: Chain["upgrade"] = Effect.fnUntraced(function* (definition, stored) {
+  const start = yield* findStart(stepsOf(definition), stored)
   if (start < 0) return stored
-  const upgraded = yield* runAll(upgrades.slice(start), stored)
+  const upgraded = yield* runFrom(definition, start, stored)
   // A schema may declare only the fields that its upgrade reads, and then fits older documents too.
-  const isRight = start === 0 || (yield* see(document, upgraded)) !== undefined
-  return isRight ? upgraded : yield* runAll(upgrades, stored)
+  const isRight = start === 0 || (yield* see(definition.document, upgraded)) !== undefined
+  return isRight ? upgraded : yield* runFrom(definition, 0, stored)
 })
 
 /** The position of the first schema that fits, unless a later one fits and sees all the same fields. */
@@ -65,19 +92,21 @@ const findStart = Effect.fnUntraced(function* (
   )
 })
 
-const runAll = Effect.fnUntraced(function* (upgrades: ReadonlyArray<Upgrade>, stored: Fields) {
+const runFrom = Effect.fnUntraced(function* (definition: Any, start: number, stored: Fields) {
   let document = stored
   let seen: Fields = {}
   let hasUpgraded = false
-  for (const each of upgrades) {
-    const step = stepOf(each)
-    if (step === undefined) document = yield* each(document)
+  for (const [at, step] of stepsOf(definition).entries()) {
+    if (at < start) continue
+    if (step === undefined) document = yield* definition.upgrades![at]!(document)
     const result = step && (yield* convert(step, document))
     if (result === undefined) continue
     seen = withMissing(result.seen, seen)
     if (!isNewer(stored, { ...result, seen })) {
       document = result.document
       hasUpgraded = true
+      const next = schemasOf(definition)[at + 1]
+      refuseIf(next && confusionAt(step!, next, document), definition, at, at + 1)
       continue
     }
     // Older than one upgrade and newer than a later one: a release after this one has written it.
@@ -88,15 +117,15 @@ const runAll = Effect.fnUntraced(function* (upgrades: ReadonlyArray<Upgrade>, st
   return document
 })
 
-const retiredFields: Chain["retiredFields"] = ({ document, upgrades = [] }) => {
-  const declared = declaredFieldsOf(document.ast)
-  const removed = upgrades.map(stepOf).flatMap((step) => (step ? removedFieldsOf(step) : []))
+const retiredFields: Chain["retiredFields"] = (definition) => {
+  const declared = declaredFieldsOf(definition.document.ast)
+  const removed = stepsOf(definition).flatMap((step) => (step ? removedFieldsOf(step) : []))
   return [...new Set(removed)].filter((name) => declared?.has(name) === false)
 }
 
 const retire: Chain["retire"] = Effect.fnUntraced(function* (definition, stored) {
   let document = stored
-  for (const step of definition.upgrades!.map(stepOf)) {
+  for (const step of stepsOf(definition)) {
     if (step === undefined) continue
     const removed = removedFieldsOf(step).filter((name) => Object.hasOwn(document, name))
     const names = removed.filter((name) => retiredFields(definition).includes(name))
@@ -110,6 +139,3 @@ const retire: Chain["retire"] = Effect.fnUntraced(function* (definition, stored)
   }
   return document
 })
-
-const without = (document: Fields, names: ReadonlyArray<string>): Fields =>
-  Record.filter(document, (_, name) => !names.includes(name))

@@ -10,13 +10,12 @@ import { isObject } from "@distri/store/value/Compare"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
-import { declaredFieldsOf } from "../schemaFields.ts"
 import { type Step, withMissing } from "./Step.ts"
+import { markOrigins, withUndeclared } from "./undeclared.ts"
 
 const partsOf = memoize((schema: DocumentSchema) => ({
   decode: Schema.decodeUnknownEffect(schema),
-  strip: Schema.decodeUnknownOption(Schema.toEncoded(schema)),
-  declared: declaredFieldsOf(schema.ast)
+  strip: Schema.decodeUnknownOption(Schema.toEncoded(schema))
 }))
 
 /** The part of a document that `schema` declares, or undefined if the document does not fit. */
@@ -44,12 +43,16 @@ export const convert = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Conversion | undefined> {
   const seen = yield* see(step.from, stored)
   if (seen === undefined) return undefined
-  const { declared, decode } = partsOf(step.from)
   // A copy, because the function may change its input, and `stored` is compared with the result.
-  const written = fieldsOf(step.convert((yield* Effect.orDie(decode(normalize(stored)))) as never))
-  const undeclared = Record.filter(stored, (_, name) => declared?.has(name) === false)
-  return { seen, written, document: normalize({ ...undeclared, ...written, _id: stored["_id"]! }) }
+  const decoded = yield* Effect.orDie(partsOf(step.from).decode(normalize(stored)))
+  markOrigins(decoded, [stored, seen])
+  const written = fieldsOf(step.convert(decoded as never))
+  const fields = without(withUndeclared(written, [stored, seen]) as Fields, step.superseded ?? [])
+  return { seen, written, document: normalize({ ...fields, _id: stored["_id"]! }) }
 })
+
+export const without = (document: Fields, names: ReadonlyArray<string>): Fields =>
+  Record.filter(document, (_, name) => !names.includes(name))
 
 const fieldsOf = (result: unknown): Fields => {
   // Nobody awaits it, and an unhandled rejection would end the process.
@@ -63,7 +66,9 @@ const fieldsOf = (result: unknown): Fields => {
  * A document that still has a field which the upgrade removes, and lacks one that it adds, is older anyway.
  */
 export const isNewer = (stored: Fields, { document, seen, written }: Conversion): boolean => {
-  const isRenamed = hasOtherNames(stored, document) && hasOtherNames(document, stored)
+  // A superseded field proves nothing: earlier releases of Distri stored it beside the new one.
+  const returned = { ...document, ...Record.filter(written, Predicate.isNotUndefined) }
+  const isRenamed = hasOtherNames(stored, returned) && hasOtherNames(returned, stored)
   return !isRenamed && overwritesUnseen(written, stored, seen)
 }
 

@@ -21,7 +21,7 @@ import { convert, isNewer, see } from "./conversion.ts"
 import type { Step } from "./Step.ts"
 
 /** Undefined if the effect throws, fails or waits, as it may for a generated document. */
-const attempt = <A>(begin: () => Effect.Effect<A, unknown>): A | undefined => {
+export const attempt = <A>(begin: () => Effect.Effect<A, unknown>): A | undefined => {
   const exit = Effect.runSyncExit(Effect.suspend(begin))
   return Exit.isSuccess(exit) ? exit.value : undefined
 }
@@ -30,7 +30,7 @@ const draw = (schema: Schema.Top): ReadonlyArray<unknown> | undefined =>
   attempt(() => Arbitrary.sampleEffect(Arbitrary.schema(schema), { count: 64, size: 4, seed: 1 }))
 
 /** In their stored form. */
-const samplesOf = memoize((schema: DocumentSchema): ReadonlyArray<Fields> => {
+export const samplesOf = memoize((schema: DocumentSchema): ReadonlyArray<Fields> => {
   const encode = Schema.encodeUnknownEffect(schema)
   const samples =
     draw(schema)?.map((value) => attempt(() => encode(value))) ?? draw(Schema.toEncoded(schema))
@@ -74,7 +74,11 @@ export const confusionOf = (step: Step, later: DocumentSchema): string | undefin
   const isOpen = declaredFieldsOf(step.from.ast) === undefined
   const newer = isOpen && older.length === 0 ? [] : samplesOf(later).filter(fitsBoth)
   let [changes, isHarmless] = [false, false]
-  for (const sample of [...older, ...newer]) {
+  for (const sample of [
+    ...older,
+    ...newer,
+    ...withKnownTexts(step, [...newer, ...older]).filter(fitsBoth)
+  ]) {
     const result = attempt(() => convert(step, sample))
     if (result !== undefined && isNewer(sample, result)) continue
     const [asNewer, asOlder] = [read(sample), read(result?.document)]
@@ -84,8 +88,7 @@ export const confusionOf = (step: Step, later: DocumentSchema): string | undefin
     const field = Object.keys({ ...asNewer, ...asOlder }).find(
       (name) => !equals(asNewer[name], asOlder[name])
     )
-    if (field !== undefined && !isNewerText(step, later, sample, field))
-      return `a document may fit both, and the upgrade changes its "${field}"`
+    if (field !== undefined && !isNewerText(step, later, sample, field)) return changing(field)
   }
   // The samples may lack the one value that the upgrade changes.
   if (!changes && Equal.equals(step.from.ast, later.ast)) return "they are the same"
@@ -94,7 +97,7 @@ export const confusionOf = (step: Step, later: DocumentSchema): string | undefin
 }
 
 /** Two structs without the fields that they share and the generator cannot fill, as for a custom filter. */
-const withoutUndrawable = (older: DocumentSchema, later: DocumentSchema) => {
+export const withoutUndrawable = (older: DocumentSchema, later: DocumentSchema) => {
   if (samplesOf(older).length > 0) return undefined
   const [a, b] = [older, later].map((schema) =>
     schema.ast.checks === undefined
@@ -128,13 +131,46 @@ const isNewerText = (step: Step, later: DocumentSchema, sample: Fields, field: s
   return isFormat || equals(resultOf(sample), resultOf(withOlderText[0]!))
 }
 
-/** The top-level fields that the upgrade removes from every document. */
-export const removedFieldsOf = memoize((step: Step): ReadonlyArray<string> => {
-  const [removed, kept] = [new Set<string>(), new Set<string>()]
-  for (const sample of samplesOf(step.from)) {
-    const upgraded = attempt(() => convert(step, sample))?.document
-    if (upgraded !== undefined)
-      for (const name of Object.keys(sample)) (name in upgraded ? kept : removed).add(name)
+/** Variants of some samples with the texts in the function's source, such as "EUR", which none would draw. */
+const withKnownTexts = (step: Step, samples: ReadonlyArray<Fields>): ReadonlyArray<Fields> => {
+  const quoted = String(step.convert).matchAll(/(["'`])(.*?)\1/g)
+  const texts = [...new Set(Array.from(quoted, (match) => match[2]!))].slice(0, 32)
+  const mayBeOlder = (sample: Fields) => {
+    const result = attempt(() => convert(step, sample))
+    return result === undefined || !isNewer(sample, result)
   }
-  return [...removed].filter((name) => !kept.has(name))
-})
+  const some = texts.length === 0 ? [] : samples.filter(mayBeOlder).slice(0, 16)
+  return some.flatMap((sample) =>
+    Object.entries(sample).flatMap(([name, value]) =>
+      texts
+        .map((text) => withText(value, text))
+        .filter((varied) => !equals(varied, value))
+        .map((varied) => ({ ...sample, [name]: varied }))
+    )
+  )
+}
+
+const withText = (value: Value, text: string): Value => {
+  if (Array.isArray(value)) return value.map((item) => withText(item, text))
+  if (isObject(value)) return Record.map(value, (field) => withText(field, text))
+  return typeof value === "string" ? text : value
+}
+
+/**
+ * Like `confusionOf`, for a document that the upgrade has just made of a real one, and so for values that no
+ * sample has. A text may show by its format that it is newer, so it does not count.
+ */
+export const confusionAt = (step: Step, later: DocumentSchema, upgraded: Fields) => {
+  const again = attempt(() => convert(step, upgraded))
+  if (again === undefined || isNewer(upgraded, again) || equals(upgraded, again.document))
+    return undefined
+  const [once, twice] = [upgraded, again.document].map(readerOf(later))
+  if (once === undefined || twice === undefined) return undefined
+  const field = Object.keys(once).find(
+    (name) => !equals(withText(once[name]!, ""), withText(twice[name]!, ""))
+  )
+  return field && changing(field)
+}
+
+const changing = (field: string) =>
+  `a document may fit both, and the upgrade changes its "${field}"`

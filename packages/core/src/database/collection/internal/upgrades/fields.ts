@@ -1,0 +1,71 @@
+/** Finds out from generated documents what an upgrade does with each field. */
+import { memoize } from "effect/Function"
+import { equals, isObject } from "@distri/store/value/Compare"
+import type { Fields } from "@distri/store/value/Value"
+import type { DocumentSchema } from "../../Collection.ts"
+import { schemaAt } from "../schemaFields.ts"
+import { convert, see, without } from "./conversion.ts"
+import { attempt, samplesOf, withoutUndrawable } from "./samples.ts"
+import type { Step } from "./Step.ts"
+
+const trialsOf = memoize((step: Step) =>
+  samplesOf(step.from).flatMap((sample) => {
+    const result = attempt(() => convert(step, sample))
+    return result === undefined ? [] : [{ sample, ...result }]
+  })
+)
+
+/** The top-level fields that the upgrade removes from every document. */
+export const removedFieldsOf = memoize((step: Step): ReadonlyArray<string> => {
+  const [removed, kept] = [new Set<string>(), new Set<string>()]
+  for (const { document, sample } of trialsOf(step))
+    for (const name of Object.keys(sample)) (name in document ? kept : removed).add(name)
+  return [...removed].filter((name) => !kept.has(name))
+})
+
+/** Whether the upgrade computes another field from the top-level field `name`. */
+export const isSource = (step: Step, name: string): boolean => {
+  const others = (document: Fields) => without(document, [name])
+  return trialsOf(step).some(({ document, sample }, at, all) => {
+    const value = all.at(at - 1)!.sample[name]
+    const varied = value === undefined ? others(sample) : { ...sample, [name]: value }
+    const result = attempt(() => convert(step, varied))
+    return result !== undefined && !equals(others(result.document), others(document))
+  })
+}
+
+/** All items of a list have the position 0. */
+const pathsIn = (value: unknown, prefix = ""): ReadonlyArray<string> => {
+  if (Array.isArray(value)) return value.flatMap((item) => pathsIn(item, `${prefix}0.`))
+  if (!isObject(value)) return []
+  return Object.entries(value).flatMap(([name, field]) => [
+    prefix + name,
+    ...pathsIn(field, `${prefix}${name}.`)
+  ])
+}
+
+const parentOf = (path: string) => path.slice(0, path.lastIndexOf(".") + 1)
+
+/** A field that both schemas declare, and that the function neither returns nor names (DB67). */
+export const forgottenFieldOf = (step: Step, later: DocumentSchema): string | undefined => {
+  const drawable = withoutUndrawable(step.from, later)
+  if (drawable !== undefined) return forgottenFieldOf({ ...step, from: drawable[0] }, drawable[1])
+  const trials = trialsOf(step)
+  const written = new Set(trials.flatMap((trial) => pathsIn(trial.written)))
+  const parents = new Set(["", ...[...written].map(parentOf)])
+  // The function may return it only for values that no sample has. To read it with a dot returns nothing.
+  const words = new Set(["_id", ...(String(step.convert).match(/(?<![.\w$])[\w$]+/g) ?? [])])
+  const isForgotten = (path: string) =>
+    !written.has(path) &&
+    parents.has(parentOf(path)) &&
+    !words.has(path.slice(parentOf(path).length)) &&
+    [step.from, later].every((schema) => declares(schema, path))
+  const forgotten = [...new Set(trials.flatMap(({ sample }) => pathsIn(sample)))].find(isForgotten)
+  return forgotten && trials.some(({ document }) => attempt(() => see(later, document)))
+    ? forgotten
+    : undefined
+}
+
+/** A record has a schema for every name, and declares none. */
+const declares = ({ ast }: DocumentSchema, path: string) =>
+  schemaAt(ast, path) !== undefined && schemaAt(ast, `${parentOf(path)}\0`) === undefined
