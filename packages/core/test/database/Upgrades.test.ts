@@ -315,3 +315,96 @@ simulated("[DB63] migrate lists a document whose removed field an older release 
     assert.deepStrictEqual(yield* all, { a: { cents: 100, euros: 25 }, b: { cents: 7 } })
   })
 )
+
+simulated("[DB63] a spread does not keep the field that an upgrade has converted", () =>
+  Effect.gen(function* () {
+    const earlier = doc({ euros: Finite, note: Text })
+    const definition = define(
+      earlier,
+      (old) => ({ ...old, cents: Math.round(old.euros * 100) }),
+      doc({ cents: Int })
+    )
+    const lamp = { euros: 5, note: "unread" }
+    const { all, documents, items, migrate } = yield* open(definition, { a: lamp, b: lamp })
+    const older: Collection.Client<any, WriteError> = Collection.over(documents, define(earlier))
+    yield* items.update("a", { set: { cents: 900 } })
+    assert.strictEqual((yield* Effect.flip(older.get("a")))._tag, "DocumentDecodeError")
+    yield* older.update("a", { set: { euros: 7 } })
+    assert.deepStrictEqual(
+      (yield* migrate).failed?.map(({ id }) => id),
+      ["a"]
+    )
+    assert.deepStrictEqual(yield* all, {
+      a: { cents: 900, euros: 7, note: "unread" },
+      b: { cents: 500, note: "unread" }
+    })
+  })
+)
+
+const counted = doc({ n: Int })
+const kept = [
+  counted,
+  (old: { n: number }) => ({ ...old, keep: old.n > 0, version: 2 }),
+  doc({ n: Int, keep: Schema.Boolean, version: Schema.tag(2) })
+]
+const notKept = { keep: { $ne: true } }
+
+simulated("[DB68] a delete tests a document as it reads", () =>
+  Effect.gen(function* () {
+    const stored = { a: { n: 1 }, b: { n: 2 }, c: { n: 0 }, d: { n: 3 }, e: { n: 0 }, f: { n: 4 } }
+    const { all, items } = yield* open(define(...kept), stored)
+    const refused = yield* Effect.flip(items.delete("a", { if: notKept }))
+    assert.strictEqual(refused._tag, "ConditionFailed")
+    assert.strictEqual(Option.getOrThrow(yield* items.findOneAndDelete(notKept)).document._id, "c")
+    assert.strictEqual((yield* items.deleteAll({ $or: [notKept] })).modified, 1)
+    assert.deepStrictEqual(Object.keys(yield* all), ["a", "b", "d", "f"])
+  })
+)
+
+simulated("[DB68] a delete may match more bytes than one read returns", () =>
+  Effect.gen(function* () {
+    const text = "x".repeat(450_000)
+    const stored = Object.fromEntries(
+      [..."abcdefghijkl"].map((id) => [id, { n: 0, text, keep: false, version: 2 }])
+    )
+    const { items } = yield* open(define(...kept), { ...stored, z: { n: 1 } })
+    assert.deepStrictEqual(
+      [(yield* items.deleteAll(notKept)).modified, yield* items.count()],
+      [12, 1]
+    )
+  })
+)
+
+simulated("[DB68] a delete stores no upgrade that it does not depend on", () =>
+  Effect.gen(function* () {
+    const { all, items } = yield* open(Keyed, { a: { name: "taken", n: 1 }, new: { key: "new" } })
+    yield* items.deleteAll({ n: 1 })
+    assert.deepStrictEqual(yield* all, { new: { key: "new" } })
+  })
+)
+
+test("[DB68] so does a delete in a mutation", function* (cloud) {
+  const { document, upgrades } = define(...kept)
+  const earlier = db(Collection.make("kept", { document: counted }))
+  const later = db(Collection.make("kept", { document, upgrades: upgrades! }))
+  const left = yield* cloud.run(function* () {
+    yield* earlier.addAll([1, 2, 0, 3, 0].map((n, at) => ({ _id: `d${at}`, n })))
+    yield* later.deleteOne(notKept)
+    const afterOne = yield* earlier.count({ n: 0 })
+    yield* later.deleteAll(notKept)
+    return [afterOne, yield* earlier.count({ n: 0 }), yield* earlier.count()]
+  })
+  assert.deepStrictEqual(left, [1, 0, 3])
+})
+
+simulated("[DB69] an upsert fills in the version", () =>
+  Effect.gen(function* () {
+    const { all, items } = yield* open(define(...kept), { a: { n: 1 } })
+    const changes = { inc: { n: 1 }, set: { keep: true } }
+    for (const id of ["a", "b"]) yield* items.update(id, changes, { upsert: true })
+    yield* items.updateOne({ _id: "c" }, changes, { upsert: true })
+    yield* items.update("d", { set: { n: 1, keep: true, version: 2 } }, { upsert: true })
+    const added = { n: 1, keep: true, version: 2 }
+    assert.deepStrictEqual(yield* all, { a: { ...added, n: 2 }, b: added, c: added, d: added })
+  })
+)

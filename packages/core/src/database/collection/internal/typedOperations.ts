@@ -8,6 +8,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
 import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
 import * as Language from "@distri/store/command/Language"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
@@ -24,7 +25,7 @@ import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
-import { withValidator } from "./transaction/validators.ts"
+import { testedFieldsOf, withValidator } from "./transaction/validators.ts"
 
 export const make = <S extends DocumentSchema>(
   definition: Definition<S>,
@@ -37,10 +38,18 @@ export const make = <S extends DocumentSchema>(
     ({ _tag, collection, ...fields, ...pickDefined(options, operationOptions) }) as never
   const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
 
+  /** Its conditions must see what a read shows, so it upgrades documents first, as an update does (DB68). */
+  const deleting = (operation: never) =>
+    Effect.succeed(
+      codec.hasUpgrades && testedFieldsOf(operation).length > 0
+        ? withValidator(operation, codec)
+        : operation
+    )
+
   const updateAll: Operations<S>["updateAll"] = (filter, changes, options) =>
     withSchemaEnforced(build("UpdateDocuments", { filter, ...operatorsOf(changes) }, options))
   const deleteAll: Operations<S>["deleteAll"] = (filter, options) =>
-    Effect.succeed(build("DeleteDocuments", { filter }, options))
+    deleting(build("DeleteDocuments", { filter }, options))
 
   return {
     add: (document) =>
@@ -61,9 +70,7 @@ export const make = <S extends DocumentSchema>(
         return ReplaceDocument.buildOperation(collection, encoded, changes, options)
       }),
     delete: (id, options) =>
-      Effect.succeed(
-        build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))
-      ),
+      deleting(build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))),
     // In language 1, a batch may have only one `DeleteDocuments`. In language 2, it may have any number with
     // a limit of 1. An empty `sort` keeps the default order, and marks the command as language 2.
     deleteOne: (filter, options) =>
@@ -103,12 +110,13 @@ const isExplicitZero = (offset: unknown): boolean => {
  * express the check, it attaches a validator, which checks a dry run (`transaction/validators.ts`).
  */
 const enforceSchema = Effect.fnUntraced(function* (
-  update: Update,
+  given: Update,
   schema: DocumentSchema,
   codec: DocumentCodec<unknown>
 ): Effect.fn.Return<Update, InvalidDocument> {
   // Pass a malformed update on: `Documents.execute` rejects it.
-  if (checkFields(update) !== undefined) return update
+  if (checkFields(given) !== undefined) return given
+  const update = given.upsert === true ? withTags(given, schema) : given
   for (const [path, value] of Object.entries(update.set ?? {}))
     yield* checkValue(schema, path, value)
   if (update._tag === "UpdateDocument" && update.upsert === true) {
@@ -135,6 +143,27 @@ const enforceSchema = Effect.fnUntraced(function* (
   }
   return constraints.length === 0 ? update : { ...update, constraints }
 })
+
+/** Gives the document that an upsert adds the fields that can have only one value, as `version` (DB69). */
+const withTags = (update: Update, { ast }: DocumentSchema): Update => {
+  const encoded = SchemaAST.toEncoded(ast)
+  if (encoded._tag !== "Objects") return update
+  const named = [
+    ...operatorNames.flatMap((name) =>
+      name === "unset" ? update[name] : Object.keys(update[name] ?? {})
+    ),
+    ...Object.keys("filter" in update ? update.filter : {}),
+    "_id"
+  ]
+  const tags = encoded.propertySignatures.flatMap(({ name, type }) =>
+    type._tag === "Literal" && !SchemaAST.isOptional(type) && !named.includes(name as string)
+      ? [[name, type.literal]]
+      : []
+  )
+  return tags.length === 0
+    ? update
+    : { ...update, setOnInsert: { ...Object.fromEntries(tags), ...update.setOnInsert } }
+}
 
 const checkValue = (
   schema: DocumentSchema,

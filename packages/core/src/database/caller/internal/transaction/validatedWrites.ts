@@ -12,14 +12,15 @@ import * as Hash from "effect/Hash"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
-import type { UpdateDocument, UserOperation } from "@distri/store/command/Command"
+import type { Read, UpdateDocument, UserOperation } from "@distri/store/command/Command"
+import { matchesMax } from "@distri/store/command/Limits"
 import { DuplicateKey, Refusal } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import { conflict, isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
 import { Overloaded } from "../../../../rpc/RpcError.ts"
 import type { WriteError } from "../../../protocol/DatabaseError.ts"
-import type { WriteOptions } from "../../../protocol/Documents.ts"
+import type { Found, WriteOptions } from "../../../protocol/Documents.ts"
 import { TransactionTimedOut } from "../../../collection/Transaction.ts"
 import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
 import { tryReplace } from "../../../collection/internal/migration.ts"
@@ -86,13 +87,17 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       )
 
     const upgrades = yield* findPendingUpgrades(write, (read) =>
-      Effect.map(preview({ read }), ({ found }) => found)
+      write._tag === "DeleteDocuments"
+        ? findToDelete(preview, read)
+        : Effect.map(preview({ read }), ({ found }) => found)
     )
     const [clash] = (yield* Effect.forEach(upgrades, (each) => upgradeOrClash(backend, each), {
       concurrency: 100
     })).flat()
     if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
     if (upgrades.length > 0) return yield* refuse(conflict)
+    // A delete leaves no document to validate.
+    if (write._tag.startsWith("Delete")) return makeCommit()
 
     const outcome = yield* Effect.result(preview({ write }))
     if (outcome._tag === "Failure") {
@@ -115,8 +120,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     Effect.flatMap(withIds(random, write), (writeWithIds) => {
       const refusal = Validate.check(writeWithIds)
       if (refusal !== undefined) return refuse(refusal)
-      // Only updates have validators, and `keysOf` has a key for each update.
-      const lockKey = keysOf({ write })[0]!
+      // `keysOf` has a key for each update, and none for a delete.
+      const lockKey = keysOf({ write })[0] ?? ""
       const stripe = Math.abs(Hash.string(lockKey)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
       return Effect.mapError(
@@ -128,6 +133,30 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       )
     })
 })
+
+/**
+ * A delete may match more bytes than one preview returns. Then this reads each half of the matches, after a
+ * dry run that deletes the `skip` earlier ones.
+ */
+const findToDelete = <E>(
+  preview: Attempts.Preview<E>,
+  read: Read,
+  skip = 0
+): Effect.Effect<ReadonlyArray<Found>, WriteError | E> => {
+  const write = { ...read, _tag: "DeleteDocuments", limit: skip } as const
+  const { limit = matchesMax } = read
+  const half = Math.ceil(limit / 2)
+  return Effect.catchIf(
+    Effect.map(preview(skip === 0 ? { read } : { read, write }), ({ found }) => found),
+    (error) => Predicate.isTagged(error, "LimitReached") && limit > 1,
+    () =>
+      Effect.zipWith(
+        findToDelete(preview, { ...read, limit: half }, skip),
+        findToDelete(preview, { ...read, limit: limit - half }, skip + half),
+        (first, second) => [...first, ...second]
+      )
+  )
+}
 
 const upgradeOrClash = <E>(backend: Backend<E>, upgrade: Replacement) =>
   Effect.matchEffect(tryReplace(backend.execute, upgrade), {

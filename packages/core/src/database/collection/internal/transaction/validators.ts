@@ -9,12 +9,12 @@ import {
   operatorNames,
   Read,
   type SingleOperation,
-  type Update,
   type UpdateDocument,
   type UserOperation
 } from "@distri/store/command/Command"
 import type { Preview } from "@distri/store/command/Result"
 import { update as applyUpdate } from "@distri/store/update/Update"
+import { equals, isObject } from "@distri/store/value/Compare"
 import type { Document } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
 import type { DocumentCodec } from "../documentCodec.ts"
@@ -26,7 +26,7 @@ type Validator = DocumentCodec<unknown>
 /** A symbol, so that the validator survives a spread of the operation but is not encoded with the command. */
 const validatorKey = Symbol("validator")
 
-export const withValidator = (update: Update, validator: Validator): Update =>
+export const withValidator = <O extends SingleOperation>(update: O, validator: Validator): O =>
   Object.assign({ [validatorKey]: validator }, update)
 
 export const validatorOf = (operation: object) =>
@@ -57,9 +57,21 @@ export const selectionOf = (update: SingleOperation): Read => {
   return "id" in update ? { ...read, filter: { _id: update.id } } : read
 }
 
+/** The top-level fields on which it depends whether `operation` writes a document, apart from `_id`. */
+export const testedFieldsOf = (operation: SingleOperation): ReadonlyArray<string> =>
+  namesIn(Object.values(pickDefined(operation, ["filter", "if"]))).filter((name) => name !== "_id")
+
+const namesIn = (filter: unknown): ReadonlyArray<string> =>
+  Array.isArray(filter)
+    ? filter.flatMap(namesIn)
+    : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) =>
+        path.startsWith("$") ? namesIn(operand) : path.split(".", 1)
+      )
+
 /**
- * Finds the documents that `operation` would update and that are stored under an earlier schema. Returns the
- * writes that upgrade them, which must run first because an update assumes the current schema.
+ * Finds the documents that `operation` would write and that are stored under an earlier schema. Returns the
+ * writes that upgrade them, which must run first because an update assumes the current schema. A delete
+ * needs only those that change a field which it tests.
  */
 export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
   operation: UserOperation,
@@ -75,7 +87,10 @@ export const findPendingUpgrades = Effect.fnUntraced(function* <E>(
         replacementOf(validator, found),
         () => undefined
       )
-      if (replacement !== undefined) replacements.push(replacement)
+      if (replacement === undefined) continue
+      const changes = (name: string) => !equals(found.document[name], replacement.replace![name])
+      if (!update._tag.startsWith("Delete") || testedFieldsOf(update).some(changes))
+        replacements.push(replacement)
     }
   }
   return replacements
