@@ -9,6 +9,7 @@ import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Stream from "effect/Stream"
 import { date, isDate } from "@distri/store/value/Compare"
 import { CloudNode, Collection, Database, db, Mutation, Query, User } from "../../src/index.ts"
@@ -157,6 +158,31 @@ for (const [name, schema, wrap] of [
         }).pipe(Effect.provideService(Me, member()))
       }).pipe(Effect.scoped, Effect.provide(Base)) as Effect.Effect<void>
   )
+
+const Escaped = Schema.String.pipe(
+  Schema.decode(
+    SchemaTransformation.transform({ decode: (text) => `<${text}>`, encode: (text) => text })
+  )
+)
+class Note extends Schema.Class<Note>("Note")({ text: Escaped }) {}
+
+simulated(
+  "[FN20] a payload is decoded once, also for a second run and a live query",
+  () =>
+    Effect.gen(function* () {
+      const definition = { payload: Note, success: Schema.String }
+      const [Keep, Show] = [Mutation.make("Keep", definition), Query.make("Show", definition)]
+      const handlers = Layer.merge(
+        Keep.toLayer(({ text }) => Effect.as(things.add(thing()), text)),
+        Show.toLayer(({ text }) => Effect.succeed(text))
+      )
+      const node = CloudNode.layer(RpcGroup.make(Keep, Show), { listen: address(7401) })
+      yield* Layer.build(Layer.provide(node, handlers))
+      const [client, note] = [yield* startClient([7401], 1), new Note({ text: "a" })]
+      const live = Option.getOrThrow(yield* Stream.runHead(client.live!(Show, note)))
+      assert.deepStrictEqual([yield* client.call(Keep, note), live.value], ["<a>", "<a>"])
+    }).pipe(Effect.scoped, Effect.provide(Base)) as Effect.Effect<void>
+)
 
 for (const through of ["Database", "a client"])
   simulated(

@@ -6,7 +6,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
-import type * as Schema from "effect/Schema"
 import { judgeCaller, PeerIdentity } from "../../rpc/Access.ts"
 import * as Claims from "../../rpc/Claims.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
@@ -26,6 +25,7 @@ import {
 import type { Jobs } from "../pure/Subscribers.ts"
 import type { Definition } from "./definition.ts"
 import type { Handler } from "./definition.ts"
+import { type Snapshot, snapshotOf } from "./fresh.ts"
 import type { OutcomeOf } from "./liveOutcome.ts"
 import type { Job } from "./liveRunner.ts"
 import { Queries } from "./runQuery.ts"
@@ -105,7 +105,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     if (message.payload.length > payloadMaxLength) return yield* invalid(payloadTooLong)
     const decoded = jsonText(payloadSchema).decode(message.payload)
     // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
-    const payload = Result.flatMap(decoded, jsonText(payloadSchema).encode)
+    const payload = Result.flatMap(decoded, (value) => snapshotOf(payloadSchema, value))
     if (Result.isFailure(payload)) return yield* invalid(payload.failure)
     if (intercept === undefined) return jobsOf(definition, payload.success, undefined)
 
@@ -114,8 +114,8 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     const describe = Effect.map(Effect.context<never>(), (inner) => {
       const { user } = options
       const value: unknown = user && Context.getUnsafe(inner, user)
-      const text = value === undefined ? undefined : jsonText(user!.schema).encode(value)
-      jobs = jobsOf(definition, payload.success, text && Result.getOrThrow(text))
+      const seen = value === undefined ? undefined : snapshotOf(user!.schema, value)
+      jobs = jobsOf(definition, payload.success, seen && Result.getOrThrow(seen))
     })
     const checks = intercept(describe, Result.getOrThrow(decoded), request, identity)
     yield* middlewares.size === 0
@@ -126,30 +126,27 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
   })
 }
 
-const decode = (schema: Schema.Top, text: string) =>
-  Result.getOrThrow(jsonText(schema).decode(text))
+const decode = ({ restore }: Snapshot) => Result.getOrThrow(restore())
 
 /** Each run decodes its own payload and user, so no handler or middleware can alter those of another. */
 const jobsOf = (
   { context, guard, handler, service }: Definition,
-  payload: string,
-  user: string | undefined
+  payload: Snapshot,
+  user: Snapshot | undefined
 ): Jobs<Job> => {
   const definition = Service.optionsOf(service).user!
-  const jobOf = (body: Handler, isGuard: boolean, seenUser: string | undefined): Job => {
-    const run = Effect.suspend(() => body(decode(service.payloadSchema, payload)))
+  const jobOf = (body: Handler, isGuard: boolean, seenUser: Snapshot | undefined): Job => {
+    const run = Effect.suspend(() => body(decode(payload)))
     return {
       // The whole user, and not its id: a result may depend on any field, such as a role.
-      key: JSON.stringify([service._tag, isGuard, seenUser, payload]),
+      key: JSON.stringify([service._tag, isGuard, seenUser?.key, payload.key]),
       service,
       isGuard,
       context,
       effect:
         seenUser === undefined
           ? run
-          : Effect.suspend(() =>
-              Effect.provideService(run, definition, decode(definition.schema, seenUser))
-            )
+          : Effect.suspend(() => Effect.provideService(run, definition, decode(seenUser)))
     }
   }
   return guard === undefined

@@ -1,22 +1,41 @@
 /** Gives each run of a handler a payload and a user of its own, which it may change (FN20). */
 import * as Context from "effect/Context"
+import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
 import { copy } from "@distri/store/value/Copy"
-import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { type JsonText, jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Service from "../../rpc/Service.ts"
+
+/** A decoded value as text. Equal keys mean equal values. */
+export interface Snapshot {
+  readonly key: string
+  readonly restore: () => Result.Result<unknown, string>
+}
+
+const typeOf = memoize((schema: Schema.Top): Schema.Top => Schema.toType(schema))
+
+/** Without the schema's transformations where it can be, because their encoding need not undo their decoding. */
+export const snapshotOf = (schema: Schema.Top, value: unknown): Result.Result<Snapshot, string> => {
+  const by = (side: string, { decodeStored, encode }: JsonText) =>
+    Result.map(encode(value), (text) => ({ key: side + text, restore: () => decodeStored(text) }))
+  return Result.orElse(by("T", jsonText(typeOf(schema))), () => by("E", jsonText(schema)))
+}
 
 /** Each call of the result returns what `value` is now. Only its schema can copy an instance of a class. */
 export const fresh = (schema: Schema.Top, value: unknown): (() => unknown) => {
   if (typeof value !== "object" || value === null) return () => value
   let next: unknown = copy(value)
-  const json = next === value ? jsonText(schema).encode(value) : undefined
+  const snapshot = next === value ? snapshotOf(schema, value) : undefined
   return () => {
     const first = next
     next = undefined
     if (first !== undefined) return first
-    if (json === undefined) return copy(value)
-    return Result.getOrElse(Result.flatMap(json, jsonText(schema).decodeStored), () => value)
+    if (snapshot === undefined) return copy(value)
+    return Result.getOrElse(
+      Result.flatMap(snapshot, ({ restore }) => restore()),
+      () => value
+    )
   }
 }
 
