@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Request from "effect/Request"
 import * as RequestResolver from "effect/RequestResolver"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type { DbRead } from "../../src/index.ts"
 import { items, Look, many, tagOf, test } from "./mutations.ts"
@@ -123,6 +124,16 @@ for (const [name, reading] of Object.entries(ownWays))
 
 const both = (list: string, number: number) =>
   Effect.all([Topics.append(list, number), items.count()], { concurrency: 2 })
+
+test("[FN22] runs may share a semaphore", function* (cloud) {
+  yield* cloud.stored.add({ _id: "a", count: 0 })
+  for (const permits of [1, 2]) {
+    const limited = many(3, Semaphore.makeUnsafe(permits).withPermit(read))
+    const body = increment(Effect.map(limited, ([count]) => count!))
+    yield* Effect.andThen(cloud.run(body), many(8, cloud.run(body)))
+    assert.strictEqual(yield* cloud.countOf("a"), 9 * permits)
+  }
+})
 
 Topics.test("[FN22] a consumer may read concurrently, but not through a cache", function* (cloud) {
   const cached = yield* Effect.cached(items.count())

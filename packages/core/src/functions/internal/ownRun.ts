@@ -68,11 +68,21 @@ const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, begin: Begin<A, E
   // A twin that is late may wait for the read of the other, so that read has to fail.
   if (twins.some(({ held }) => held === undefined)) for (const twin of twins) twin.release()
   yield* Effect.all(settled)
-  const passed = [...(twins[0].held?.keys() ?? [])].filter((site) => twins[1].held?.has(site))
+  const passed = [
+    ...reachedByBoth(twins[0].held, twins[1].held),
+    ...reachedByBoth(twins[1].held, twins[0].held)
+  ]
   for (const site of passed) trustedOn(owner.host).add(site)
   yield* Effect.forEach(twins, (twin, at) => twin.drop(fibers[at]!))
   return passed.length > 0
 })
+
+/** A twin that has waited for a semaphore has other frames, so a site that only it has may be the same. */
+const reachedByBoth = (own: Run["held"] = new Map(), other: Run["held"] = new Map()) =>
+  [...own.keys()].filter(
+    (site) =>
+      other.has(site) || [...other].some(([each, use]) => !own.has(each) && use === own.get(site))
+  )
 
 const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
 

@@ -23,6 +23,9 @@ const noTime = Effect.die(
   )
 )
 
+/** Nobody sees the failure of some fibers, such as the delay of a `RequestResolver`. */
+const loggedNoTime = Effect.tapCause(noTime, Effect.logError)
+
 /** A run that has not read for so many ticks waits for its timer. Ticks, so that a paused process fails none. */
 const idleTicks = 8
 const tick = Duration.millis(100)
@@ -37,7 +40,7 @@ export const withoutTime = (clock: Clock.Clock): Clock.Clock => {
   })
   const sleep = Effect.withFiber((fiber) => {
     const meter = Context.getOrUndefined(fiber.context, DbRead)?.meter
-    return fiber === meter?.fiber ? noTime : Effect.andThen(untilIdle(meter), noTime)
+    return fiber === meter?.fiber ? noTime : Effect.andThen(untilIdle(meter), loggedNoTime)
   })
   return {
     // Loggers and tracers use the unsafe methods.
