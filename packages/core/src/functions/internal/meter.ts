@@ -1,5 +1,6 @@
 /** Measures one run of a handler against `limits.ts`, and warns at half of a limit (FN27). */
 import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import type { Read } from "@distri/store/command/Command"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
@@ -18,7 +19,7 @@ export class Meter {
   /** Of the pages that could have been shorter. */
   largestPageBytes = 0
   /** The fiber of the handler itself. */
-  fiber: object | undefined
+  fiber: Fiber.Fiber<unknown, unknown> | undefined
 
   readonly #host: Pick<FunctionHost, "warn">
   #pending = 0

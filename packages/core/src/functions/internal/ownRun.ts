@@ -87,8 +87,6 @@ const reachedByBoth = (own: Run["held"] = new Map(), other: Run["held"] = new Ma
 const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
 
 export class Run {
-  /** The fiber of the handler itself. */
-  fiber: Fiber.Fiber<unknown, unknown> | undefined
   /** The sites at which side fibers wait for a trial, with what they do. If there is one, the run does not count. */
   held: Map<string, string> | undefined
   readonly meter: Meter
@@ -131,7 +129,7 @@ export class Run {
       const refusal = this.#refusal(definition, "write")
       if (refusal !== undefined) return refusal
       const writing = write(definition, copy(operation))
-      if (Fiber.getCurrent() === this.fiber) return writing
+      if (Fiber.getCurrent() === this.meter.fiber) return writing
       this.#unfinishedWrites += 1
       return Effect.ensuring(
         writing,
@@ -142,7 +140,7 @@ export class Run {
 
   start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
     const running = Effect.withFiber((fiber) => {
-      this.fiber = this.meter.fiber = fiber
+      this.meter.fiber = fiber
       return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
     })
     return Effect.forkChild(running, startImmediately)
@@ -189,8 +187,8 @@ export class Run {
       return Effect.andThen(Effect.logError(error.message), Effect.die(error))
     }
     const fiber = Fiber.getCurrent()!
-    if (fiber === this.fiber) return undefined
-    const frames = siteOf(fiber, this.fiber!)
+    if (fiber === this.meter.fiber) return undefined
+    const frames = siteOf(fiber, this.meter.fiber!)
     if (owner.mayHaveEffects && !mayBeKept(frames)) return undefined
     const use = `${owner.name} makes a ${method} of ${collection}`
     const site = frames + use

@@ -111,8 +111,8 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
   })
   let attempt: Attempt
   return ownRun({ host, name: `the consumer ${topic}/${name}`, mayHaveEffects: true }, (own) => {
-    attempt = new Attempt(host, host.random, draft, own.meter)
-    return attempt.provide(handling, context, own)
+    attempt = new Attempt(host, host.random, draft, own)
+    return attempt.provide(handling, context)
   }).pipe(
     Effect.flatMap((result) => {
       const slip = Verdict.slipOf(result)
