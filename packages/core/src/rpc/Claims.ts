@@ -21,8 +21,11 @@ export const userMaxLength = 4096
 export const headersMaxLength = 8192
 
 /** The length of all names and values, and of their prefixes in a head. @category getters */
-export const headersLength = (headers: Claims["headers"] = {}): number =>
-  Object.entries(headers).reduce((sum, [name, text]) => sum + `${name}${text}`.length + 4, 0)
+export const headersLength = (headers: Claims["headers"]): number => {
+  let length = 0
+  for (const name in headers) length += `${name}${headers[name]}`.length + 4
+  return length
+}
 
 /** The error for a request to `service` whose claims exceed a limit. @category predicates */
 export const check = (service: string, { headers, user }: Claims): InvalidPayload | undefined => {

@@ -12,7 +12,7 @@ import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
 import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
 import * as Wire from "../Wire.ts"
-import { timeoutMaxMs } from "./requestTable.ts"
+import { timeoutMaxMs } from "./admit.ts"
 
 /** The `id` of a request that `Server` has not admitted. */
 const noId = 0
