@@ -46,7 +46,7 @@ export interface FunctionHost {
   readonly groupAt: GroupAt
   /** For work that reads no documents. */
   readonly pace: Pacer["run"]
-  /** For work that may read documents. Only an engine that keeps them lets it fail. */
+  /** For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail. */
   readonly run: Run
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined

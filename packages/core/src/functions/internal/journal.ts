@@ -120,7 +120,10 @@ export const toCommit = (journal: Recorded = { reads: [], writes: [] }): Commit 
   }
   // Without `reads`, the batch may need only language 1.
   if (reads.length === 0) return { batch: { _tag: "Batch", operations } }
-  const moved = reads.map((read) => ({ ...read, position: positions[read.position]! }))
+  const moved = reads.map((read) => {
+    const position = positions[read.position]!
+    return position === read.position ? read : { ...read, position }
+  })
   return { batch: { _tag: "Batch", operations, reads: moved } }
 }
 

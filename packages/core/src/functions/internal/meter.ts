@@ -6,6 +6,7 @@ import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentDecodeError } from "../../database/collection/CollectionError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { isSuccessExit } from "../../rpc/codec/bodies.ts"
 import * as Limits from "./limits.ts"
 
 /** A third of a live result is left for what a query adds to a page. */
@@ -72,9 +73,10 @@ export class Meter {
 
   /** Takes a read that may pause. */
   track<A>(read: Effect.Effect<A>): Effect.Effect<A> {
+    this.#steps += 1
+    if (isSuccessExit(read)) return read
     return Effect.suspend(() => {
       this.#pending += 1
-      this.#steps += 1
       return Effect.onExit(read, () => Effect.sync(() => (this.#pending -= 1)))
     })
   }

@@ -32,10 +32,9 @@ export interface Pacer {
    * queued if the current slice is used up.
    */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
-  /**
-   * Like `run`, but runs the first step eagerly, in this call, and does not charge it to a slice. Single-step
-   * jobs therefore finish in call order.
-   */
+  /** Like `run`, but the first step runs in this call, so short work returns an `Exit`. */
+  readonly runEager: Pacer["run"]
+  /** Like `runEager`, but charges no slice for the first step. Single-step jobs therefore finish in call order. */
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }
 
@@ -94,6 +93,15 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   const enqueueIfPaused = <A>(work: Work.Work<A>) =>
     Work.isPaused(work) ? enqueue(work.resume) : Effect.succeed(work)
 
+  const runEager: Pacer["runEager"] = (begin) => {
+    if (usedMs >= sliceMs) return enqueue(begin)
+    const startMs = nowMs()
+    const work = Work.step(begin)
+    charge(startMs, Work.isPaused(work))
+    schedule()
+    return enqueueIfPaused(work)
+  }
+
   return {
     sliceCount: () => sliceCount,
     slice: (begin) => {
@@ -107,15 +115,8 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       }
       return work
     },
-    run: (begin) =>
-      Effect.suspend(() => {
-        if (usedMs >= sliceMs) return enqueue(begin)
-        const startMs = nowMs()
-        const work = Work.step(begin)
-        charge(startMs, Work.isPaused(work))
-        schedule()
-        return enqueueIfPaused(work)
-      }),
+    run: (begin) => Effect.suspend(() => runEager(begin)),
+    runEager,
     start: (begin) => enqueueIfPaused(Work.step(begin))
   }
 })
