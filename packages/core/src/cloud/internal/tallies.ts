@@ -8,12 +8,12 @@
  */
 import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
-import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
+import { date } from "@distri/store/value/Compare"
 import { Database } from "../../database/node/Database.ts"
 import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
 import * as Tally from "../pure/Tally.ts"
@@ -52,7 +52,7 @@ export const make = Effect.fnUntraced(function* ({ keysMax, ...storedBounds } = 
       if (waitMs > 0) return waitMs
       const text = JSON.stringify(Tally.add(tally, call, nowMs))
       own.set(key, text)
-      const expires = DateTime.toDateUtc(DateTime.makeUnsafe(Math.ceil(nowMs + call.perMs)))
+      const expires = date(Math.ceil(nowMs + call.perMs))
       stored.writeLater(id, { tally: text, expires })
       return 0
     })
@@ -103,7 +103,7 @@ const makeStored = Effect.fnUntraced(function* (
     read: (key: string) => {
       const texts = new Map<string, string>()
       const tree = current()?.documents
-      const within = (id: string) => (id.startsWith(key) ? 0 : id < key ? -1 : 1)
+      const within = (id: string) => (id < key ? -1 : id.startsWith(key) ? 0 : 1)
       for (const [id, { document }] of tree ? Tree.entries(tree, { within }) : [])
         texts.set(id, document["tally"] as string)
       return texts
