@@ -54,10 +54,10 @@ export const makeTelemetryMiddleware = Effect.gen(function* () {
     const start = clock.monotonicTimeNanosUnsafe()
     // Scrapes and routes without `permissions`, such as health checks, would crowd out the other traces.
     const isTraced = hasTracer && route?.permissions !== undefined && route !== metricsRoute
-    return Effect.onExit(isTraced ? withServerSpan(exchange, route, serve) : serve, () => {
+    return Effect.onExitPrimitive(isTraced ? withServerSpan(exchange, route, serve) : serve, () => {
       const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
       seriesOf(route, statusOf(exchange)).updateUnsafe(seconds, context)
-      return Effect.void
+      return undefined
     })
   }
 })

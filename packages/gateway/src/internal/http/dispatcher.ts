@@ -94,13 +94,13 @@ const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
   const { admitsGuests, decode, handle, permissions, receive } = route
   if (permissions === undefined) return handle(exchange, undefined)
   const { headers } = exchange.request
-  return Effect.flatMap(auth.authenticate(headers, admitsGuests), (user) => {
+  return Effect.flatMapEager(auth.authenticate(headers, admitsGuests), (user) => {
     const readPayload = decode
-      ? Effect.flatMap(exchange.body.read(), (body) =>
+      ? Effect.flatMapEager(exchange.body.read(), (body) =>
           isForm(exchange) ? Effect.fail(formRefused) : exchange.body.decode(decode(body, exchange))
         )
       : (receive?.(exchange) ?? Effect.void)
-    return Effect.flatMap(readPayload, (payload) => {
+    return Effect.flatMapEager(readPayload, (payload) => {
       const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
           const denial = auth.denialReason(
@@ -113,9 +113,10 @@ const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
         return Effect.void
       }
       // A long-lived response, such as a stream, repeats both checks while it is open.
-      const authenticate = Effect.suspend(() => auth.authenticate(headers, user === guest))
-      exchange.recheck = Effect.flatMap(authenticate, authorize)
-      return Effect.flatMap(authorize(user), () => handle(exchange, payload))
+      exchange.recheck = Effect.suspend(() =>
+        Effect.flatMap(auth.authenticate(headers, user === guest), authorize)
+      )
+      return Effect.flatMapEager(authorize(user), () => handle(exchange, payload))
     })
   })
 }

@@ -33,7 +33,7 @@ export const parse = (
       : part
   for (const pair of source.replace(/^\?/, "").replaceAll("+", " ").split("&")) {
     if (pair === "") continue
-    const key = pair.split("=", 1)[0]!
+    const key = pair.includes("=") ? pair.slice(0, pair.indexOf("=")) : pair
     const [name, text] = [textOf(key), textOf(pair.slice(key.length + 1))]
     if (name === undefined || text === undefined) return Result.fail(badRequest(notText(key)))
     parameters.push([name, text])

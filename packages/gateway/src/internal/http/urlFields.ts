@@ -7,6 +7,7 @@
 import { withIsoDates } from "@distri/core/rpc/codec/isoDates"
 import { isRounded } from "@distri/core/rpc/codec/jsonDiagnostics"
 import { similarName } from "@distri/core/similarName"
+import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -29,8 +30,9 @@ export const fieldsOf = (payload: Schema.Top): Fields | undefined => {
   return ast._tag === "Objects" ? new Map(entriesOf(ast)) : undefined
 }
 
-const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
-  ast._tag === "Union" ? ast.types.flatMap(membersOf) : [ast]
+const membersOf: (ast: SchemaAST.AST) => ReadonlyArray<SchemaAST.AST> = memoize(
+  (ast: SchemaAST.AST) => (ast._tag === "Union" ? ast.types.flatMap(membersOf) : [ast])
+)
 
 const listOf = (ast: SchemaAST.AST) => membersOf(ast).find(SchemaAST.isArrays)
 
@@ -179,7 +181,7 @@ export const fromParameters = (
   const given = new Map<string, ReadonlyArray<string>>()
   const isOpen = fields.has(anyName)
   const fieldOf = (name: string) => (isOpen && !fields.has(name) ? anyName : name)
-  for (const source of [form, query]) {
+  for (const source of form.length === 0 ? [query] : [form, query]) {
     const own = new Map<string, Array<string>>()
     for (const [key, text] of source) {
       const bare = fields.has(key) ? key : key.replace(/\[\]$/, "")

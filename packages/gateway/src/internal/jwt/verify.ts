@@ -7,8 +7,6 @@ import * as Schema from "effect/Schema"
 
 export const tokenMaxLength = 8192
 const rememberedMax = 10_000
-/** Bounds how long a token outlives the key that a provider has withdrawn. */
-const rememberMs = 60_000
 
 /** Why a token is no login. `setting` is set if a mistake in that would explain it, and gets one warning. */
 export class Refusal {
@@ -61,9 +59,10 @@ export const verifyWithAny = Effect.fnUntraced(function* <K extends Jwk.Verifica
 
 type Login = Schema.JsonObject & { readonly id: string; readonly token: string }
 
-/** Checking a signature costs more than most requests, so a valid token is remembered for a while. */
+/** Checking a signature costs more than most requests, so a valid token is remembered for up to `rememberMs`. */
 export const remembering = (
-  verify: (token: string) => Effect.Effect<Schema.JsonObject | undefined, Jwt.JwtError | Refusal>
+  verify: (token: string) => Effect.Effect<Schema.JsonObject | undefined, Jwt.JwtError | Refusal>,
+  rememberMs: number
 ) => {
   let known = new Map<string, { readonly login: Login; readonly untilMs: number }>()
   const warnedOf = new Set<string>()

@@ -1,5 +1,6 @@
 /** Serves a service at the route of its option `http`. Path, query string and body make its payload. */
 import type { Client } from "@distri/core/client/Client"
+import { compiledJson } from "@distri/core/rpc/codec/compiledJson"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type { HttpRoute } from "@distri/core/rpc/HttpRoute"
@@ -25,7 +26,7 @@ export const declaredRoutes = (
   { basePath, crossSiteForms, forwardHeaders, services }: Deployment
 ): ReadonlyArray<ApiRoute> =>
   services.flatMap((service) => {
-    const { http } = Service.optionsOf(service)
+    const { http, user } = Service.optionsOf(service)
     if (http === undefined) return []
     const { file, output, payload, success } = Parts.of(service)
     const fields = file
@@ -35,6 +36,7 @@ export const declaredRoutes = (
         : UrlFields.fieldsOf(payload)
     const issue = findIssue(service, http, fields, basePath)
     if (issue !== undefined) throw new TypeError(`${titleOf(service._tag, http)} ${issue}`)
+    for (const schema of user ? [payload, user.schema] : [payload]) compiledJson(schema)
     const call = serviceRoute(client, service, forwardHeaders, statusOf((output ?? success).ast))
     const isForeign = crossSiteForms.lists(http)
     return {
