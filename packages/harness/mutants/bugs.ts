@@ -53,6 +53,8 @@ export const raftBugs = {
     "if (hasCommitInTerm(state))",
     "if (true)"
   ]),
+  /** Answers a follower's read at once, although the two are no quorum. */
+  readWithAnyFollower: bug("RA19", ["raft/src/reading/read.ts", "voter === sender", "true"]),
   /** Accepts entries from the leader of an earlier term. */
   acceptStaleAppend: bug("RA3", [
     "raft/src/receive.ts",

@@ -48,14 +48,14 @@ describe("a read", () => {
   })
 
   it("[RA15] is refused when too many wait, and a follower's is dropped", () => {
-    const node = established("a", disk(members), { readsMax: 2 })
+    const node = established("a", disk([...members, "d"]), { readsMax: 2 })
     node.read()
     node.receive({ _tag: "ReadIndex", from: "b", to: "a", term: 1, token: 7 })
     node.receive({ _tag: "ReadIndex", from: "b", to: "a", term: 1, token: 8 })
     const token = node.read()
     assert.deepEqual(node.refused, [{ token, leader: "a", reason: "Overloaded" }])
     const beat = node.sent("Heartbeat").at(-1)!
-    node.receive(heartbeatResp("b", "a", 1, beat.read))
+    for (const id of ["b", "c"]) node.receive(heartbeatResp(id, "a", 1, beat.read))
     assert.strictEqual(node.reads.length, 1)
     assert.strictEqual(node.sent("ReadIndexResp").length, 1)
   })
@@ -115,6 +115,38 @@ describe("a read", () => {
   })
 })
 
+describe("a follower's request", () => {
+  const request = { _tag: "ReadIndex", from: "b", to: "a", term: 1, token: 7 } as const
+
+  it.each([
+    ["one of three voters", true, {}],
+    ["one of four voters", false, { voters: [...members, "d"] }],
+    ["a learner", false, { voters: ["a", "c", "d"], learners: ["b"] }],
+    ["no member", false, { voters: ["a", "c", "d"] }],
+    ["a voter of both halves", true, { votersOutgoing: ["a", "b", "d"] }],
+    ["an incoming voter", false, { votersOutgoing: ["a", "c", "d"] }],
+    ["an outgoing voter", false, { voters: ["a", "c", "d"], votersOutgoing: members }]
+  ])("[RA19] from %s replaces the round: %s", (_, isEnough, change) => {
+    const node = established("a", disk({ ...disk(members).snapshot.configuration, ...change }))
+    node.receive(request)
+    const sent = new Set(node.sent().map(({ _tag }) => _tag))
+    assert.deepEqual([...sent], [isEnough ? "ReadIndexResp" : "Heartbeat"])
+  })
+
+  it.each([0, 2])("[RA19] of term %i is not answered in term 1", (term) => {
+    const node = established("a", disk(members))
+    node.receive({ ...request, term })
+    assert.deepEqual(node.sent(), [])
+  })
+
+  it("[RA19] confirms no other read", () => {
+    const node = established("a", disk(members))
+    node.read()
+    node.receive(request)
+    assert.deepEqual(node.reads, [])
+  })
+})
+
 /** The read index that b returns as leader, when only a knows that an entry is committed. */
 const indexesAtB = (options: Options) => {
   const cluster = new Cluster(members, options)
@@ -142,7 +174,7 @@ describe("a read at a new leader", () => {
     assert.deepEqual(node.reads, [{ token: 1, index: 3 }])
   })
 
-  it("[RA13] is held, and then confirmed by a round of its own", () => {
+  it("[RA13] [RA19] is held, and then confirmed by a round of its own", () => {
     const cluster = new Cluster(
       Object.fromEntries(members.map((id) => [id, disk(members, { terms: [1, 1], commit: 1 })])),
       plain
@@ -194,7 +226,7 @@ describe("a read that cannot be served", () => {
     }
   })
 
-  it("is dropped by a node that does not lead", () => {
+  it("[RA19] is dropped by a node that does not lead", () => {
     const node = following("b", "a", 1, disk(members))
     node.receive({ _tag: "ReadIndex", from: "c", to: "b", term: 1, token: 7 })
     assert.deepEqual(node.sent(), [])
@@ -230,9 +262,8 @@ describe("a read that cannot be served", () => {
 it("[RA13] late answers to heartbeats confirm no read that came after them", () => {
   const cluster = new Cluster(members, plain)
   cluster.campaign("a")
-  // The answers to the round for b's read are delayed, and so is a copy of the request.
-  const request = { _tag: "ReadIndex", from: "b", to: "a", term: 1, token: 1 } as const
-  cluster.node("a").receive(request)
+  // The answers to the round for the first read are delayed.
+  cluster.node("a").read()
   cluster.deliver()
   const delayed = cluster.mail
   cluster.mail = []
@@ -241,13 +272,12 @@ it("[RA13] late answers to heartbeats confirm no read that came after them", () 
     ["HeartbeatResp", "HeartbeatResp"]
   )
   cluster.tick(1, ["a"])
-  assert.strictEqual(cluster.node("b").reads.length, 1)
+  assert.strictEqual(cluster.node("a").reads.length, 1)
 
   cluster.isolate("a")
   cluster.campaign("b")
   cluster.propose("b", "x")
   const own = cluster.node("a").read()
-  cluster.node("a").receive(request)
   for (const message of delayed) cluster.node("a").receive(message)
   assert.deepEqual(
     cluster.node("a").reads.filter(({ token }) => token === own),

@@ -35,6 +35,7 @@ export const builds: Readonly<Record<Switch, Build>> = {
   askVoteEarly: build(["RA11"], 200),
   readWithoutRound: build(["RA13", "RA12"], 500, isolations),
   readBeforeOwnCommit: build(["RA13", "RA12"], 500, duels),
+  readWithAnyFollower: build(["RA13", "RA12"], 500, isolations),
   acceptStaleAppend: build(["RA3", "RA4", "RA5", "RA7", "RA9", "RA11"], 2_000, duels),
   countLearners: build(["RA9", "RA4"], 2_000),
   changeWhilePending: build(["RA10"], 2_000),
