@@ -103,6 +103,20 @@ it.effect("any number of entries may be committed at once, as when a node starts
   })
 )
 
+it.effect("[RL5] a read that came during a round gets the next one without further input", () =>
+  Effect.gen(function* () {
+    const { raftNode, receives, sent } = yield* make("memory")
+    const requests = () => sent.filter((message) => message._tag === "ReadIndex")
+    for (let read = 0; read < 2; read += 1) {
+      raftNode.barrier(() => {})
+      yield* receives(append)
+    }
+    assert.lengthOf(requests(), 1)
+    yield* receives({ ...requests()[0]!, ...ofB, _tag: "ReadIndexResp", index: 1 })
+    assert.lengthOf(requests(), 2)
+  })
+)
+
 const ofB = { from: "b/1", to: "a/1" } as const
 
 const granted = (_tag: VoteResp["_tag"]): VoteResp => ({
@@ -130,6 +144,7 @@ const make = Effect.fnUntraced(function* (
   disk: { readonly hangs: boolean } = { hangs: true }
 ) {
   let now = 0
+  const sent: Array<Message> = []
   const dispatcher = (yield* Scheduler.Scheduler).makeDispatcher()
   const raftNode = new RaftNode({
     id: "a/1",
@@ -141,7 +156,7 @@ const make = Effect.fnUntraced(function* (
       write: () => (disk.hangs ? Effect.never : Effect.void)
     } as unknown as LogStorage["Service"],
     senders: {
-      enqueue: () => {},
+      enqueue: (messages: ReadonlyArray<Message>) => sent.push(...messages),
       ping: () => {},
       isDisconnected: () => false,
       flush: () => {}
@@ -168,6 +183,7 @@ const make = Effect.fnUntraced(function* (
   const settle = Effect.repeat(Effect.yieldNow, { times: 6 })
   return {
     raftNode,
+    sent,
     ended: () => running.pollUnsafe(),
     receives: (...messages: ReadonlyArray<Message>) =>
       Effect.suspend(() => {

@@ -47,13 +47,16 @@ export class ReadIndex {
     }
   }
 
+  /** Whether reads wait, and no round is running. */
+  get needsRound(): boolean {
+    return this.#runningReads.size === 0 && this.#queuedReads.size > 0
+  }
+
   /** Starts a round if one is due, and returns its token. */
   startRoundIfDue(nowMs: number): number | undefined {
-    const isDue =
-      this.#runningReads.size === 0
-        ? this.#queuedReads.size > 0
-        : nowMs - this.#roundStartedAtMs >= roundTimeoutMs
-    if (!isDue) return undefined
+    const isOverdue =
+      this.#runningReads.size > 0 && nowMs - this.#roundStartedAtMs >= roundTimeoutMs
+    if (!this.needsRound && !isOverdue) return undefined
     // The new round also serves the reads whose round is lost or slow.
     for (const read of this.#queuedReads) this.#runningReads.add(read)
     this.#queuedReads.clear()
