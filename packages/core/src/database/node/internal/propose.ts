@@ -11,6 +11,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Result from "effect/Result"
+import type * as Scope from "effect/Scope"
 import { findStoredResult } from "@distri/store/apply/deduplication"
 import type { Command, Operation, Sender } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -40,6 +41,7 @@ import {
   retryRejected,
   retryUnknown
 } from "./retryPolicy.ts"
+import { makeWithin, type Within } from "./sharedTimeout.ts"
 
 /**
  * A validated command, and its encoding for the log. The log may hold it several times after retries. It
@@ -77,7 +79,8 @@ export const make = Effect.fnUntraced(function* (
   replica: Replica,
   limits: Limits,
   pacer: Pacer
-): Effect.fn.Return<Propose, never, ReplicatedLog> {
+): Effect.fn.Return<Propose, never, ReplicatedLog | Scope.Scope> {
+  const within = yield* makeWithin
   const appender = makeAppender(yield* ReplicatedLog, replica, limits)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -107,7 +110,7 @@ export const make = Effect.fnUntraced(function* (
       return yield* Effect.fromResult(toResult(indexOrResult, id))
     // The command is in the log, so from here on any failure means that the outcome is unknown.
     const state = yield* Effect.mapError(
-      awaitApplied(replica, indexOrResult, plan),
+      awaitApplied(replica, within, indexOrResult, plan),
       () => new Ambiguous({ id })
     )
     return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayBeDuplicate))
@@ -116,12 +119,11 @@ export const make = Effect.fnUntraced(function* (
   return {
     one: (operation, sender, id, timeout, caller, owner) => {
       const plan = makePlan(timeout, caller)
-      return Effect.timeoutOrElse(proposeOne(operation, sender, id, plan, owner), {
-        duration: plan.giveUpMs,
-        orElse: () => Effect.fail(new Ambiguous({ id }))
-      })
+      return within(proposeOne(operation, sender, id, plan, owner), plan.giveUpMs, () =>
+        Effect.fail(new Ambiguous({ id }))
+      )
     },
-    all: makeProposeAll(replica, appender, nowMs, resultOf)
+    all: makeProposeAll(replica, appender, within, nowMs, resultOf)
   }
 })
 
@@ -143,6 +145,7 @@ export const proposeValid = (
 const makeProposeAll = (
   replica: Replica,
   appender: Appender,
+  within: Within,
   nowMs: () => number,
   resultOf: (
     state: State,
@@ -178,8 +181,9 @@ const makeProposeAll = (
         return Effect.succeed(resultsOf(proposals, attempts))
       return withRetryTimeout(
         Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
-          Effect.map(Effect.ignore(awaitApplied(replica, highestIndex(appended), plan)), () =>
-            resultsOf(proposals, appended)
+          Effect.map(
+            Effect.ignore(awaitApplied(replica, within, highestIndex(appended), plan)),
+            () => resultsOf(proposals, appended)
           )
         )
       )
@@ -192,10 +196,9 @@ const makeProposeAll = (
     const plan = makePlan(timeout, "remote")
     const startMs = nowMs()
     const withTimeout = (results: Effect.Effect<Results>) =>
-      Effect.timeoutOrElse(results, {
-        duration: Math.max(0, plan.giveUpMs - (nowMs() - startMs)),
-        orElse: () => Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
-      })
+      within(results, plan.giveUpMs - (nowMs() - startMs), () =>
+        Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
+      )
     // The log ends the first attempt at `giveUpMs`, or up to one tick later. With a long timeout that is
     // still in time, so only what follows that attempt needs a timer.
     const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
@@ -217,25 +220,25 @@ const highestIndex = (appended: ReadonlyArray<Result.Result<Appended, WriteError
     return typeof indexOrResult === "number" ? Math.max(last, indexOrResult) : last
   }, 0) as LogIndex
 
-/** Waits until `index` is applied. If the caller can try another node, fails when the replica stalls. */
-const awaitApplied = (replica: Replica, index: LogIndex, { redirectAfterMs }: RetryPlan) => {
+/**
+ * Waits until `index` is applied. If the caller can try another node, fails once the replica has made no
+ * progress for `redirectAfterMs`, for example because its disk hangs.
+ */
+const awaitApplied = (
+  replica: Replica,
+  within: Within,
+  index: LogIndex,
+  plan: RetryPlan
+): Effect.Effect<State, Unavailable | Cause.TimeoutError> => {
   const applied = replica.awaitApplied(index)
-  return redirectAfterMs === undefined
-    ? applied
-    : Effect.raceFirst(applied, failOnStall(replica, redirectAfterMs))
+  if (plan.redirectAfterMs === undefined) return applied
+  const before = replica.progress()
+  return within(applied, plan.redirectAfterMs, () =>
+    replica.progress() === before
+      ? Effect.fail(new Cause.TimeoutError())
+      : awaitApplied(replica, within, index, plan)
+  )
 }
-
-/** Fails once the replica has made no progress for `ms`, for example because its disk hangs. */
-const failOnStall = (replica: Replica, ms: number): Effect.Effect<never, Cause.TimeoutError> =>
-  Effect.suspend(() => {
-    const before = replica.progress()
-    const check = Effect.suspend(() =>
-      replica.progress() === before
-        ? Effect.fail(new Cause.TimeoutError())
-        : failOnStall(replica, ms)
-    )
-    return Effect.andThen(Effect.sleep(ms), check)
-  })
 
 const encode = (
   command: Command,

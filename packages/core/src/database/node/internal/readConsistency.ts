@@ -20,6 +20,7 @@ import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../../protocol/Documents.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
+import { makeWithin } from "./sharedTimeout.ts"
 
 /** The minimum version that a watch, or a read with the consistency `session`, must see on this node. */
 export interface SessionPosition {
@@ -50,6 +51,7 @@ export const make = Effect.fnUntraced(function* (
   replica: Replica
 ): Effect.fn.Return<ReadConsistency, never, ReplicatedLog | Scope.Scope> {
   const log = yield* ReplicatedLog
+  const within = yield* makeWithin
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const wallMs = () => clock.currentTimeMillisUnsafe()
@@ -124,10 +126,11 @@ export const make = Effect.fnUntraced(function* (
         consistency === "session"
           ? Effect.flatMap(sessionPosition, ({ seen }) => awaitVersion(log, replica, seen))
           : retryTransient(barrier, timeout)
-      return Effect.timeoutOrElse(Effect.andThen(wait, replica.state), {
-        duration: timeout,
-        orElse: () => failBehind
-      })
+      return within(
+        Effect.andThen(wait, replica.state),
+        Duration.toMillis(timeout),
+        () => failBehind
+      )
     })
 
   return { barrier, confirmLog, sessionPosition, logId: () => logId, stateFor, stateNow }
@@ -153,7 +156,7 @@ const failIfBeyondLog = (log: Log, seen: number) =>
   )
 
 const maxLagDefault = "5 seconds"
-const timeoutDefault = "10 seconds"
+const timeoutDefault = Duration.seconds(10)
 
 /** The timeout of `confirmLog`. After it, the request should try another node. */
 const confirmTimeout = "1 second"

@@ -82,7 +82,13 @@ export const retryUnknown = <A>(plan: RetryPlan, append: Append<A>): Append<A> =
 
 /** Retries a read while the log is unavailable for a transient reason. */
 export const retryTransient = <A>(read: Effect.Effect<A, Unavailable>, timeout: Duration.Input) =>
-  Effect.retry(read, { while: isTransient, schedule: rejectionBackoff(Duration.toMillis(timeout)) })
+  // Few reads fail, so only those build a schedule.
+  Effect.catchIf(read, isTransient, () =>
+    Effect.retry(read, {
+      while: isTransient,
+      schedule: rejectionBackoff(Duration.toMillis(timeout))
+    })
+  )
 
 /** Ends well before `giveUpMs`, so that the caller gets the log's error instead of `Ambiguous`. */
 const rejectionBackoff = (timeoutMs: number) =>
