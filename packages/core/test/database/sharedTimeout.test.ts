@@ -2,13 +2,14 @@ import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { flow } from "effect/Function"
 import * as Random from "effect/Random"
 import * as TestClock from "effect/testing/TestClock"
 import { makeWithin, type Within } from "../../src/database/node/internal/sharedTimeout.ts"
 
 it.effect.each([1, 2, 3])("waits end as with a timer each, also after the scope: seed %i", (seed) =>
   Effect.gen(function* () {
-    const run = (within: Within) => Random.withSeed(runWaits(within), seed)
+    const run = flow(runWaits, Random.withSeed(seed))
     const expected = yield* run((effect, duration, orElse) =>
       Effect.timeoutOrElse(effect, { duration, orElse })
     )
@@ -37,11 +38,12 @@ it.effect("waits share a timer, which does not outlast them and the scope", () =
 
 const waitBriefly = (within: Within) => within(Effect.yieldNow, 1000, () => Effect.void)
 
+/** With different remainders, no two ends of one wait coincide. */
+const drawMs = (rest: number) => Effect.map(Random.nextIntBetween(0, 9), (n) => 3 * n + rest)
+
 /** Each wait ends, times out, or loses its caller. Returns what happened to each, and when. */
 const runWaits = Effect.fnUntraced(function* (within: Within) {
   const beganMs = yield* Clock.currentTimeMillis
-  // The remainders differ, so that no two ends of one wait coincide.
-  const drawMs = (rest: number) => Effect.map(Random.nextIntBetween(0, 9), (n) => 3 * n + rest)
   const runWait = Effect.gen(function* () {
     const [startMs, timeoutMs, workMs, leaveMs] = yield* Effect.forEach([0, 0, 1, 2], drawMs)
     const events: Array<string> = []

@@ -126,11 +126,8 @@ export const make = Effect.fnUntraced(function* (
         consistency === "session"
           ? Effect.flatMap(sessionPosition, ({ seen }) => awaitVersion(log, replica, seen))
           : retryTransient(barrier, timeout)
-      return within(
-        Effect.andThen(wait, replica.state),
-        Duration.toMillis(timeout),
-        () => failBehind
-      )
+      const recent = Effect.andThen(wait, replica.state)
+      return within(recent, Duration.toMillis(timeout), () => failBehind)
     })
 
   return { barrier, confirmLog, sessionPosition, logId: () => logId, stateFor, stateNow }
