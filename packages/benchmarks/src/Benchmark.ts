@@ -14,6 +14,10 @@ export interface Load {
   readonly durationMs: number
   /** One of the benchmark's `tasks`, if it has any. */
   readonly task?: string | undefined
+  /** Ends a run of `loopPromise` or `loopEffect` after so many operations. */
+  readonly operations?: number
+  /** Makes a site (`site/Site.ts`) restart its servers first, and report the extra metric `startMs`. */
+  readonly isCold?: boolean
 }
 
 /** The measurements of one run of a contender. */
@@ -26,6 +30,8 @@ export interface Run {
   readonly resultBytes?: number
   /** The name of the program that was the leader at the end of the run, if the benchmark records it. */
   readonly leader?: string | undefined
+  /** The processor time of a site's programs, by name, without that of the checks around the run. */
+  readonly cpuUsByProgram?: Usage["cpuUsByProgram"]
   /** Additional measurements, by name. */
   readonly extraMetrics?: Readonly<Record<string, number>>
 }
@@ -38,6 +44,7 @@ export interface Usage {
   readonly programsCpuUs: number
   /** The parts of `programsCpuUs`, by the names of the programs that still run. */
   readonly cpuUsByProgram: Readonly<Record<string, number>>
+  readonly pidByProgram: Readonly<Record<string, number>>
   /** Resident memory, without that of the programs. */
   readonly memoryBytes: number
 }

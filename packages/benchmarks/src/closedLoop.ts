@@ -9,16 +9,16 @@ import type { Load, Run } from "./Benchmark.ts"
 
 export const loopPromise =
   (operation: () => Promise<unknown>) =>
-  async ({ inFlight, durationMs }: Load): Promise<Run> => {
-    const stopwatch = startStopwatch(durationMs)
+  async (load: Load): Promise<Run> => {
+    const stopwatch = startStopwatch(load)
     const worker = async () => {
-      while (stopwatch.hasTimeLeft()) {
+      while (stopwatch.takeTurn()) {
         const callStartMs = performance.now()
         await operation()
         stopwatch.record(callStartMs)
       }
     }
-    await Promise.all(Array.from({ length: inFlight }, worker))
+    await Promise.all(Array.from({ length: load.inFlight }, worker))
     return stopwatch.finish()
   }
 
@@ -46,27 +46,28 @@ export const loopSync =
 
 export const loopEffect =
   <E>(operation: Effect.Effect<unknown, E>) =>
-  ({ inFlight, durationMs }: Load): Promise<Run> => {
-    const stopwatch = startStopwatch(durationMs)
+  (load: Load): Promise<Run> => {
+    const stopwatch = startStopwatch(load)
     const worker = Effect.gen(function* () {
-      while (stopwatch.hasTimeLeft()) {
+      while (stopwatch.takeTurn()) {
         const callStartMs = performance.now()
         yield* operation
         stopwatch.record(callStartMs)
       }
     })
-    const workers = Effect.replicateEffect(worker, inFlight, {
+    const workers = Effect.replicateEffect(worker, load.inFlight, {
       concurrency: "unbounded",
       discard: true
     })
     return Effect.runPromise(Effect.map(workers, () => stopwatch.finish()))
   }
 
-const startStopwatch = (durationMs: number) => {
+const startStopwatch = ({ durationMs, operations = Infinity }: Load) => {
+  let started = 0
   const startMs = performance.now()
   const latenciesMs: Array<number> = []
   return {
-    hasTimeLeft: () => performance.now() - startMs < durationMs,
+    takeTurn: () => started++ < operations && performance.now() - startMs < durationMs,
     record: (callStartMs: number) => void latenciesMs.push(performance.now() - callStartMs),
     finish: (): Run => summarize(latenciesMs, latenciesMs.length, startMs)
   }

@@ -35,6 +35,7 @@ const readUsage = (): Usage => {
     cpuUs: system + user,
     programsCpuUs: Programs.cpuUs(),
     cpuUsByProgram: Programs.cpuUsByProgram(),
+    pidByProgram: Programs.pidByProgram(),
     memoryBytes: process.memoryUsage.rss()
   }
 }

@@ -17,6 +17,7 @@ import {
   type Usage
 } from "./Benchmark.ts"
 import type { HarnessRequest, Reply } from "./contenderProcess.ts"
+import { cpuUsBetween } from "./programs.ts"
 
 export interface Options {
   readonly rounds: number
@@ -40,7 +41,7 @@ export interface Result {
 }
 
 /** A contender whose processes are ready. */
-interface Runner {
+export interface Runner {
   readonly name: string
   readonly version?: string | undefined
   readonly run: (load: Load) => Promise<MeasuredRun>
@@ -107,7 +108,7 @@ const warmUpJit = async ({ run }: Runner, load: Load, operationsMin: number, max
   }
 }
 
-const runRounds = async (
+export const runRounds = async (
   runners: ReadonlyArray<Runner>,
   load: Load,
   measuredRounds: number,
@@ -157,7 +158,11 @@ const makeFailedRunner = (name: string, error: unknown): Runner => ({
   stop: () => Promise.resolve()
 })
 
-const startRunner = async (name: string, module: URL, profileFolder?: string): Promise<Runner> => {
+export const startRunner = async (
+  name: string,
+  module: URL,
+  profileFolder?: string
+): Promise<Runner> => {
   const contender: Contender = await import(module.href)
   const children: Array<ChildProcess> = []
   const startChild = (...args: ReadonlyArray<string>) => {
@@ -193,18 +198,14 @@ const startRunner = async (name: string, module: URL, profileFolder?: string): P
 
 const usageOf = async (child: ChildProcess | undefined): Promise<Usage> =>
   child === undefined
-    ? { cpuUs: 0, programsCpuUs: 0, cpuUsByProgram: {}, memoryBytes: 0 }
+    ? { cpuUs: 0, programsCpuUs: 0, cpuUsByProgram: {}, pidByProgram: {}, memoryBytes: 0 }
     : (await sendRequest(child, "usage", "usage")).usage
 
 const usageBetween = (before: Usage, after: Usage): Usage => ({
   cpuUs: after.cpuUs - before.cpuUs,
   programsCpuUs: after.programsCpuUs - before.programsCpuUs,
-  cpuUsByProgram: Object.fromEntries(
-    Object.entries(after.cpuUsByProgram).map(([name, us]) => [
-      name,
-      us - (before.cpuUsByProgram[name] ?? 0)
-    ])
-  ),
+  cpuUsByProgram: cpuUsBetween(before.cpuUsByProgram, after.cpuUsByProgram),
+  pidByProgram: after.pidByProgram,
   memoryBytes: after.memoryBytes
 })
 

@@ -48,8 +48,8 @@ export const loopRequests = async (
   )
   const idle = [...all]
   try {
-    // One request on each connection keeps the TCP handshakes out of the measurement.
-    await Promise.all(all.map(({ send }) => send(next())))
+    // One request on each connection keeps the TCP handshakes out of the time. A number of them stays exact.
+    if (load.operations === undefined) await Promise.all(all.map(({ send }) => send(next())))
     return await loopPromise(async () => {
       const connection = idle.pop()!
       await connection.send(next())

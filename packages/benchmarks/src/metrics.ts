@@ -24,6 +24,27 @@ export const cpu: Metric = {
     (client.cpuUs + client.programsCpuUs + server.cpuUs + server.programsCpuUs) / operations
 }
 
+/** CPU time per operation of some of a contender's programs. */
+const cpuOf = (name: string, isPart: (program: string, leader?: string) => boolean): Metric => ({
+  name,
+  compute: ({ cpuUsByProgram, leader, operations, server }) =>
+    Object.entries(cpuUsByProgram ?? server.cpuUsByProgram)
+      .filter(([program]) => isPart(program, leader))
+      .reduce((sum, [, us]) => sum + us / operations, 0)
+})
+
+/** Without the client, which generates the load. */
+export const serversCpu: Metric = { ...cpuOf("servers' CPU us", () => true), better: "less" }
+
+/** The parts of `serversCpu`, for three nodes or for Hono. */
+export const cpuByServer: ReadonlyArray<Metric> = [
+  cpuOf("leader", (program, leader) => program === leader),
+  cpuOf("2 followers", (program, leader) => leader !== undefined && program !== leader),
+  cpuOf("Hono", (program) => program.startsWith("hono")),
+  cpuOf("PostgreSQL", (program) => program.endsWith("postgres")),
+  cpuOf("2 standbys", (program) => program.startsWith("standby"))
+]
+
 const clientCpu: Metric = {
   name: "client",
   compute: ({ client, operations }) => client.cpuUs / operations

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { findPackageJSON } from "node:module"
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 import postgres from "postgres"
 import * as Programs from "./programs.ts"
 
@@ -15,13 +16,60 @@ export const poolSize = 64
 const installHint = "apt-get install postgresql"
 
 /** Starts the server, and resolves with its port once it accepts connections. */
-export const servePostgres = async (storage: Programs.Storage): Promise<number> => {
+export const servePostgres = (storage: Programs.Storage): Promise<number> =>
+  startServer("postgres", storage, "initdb", ["-A", "trust", "-E", "UTF8"])
+
+const standbys = ["standby1", "standby2"]
+
+/** Gives the server at `port` two streaming standbys. From then on, a commit waits until one has synced it. */
+export const addStandbys = async (port: number): Promise<void> => {
+  for (const name of standbys) {
+    const source = `host=127.0.0.1 port=${port} application_name=${name}`
+    const args = [
+      "-d",
+      source,
+      "--write-recovery-conf",
+      "--checkpoint=fast",
+      "--create-slot",
+      `--slot=${name}`
+    ]
+    await startServer(name, "disk", "pg_basebackup", args)
+  }
+  const sql = connectPostgres(port, 1)
+  await sql.unsafe(`alter system set synchronous_standby_names = 'ANY 1 (${standbys.join()})'`)
+  await sql`select pg_reload_conf()`
+  for (let tries = 0; tries < 200 && !(await hasQuorum(sql)); tries += 1) await sleep(50)
+  await checkStandbys(sql)
+  await sql.end()
+}
+
+/** Fails unless both standbys stream, and commits wait for the disk of either. */
+export const checkStandbys = async (sql: postgres.Sql): Promise<void> => {
+  if (!(await hasQuorum(sql))) throw new Error("commits do not wait for one of two standbys")
+}
+
+const hasQuorum = async (sql: postgres.Sql) => {
+  const rows = await sql`
+    select pid from pg_stat_replication
+    where state = 'streaming' and sync_state = 'quorum' and current_setting('synchronous_commit') = 'on'`
+  return rows.length === standbys.length
+}
+
+/** `tool` makes the server's folder. */
+const startServer = async (
+  name: string,
+  storage: Programs.Storage,
+  tool: string,
+  toolArgs: ReadonlyArray<string>
+): Promise<number> => {
   const binFolder = findBinFolder()
   const user = serverUser()
   const folder = Programs.makeTempFolder("postgres", storage, user)
   const spawnOptions = { ...user, cwd: folder }
-  const initdbArgs = ["-D", folder, "-A", "trust", "-U", "benchmark", "-E", "UTF8"]
-  execFileSync(join(binFolder, "initdb"), initdbArgs, { ...spawnOptions, stdio: "ignore" })
+  execFileSync(join(binFolder, tool), ["-D", folder, "-U", "benchmark", ...toolArgs], {
+    ...spawnOptions,
+    stdio: "ignore"
+  })
   const port = await freePort()
   const settings = {
     listen_addresses: "127.0.0.1",
@@ -34,6 +82,7 @@ export const servePostgres = async (storage: Programs.Storage): Promise<number> 
   const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
   await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
     ...spawnOptions,
+    name,
     installHint,
     // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
     stopSignal: "SIGINT"
@@ -61,7 +110,7 @@ const awaitReady = async (port: number): Promise<void> => {
       await sql`select 1`
       return await sql.end()
     } catch {
-      await new Promise((resolve) => setTimeout(resolve, 50))
+      await sleep(50)
     }
   }
 }

@@ -9,7 +9,7 @@
 import { awaitExit, hasEnded } from "@distri/harness/launch"
 import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, join } from "node:path"
 
@@ -121,9 +121,18 @@ export interface User {
 export const cpuUs = (): number =>
   [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), stoppedCpuUs)
 
+type ByProgram = Readonly<Record<string, number>>
+
 /** The processor time of each running program, by name. */
-export const cpuUsByProgram = (): Readonly<Record<string, number>> =>
+export const cpuUsByProgram = (): ByProgram =>
   Object.fromEntries([...runningPrograms].map(({ child, name }) => [name, cpuUsOf(child.pid!)]))
+
+/** What each program has used between two results of `cpuUsByProgram`. */
+export const cpuUsBetween = (before: ByProgram, after: ByProgram): ByProgram =>
+  Object.fromEntries(Object.entries(after).map(([name, us]) => [name, us - (before[name] ?? 0)]))
+
+export const pidByProgram = (): ByProgram =>
+  Object.fromEntries([...runningPrograms].map(({ child, name }) => [name, child.pid!]))
 
 /** The processor time of a process and its children. PostgreSQL has a child for each connection. */
 const cpuUsOf = (pid: number): number => {
@@ -131,13 +140,34 @@ const cpuUsOf = (pid: number): number => {
   // The name, in parentheses, may contain spaces, so split after it. Indexes 11 to 14 are utime, stime,
   // cutime and cstime. The last two count the children that have exited and been waited for.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-  const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0)
+  const usOf = (at: number) => (Number(fields[at] ?? 0) + Number(fields[at + 1] ?? 0)) * tickUs
+  const us = (threadsCpuUs(pid) || usOf(11)) + usOf(13)
   const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
-  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), ticks * tickUs)
+  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), us)
+}
+
+/** By process and thread. It keeps the threads that have ended, so that a sum never falls. */
+const threadsNs = new Map<number, Record<string, number>>()
+
+/** Finer than ticks, which are too coarse for a short run. 0 if the kernel does not count it. */
+const threadsCpuUs = (pid: number): number => {
+  const threads = threadsNs.get(pid) ?? {}
+  threadsNs.set(pid, threads)
+  for (const id of listOrEmpty(`/proc/${pid}/task`))
+    threads[id] = parseInt(readOrEmpty(`/proc/${pid}/task/${id}/schedstat`)) || (threads[id] ?? 0)
+  return Object.values(threads).reduce((sum, ns) => sum + ns / 1000, 0)
 }
 
 /** /proc reports times in hundredths of a second on every machine that Node.js runs on. */
 const tickUs = 10_000
+
+const listOrEmpty = (folder: string): ReadonlyArray<string> => {
+  try {
+    return readdirSync(folder)
+  } catch {
+    return []
+  }
+}
 
 const readOrEmpty = (path: string): string => {
   try {

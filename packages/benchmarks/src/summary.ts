@@ -116,7 +116,7 @@ const formatNumber = (value: number): string => {
   return value >= 100 ? value.toFixed(0) : value.toPrecision(3)
 }
 
-const alignColumns = (lines: ReadonlyArray<ReadonlyArray<string>>): string => {
+export const alignColumns = (lines: ReadonlyArray<ReadonlyArray<string>>): string => {
   const widths = lines[0]!.map((_, column) =>
     // A line of two cells holds an error message, which must not widen the column.
     Math.max(...lines.map((line) => (line.length > 2 ? (line[column]?.length ?? 0) : 0)))

@@ -1,6 +1,7 @@
 /** The data of `conduit`, and what the API must answer about it. Users and articles are known by their numbers. */
 import { times } from "../limits/operations.ts"
 
+/** They take turns to write, so Conduit's limit for each allows about 10,000 favourites a second in all. */
 export const userCount = 5000
 /** The first users write the articles, follow others and have favourites. They also send the reads. */
 export const authorCount = 1000

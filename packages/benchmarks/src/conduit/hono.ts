@@ -10,7 +10,7 @@ import { HTTPException } from "hono/http-exception"
 import { verify } from "hono/jwt"
 import type { PendingQuery, Row } from "postgres"
 import { connectPostgres } from "../postgres.ts"
-import { secret } from "./requests.ts"
+import { favoritesPerMinute, secret } from "./requests.ts"
 
 const sql = connectPostgres(Number(process.argv[2]), Number(process.argv[3]))
 
@@ -84,6 +84,16 @@ const list = async (c: Context, me: string, matches: PendingQuery<Array<Row>>) =
   return c.json({ articles, articlesCount: rows[0]!["total"] })
 }
 
+/**
+ * Counts a favourite, and returns a row if the limit admits it. As Conduit's, the window slides, holds across
+ * the servers, and outlasts their restart. It costs no round trip, and its table is not in the log.
+ */
+const admit = (me: string) => sql`
+  insert into limits as l values (${me}, array[now()])
+  on conflict (user_id) do update set calls = now() || l.calls[:${favoritesPerMinute - 1}]
+  where coalesce(l.calls[${favoritesPerMinute}] <= now() - interval '1 minute', true)
+  returning user_id`
+
 const app = new Hono().basePath("/api/articles")
 
 app.get("/", async (c) => {
@@ -111,14 +121,17 @@ app.get("/:slug", async (c) => {
 app.post("/:slug/favorite", async (c) => {
   const [me, slug] = [await userOf(c), c.req.param("slug")]
   const [row] = await sql`
-    with added as (
-      insert into favorites select ${me}, id from articles where slug = ${slug}
+    with admitted as (${admit(me)}),
+    added as (
+      insert into favorites select user_id, id from admitted, articles where slug = ${slug}
       on conflict do nothing returning article_id),
     a as (
       update articles set favorites_count = favorites_count + (select count(*) from added)
-      where slug = ${slug} returning *)
-    select a.body, ${columns(me)} from a join users u on u.id = a.author_id`
-  if (row === undefined) return c.notFound()
+      where slug = ${slug} and exists (select from admitted) returning *)
+    select a.body, ${columns(me)}
+    from admitted left join (a join users u on u.id = a.author_id) on true`
+  if (row === undefined) return c.json({ errors: { body: ["too many calls"] } }, 429)
+  if (row["slug"] === null) return c.notFound()
   return c.json({ article: { ...showArticle(row), favorited: true } })
 })
 

@@ -1,25 +1,17 @@
 /**
- * The peer in `conduit`: `hono.ts`, and one PostgreSQL server that syncs each commit.
+ * The rivals in `conduit`: `hono.ts` on PostgreSQL.
  *
  * The tags have a table of their own for the reason that `lists/postgres.ts` gives.
  */
-import { once } from "node:events"
-import { availableParallelism } from "node:os"
-import { join } from "node:path"
 import type { Sql } from "postgres"
 import type { Contender } from "../Benchmark.ts"
 import { times } from "../limits/operations.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"
-import * as Programs from "../programs.ts"
+import { startHonoSite } from "../site/hono.ts"
 import * as Blog from "./blog.ts"
 import { measureSite } from "./requests.ts"
 
 export { version } from "../postgres.ts"
-
-/** As many as Distri has nodes, if that leaves cores for PostgreSQL. */
-const serverCount = Math.min(3, Math.ceil(availableParallelism() / 2))
-/** Of all servers together. */
-const poolSize = 24
 
 // The collation "C" is the fastest. The fill factor leaves room to update a count without touching the indexes.
 const tables = `
@@ -33,7 +25,8 @@ const tables = `
   create table favorites (user_id key, article_id key, primary key (user_id, article_id));
   create table comments (
     id int generated always as identity primary key, article_id key, author_id key, body text,
-    created_at timestamptz default now())`
+    created_at timestamptz default now());
+  create unlogged table limits (user_id key primary key, calls timestamptz[]) with (fillfactor = 50)`
 
 // Parallel workers and the JIT compiler would add processor time. The disk is as fast at random reads.
 const indexes = `
@@ -60,20 +53,8 @@ export const connect: Contender["connect"] = async () => {
   await sql`checkpoint`
   const count = () =>
     sql`select ((select count(*) from favorites) + (select count(*) from comments))::int as count`
-  return measureSite(blog, {
-    ports: await Promise.all(times(serverCount, (n) => startHono(n, port))),
-    countRows: async () => (await count())[0]!["count"]
-  })
-}
-
-const startHono = async (n: number, postgresPort: number): Promise<number> => {
-  const args = [join(import.meta.dirname, "hono.ts"), postgresPort, poolSize / serverCount]
-  const child = await Programs.start(process.execPath, args.map(String), {
-    name: `hono ${n}`,
-    stdio: ["ignore", "inherit", "inherit", "ipc"]
-  })
-  const exit = once(child, "exit").then(() => Promise.reject(new Error("hono.ts has exited")))
-  return (await Promise.race([once(child, "message"), exit]))[0]
+  const site = await startHonoSite(import.meta.url, port)
+  return measureSite(blog, site, async () => (await count())[0]!["count"])
 }
 
 const rowsOfInsert = 1000

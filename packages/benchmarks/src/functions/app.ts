@@ -2,7 +2,6 @@
 import { Collection, Mutation, Query, Service, User } from "@distri/core"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import { join } from "node:path"
 import * as Cloud from "../log/Cloud.ts"
 
 const { Int, String: Text } = Schema
@@ -37,7 +36,7 @@ export const makePeople = (length: number) =>
   Array.from({ length }, (_, at) => ({ _id: `p${at}`, name: `Person ${at}`, visits: 0 }))
 
 /** Starts three nodes, and resolves with the port of the first. */
-export const startCloud = async (): Promise<number> => {
-  const [first] = await Cloud.start(3, "memory", join(import.meta.dirname, "node.ts"))
+export const startCloud = async (moduleUrl = import.meta.url): Promise<number> => {
+  const [first] = await Cloud.start(3, "memory", ...Cloud.programOf(moduleUrl))
   return Number(first!.address.split(":")[1])
 }

@@ -4,9 +4,9 @@ import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { makeWriteLoop } from "../log/distri.ts"
-import { Echo, makePeople, Name, People, SessionName, Visit } from "./app.ts"
+import { Echo, makePeople, Name, People, SessionName, startCloud, Visit } from "./app.ts"
 
-export { startCloud as serve } from "./app.ts"
+export const serve = () => startCloud(import.meta.url)
 
 /** So many more than the calls in flight that no two of those meet at one document. */
 const people = makePeople(1000)
@@ -19,7 +19,8 @@ export const connect: Contender["connect"] = async (port) => {
   await Effect.runPromise(Effect.andThen(stored.create, stored.addAll(people)))
   const service = { mutation: Visit, linearizable: Name, session: SessionName }[task] ?? Echo
   let calls = 0
-  return loopEffect(
+  const loop = loopEffect(
     Effect.suspend(() => client.call(service, people[calls++ % people.length]!._id))
   )
+  return async (load) => ({ ...(await loop(load)), leader: await Cloud.leaderOf(client) })
 }

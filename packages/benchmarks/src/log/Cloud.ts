@@ -29,7 +29,8 @@ export interface Node {
 export const start = async (
   count: number,
   storage: Programs.Storage,
-  program = defaultProgram
+  program = defaultProgram,
+  nodeJsFlags: ReadonlyArray<string> = []
 ): Promise<ReadonlyArray<Node>> => {
   const addresses = (await freePorts(count)).map(addressOf)
   return Promise.all(
@@ -40,7 +41,8 @@ export const start = async (
           data: storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined,
           seeds: addresses.filter((other) => other !== address)
         },
-        program
+        program,
+        nodeJsFlags
       )
     )
   )
@@ -71,6 +73,18 @@ export const startNode = async (
 }
 
 const defaultProgram = fileURLToPath(new URL("node.ts", import.meta.url))
+
+/**
+ * The program of a contender's nodes, and their flags for Node.js. It is the `node.ts` beside the contender's
+ * module, unless `ab/ab.ts` has named that of another checkout.
+ */
+export const programOf = (moduleUrl: string): readonly [string, ReadonlyArray<string>] => {
+  const options = new URL(moduleUrl).searchParams
+  return [
+    options.get("node") ?? fileURLToPath(new URL("node.ts", moduleUrl)),
+    options.getAll("flag")
+  ]
+}
 
 export const addressOf = (port: number): Address => Address.make(`127.0.0.1:${port}`)
 

@@ -11,7 +11,7 @@ export const serve = () => serveWithStorage(storageOf(import.meta.url))
 
 /** Starts the three nodes, and resolves with the port of the first. */
 export const serveWithStorage = async (storage: Storage): Promise<number> => {
-  const [first] = await Cloud.start(3, storage)
+  const [first] = await Cloud.start(3, storage, ...Cloud.programOf(import.meta.url))
   return Number(first!.address.split(":")[1])
 }
 

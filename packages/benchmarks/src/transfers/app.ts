@@ -1,0 +1,19 @@
+/** The collection and the mutation of `transfers`. */
+import { Collection, Mutation } from "@distri/core"
+import * as Schema from "effect/Schema"
+
+const { Int, Struct } = Schema
+
+export class Accounts extends Collection.make("accounts", {
+  document: Struct({ _id: Schema.String, balance: Int })
+}) {}
+
+export class Overdrawn extends Schema.TaggedError<Overdrawn>()("Overdrawn", {}) {}
+
+/** Returns what the payer has left. */
+export class Transfer extends Mutation.make("Transfer", {
+  http: "POST /transfers",
+  payload: Struct({ from: Int, to: Int, amount: Int.check(Schema.isGreaterThan(0)) }),
+  success: Struct({ balance: Int }),
+  error: Overdrawn
+}) {}
