@@ -61,7 +61,11 @@ it.each<[string, (collection: Collection, state: any) => unknown, RegExp]>([
   ["a value of no document", (c) => (storedOf(c).document.n = NaN), /document "150" has changed/],
   ["an expiry time", (c) => (storedOf(c).expiresMs = 0), /document "150" has changed/],
   ["a revision", (c) => (storedOf(c).rev += 1), /checksum/],
-  ["a separator", (c) => (c.documents.root!.keys[0] = "101"), /document "101" has changed/],
+  [
+    "a separator",
+    (c) => Object.assign(c.documents.root!.keys, ["101"]),
+    /document "101" has changed/
+  ],
   ["a count", (c) => (c.documents.root!.children![0]!.size += 1), /checksum/],
   ["a key of an index", (c) => (leafOf(c, "n").keys[0] += "x"), /index "n" is wrong/],
   ["a document in an index", (c) => leafOf(c, "n").values.fill(storedOf(c)), /index "n" is wrong/],

@@ -37,8 +37,10 @@ describe("against sorted-btree", () => {
         assert.strictEqual(tree.size, expected.length)
         assert.deepStrictEqual(Tree.first(tree), expected[0])
         assert.deepStrictEqual(Tree.last(tree), expected.at(-1))
-        for (let key = 0; key < 2 * span; key += 7)
+        for (let key = 0; key < 2 * span; key += 7) {
           assert.strictEqual(Tree.get(tree, key), oracle.get(key))
+          assert.strictEqual(Tree.after(tree, key)?.[0], oracle.nextHigherKey(key))
+        }
         for (const { holds, tree } of kept) {
           assert.deepStrictEqual(plain(tree), holds)
           assertSound(tree)
