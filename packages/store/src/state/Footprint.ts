@@ -7,6 +7,7 @@
  * release may change them.
  */
 import type { Result } from "../command/Result.ts"
+import * as Ascii from "../value/Ascii.ts"
 import { isDate } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { isWide } from "./KeyText.ts"
@@ -51,7 +52,10 @@ export const ofBuilds = ({ builds }: State): number => {
 
 /** The heap size of what a result under a key holds beyond its fixed part. @category getters */
 export const ofKey = ({ mutation, result }: StoredResult): number =>
-  ofReturned(result) + (mutation === undefined ? 0 : ofString(mutation.outcome, false))
+  ofReturned(result) +
+  (mutation === undefined
+    ? 0
+    : ofString(mutation.outcome, Ascii.unitsOf(mutation.outcome) !== undefined))
 
 /** The heap used for deduplication: idempotency keys, sessions and their results. @category getters */
 export const ofResults = ({ keys, keysFootprint, resultBytes, sessions }: State): number =>

@@ -12,6 +12,7 @@ import type { Sender } from "../command/Command.ts"
 import type { Result, Written } from "../command/Result.ts"
 import { byText, type StoredResult, type Session, type State } from "./State.ts"
 import * as Tree from "../tree/Tree.ts"
+import * as Ascii from "../value/Ascii.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 
@@ -83,7 +84,11 @@ export const hashSession = (id: string, session: Session): number => {
 const ofStoredResult = (
   name: string,
   { fingerprint: operationFingerprint, index, result, time }: StoredResult
-) => Fingerprint.of(`${index} ${time} ${operationFingerprint} ${serializeResult(result)} ${name}`)
+) => {
+  const text = `${index} ${time} ${operationFingerprint} ${serializeResult(result)} ${name}`
+  const units = Ascii.unitsOf(text)
+  return units === undefined ? Fingerprint.of(text) : Fingerprint.ofUnits(units, text.length)
+}
 
 const serializeResult = (result: Result): string =>
   result._tag === "Written"

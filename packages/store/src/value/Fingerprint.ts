@@ -29,7 +29,7 @@ export const of = (text: string): number => {
 }
 
 /** Like `of`, for a string given as the first `length` code units of `units`. @category constructors */
-export const ofUnits = (units: Uint16Array, length: number): number => {
+export const ofUnits = (units: Uint16Array | Uint8Array, length: number): number => {
   let low = lowSeed
   let high = highSeed
   const evenLength = length & ~1
