@@ -69,6 +69,17 @@ describe("packed", () => {
     }
   })
 
+  it("[ST1] an escape is refused in a name, and only there", () => {
+    const text = fc.string({ unit: fc.constantFrom("a", '"', "\\", "\n", ":"), maxLength: 4 })
+    fc.assert(
+      fc.property(text, text, text, (before, name, after) => {
+        const decoded = Packed.decode(packed(JSON.stringify([before, { [name]: after }])))
+        assert.strictEqual(decoded._tag, JSON.stringify(name).includes("\\") ? "Issue" : "Value")
+      }),
+      runs(500)
+    )
+  })
+
   it("[ST6] byte arrays are stored raw, with little overhead", () => {
     const image = new Uint8Array(10_000).fill(200)
     assert.isBelow(Packed.encode({ image, again: [image] }).length, 20_100)
