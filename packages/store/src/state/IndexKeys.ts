@@ -111,9 +111,18 @@ export const keysOf = (
     return refuseKeyLength(definition, document, longest)
   if (bytes > Limits.indexEntriesMaxBytes)
     return refuseTotalBytes(definition.name, multiPath, bytes)
-  const keys = elements.map((each) => keyStart + each + keyEnd)
+  const keys = elements.map((each) => joinFlat(keyStart + each, keyEnd))
   return { _tag: "Keys", keys, multi: true, mask: mask | Shapes.maskOfSeveral(multiAt, reached) }
 }
+
+/**
+ * Whether the documents have the same keys for certain, given that they have the same id. An update shares the
+ * fields that it leaves alone, so this is cheap.
+ *
+ * @category predicates
+ */
+export const haveSameKeys = ({ keys }: IndexDefinition, a: Document, b: Document): boolean =>
+  pathsOf(keys).every(({ segments }) => step(a, segments[0]!) === step(b, segments[0]!))
 
 /** Unlike `+`, `join` creates a contiguous string, which comparisons read without following a pointer. */
 const joinFlat = (keyStart: string, keyEnd: string) => [keyStart, keyEnd].join("")
