@@ -6,10 +6,10 @@
  * when a pause is due (see `Work.ts`). If `ended` is still false, a later call continues the iteration.
  */
 import { running } from "../advice/Tally.ts"
-import { test, type Matcher } from "../filter/Matcher.ts"
+import { always, test, type Matcher } from "../filter/Matcher.ts"
 import type { Stored } from "../state/State.ts"
 import type { LogTime } from "../value/LogIndex.ts"
-import { shouldYield, type Paused, type Work } from "../Work.ts"
+import { entryCost, shouldYield, spend, type Paused, type Work } from "../Work.ts"
 import type { Candidates } from "./Candidates.ts"
 
 /** @category models */
@@ -70,10 +70,17 @@ export class Matches {
       this.scanned += 1
       running.examined += 1
       // Test the filter before expiry: few documents pass, and reading `expiresMs` is another memory access.
-      const filterResult = test(this.matcher, stored)
+      const filterResult = this.test(stored)
       if (filterResult !== false && this.tryAccept(stored, filterResult)) return true
     }
     return false
+  }
+
+  /** Without a filter, a document that the caller skips is never fetched from memory. */
+  private test(stored: Stored): Work<boolean> {
+    if (this.matcher !== always) return test(this.matcher, stored)
+    spend(entryCost)
+    return true
   }
 
   private nextBatch(): boolean {

@@ -123,7 +123,9 @@ const andDue = (filter: Expression, path: Path, time: LogTime): Expression => ({
  */
 export const cursorAfter = ({ sort }: Selection, last: Stored): Work.Work<string> =>
   Work.andThen(Sort.positionOf(sort, last), ({ id, values }) =>
-    Base64.encode(Packed.encode([signatureOf(sort), id, ...values.map(withSortedFieldNames)]))
+    Base64.encode(
+      Packed.encodeWithHeadroom([signatureOf(sort), id, ...values.map(withSortedFieldNames)], 0)
+    )
   )
 
 const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => {
@@ -136,4 +138,4 @@ const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => 
 
 /** Identifies a sort, so that a cursor of another sort is rejected. */
 const signatureOf = ({ idSign, keys }: Sort.Sort) =>
-  [...keys.flatMap(({ path, sign }) => [path.text, sign]), idSign].join()
+  keys.reduce((text, { path, sign }) => `${text}${path.text},${sign},`, "") + idSign

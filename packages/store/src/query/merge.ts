@@ -16,8 +16,8 @@ export interface OpenedRange<V = Stored> {
 
 interface Head<V> {
   readonly range: OpenedRange<V>
-  /** The key of the scan's current entry, without the prefix. */
-  rest: string
+  /** The first characters of `restOf` the range, which decide most comparisons. */
+  start: string
 }
 
 /** Returns `Candidates`. `openNext` opens one range at each call, and then returns undefined. @category constructors */
@@ -26,9 +26,7 @@ export const merge = <V = Stored>(
   reverse: boolean
 ): (() => ReadonlyArray<V> | undefined) => {
   const heap: Array<Head<V>> = []
-  const precedes = reverse
-    ? (a: Head<V>, b: Head<V>) => a.rest > b.rest
-    : (a: Head<V>, b: Head<V>) => a.rest < b.rest
+  const precedes = (a: Head<V>, b: Head<V>) => (reverse ? isBelow(b, a) : isBelow(a, b))
 
   const push = (head: Head<V>) => {
     let at = heap.length
@@ -51,7 +49,7 @@ export const merge = <V = Stored>(
   return () => {
     const opened = openNext()
     if (opened !== undefined) {
-      if (opened.scan.next()) push({ range: opened, rest: restOf(opened) })
+      if (opened.scan.next()) push({ range: opened, start: startOf(opened) })
       return []
     }
     const [first] = heap
@@ -60,7 +58,7 @@ export const merge = <V = Stored>(
     const { range } = first
     const stored = range.scan.value
     if (range.scan.next()) {
-      first.rest = restOf(range)
+      first.start = startOf(range)
       replaceFirst(first)
     } else {
       const last = heap.pop()!
@@ -70,4 +68,14 @@ export const merge = <V = Stored>(
   }
 }
 
+const isBelow = (a: Head<unknown>, b: Head<unknown>) =>
+  a.start === b.start ? restOf(a.range) < restOf(b.range) : a.start < b.start
+
+/** V8 copies a slice up to this length. A longer one refers to its key, and is slow to compare. */
+const startLength = 12
+
+const startOf = ({ prefixLength, scan }: OpenedRange<unknown>) =>
+  scan.key.slice(prefixLength, prefixLength + startLength)
+
+/** The key of the scan's current entry, without the prefix. */
 const restOf = ({ prefixLength, scan }: OpenedRange<unknown>) => scan.key.slice(prefixLength)

@@ -44,7 +44,8 @@ export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: So
   const primary = primaryAccess(clauses, sort)
   if (isLookupById(primary)) return { access: primary, fallback: undefined }
   const candidates = [primary]
-  for (const index of collection.indexes) candidates.push(secondaryAccess(index, clauses, sort))
+  for (const index of collection.indexes)
+    if (mayServe(index, clauses, sort)) candidates.push(secondaryAccess(index, clauses, sort))
   const best = bestOf(candidates)!
   const access = best.exact ? best : narrowest(collection, best, candidates)
   if (sort === undefined)
@@ -52,6 +53,10 @@ export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: So
   const fallback = access.ordered ? undefined : bestOf(candidates.filter(({ ordered }) => ordered))
   return { access, fallback }
 }
+
+/** Without a condition on its first path, an index can beat the primary one only by its order. */
+const mayServe = ({ keys }: Index, clauses: Clauses.Clauses, sort: Sort | undefined) =>
+  clauses.has(keys[0]!) || sort?.keys[0]?.path.text === keys[0]
 
 /** Whether the access path leaves out a part of its index. @category predicates */
 export const restricts = ({ bounds, points }: AccessPath): boolean =>

@@ -50,7 +50,8 @@ export interface DecodedKey {
 /** Decodes the first `count` values of a key. @category decoding */
 export const read = (text: string, count: number): DecodedKey => {
   const reader = { text, at: 0 }
-  const values = Array.from({ length: count }, () => readValue(reader))
+  const values: Array<Value> = []
+  while (values.length < count) values.push(readValue(reader))
   return { values, rest: text.slice(reader.at) }
 }
 
