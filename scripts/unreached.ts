@@ -12,6 +12,8 @@ export const unreached = (folder: string): ReadonlyArray<string> => {
   const { bin, exports } = JSON.parse(read("package.json"))
   const reached = new Set(JSON.stringify([bin, exports]).match(/dist\/[^"]+(?=\.js")/g))
   for (const module of reached) {
+    // These only forward to Effect, and have no declarations.
+    if (module.startsWith("dist/effect/")) continue
     const text = read(`${module}.js`) + read(`${module}.d.ts`)
     for (const [, path] of [...text.matchAll(imported), ...text.matchAll(started)])
       reached.add(join(dirname(module), path!))
