@@ -22,7 +22,7 @@ const key = await crypto.subtle.importKey(
   ["verify"]
 )
 
-/** A valid token is remembered for a minute, as by Distri's `Jwt`. */
+/** A valid token is remembered until it expires, as by Distri's `Jwt`. */
 const logins = new Map<string, { readonly id: string; readonly untilMs: number }>()
 
 const userOf = async (c: Context): Promise<string> => {
@@ -32,7 +32,7 @@ const userOf = async (c: Context): Promise<string> => {
   const { exp, sub } = await verify(token, key, "HS256").catch(() => {
     throw new HTTPException(401)
   })
-  logins.set(token, { id: String(sub), untilMs: Math.min(exp! * 1000, Date.now() + 60_000) })
+  logins.set(token, { id: String(sub), untilMs: exp! * 1000 })
   return String(sub)
 }
 

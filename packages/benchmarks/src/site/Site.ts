@@ -21,7 +21,8 @@ export const compareSites = (
 ): Omit<Benchmark, "name" | "title"> => ({
   loads: [64],
   loadLabel: "connections",
-  warmUpOperations: 15_000,
+  // V8 has optimized a node after about 20,000 requests.
+  warmUpOperations: 60_000,
   warmUpRounds: 0,
   metrics: [perSecond("requests/s"), p99, serversCpu, ...cpuByServer, cpuByProcess[0]!],
   contenders: [
