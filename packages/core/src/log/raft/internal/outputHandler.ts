@@ -78,7 +78,11 @@ export class OutputHandler {
       const needsDisk = this.#options.isMemory ? snapshot !== undefined : mustSync
       // Batches complete in order, so a batch skips the disk only if no earlier one is waiting for it.
       if (!needsDisk && this.#node.disk.isIdle) this.#onPersisted({ batch, messages, snapshot })
-      else this.#node.disk.add(output.persist)
+      else {
+        // A follower's copy has the longer way, so it starts before the local write.
+        if (this.#node.disk.isIdle) senders.flush()
+        this.#node.disk.add(output.persist)
+      }
       // Report completed batches to Raft before it produces the next one.
       this.reportCompletedWrites()
     }
