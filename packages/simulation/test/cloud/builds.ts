@@ -32,8 +32,15 @@ const changingIds = ["0", "11", "12", "14", "17", "2"] as const
 
 export const drawItemId = Random.choice(changingIds)
 
+/** A language is enabled only once every node has reported its release, which a fault can delay. */
+const isUnreported = (error: { readonly _tag: string }) =>
+  error._tag === "InvalidCommand" && String(error).includes("has not reported its release")
+
 const insist = <A, E extends { readonly _tag: string }, R>(call: Effect.Effect<A, E, R>) =>
-  Effect.retry(call, { while: isExpected, schedule: Schedule.spaced("500 millis") })
+  Effect.retry(call, {
+    while: (error) => isExpected(error) || isUnreported(error),
+    schedule: Schedule.spaced("500 millis")
+  })
 
 /** Fills the collection. Returns a round, which waits for `begin` before it starts its build. */
 export const makeRound = Effect.fnUntraced(function* () {
