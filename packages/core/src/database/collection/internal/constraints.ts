@@ -3,6 +3,7 @@
  * document. If `stock` must not be negative, `inc: { stock: -1 }` gets `{ stock: { $not: { $lt: 0 } } }`. So
  * a valid document stays valid, and concurrent updates need no retries.
  */
+import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { type Constraint, operatorNames, type Operators } from "@distri/store/command/Command"
@@ -47,7 +48,7 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
 const constraintsMax = 100
 
 const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
-  parts.every((part) => part !== undefined) ? parts.flat() : undefined
+  parts.reduce((all, part) => part && all?.concat(part), [])
 
 const isRemoval = ({ operator }: FieldChange) =>
   operator === "unset" || operator === "pull" || operator === "pop"
@@ -198,17 +199,18 @@ interface Check {
   readonly issue: string
 }
 
-const checksOf = ({
-  checks
-}: {
+interface Checked {
   readonly checks?: ReadonlyArray<SchemaAST.Check<unknown>> | undefined
-}): ReadonlyArray<Check> =>
+}
+
+const checksOf: (checked: Checked) => ReadonlyArray<Check> = memoize(({ checks }: Checked) =>
   (checks ?? []).flatMap((check) => {
     if (check._tag !== "Filter") return checksOf(check)
     const { id = "", payload } = representationOf(check)
     const { expected, message = `Expected ${expected}` } = check.annotations ?? {}
     return [{ name: id.replace("effect/schema/", ""), settings: { ...payload }, issue: message }]
   })
+)
 
 /** Looks through recursion, a class, and a union with null or undefined. */
 const unwrap = (ast: SchemaAST.AST): SchemaAST.AST => {

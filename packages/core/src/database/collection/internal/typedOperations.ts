@@ -35,7 +35,11 @@ export const make = <S extends DocumentSchema>(
   const declaredFields = ReplaceDocument.fieldsOf(definition)
   // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
   const build = (_tag: string, fields: object, options: object | undefined) =>
-    ({ _tag, collection, ...fields, ...pickDefined(options, operationOptions) }) as never
+    Object.assign(
+      { _tag, collection },
+      fields,
+      options && pickDefined(options, operationOptions)
+    ) as never
   const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
 
   /** Its conditions must see what a read shows, so it upgrades documents first, as an update does (DB68). */
@@ -174,7 +178,7 @@ const checkValue = (
   const field = schemaAt(schema.ast, path)
   return field === undefined
     ? Effect.void
-    : Effect.mapError(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
+    : Effect.mapErrorEager(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
         toInvalidDocument(issue, pathInError)
       )
 }
