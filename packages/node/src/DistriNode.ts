@@ -16,6 +16,7 @@ import { warnOfMisspelt } from "./internal/misspeltVariables.ts"
 import { PlatformWithoutTransport, type Platform } from "./internal/platform.ts"
 import * as Rejections from "./internal/rejections.ts"
 import { readForClient, readForNode, readSecret, type Settings } from "./internal/settings.ts"
+import { setFlag } from "./internal/v8Flags.ts"
 import * as KeyFile from "./KeyFile.ts"
 import * as TcpTransport from "./TcpTransport.ts"
 import * as TlsTransport from "./TlsTransport.ts"
@@ -119,6 +120,8 @@ export const runMain = <A, E>(program: Effect.Effect<A, E>): void => {
     throw new TypeError(
       "runMain takes an effect. Give it a program that needs the node: Effect.provide(program, Node)"
     )
+  // Where stored documents were made, V8 would allocate all as old, and each write's garbage would outlive it.
+  setFlag("no-allocation-site-pretenuring")
   NodeRuntime.runMain(Shutdown.guard(Effect.andThen(Rejections.installListener, program)), {
     teardown: (exit, onExit) =>
       Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)

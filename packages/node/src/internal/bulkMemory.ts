@@ -7,16 +7,10 @@
  * set that counts buffers as part of the heap. This doubles throughput and costs about 100 MB of memory.
  */
 import * as v8 from "node:v8"
+import { setFlag } from "./v8Flags.ts"
 
-const flag = "external-memory-accounted-in-global-limit"
-
-const maySetFlag =
-  // Other versions of V8 may not know the flag, and would print an error.
-  process.versions.v8.startsWith("13.6.") &&
-  // With the flag, V8 collects continuously once buffers exceed twice the heap limit.
-  v8.getHeapStatistics().heap_size_limit >= 2 ** 31 &&
-  // A setting on the command line takes precedence.
-  !process.execArgv.some((argument) => argument.includes(flag))
+/** With the flag, V8 collects continuously once buffers exceed twice the heap limit. */
+const maySetFlag = v8.getHeapStatistics().heap_size_limit >= 2 ** 31
 
 /** `Infinity` if the flag must not be set, or is already set. */
 let bytesUntilThreshold = maySetFlag ? 128 * 1024 * 1024 : Infinity
@@ -26,7 +20,7 @@ export const countReceived = (bytes: number): void => {
   bytesUntilThreshold -= bytes
   if (bytesUntilThreshold > 0) return
   bytesUntilThreshold = Infinity
-  v8.setFlagsFromString(`--${flag}`)
+  setFlag("external-memory-accounted-in-global-limit")
 }
 
 /** Frees a consumed chunk by detaching its buffer, unless the chunk is only a part of that buffer. */
