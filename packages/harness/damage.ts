@@ -30,7 +30,7 @@ export const damages = {
   },
   /** The digest does not change. */
   index: (state: State) => {
-    const { keys } = firstLeaf(tasksOf(state).indexes[0]!.entries)
+    const keys = firstLeaf(tasksOf(state).indexes[0]!.entries).keys as Array<string>
     keys[0] = keys[0]!.replace("a", "A")
   },
   /** A write that the log does not have. Only the other nodes can tell. */

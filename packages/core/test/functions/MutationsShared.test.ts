@@ -1,11 +1,12 @@
 /** What language 3 adds to mutations: results that the client acknowledges, and shared log entries. */
-import { assert } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
+import { Families } from "../../src/functions/pure/Families.ts"
 import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
@@ -96,6 +97,46 @@ test("[FN18] a plain write between them fails the rest of an entry, and nothing 
     upTo(200)
   )
   assert.equal(yield* cloud.countOf("tea"), 30_200)
+})
+
+const accounts = ["a", "b", "c", "d"]
+
+/** It reads the first account, and only writes the second. */
+function* transfer(from: string, to: string) {
+  const { count } = yield* items.getOrFail(from)
+  yield* items.update(from, { set: { count: count - 1 } })
+  yield* items.update(to, { inc: { count: 1 } })
+  return count
+}
+
+test(
+  "[FN45] transfers between hot accounts share entries, and so do payments into them",
+  function* (cloud) {
+    const payers = upTo(8).map(String)
+    yield* cloud.stored.addAll([...accounts, ...payers].map((_id) => ({ _id, count: 100 })))
+    const { index } = yield* stateOf(cloud)
+    yield* Effect.forEach(
+      [...accounts, ...accounts, ...accounts, ...payers],
+      (from, at) =>
+        Effect.replicateEffect(
+          cloud.run(() => transfer(from, accounts[(at + 1) % 4]!)),
+          20
+        ),
+      { concurrency: "unbounded" }
+    )
+    assert.deepEqual(yield* Effect.forEach(accounts, cloud.countOf), [140, 140, 140, 140])
+    assert.isBelow((yield* stateOf(cloud)).index - index, 100)
+  },
+  { size: 3 }
+)
+
+it("[FN45] keys that are used together get one name, for 5 s", () => {
+  const families = new Families()
+  for (const keys of [["b", "a"], ["c", "b"], ["d"]]) families.link(keys, 0)
+  const namesAt = (ms: number) => accounts.map((key) => families.nameOf(key, ms) ?? "-").join("")
+  assert.deepEqual([namesAt(4999), namesAt(5000)], ["aaa-", "----"])
+  families.link(["c", "d"], 5000)
+  assert.equal(namesAt(5000), "--cc")
 })
 
 function* viaFiber() {

@@ -1,9 +1,10 @@
 /**
  * Lets mutations that conflict share a log entry (language 3).
  *
- * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`turns.ts`) take
- * one turn together. They run one after the other, each on the draft that the last has left, and commit with one
- * command. Every node validates their reads as usual, and stops at the first that fails (`store/apply/mutations.ts`).
+ * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`turns.ts`), or
+ * for others of its family, take one turn together. They run one after the other, each on the draft that the last
+ * has left, and commit with one command. Every node validates their reads as usual, and stops at the first that
+ * fails (`store/apply/mutations.ts`).
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -18,6 +19,7 @@ import { conflict, isConflict } from "@distri/store/command/retries"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
+import { Families } from "../pure/Families.ts"
 import type { Attempt } from "./attempt.ts"
 import { writesTime } from "./journal.ts"
 import type { Ending } from "./outcomes.ts"
@@ -33,7 +35,7 @@ export interface Prepared {
 
 export interface Member {
   readonly service: object
-  /** The first hot key that it has read. */
+  /** The first hot key that it has read, or else written. */
   readonly key: string
   /** Runs the handler on `draft`. Returns undefined unless it succeeds. */
   readonly run: (draft: Draft) => Effect.Effect<Prepared | undefined>
@@ -69,12 +71,10 @@ interface Node {
   readonly newDraft: () => Draft
 }
 
-export const make = Effect.fnUntraced(function* (node: Node) {
-  // Not in the fiber of a member, whose caller may give up.
-  const fork = yield* FiberSet.makeRuntime()
-  const queues = new Map<string, Set<Waiting>>()
+/** Runs the handlers of a group. */
+const makeRunner = (node: Node) => {
   const slowUntilMs = new WeakMap<object, number>()
-  const { isExternal, latest } = node.host
+  const { isExternal } = node.host
   const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
   const admits = (service: object) => (slowUntilMs.get(service) ?? -Infinity) <= node.nowMs()
 
@@ -110,42 +110,69 @@ export const make = Effect.fnUntraced(function* (node: Node) {
     }
     return group
   })
+  return { admits, runGroup }
+}
 
-  const serve = Effect.fnUntraced(function* (key: string, queue: Set<Waiting>) {
-    /** The members stopped at `key`. The other hot keys that they will read are probably those of the last group. */
-    let keys = [key]
+export const make = Effect.fnUntraced(function* (node: Node) {
+  // Not in the fiber of a member, whose caller may give up.
+  const fork = yield* FiberSet.makeRuntime()
+  const { admits, runGroup } = makeRunner(node)
+  const families = new Families()
+  /** By family, or else by key. */
+  const queues = new Map<string, Set<Waiting>>()
+
+  /** Returns the hot keys that the group has read. Those that several members have used stay hot. */
+  const learnFrom = (group: Group) => {
+    const { hotReads, hotWrites, keepHot } = node.newTurn()
+    const read = new Set<string>()
+    const uses = new Map<string, number>()
+    for (const [, { attempt }] of group) {
+      const reads = hotReads(attempt)
+      const keys = [...new Set(reads.concat(hotWrites(attempt)))]
+      for (const key of reads) read.add(key)
+      for (const key of keys) uses.set(key, (uses.get(key) ?? 0) + 1)
+      families.link(keys, node.nowMs())
+    }
+    keepHot([...read].filter((key) => uses.get(key)! > 1))
+    return read
+  }
+
+  const serve = Effect.fnUntraced(function* (name: string, queue: Set<Waiting>) {
+    /** Each member has stopped at one key. The others that they will read are probably those of the last group. */
+    let likely = new Set<string>()
     while (queue.size > 0) {
       const turn = node.newTurn()
-      yield* turn.take(keys)
+      yield* turn.take([...Array.from(queue, ({ key }) => key), ...likely])
       // The turn arrives before this node hears of the last holder's commit.
-      if (isExternal) yield* Effect.ignore(latest)
+      if (node.host.isExternal) yield* Effect.ignore(node.host.latest)
       const group = yield* runGroup(queue)
-      if (group.length > 1) turn.keepHot([key])
+      likely = learnFrom(group)
       // A defect goes to the members, so that the queue is still served.
       const verdicts = yield* Effect.exit(
         group.length === 0 ? Effect.succeed([]) : commit(node, group)
       )
       yield* turn.release
-      const { hotReads } = node.newTurn()
-      keys = [key, ...group.flatMap(([, { attempt }]) => hotReads(attempt))]
       for (const [at, [{ resume }]] of group.entries())
-        resume(Effect.map(verdicts, (all) => all[at]!))
+        resume(Effect.mapEager(verdicts, (all) => all[at]!))
     }
-    queues.delete(key)
+    queues.delete(name)
   })
 
   const join = (member: Member): Effect.Effect<Verdict> =>
     Effect.callback((resume) => {
-      const { key } = member
+      const name = families.nameOf(member.key, node.nowMs()) ?? member.key
       const waiting = { ...member, resume }
-      const isServed = queues.has(key)
-      const queue = queues.get(key) ?? new Set()
-      queues.set(key, queue.add(waiting))
+      const isServed = queues.has(name)
+      const queue = queues.get(name) ?? new Set()
+      queues.set(name, queue.add(waiting))
       // The other calls of this tick join first.
-      if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(key, queue)))
+      if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(name, queue)))
       return Effect.sync(() => queue.delete(waiting))
     })
-  return { admits, join }
+  /** Whether groups commit on `key`, so that a write of it outside of them would fail one. */
+  const isShared = (key: string) =>
+    queues.has(key) || families.nameOf(key, node.nowMs()) !== undefined
+  return { admits, isShared, join }
 })
 
 const again: Verdict = { _tag: "Again" }
