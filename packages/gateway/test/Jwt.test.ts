@@ -32,6 +32,17 @@ it.effect("[GW23] a token gives its user until it expires, also if it is remembe
   })
 )
 
+it.effect("[GW23] a login that is changed in place does not reach the next request", () =>
+  Effect.gen(function* () {
+    const { authenticate, sign } = Jwt.make({ secret })
+    const token = yield* sign({ id: "ada", roles: ["user"] })
+    const addRole = Effect.map(authenticate({ token }), (login) =>
+      (login!["roles"] as Array<string>).push("admin")
+    )
+    assert.deepStrictEqual(yield* Effect.replicateEffect(addRole, 3), [2, 2, 2])
+  })
+)
+
 it.effect("[GW23] refuses a token without the right signature, audience, subject or expiry", () =>
   Effect.gen(function* () {
     const { authenticate } = Jwt.make({ secret, audience: "shop" })

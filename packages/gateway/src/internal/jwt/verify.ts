@@ -1,4 +1,5 @@
 /** Turns a token into a login, for secrets and providers alike (GW23, GW50). */
+import { copy } from "@distri/store/value/Copy"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Jwk from "effect/jose/Jwk"
@@ -82,10 +83,10 @@ export const remembering = (
       if (!claims) return yield* Effect.fail(new Refusal("none of the keys has signed it"))
       const { exp, sub } = claims as Jwt.RegisteredClaims
       if (!sub) return yield* Effect.fail(new Refusal("its subject is empty"))
-      const login: Login = Object.freeze({ ...claims, id: sub, token })
+      const login: Login = { ...claims, id: sub, token }
       if (known.size >= rememberedMax) known = new Map()
       known.set(token, { login, untilMs: Math.min(exp! * 1000, nowMs + rememberMs) })
-      return login
+      return copy(login)
     },
     Effect.catch((error) => Effect.as(report(error), undefined))
   )
@@ -94,6 +95,8 @@ export const remembering = (
       ? Effect.undefined
       : Clock.clockWith((clock) => {
           const [nowMs, found] = [clock.currentTimeMillisUnsafe(), known.get(token)]
-          return found && nowMs < found.untilMs ? Effect.succeed(found.login) : check(token, nowMs)
+          return found && nowMs < found.untilMs
+            ? Effect.succeed(copy(found.login))
+            : check(token, nowMs)
         })
 }
