@@ -99,6 +99,18 @@ test("[FN18] a plain write between them fails the rest of an entry, and nothing 
   assert.equal(yield* cloud.countOf("tea"), 30_200)
 })
 
+function* slowly() {
+  const count = yield* next()
+  yield* Effect.sleep(2500)
+  return count
+}
+
+test("[FN4] a slow mutation commits although others keep changing what it reads", function* (cloud) {
+  yield* cloud.stored.add(tea)
+  yield* Effect.forkChild(Effect.forever(Effect.delay(cloud.run(next), 100)))
+  assert.isNumber(yield* cloud.run(slowly, { timeout: "30 seconds" }))
+})
+
 const accounts = ["a", "b", "c", "d"]
 
 /** It reads the first account, and only writes the second. */
