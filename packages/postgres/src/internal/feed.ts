@@ -11,7 +11,7 @@ import type { Rows, Server, Statement } from "./server.ts"
 
 /** A node that is behind by more than `maxBytes` of changes skips them. */
 export const statement = ({ log, schema }: Server, known: Head, maxBytes: number): Statement => ({
-  sql: `select * from ${schema}.since($1, $2, $3, $4::int)`,
+  sql: `select * from ${schema}.since_2($1, $2, $3, $4::int)`,
   params: [log, BigInt(known.version), known.stamp, Math.floor(maxBytes)]
 })
 
@@ -70,7 +70,7 @@ export const history =
   (collection, from, until, max) => {
     const through = Math.min(until, from.index + versionsMax) as LogIndex
     const statement = {
-      sql: `select * from ${schema}.history($1, $2, $3::int, $4, $5::int)`,
+      sql: `select * from ${schema}.history_2($1, $2, $3::int, $4, $5::int)`,
       params: [collection, BigInt(from.index), from.op, BigInt(through), max]
     }
     return Effect.map(query(statement), (result) => {

@@ -10,7 +10,7 @@ export const prune = ({ reserve, schema }: Server, historyMs: number) =>
     send([
       // In another isolation level, the step would not see the commits that its lock has waited for.
       { sql: "begin isolation level read committed" },
-      { sql: `select ${schema}.prune($1::float8)`, params: [historyMs] },
+      { sql: `select ${schema}.prune_2($1::float8)`, params: [historyMs] },
       { sql: "commit" }
     ])
   ).pipe(

@@ -61,7 +61,7 @@ export const statement = (
   const column = (type: Parameters<typeof array>[0], of: (request: Request) => unknown) =>
     array(type, requests.map(of))
   return {
-    sql: `select * from ${schema}.read($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
+    sql: `select * from ${schema}.read_2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)`,
     params: [
       BigInt(known.version),
       known.stamp,

@@ -97,7 +97,7 @@ function* split(bytes: Uint8Array) {
 const createTables = Effect.fnUntraced(function* (send: Send, name: string) {
   // Behind a pooler, the timeouts of the role would apply.
   yield* send([
-    { sql: overrideSql(/* isLocal */ true) },
+    { sql: overrideSql(name, /* isLocal */ true) },
     ...Tables.create(name, ""),
     ...Pages.settings
   ])

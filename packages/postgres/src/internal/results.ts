@@ -18,7 +18,7 @@ import type * as Write from "./sql/write.ts"
 type Spans = Map<string, readonly [number, number]>
 
 const statement = (schema: string, spans: Spans, keys: Iterable<string>): Statement => ({
-  sql: `select * from ${schema}.recall($1, $2, $3, $4)`,
+  sql: `select * from ${schema}.recall_2($1, $2, $3, $4)`,
   params: [
     array("bytea", Array.from(spans.keys(), encodeKey)),
     ...[0, 1].map((at) =>

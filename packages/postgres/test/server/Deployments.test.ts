@@ -180,7 +180,7 @@ test("shows the standbys, and waits for the synchronous one without ending its c
   // Each node asks the server at its own time, and `nodes` shows the first that has seen the loss.
   yield* until(Effect.map(node.stats, ({ survives }) => survives === -1))
   const waiter = yield* open(url)
-  const { message } = yield* Effect.flip(waiter.query({ sql: `select ${waiter.schema}.lock()` }))
+  const { message } = yield* Effect.flip(waiter.query({ sql: `select ${waiter.schema}.lock_2()` }))
   assert.match(message, /the commit of session \d+ .* waits for a synchronous standby/)
   assert.strictEqual(yield* node.notes.count(), 0)
   yield* standby.start

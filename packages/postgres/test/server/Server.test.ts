@@ -121,7 +121,7 @@ test("[PG12] refuses settings that lose writes, also after a reload", function* 
         yield* Effect.eventually(commit(name))
         const send = yield* Effect.eventually(server.reserve)
         yield* reloadWith(postgres, name, "off")
-        const { message } = yield* Effect.flip(send([{ sql: `select ${server.schema}.lock()` }]))
+        const { message } = yield* Effect.flip(send([{ sql: `select ${server.schema}.lock_2()` }]))
         for (const text of [
           message,
           yield* refusal(url),
@@ -230,7 +230,7 @@ describe.concurrent("failures @long", () => {
     const write = socket.write.bind(socket)
     socket.write = (bytes: Uint8Array) => write(bytes.subarray(0, -5))
     const holding = yield* Effect.forkChild(
-      frozen.batch([{ sql: "begin" }, { sql: `select ${schema}.lock()` }])
+      frozen.batch([{ sql: "begin" }, { sql: `select ${schema}.lock_2()` }])
     )
     const isHeld = postgres.sql(
       "select from pg_locks where locktype = 'advisory' and pid = $1",

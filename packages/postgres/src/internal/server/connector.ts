@@ -29,9 +29,9 @@ const overrides = Object.entries({
 })
 
 /** For the session, or behind a pooler for one transaction. Older servers lack some of the settings. */
-export const overrideSql = (isLocal: boolean) =>
+export const overrideSql = (name: string, isLocal: boolean) =>
   `select count(set_config(name, value, ${isLocal}))::int
-    from (values ${overrides.map(([name, value]) => `('${name}', '${value}')`)}) s(name, value)
+    from (values ${overrides.map(([setting, value]) => `('${setting}', '${value}')`)}, ('search_path', '"${name}", pg_temp')) s(name, value)
     where current_setting(name, true) is not null`
 
 export const within =
@@ -65,7 +65,7 @@ export const make = (config: Config) => {
     const isPooled = config.pooled ?? settings.pid !== driver.processId
     if (!isPooled)
       yield* within(checkTimeoutMs)(
-        Effect.mapError(driver.query(overrideSql(false), [], false), explain)
+        Effect.mapError(driver.query(overrideSql(config.name, false), [], false), explain)
       )
     const checked: Checked = { ...connection, settings, isPooled }
     primary = host

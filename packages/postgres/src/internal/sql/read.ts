@@ -45,13 +45,13 @@ export const requirePrimary = `if pg_is_in_recovery() then
 const output = "n, part, key, rev, bytes, fingerprint, document"
 
 /** The entries of the request's range, as `key`, `rest` and `id`. */
-const ranges = (schema: string) => ({
-  ids: `select id as key, ''::bytea as rest, id from ${schema}.stored where collection = c and id >= lo and id < hi`,
-  entries: `select key, rest, id from ${schema}.entries where index = x
+const ranges = () => ({
+  ids: `select id as key, ''::bytea as rest, id from stored where collection = c and id >= lo and id < hi`,
+  entries: `select key, rest, id from entries where index = x
     and key between substr(lo, 1, ${keyMaxBytes}) and substr(hi, 1, ${keyMaxBytes})
     and key || rest >= lo and key || rest < hi`,
   /** Short bounds need only the index. */
-  shortEntries: `select id from ${schema}.entries where index = x and key >= lo and key < hi`
+  shortEntries: `select id from entries where index = x and key >= lo and key < hi`
 })
 
 const isUnchanged = "(changed is null or id not in (select unnest(changed)))"
@@ -71,16 +71,16 @@ const page = (query: string) => `
     exit when size > ${pageMaxBytes};
   end loop;`
 
-const lookups = (schema: string) => `
+const lookups = () => `
   for ${output} in
     select r.n, case when r.version < oldest then ${Part.gone} else coalesce(f.part, ${Part.end}) end, null,
       f.rev, f.bytes, f.fingerprint, f.document
     from unnest(_kind, _collection, _from, _version) with ordinality r(kind, collection, id, version, n)
     left join lateral (
-      (select ${Part.row}, ${stored} from ${schema}.stored s
+      (select ${Part.row}, ${stored} from stored s
         where s.collection = r.collection and s.id = r.id and s.rev <= r.version::bigint)
       union all
-      (select ${Part.undo}, before_rev, octet_length(before), null, before from ${schema}.changes h
+      (select ${Part.undo}, before_rev, octet_length(before), null, before from changes h
         where r.version < head and h.version > r.version::bigint
           and h.collection = r.collection and h.id = r.id and h.before_rev <= r.version::bigint)
       limit 1) f(part, rev, bytes, fingerprint, document) on true
@@ -92,11 +92,11 @@ const lookups = (schema: string) => `
   end loop;`
 
 /** Requests that follow each other often need the same rows, which are sent once. */
-const undo = (schema: string) => `
+const undo = () => `
   if _seen[i] >= head then undone := null; undone_by := 0;
   elsif undone is distinct from array[c, v, _seen[i]::bigint] then
     undone := array[c, v, _seen[i]::bigint]; undone_by := i; part := ${Part.undo}; size := 0;
-    for rev, document in select before_rev, before from ${schema}.changes
+    for rev, document in select before_rev, before from changes
       where version > _seen[i]::bigint and collection = c and before_rev <= v
     loop
       size := size + octet_length(document) + ${rowBytes};
@@ -109,19 +109,19 @@ const undo = (schema: string) => `
   if _kind[i] <> ${Kind.page} and changed_for is distinct from array[c, v] then
     changed_for := array[c, v]; changed := null;
     if v < head then
-      select array_agg(id) into changed from ${schema}.changes where version > v and collection = c;
+      select array_agg(id) into changed from changes where version > v and collection = c;
     end if;
   end if;`
 
-const pages = (schema: string) => {
-  const { entries } = ranges(schema)
+const pages = () => {
+  const { entries } = ranges()
   const ofIds = (order: string) =>
-    page(`select s.id, ${stored} from ${schema}.stored s
+    page(`select s.id, ${stored} from stored s
       where collection = c and id >= lo and id < hi order by id ${order} limit l`)
   const ofEntries = (order: string) =>
     page(`select e.key || e.rest, ${stored}
       from (${entries} order by key ${order}, rest ${order} limit l) e
-      left join lateral (select * from ${schema}.stored where collection = c and id = e.id offset 0) s on true
+      left join lateral (select * from stored where collection = c and id = e.id offset 0) s on true
       order by e.key ${order}, e.rest ${order}`)
   const ofKeys = (order: string) =>
     page(`select key || rest, 0, octet_length(key || rest), null, null
@@ -136,34 +136,34 @@ const pages = (schema: string) => {
 const count = (range: string) =>
   `select count(*) into taken from (${range} and ${isUnchanged} limit l) e;`
 
-const counts = (schema: string) => {
-  const { entries, ids, shortEntries } = ranges(schema)
+const counts = () => {
+  const { entries, ids, shortEntries } = ranges()
   return `
     if x = 0 then ${count(ids)}
     elsif greatest(octet_length(lo), octet_length(hi)) < ${keyMaxBytes} then ${count(shortEntries)}
     else ${count(entries)} end if;`
 }
 
-const skip = (schema: string, range: string, by: (order: string) => string) => (order: string) =>
+const skip = (range: string, by: (order: string) => string) => (order: string) =>
   `select e.passed, e.key || e.rest, ${stored} into taken, key, rev, bytes, fingerprint, document
       from (select * from (select *, row_number() over () as passed
           from (${range} and ${isUnchanged} order by ${by(order)} limit l) e) e order by passed desc limit 1) e,
-        lateral (select * from ${schema}.stored where collection = c and id = e.id offset 0) s;`
+        lateral (select * from stored where collection = c and id = e.id offset 0) s;`
 
 /** Each changed document may have had an entry among those skipped, so that many fewer are. */
-const skips = (schema: string) => {
-  const { entries, ids } = ranges(schema)
+const skips = () => {
+  const { entries, ids } = ranges()
   return `
     l := greatest(0, l - coalesce(cardinality(changed), 0));
-    if x = 0 then ${bothWays(skip(schema, ids, (order) => `id ${order}`))}
-    else ${bothWays(skip(schema, entries, (order) => `key ${order}, rest ${order}`))} end if;
+    if x = 0 then ${bothWays(skip(ids, (order) => `id ${order}`))}
+    else ${bothWays(skip(entries, (order) => `key ${order}, rest ${order}`))} end if;
     if taken > 0 then return next; size := octet_length(document); end if;`
 }
 
 /** `_seen`: the request has the undo rows up to this version already. */
-export const definition = (schema: string) =>
+export const definition = () =>
   [
-    `read(_known bigint, _stamp text, _kind int[], _collection int[], _index int[], _from bytea[], _to bytea[],
+    `read_2(_known bigint, _stamp text, _kind int[], _collection int[], _index int[], _from bytea[], _to bytea[],
       _limit int[], _version float8[], _seen float8[])
     returns table (n int, part int, key bytea, rev float8, bytes int, fingerprint float8, document text) stable`,
     `declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; l int; taken int; size int;
@@ -171,23 +171,23 @@ export const definition = (schema: string) =>
     begin
       ${requirePrimary}
       select h.version, w.horizon, w.log, case when h.version = _known and h.stamp = _stamp or _known < w.horizon
-          or _stamp = (select stamp from ${schema}.commits where version = _known)
+          or _stamp = (select stamp from commits where version = _known)
           then ${Part.end} else ${Part.gone} end
         into head, oldest, document, part
-        from (select * from ${schema}.commits order by version desc limit 1) h, ${schema}.cloud w;
+        from (select * from commits order by version desc limit 1) h, cloud w;
       n := 0; rev := head; return next;
-      if ${Kind.document} = any(_kind) then ${lookups(schema)} end if;
+      if ${Kind.document} = any(_kind) then ${lookups()} end if;
       <<requests>> for i in 1 .. cardinality(_kind) loop
         continue when _kind[i] = ${Kind.document};
         exit when spent > ${statementMaxBytes};
         n := i; key := null; document := null; fingerprint := null;
         c := _collection[i]; x := _index[i]; v := _version[i]; lo := _from[i]; hi := _to[i]; l := abs(_limit[i]);
         if v < oldest then part := ${Part.gone}; return next; continue; end if;
-        ${undo(schema)}
+        ${undo()}
         part := ${Part.row}; taken := 0; size := 0;
-        if _kind[i] = ${Kind.count} then ${counts(schema)}
-        elsif _kind[i] = ${Kind.skip} then ${skips(schema)}
-        else ${pages(schema)} end if;
+        if _kind[i] = ${Kind.count} then ${counts()}
+        elsif _kind[i] = ${Kind.skip} then ${skips()}
+        else ${pages()} end if;
         spent := spent + size;
         part := ${Part.end}; rev := taken; bytes := undone_by; document := null; return next;
       end loop;

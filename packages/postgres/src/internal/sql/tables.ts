@@ -71,7 +71,7 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
     Write.definition,
     Prune.definition
   ].map((of) => {
-    const [signature, body] = of(schema)
+    const [signature, body] = of()
     return `create function ${schema}.${signature} ${settings} as $$ #variable_conflict use_column\n${body} $$`
   })
   const statements = [
@@ -98,12 +98,12 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
  * Takes the write lock until the end of the transaction, and returns the server's time. A reload changes settings in
  * connections that were already checked, so it refuses a commit that would not be durable (PG12).
  */
-const lock = (schema: string) =>
+const lock = () =>
   [
-    "lock() returns float8",
+    "lock_2() returns float8",
     `begin
       perform set_config('idle_in_transaction_session_timeout', '${lockIdleMs}', true),
-        pg_advisory_xact_lock('${schema}.commits'::regclass::oid::int, 0);
+        pg_advisory_xact_lock('commits'::regclass::oid::int, 0);
       if 'off' in (current_setting('fsync'), current_setting('synchronous_commit')) then
         raise '% is off, so a crash can lose acknowledged writes; turn it on',
           case current_setting('fsync') when 'off' then 'fsync' else 'synchronous_commit' end;
@@ -120,25 +120,25 @@ const changeColumns =
  * if the server no longer has that commit, or has another log (PG43). From before the horizon, the `whole` catalog
  * comes without changes. Changes of more than `_bytes` are `skipped`.
  */
-const since = (schema: string) =>
+const since = () =>
   [
-    `since(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
-    `declare head ${schema}.commits; known ${schema}.commits; how text; begin
+    `since_2(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
+    `declare head commits; known commits; how text; begin
       ${Read.requirePrimary}
-      if _log <> (select log from ${schema}.cloud) then kind := 'lost'; return next; return; end if;
-      select * into head from ${schema}.commits order by version desc limit 1;
+      if _log <> (select log from cloud) then kind := 'lost'; return next; return; end if;
+      select * into head from commits order by version desc limit 1;
       if head.version = _version and head.stamp = _stamp then return; end if;
-      select * into known from ${schema}.commits where version = _version;
-      how := case when _version < (select horizon from ${schema}.cloud) then 'whole'
+      select * into known from commits where version = _version;
+      how := case when _version < (select horizon from cloud) then 'whole'
         when known.stamp is distinct from _stamp then 'lost'
         when head.changed - known.changed > _bytes then 'skipped' else 'head' end;
       kind := how; after := to_json(head); return next;
       if how = 'lost' then return; end if;
       return query select 'catalog', version::float8, 0, name, null::float8, null::float8, null, state::text
-        from ${schema}.catalog where version > case how when 'whole' then -1 else _version end order by version;
+        from catalog where version > case how when 'whole' then -1 else _version end order by version;
       if how = 'head' then
         return query select kind, version::float8, op, name, uid::float8, before_rev::float8, before, after
-          from ${schema}.changes where version > _version order by version, op;
+          from changes where version > _version order by version, op;
       end if;
     end`
   ] as const
@@ -147,14 +147,14 @@ const since = (schema: string) =>
  * The changes of a collection from a position on, up to a version: at most `_max`, and about 1 MiB beyond the first.
  * The last row is `head` if those are all, and otherwise `skipped`. If some are `lost`, it has the oldest version.
  */
-const history = (schema: string) =>
+const history = () =>
   [
-    `history(_name text, _version bigint, _op int, _through bigint, _max int) returns table (${changeColumns}) stable`,
+    `history_2(_name text, _version bigint, _op int, _through bigint, _max int) returns table (${changeColumns}) stable`,
     `declare taken int := 0; size int := 0; ending text := 'head'; begin
-      select horizon + 1 into version from ${schema}.cloud;
+      select horizon + 1 into version from cloud;
       if _version < version then kind := 'lost'; return next; return; end if;
       for kind, version, op, name, uid, before_rev, before, after in
-        select kind, version, op, name, uid, before_rev, before, after from ${schema}.changes
+        select kind, version, op, name, uid, before_rev, before, after from changes
         where (version, op) >= (_version, _op) and version <= _through and name = _name order by version, op limit _max
       loop
         return next;
@@ -166,23 +166,23 @@ const history = (schema: string) =>
   ] as const
 
 /** Sessions with the numbers of their results, the results from `_from` to `_to`, and those under keys. */
-const recall = (schema: string) =>
+const recall = () =>
   [
-    `recall(_sessions bytea[], _from float8[], _to float8[], _keys bytea[]) returns table (kind text, name bytea,
+    `recall_2(_sessions bytea[], _from float8[], _to float8[], _keys bytea[]) returns table (kind text, name bytea,
       number float8, version float8, time_ms float8, owner bytea, value text, mutation text) stable`,
     `begin
       for i in 1 .. cardinality(_sessions) loop
         return query select 'session', id, lowest::float8, version::float8, time_ms::float8, owner,
-            (select json_agg(seq)::text from ${schema}.results where session = s.id and seq >= s.lowest), null
-          from (select * from ${schema}.sessions where id = _sessions[i] order by version desc limit 1) s;
+            (select json_agg(seq)::text from results where session = s.id and seq >= s.lowest), null
+          from (select * from sessions where id = _sessions[i] order by version desc limit 1) s;
         return query select 'result', session, seq::float8, version::float8, time_ms::float8, null::bytea, result, null
-          from ${schema}.results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
+          from results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
       end loop;
       if cardinality(_keys) > 0 then
         return query select 'key', k.name, fingerprint::float8, version::float8, time_ms::float8, null::bytea,
             result, mutation
           from unnest(_keys) r(name),
-            lateral (select * from ${schema}.keys where name = r.name order by version desc limit 1) k;
+            lateral (select * from keys where name = r.name order by version desc limit 1) k;
       end if;
     end`
   ] as const

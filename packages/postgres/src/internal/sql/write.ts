@@ -7,16 +7,16 @@ const documentColumns =
 
 /** Finds the rows of `table` one by one. A join might scan a table that was small when the plan was made. */
 const each = (table: string, condition: string) =>
-  `r, lateral (select ctid as place from _.${table} t where ${condition} offset 0) found`
+  `r, lateral (select ctid as place from ${table} t where ${condition} offset 0) found`
 
 const remove = (table: string, condition: string) =>
-  `delete from _.${table} where ctid = any(array(select place from ${each(table, condition)}))`
+  `delete from ${table} where ctid = any(array(select place from ${each(table, condition)}))`
 
-/** In the order of their execution: the columns of `r`, and a statement on `_.TABLE` that takes them. */
+/** In the order of their execution: the columns of `r`, and a statement that takes them. */
 const writes = {
   commits: [
     "version float8, time_ms float8, language int4, numbers int4, changed float8, stamp text",
-    "insert into _.commits select * from r"
+    "insert into commits select * from r"
   ],
   removeCatalog: [
     "version float8, name text",
@@ -24,31 +24,31 @@ const writes = {
   ],
   catalog: [
     "version float8, name text, number int4, state text",
-    "insert into _.catalog select version, name, number, state::json from r"
+    "insert into catalog select version, name, number, state::json from r"
   ],
-  dropped: ["number int4, version float8", "insert into _.dropped select * from r"],
+  dropped: ["number int4, version float8", "insert into dropped select * from r"],
   removeDocuments: [
     "collection int4, id bytea",
     remove("stored", "t.collection = r.collection and t.id = r.id")
   ],
   replaceDocuments: [
     documentColumns,
-    `update _.stored s set (rev, fingerprint, bytes, document, exact) =
+    `update stored s set (rev, fingerprint, bytes, document, exact) =
       (r.rev, r.fingerprint, r.bytes, r.document::jsonb, r.exact)
       from ${each("stored", "t.collection = r.collection and t.id = r.id")} where s.ctid = place`
   ],
   documents: [
     documentColumns,
-    "insert into _.stored select collection, id, rev, fingerprint, bytes, document::jsonb, exact from r"
+    "insert into stored select collection, id, rev, fingerprint, bytes, document::jsonb, exact from r"
   ],
   removeEntries: [
     "index int4, key bytea, rest bytea",
     remove("entries", "t.index = r.index and t.key = r.key and t.rest = r.rest")
   ],
-  entries: ["index int4, key bytea, rest bytea, id bytea", "insert into _.entries select * from r"],
+  entries: ["index int4, key bytea, rest bytea, id bytea", "insert into entries select * from r"],
   changes: [
     "version float8, op int4, collection int4, name text, uid float8, id bytea, kind text, before_rev float8, before text, after text",
-    "insert into _.changes select * from r"
+    "insert into changes select * from r"
   ],
   /** Also removes the results from `low` on and below `high`, which the session has acknowledged. */
   removeSessions: [
@@ -58,11 +58,11 @@ const writes = {
   ],
   sessions: [
     "id bytea, version float8, owner bytea, lowest float8, time_ms float8",
-    "insert into _.sessions select * from r"
+    "insert into sessions select * from r"
   ],
   results: [
     "session bytea, seq float8, version float8, time_ms float8, result text",
-    "insert into _.results select * from r"
+    "insert into results select * from r"
   ],
   removeKeys: [
     "name bytea, version float8",
@@ -70,7 +70,7 @@ const writes = {
   ],
   keys: [
     "name bytea, version float8, time_ms float8, fingerprint float8, result text, mutation text",
-    "insert into _.keys select * from r"
+    "insert into keys select * from r"
   ]
 } as const
 
@@ -95,7 +95,7 @@ const placeholders = kinds
   .join()
 
 export const statement = (schema: string, rows: Rows): Statement => ({
-  sql: `select ${schema}.write(${placeholders})`,
+  sql: `select ${schema}.write_2(${placeholders})`,
   params: kinds.flatMap(({ columns, kind }) =>
     columns.map(([, type], at) =>
       array(
@@ -106,19 +106,19 @@ export const statement = (schema: string, rows: Rows): Statement => ({
   )
 })
 
-export const definition = (schema: string) => {
+export const definition = () => {
   const parameters = kinds.flatMap(({ columns, kind }) =>
     columns.map(([name, type]) => `${kind}_${name} ${type}[]`)
   )
   const statements = kinds.map(({ columns, kind, sql }) => {
     const names = columns.map(([name]) => name)
     const rows = `unnest(${names.map((name) => `${kind}_${name}`)}) r(${names})`
-    const whole = sql.replaceAll(/from r\b/g, `from ${rows}`).replaceAll(" _.", ` ${schema}.`)
+    const whole = sql.replaceAll(/from r\b/g, `from ${rows}`)
     return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
   })
-  const notify = `perform pg_notify('${schema.slice(1, -1)}', commits_version[1]::bigint::text);`
+  const notify = `perform pg_notify(current_schema(), commits_version[1]::bigint::text);`
   return [
-    `write(${parameters.join(", ")}) returns void`,
+    `write_2(${parameters.join(", ")}) returns void`,
     `begin ${statements.join("\n")} ${notify} end`
   ] as const
 }
