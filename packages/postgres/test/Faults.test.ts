@@ -186,7 +186,7 @@ test("a version that the server announces and lacks is asked for once", function
   let asked = 0
   const { loader } = yield* Engine.make({
     ...server,
-    query: (statement) => ((asked += +statement.sql.includes("since(")), server.query(statement)),
+    query: (statement) => ((asked += +statement.sql.includes("since_2(")), server.query(statement)),
     listen: (onCommit) => Effect.suspend(() => (onCommit(1000), Effect.never))
   })
   yield* until(Effect.sync(() => asked > 1))

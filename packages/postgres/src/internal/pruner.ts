@@ -16,7 +16,7 @@ export const prune = ({ reserve, schema }: Server, historyMs: number) =>
   ).pipe(
     Effect.scoped,
     Effect.timeout("1 minute"),
-    Effect.repeat({ while: ([, rows]) => rows![0]!["prune"] === true })
+    Effect.repeat({ while: ([, rows]) => rows![0]!["prune_2"] === true })
   )
 
 export const start = (server: Server, leads: Effect.Effect<boolean>, historyMs: number) =>
