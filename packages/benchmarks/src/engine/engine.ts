@@ -21,3 +21,15 @@ export const postgresEngine = ({ rows }: { readonly rows: number }): Benchmark =
     ["@effect/sql-pg", contenderUrl(import.meta.url, "driver", { rows: String(rows) })]
   ]
 })
+
+export const postgresClouds: Benchmark = {
+  name: "postgres-clouds",
+  title: "Commits of clouds that share a server whose syncs take 100 ms",
+  loads: [1],
+  warmUpOperations: 20,
+  metrics: [perSecond()],
+  contenders: [
+    ["distri, four clouds", contenderUrl(import.meta.url, "clouds", { clouds: "4" })],
+    ["one cloud", contenderUrl(import.meta.url, "clouds", { clouds: "1" })]
+  ]
+}
