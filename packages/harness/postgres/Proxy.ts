@@ -4,8 +4,8 @@ import * as net from "node:net"
 
 export type Proxy = Effect.Success<ReturnType<typeof make>>
 
-/** The ends of two replies: `CommandComplete` of a commit, and `ReadyForQuery` within a transaction. */
-const committed = Buffer.from("C\0\0\0\x0bCOMMIT\0")
+/** The marks of two replies: the outcome of a commit, and `ReadyForQuery` within a transaction. */
+const committed = Buffer.from("\0\0\0\x07written")
 const inTransaction = Buffer.from("Z\0\0\0\x05T")
 
 /** A silent connection ends after this long, as by the probes of TCP. */

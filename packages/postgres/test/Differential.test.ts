@@ -50,10 +50,13 @@ const remove = (filter: Fields): Operation => ({ _tag: "DeleteDocuments", collec
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const indexesOn = (...paths: ReadonlyArray<string>) => paths.map((name) => ({ name, keys: [name] }))
 
-test("[PG1] random commands and reads end as in the embedded store", function* ({ url }) {
+test("[PG1] [PG81] random commands and reads end as in the embedded store", function* ({ url }) {
   const tally = new Tally()
   for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
-  assert.includeMembers([...tally.keys()], ["result: Written", "reads of an old version"])
+  assert.includeMembers(
+    [...tally.keys()],
+    ["result: Written", "reads of an old version", "groups that overlapped"]
+  )
 })
 
 test("[PG1] mutations and live queries on two nodes end as on the embedded store @long", function* ({

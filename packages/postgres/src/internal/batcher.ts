@@ -13,10 +13,6 @@ export interface Batcher<I, A, E> {
   /** The function that it returns withdraws the job, unless that is being served. */
   readonly submit: (job: Job<I, A, E>) => () => void
   readonly run: (input: I, weight: number) => Effect.Effect<A, E>
-  /** Like `run`, but fails with `late` after the timeout, even if the job is being served. */
-  readonly runWithin: (input: I, weight: number, timeoutMs: number, late: E) => Effect.Effect<A, E>
-  /** The weight of the jobs that wait. */
-  readonly backlog: () => number
 }
 
 export interface Options<E> {
@@ -34,12 +30,9 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
 ) {
   const waiting = new Set<Job<I, A, E>>()
   const hasJobs = Latch.makeUnsafe()
-  let backlog = 0
   let isStopped = false
 
-  const withdraw = (job: Job<I, A, E>) => {
-    if (waiting.delete(job)) backlog -= job.weight
-  }
+  const withdraw = (job: Job<I, A, E>) => void waiting.delete(job)
   const round = Effect.suspend(() => {
     const jobs: Array<Job<I, A, E>> = []
     let weight = 0
@@ -73,7 +66,6 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
     if (isStopped) job.resume(Exit.fail(stopped))
     else {
       waiting.add(job)
-      backlog += job.weight
       hasJobs.openUnsafe()
     }
     return () => withdraw(job)
@@ -81,28 +73,7 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
   const batcher: Batcher<I, A, E> = {
     submit,
     run: (input, weight) =>
-      Effect.callback((resume) => Effect.sync(submit({ input, weight, resume }))),
-    runWithin: withTimer(submit),
-    backlog: () => backlog
+      Effect.callback((resume) => Effect.sync(submit({ input, weight, resume })))
   }
   return batcher
 })
-
-const timerMaxMs = 2 ** 31 - 1
-
-/** A plain timer, because `Effect.timeout` would add two fibers to every job. */
-const withTimer =
-  <I, A, E>(submit: Batcher<I, A, E>["submit"]): Batcher<I, A, E>["runWithin"] =>
-  (input, weight, timeoutMs, late) =>
-    Effect.callback((resume) => {
-      const timer = setTimeout(
-        () => (withdraw(), resume(Effect.fail(late))),
-        Math.min(timeoutMs, timerMaxMs)
-      )
-      const withdraw = submit({
-        input,
-        weight,
-        resume: (exit) => (clearTimeout(timer), resume(exit))
-      })
-      return Effect.sync(() => (clearTimeout(timer), withdraw()))
-    })

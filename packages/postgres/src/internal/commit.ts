@@ -78,7 +78,7 @@ export const make = (
   return { rows, update: { head, catalog, changes } }
 }
 
-const numberOf = ({ source }: Base.Base) => (source as Table).number
+export const numberOf = ({ source }: Base.Base) => (source as Table).number
 
 class Writer {
   readonly rows = noRows()

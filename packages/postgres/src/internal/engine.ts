@@ -36,6 +36,6 @@ export const make = Effect.fnUntraced(function* (server: Server, options: Option
   const loader = yield* Loader.make(server, follower)
   const runner = Run.makeRunner(loader)
   const publisher = Publisher.make(follower, runner.run, options.resident ?? [])
-  const commit = Committer.make(server, follower, publisher, limits, options.timeMs)
-  return { commit, follower, loader, publisher, runner }
+  const commit = yield* Committer.make(server, follower, publisher, limits, options.timeMs)
+  return { commit, follower, limits, loader, publisher, runner }
 })

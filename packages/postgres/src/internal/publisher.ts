@@ -6,8 +6,8 @@ import * as Tree from "@distri/store/tree/Tree"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import type { Committed } from "./committer.ts"
 import type { Follower, Update } from "./follower.ts"
+import type { Committed } from "./prepare.ts"
 import * as Residents from "./residents.ts"
 
 export type Publisher = ReturnType<typeof make>

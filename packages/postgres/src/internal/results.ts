@@ -14,38 +14,51 @@ import { array, decodeKey, encodeKey, fromText, toText } from "./rows.ts"
 import type { Rows, Server, Statement } from "./server.ts"
 import type * as Write from "./sql/write.ts"
 
-/** By session, the lowest and the highest number that the commands have. */
-type Spans = Map<string, readonly [number, number]>
+/** Something that the command at this position may have stored. */
+export interface Need {
+  readonly command: number
+  readonly kind: "session" | "result" | "key"
+  readonly name: string
+  readonly seq?: number
+}
 
-const statement = (schema: string, spans: Spans, keys: Iterable<string>): Statement => ({
-  sql: `select * from ${schema}.recall_2($1, $2, $3, $4)`,
-  params: [
-    array("bytea", Array.from(spans.keys(), encodeKey)),
-    ...[0, 1].map((at) =>
-      array(
-        "float8",
-        Array.from(spans.values(), (span) => span[at])
-      )
-    ),
-    array("bytea", Array.from(keys, encodeKey))
-  ]
-})
-
-/** Asks for all that the commands may have stored. */
-export const recall = (schema: string, commands: ReadonlyArray<Command>): Statement => {
-  const spans: Spans = new Map()
-  const keys = new Set<string>()
-  for (const { operation, sender } of commands) {
-    if (operation._tag === "OpenSession" && !spans.has(operation.session))
-      spans.set(operation.session, [Number.MAX_SAFE_INTEGER, 0])
+/** `known`: sessions that need not be loaded. */
+export const needsOf = (commands: ReadonlyArray<Command>, known = State.empty.sessions) => {
+  const needs: Array<Need> = []
+  const asked = new Set<string>()
+  for (const [command, { operation, sender }] of commands.entries()) {
+    const needSession = (name: string) => {
+      const session = Tree.get(known, name)
+      if (session === undefined && asked.size < asked.add(name).size)
+        needs.push({ command, kind: "session", name })
+      return session
+    }
+    if (operation._tag === "OpenSession") needSession(operation.session)
     if (operation._tag === "CommitMutations")
-      for (const { key } of operation.mutations) keys.add(nameOf(key))
-    if (sender._tag === "Key") keys.add(keyName(sender))
+      for (const { key } of operation.mutations)
+        needs.push({ command, kind: "key", name: nameOf(key) })
+    if (sender._tag === "Key") needs.push({ command, kind: "key", name: keyName(sender) })
     if (sender._tag !== "Session") continue
-    const [from, to] = spans.get(sender.session) ?? [sender.seq, sender.seq]
-    spans.set(sender.session, [Math.min(from, sender.seq), Math.max(to, sender.seq)])
+    const session = needSession(sender.session)
+    if (session === undefined || Tree.get(session.results, sender.seq) !== undefined)
+      needs.push({ command, kind: "result", name: sender.session, seq: sender.seq })
   }
-  return statement(schema, spans, keys)
+  return needs
+}
+
+export const recall = (schema: string, needs: ReadonlyArray<Need>, maxBytes: number): Statement => {
+  const column = (type: Parameters<typeof array>[0], of: (need: Need) => unknown) =>
+    array(type, needs.map(of))
+  return {
+    sql: `select * from ${schema}.recall_2($1, $2, $3, $4, $5::int)`,
+    params: [
+      column("int4", ({ command }) => command),
+      column("text", ({ kind }) => kind),
+      column("bytea", ({ name }) => encodeKey(name)),
+      column("float8", ({ seq = 0 }) => seq),
+      maxBytes
+    ]
+  }
 }
 
 /**
@@ -54,7 +67,13 @@ export const recall = (schema: string, commands: ReadonlyArray<Command>): Statem
  * The lock is exclusive, so that only one session waits for that without a timeout.
  */
 export const recallKeys = ({ query, schema }: Server, names: ReadonlyArray<string>) =>
-  query(statement(schema, new Map(), names)).pipe(
+  query(
+    recall(
+      schema,
+      names.map((name) => ({ command: 0, kind: "key", name })),
+      0
+    )
+  ).pipe(
     Effect.tap((rows) =>
       rows.length === 0
         ? Effect.void
@@ -65,7 +84,7 @@ export const recallKeys = ({ query, schema }: Server, names: ReadonlyArray<strin
 
 /** A row of the function `recall` (`sql/tables.ts`). */
 interface Row {
-  readonly kind: "session" | "result" | "key"
+  readonly kind: Need["kind"] | "cut"
   readonly name: Uint8Array
   readonly number: number
   readonly version: LogIndex
@@ -78,6 +97,15 @@ interface Row {
 export interface Recalled extends Pick<State.State, "keys" | "sessions"> {
   /** The version of each session's row. */
   readonly versions: ReadonlyMap<string, number>
+  /** For how many of the commands it has everything (PG84). */
+  readonly covered: number
+}
+
+const nothing: Recalled = {
+  keys: State.empty.keys,
+  sessions: State.empty.sessions,
+  versions: new Map(),
+  covered: Infinity
 }
 
 /** A result that no command asks for. It only counts towards those that are unacknowledged. */
@@ -88,17 +116,35 @@ const unread: State.StoredResult = {
   result: { _tag: "Written", version: State.empty.index, matched: 0, modified: 0 }
 }
 
-export const toRecalled = (rows: Rows): Recalled => {
+const unreads = (seqs: ReadonlyArray<number>) =>
+  Tree.fromSorted(
+    State.emptyResults.compare,
+    seqs.map((seq) => [seq, unread] as const)
+  )
+
+/** The sessions that a commit has written, as the server would return them. */
+export const written = (before: State.State, after: State.State): Recalled => {
+  const sessions = Array.from(Tree.entries(after.sessions))
+    .filter(([name, session]) => session !== Tree.get(before.sessions, name))
+    .map(([name, session]) => {
+      const results = unreads(Array.from(Tree.entries(session.results), ([seq]) => seq))
+      return [name, { ...session, results, resultBytes: 0 }] as const
+    })
+  const versions = new Map(sessions.map(([name]) => [name, after.index]))
+  return { ...nothing, sessions: Tree.fromSorted(after.sessions.compare, sessions), versions }
+}
+
+export const toRecalled = (rows: Rows, known = nothing): Recalled => {
   const edit = Tree.makeEdit()
-  const versions = new Map<string, number>()
-  let { keys, sessions } = State.empty
+  const versions = new Map(known.versions)
+  let { keys, sessions } = known
   for (const row of rows as unknown as ReadonlyArray<Row>) {
     const { kind, mutation, number, time_ms: time, value, version: index } = row
+    if (kind === "cut") return { keys, sessions, versions, covered: number }
     const name = decodeKey(row.name)
     if (kind === "session") {
       const seqs: Array<number> = JSON.parse(value ?? "[]")
-      const unreads = seqs.toSorted((a, b) => a - b).map((seq) => [seq, unread] as const)
-      const results = Tree.fromSorted(State.emptyResults.compare, unreads)
+      const results = unreads(seqs.toSorted((a, b) => a - b))
       const owner = decodeKey(row.owner)
       const session = { owner, lowest: number, results, resultBytes: 0, seen: time }
       sessions = Tree.set(sessions, name, session, edit)
@@ -115,7 +161,7 @@ export const toRecalled = (rows: Rows): Recalled => {
       keys = Tree.set(keys, name, { ...stored, fingerprint: number, ...ofMutation }, edit)
     }
   }
-  return { keys, sessions, versions }
+  return { keys, sessions, versions, covered: Infinity }
 }
 
 export const keyRow = (name: string, stored: State.StoredResult) => {

@@ -22,7 +22,7 @@ export const running = (): Run => {
 
 /** What one computation has loaded, and what it waits for. */
 export class Run {
-  /** Whether it holds the write lock. It then reads the latest rows, and keeps all that it loads. */
+  /** Whether it computes a commit. It then reads the latest rows, and keeps all that it loads. */
   readonly isLocked: boolean
   hasGuessed = false
   /** Whether the step has ended for lack of an answer. */

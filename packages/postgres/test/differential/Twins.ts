@@ -15,7 +15,8 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { inspect } from "node:util"
 import type { Random } from "../../../simulation/src/random/Random.ts"
-import type { Proposed } from "../../src/internal/committer.ts"
+import type { Proposed } from "../../src/internal/prepare.ts"
+import type { Committer } from "../../src/internal/committer.ts"
 import * as Engine from "../../src/internal/engine.ts"
 import type { Server } from "../../src/internal/server.ts"
 import { differenceOf } from "./differenceOf.ts"
@@ -73,8 +74,14 @@ export class Twins {
       const delay = Effect.suspend(() =>
         this.#nextCommit && delays?.chance(0.3) ? Deferred.await(this.#nextCommit) : Effect.void
       )
-      const query: Server["query"] = (...args) =>
-        Effect.andThen(delay, Effect.tap(server.query(...args), delay))
+      // The statements of a commit, which must not wait for it, have a timeout.
+      const query: Server["query"] = (statement, timeoutMs) =>
+        timeoutMs === undefined
+          ? Effect.andThen(delay, Effect.tap(server.query(statement), delay))
+          : Effect.andThen(
+              delays?.chance(0.3) ? Effect.sleep(2) : Effect.void,
+              server.query(statement, timeoutMs)
+            )
       const timeMs = () => this.timeMs
       const engine = yield* Engine.make({ ...server, query }, { ...options, timeMs })
       const [states, published] = [[] as Array<State.State>, Latch.makeUnsafe()]
@@ -90,14 +97,14 @@ export class Twins {
     })
   }
 
-  /** Commits the commands on `node`, in as few groups as it can. Returns their results. */
-  write({ engine }: Node, proposed: ReadonlyArray<Proposed>) {
+  /** Commits the commands on `node`, in groups of up to `size`. Returns their results. */
+  write({ engine }: Node, proposed: ReadonlyArray<Proposed>, size = Infinity) {
     return Effect.gen({ self: this }, function* () {
       const results: Array<Result> = []
       while (results.length < proposed.length) {
         const rest = proposed.slice(results.length)
         const ended = (this.#nextCommit = Deferred.makeUnsafe<void>())
-        const committed = yield* Effect.orDie(engine.commit(rest))
+        const committed = yield* Effect.orDie(this.#overlap(engine, rest, size))
         for (const [at, { changes, result }] of committed.entries()) {
           this.#apply(rest[at]!, { result, changes })
           results.push(result!)
@@ -108,6 +115,31 @@ export class Twins {
         yield* Effect.forkDetach(Deferred.succeed(ended, undefined))
       }
       return results
+    })
+  }
+
+  /** Begins each group as soon as the engine allows, and returns what they have committed. */
+  #overlap(
+    engine: Engine.Engine,
+    all: ReadonlyArray<Proposed>,
+    size: number
+  ): ReturnType<Committer> {
+    return Effect.gen({ self: this }, function* () {
+      const sent = Deferred.makeUnsafe<number>()
+      const onSent = (count: number) => Deferred.doneUnsafe(sent, Effect.succeed(count))
+      const [first, later] = yield* Effect.all(
+        [
+          Effect.tap(engine.commit(all.slice(0, size), onSent), Deferred.succeed(sent, Infinity)),
+          Effect.flatMap(Deferred.await(sent), (count) =>
+            count < all.length
+              ? Effect.andThen(Effect.yieldNow, this.#overlap(engine, all.slice(count), size))
+              : Effect.succeed([])
+          )
+        ],
+        { concurrency: 2 }
+      )
+      if (later.length > 0) this.tally.note("groups that overlapped")
+      return first.concat(later)
     })
   }
 

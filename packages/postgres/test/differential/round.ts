@@ -74,7 +74,7 @@ export const round = Effect.fnUntraced(function* (
     const { random } = writes
     twins.timeMs = reads.timeMs = writes.timeMs += random.pick([0, 0, 5, 20, 60])
     const group = writes.some(random.pick([3, 12, 40]), () => commands.next(twins.latest)).flat()
-    return twins.write(random.pick(twins.nodes), group)
+    return twins.write(random.pick(twins.nodes), group, timing.pick([1, 3, Infinity]))
   })
   const read = Effect.suspend(() => {
     const node = timing.pick(twins.nodes)

@@ -2,7 +2,7 @@
 
 const hourMs = 60 * 60_000
 /** As in the embedded store. */
-const sessionIdleMs = hourMs
+export const sessionIdleMs = hourMs
 const keyLifetimeMs = 24 * hourMs
 
 /** Of the changes of one step, as `Head.changed` counts them. A step takes at least one commit. */

@@ -165,24 +165,32 @@ const history = () =>
     end`
   ] as const
 
-/** Sessions with the numbers of their results, the results from `_from` to `_to`, and those under keys. */
+/**
+ * For each name: the result under that key, or the session with the numbers of its results, or its result `_seqs`.
+ * Beyond `_bytes`, the answer is `cut` before the next of the `_commands`.
+ */
 const recall = () =>
   [
-    `recall_2(_sessions bytea[], _from float8[], _to float8[], _keys bytea[]) returns table (kind text, name bytea,
-      number float8, version float8, time_ms float8, owner bytea, value text, mutation text) stable`,
-    `begin
-      for i in 1 .. cardinality(_sessions) loop
-        return query select 'session', id, lowest::float8, version::float8, time_ms::float8, owner,
-            (select json_agg(seq)::text from results where session = s.id and seq >= s.lowest), null
-          from (select * from sessions where id = _sessions[i] order by version desc limit 1) s;
-        return query select 'result', session, seq::float8, version::float8, time_ms::float8, null::bytea, result, null
-          from results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
+    `recall_2(_commands int[], _kinds text[], _names bytea[], _seqs float8[], _bytes int) returns table (kind text,
+      name bytea, number float8, version float8, time_ms float8, owner bytea, value text, mutation text) stable`,
+    `declare size bigint := 0; begin
+      for i in 1 .. cardinality(_names) loop
+        kind := _kinds[i]; name := _names[i];
+        if size > _bytes and _commands[i] > _commands[i - 1] then
+          kind := 'cut'; number := _commands[i]; value := null; mutation := null; return next; return;
+        elsif kind = 'session' then
+          select lowest, version, time_ms, owner,
+              (select json_agg(seq)::text from results where session = s.id and seq >= s.lowest)
+            into number, version, time_ms, owner, value, mutation
+            from (select * from sessions where id = _names[i] order by version desc limit 1) s;
+        elsif kind = 'result' then
+          select seq, version, time_ms, result into number, version, time_ms, value, mutation
+            from results where session = _names[i] and seq = _seqs[i]::bigint;
+        else
+          select fingerprint, version, time_ms, result, mutation into number, version, time_ms, value, mutation
+            from keys where name = _names[i] order by version desc limit 1;
+        end if;
+        if found then return next; size := size + octet_length(concat(value, mutation)); end if;
       end loop;
-      if cardinality(_keys) > 0 then
-        return query select 'key', k.name, fingerprint::float8, version::float8, time_ms::float8, null::bytea,
-            result, mutation
-          from unnest(_keys) r(name),
-            lateral (select * from keys where name = r.name order by version desc limit 1) k;
-      end if;
     end`
   ] as const

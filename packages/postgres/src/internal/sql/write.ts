@@ -1,6 +1,6 @@
 /** The function `write`, which stores one commit. Each column of each kind of row is an array parameter. */
 import { array } from "../rows.ts"
-import type { Statement } from "../server.ts"
+import type { Rows as Result, Statement } from "../server.ts"
 
 const documentColumns =
   "collection int4, id bytea, rev float8, fingerprint float8, bytes int4, document text, exact text"
@@ -91,20 +91,33 @@ export const noRows = (): Rows => Object.fromEntries(kinds.map(({ kind }) => [ki
 
 const placeholders = kinds
   .flatMap(({ columns }) => columns)
-  .map((_, at) => `$${at + 1}`)
+  .map((_, at) => `$${at + 3}`)
   .join()
 
-export const statement = (schema: string, rows: Rows): Statement => ({
-  sql: `select ${schema}.write_2(${placeholders})`,
-  params: kinds.flatMap(({ columns, kind }) =>
-    columns.map(([, type], at) =>
-      array(
-        type,
-        rows[kind].map((row) => row[at])
+/** The commit that the rows follow. */
+interface Previous {
+  readonly log: string
+  readonly stamp: string
+}
+
+/** With `previous`, it takes the write lock, and writes only if that commit is still the last (PG80). */
+export const statement = (schema: string, rows: Rows, previous?: Previous): Statement => ({
+  sql: `select ${schema}.write_2($1, $2, ${placeholders}) as outcome`,
+  params: [
+    previous?.log ?? null,
+    previous?.stamp ?? null,
+    ...kinds.flatMap(({ columns, kind }) =>
+      columns.map(([, type], at) =>
+        array(
+          type,
+          rows[kind].map((row) => row[at])
+        )
       )
     )
-  )
+  ]
 })
+
+export const isWritten = ([row]: Result): boolean => row!["outcome"] === "written"
 
 export const definition = () => {
   const parameters = kinds.flatMap(({ columns, kind }) =>
@@ -116,9 +129,16 @@ export const definition = () => {
     const whole = sql.replaceAll(/from r\b/g, `from ${rows}`)
     return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
   })
-  const notify = `perform pg_notify(current_schema(), commits_version[1]::bigint::text);`
   return [
-    `write_2(${parameters.join(", ")}) returns void`,
-    `begin ${statements.join("\n")} ${notify} end`
+    `write_2(_log text, _stamp text, ${parameters.join(", ")}) returns text`,
+    `begin
+      if _log is not null then
+        perform lock_2();
+        if not exists (select from cloud, (select stamp from commits order by version desc limit 1) head
+          where log = _log and stamp = _stamp) then return 'overtaken'; end if;
+      end if;
+      ${statements.join("\n")}
+      return 'written';
+    end`
   ] as const
 }
