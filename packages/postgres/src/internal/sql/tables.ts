@@ -67,11 +67,10 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
     since,
     history,
     recall,
-    Read.definition,
-    Write.definition,
-    Prune.definition
-  ].map((of) => {
-    const [signature, body] = of()
+    Read.definition(),
+    Write.definition(),
+    Prune.definition()
+  ].map(([signature, body]) => {
     return `create function ${schema}.${signature} ${settings} as $$ #variable_conflict use_column\n${body} $$`
   })
   const statements = [
@@ -98,10 +97,9 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
  * Takes the write lock until the end of the transaction, and returns the server's time. A reload changes settings in
  * connections that were already checked, so it refuses a commit that would not be durable (PG12).
  */
-const lock = () =>
-  [
-    "lock_2() returns float8",
-    `begin
+const lock = [
+  "lock_2() returns float8",
+  `begin
       perform set_config('idle_in_transaction_session_timeout', '${lockIdleMs}', true),
         pg_advisory_xact_lock('commits'::regclass::oid::int, 0);
       if 'off' in (current_setting('fsync'), current_setting('synchronous_commit')) then
@@ -110,7 +108,7 @@ const lock = () =>
       end if;
       return floor(extract(epoch from clock_timestamp()) * 1000);
     end`
-  ] as const
+] as const
 
 const changeColumns =
   "kind text, version float8, op int, name text, uid float8, before_rev float8, before text, after text"
@@ -120,10 +118,9 @@ const changeColumns =
  * if the server no longer has that commit, or has another log (PG43). From before the horizon, the `whole` catalog
  * comes without changes. Changes of more than `_bytes` are `skipped`.
  */
-const since = () =>
-  [
-    `since_2(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
-    `declare head commits; known commits; how text; begin
+const since = [
+  `since_2(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
+  `declare head commits; known commits; how text; begin
       ${Read.requirePrimary}
       if _log <> (select log from cloud) then kind := 'lost'; return next; return; end if;
       select * into head from commits order by version desc limit 1;
@@ -141,16 +138,15 @@ const since = () =>
           from changes where version > _version order by version, op;
       end if;
     end`
-  ] as const
+] as const
 
 /**
  * The changes of a collection from a position on, up to a version: at most `_max`, and about 1 MiB beyond the first.
  * The last row is `head` if those are all, and otherwise `skipped`. If some are `lost`, it has the oldest version.
  */
-const history = () =>
-  [
-    `history_2(_name text, _version bigint, _op int, _through bigint, _max int) returns table (${changeColumns}) stable`,
-    `declare taken int := 0; size int := 0; ending text := 'head'; begin
+const history = [
+  `history_2(_name text, _version bigint, _op int, _through bigint, _max int) returns table (${changeColumns}) stable`,
+  `declare taken int := 0; size int := 0; ending text := 'head'; begin
       select horizon + 1 into version from cloud;
       if _version < version then kind := 'lost'; return next; return; end if;
       for kind, version, op, name, uid, before_rev, before, after in
@@ -163,17 +159,16 @@ const history = () =>
       end loop;
       kind := ending; before := null; after := null; return next;
     end`
-  ] as const
+] as const
 
 /**
  * For each name: the result under that key, or the session with the numbers of its results, or its result `_seqs`.
  * Beyond `_bytes`, the answer is `cut` before the next of the `_commands`.
  */
-const recall = () =>
-  [
-    `recall_2(_commands int[], _kinds text[], _names bytea[], _seqs float8[], _bytes int) returns table (kind text,
+const recall = [
+  `recall_2(_commands int[], _kinds text[], _names bytea[], _seqs float8[], _bytes int) returns table (kind text,
       name bytea, number float8, version float8, time_ms float8, owner bytea, value text, mutation text) stable`,
-    `declare size bigint := 0; begin
+  `declare size bigint := 0; begin
       for i in 1 .. cardinality(_names) loop
         kind := _kinds[i]; name := _names[i];
         if size > _bytes and _commands[i] > _commands[i - 1] then
@@ -193,4 +188,4 @@ const recall = () =>
         if found then return next; size := size + octet_length(concat(value, mutation)); end if;
       end loop;
     end`
-  ] as const
+] as const
