@@ -13,7 +13,7 @@ import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const test = withSharedServer()
 
-/** The functions of a dump name their schema, so each gets a database. Returns its URL. */
+/** All dumps have the same schema, so each gets a database. Returns its URL. */
 const newDatabase = ({ sql, url }: Postgres, name: string) =>
   Effect.as(sql(`create database ${name}`), url.replace(/\w+$/, name))
 

@@ -74,6 +74,9 @@ export const run = Effect.fnUntraced(function* (options: Options) {
   const runs = yield* Effect.provide(Runs.make({ ...options, judge }), client)
 
   yield* Effect.andThen(replace("n1", later), settle)
+  // That has migrated the tables, on which a cloud of old nodes must still work (PG53).
+  if (isOnPostgres)
+    for (const release of [earlier, later]) yield* Effect.andThen(replace("n1", release), settle)
   yield* Effect.andThen(replace("n2", later, true), settle)
   if (goesBack) {
     yield* Effect.andThen(replace("n3", later), settle)

@@ -19,7 +19,7 @@ const help = `Upgrades three nodes of 0.1.0 to this checkout, one by one, while 
 
   --runs N     how many runs wait all through the upgrade (1000)
   --seconds N  how long the load goes on after each replacement (10)
-  --postgres   the cloud is on PostgreSQL; default: the nodes have disks
+  --postgres   the cloud is on PostgreSQL, and its first node goes back once; default: the nodes have disks
   --back       the new nodes have "language: 3", and the cloud goes back to 0.1.0
   --help
 

@@ -21,7 +21,7 @@ import { documentRow, entryRow } from "./commit.ts"
 import * as Pages from "./pages.ts"
 import { keyRow } from "./results.ts"
 import { toStored } from "./rows.ts"
-import type { Send, Statement } from "./server.ts"
+import type { Send } from "./server.ts"
 import { overrideSql } from "./server/connector.ts"
 import { copyMark } from "./server/schema.ts"
 import * as Tables from "./sql/tables.ts"
@@ -50,7 +50,7 @@ export const run = Effect.fnUntraced(function* <E, R>(
     Effect.mapError(effect, ({ message }) => fail(message))
   const loader = new Loader(send, schema)
 
-  const createIndex = yield* orFail(createTables(send, name))
+  yield* orFail(createTables(send, name))
   const verifier = Snapshot.makeVerifier(Sha256.make, loader.visitor)
   const pieces = Stream.flatMap(bytes, (chunk) => Stream.fromIterable(split(chunk)))
   const backup = yield* Backup.decode(pieces, source, verifier, orFail(loader.flush))
@@ -67,7 +67,7 @@ export const run = Effect.fnUntraced(function* <E, R>(
         language: Math.max(backup.state.language, Tables.firstLanguage)
       }
       yield* loader.finish(state, backup.header.cluster)
-      yield* send([createIndex])
+      yield* send([{ sql: Tables.addEntriesKey }])
 
       const expected = digestWith(state, { ...backup.results, sessions: 0, sum: backup.keysSum })
       let stored = ""
@@ -93,24 +93,14 @@ function* split(bytes: Uint8Array) {
   for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes)
 }
 
-/** Leaves out the index of `entries`, whose rows come in no order, and returns the statement that creates it. */
-const createTables = Effect.fnUntraced(function* (send: Send, name: string) {
-  // Behind a pooler, the timeouts of the role would apply.
-  yield* send([
+/** Leaves out the key of `entries`, whose rows come in no order. */
+const createTables = (send: Send, name: string) =>
+  send([
+    // Behind a pooler, the timeouts of the role would apply.
     { sql: overrideSql(name, /* isLocal */ true) },
-    ...Tables.create(name, ""),
+    ...Tables.create(name, "").filter(({ sql }) => sql !== Tables.addEntriesKey),
     ...Pages.settings
   ])
-  const [rows] = yield* send([
-    {
-      sql: "select indexname::text, indexdef from pg_indexes where schemaname = $1 and tablename = 'entries'",
-      params: [name]
-    }
-  ])
-  const { indexdef, indexname } = rows![0] as Record<"indexdef" | "indexname", string>
-  yield* send([{ sql: `drop index "${name}"."${indexname}"` }])
-  return { sql: indexdef } satisfies Statement
-})
 
 /** Turns what passes into rows. A collection has a number, and its indexes have the next ones. */
 class Loader {

@@ -1,8 +1,10 @@
 /** Writes and loads a plain SQL dump of the schema `shop`. */
 import * as Effect from "effect/Effect"
 import { execFile } from "node:child_process"
+import { writeFileSync } from "node:fs"
 import * as path from "node:path"
 import { promisify } from "node:util"
+import { newFolder } from "../../../harness/newFolder.ts"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 
 const run = (program: string, ...args: ReadonlyArray<string>) =>
@@ -26,13 +28,13 @@ export const dump = (url: string, ...flags: ReadonlyArray<string>) =>
         .trim()
   )
 
-export const load = (url: string, format: number) =>
-  run(
-    "psql",
-    "--no-psqlrc",
-    "--single-transaction",
-    "--set=ON_ERROR_STOP=1",
-    "--file",
-    fileOf(format),
-    url
-  )
+export const load = (url: string, format: number) => loadFile(url, fileOf(format))
+
+export const loadText = Effect.fnUntraced(function* (url: string, text: string) {
+  const file = path.join(yield* newFolder, "dump.sql")
+  writeFileSync(file, text)
+  yield* loadFile(url, file)
+})
+
+const loadFile = (url: string, file: string) =>
+  run("psql", "--no-psqlrc", "--single-transaction", "--set=ON_ERROR_STOP=1", "--file", file, url)

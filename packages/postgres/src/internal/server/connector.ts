@@ -7,6 +7,7 @@ import { PostgresError } from "../../PostgresOptions.ts"
 import { lockIdleMs } from "../sql/tables.ts"
 import * as Connection from "./connection.ts"
 import { explain, Failure, noAnswer, refused } from "./failure.ts"
+import * as Migrator from "./migrator.ts"
 import type { Config } from "./options.ts"
 import * as Schema from "./schema.ts"
 import * as Settings from "./settings.ts"
@@ -110,6 +111,9 @@ export const start = (
     Schema.create(connection, name, cluster).pipe(
       Effect.andThen(Schema.check(connection, name, cluster)),
       Effect.map((cloud) => ({ cloud, isPooled: connection.isPooled })),
+      Effect.bind("isMigrating", () =>
+        Migrator.begin(connection, { name, overrides: overrideSql(name, true) })
+      ),
       within(checkTimeoutMs)
     )
   const warnOnce = ({ issue, mayPass }: Failure) => {

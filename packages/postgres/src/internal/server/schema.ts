@@ -123,7 +123,7 @@ export const check = Effect.fnUntraced(function* (
     `select to_json(c) from "${name}".cloud c limit 1`
   )
   if (cloud?.format === undefined) return yield* foreign
-  if (cloud.format !== Tables.format)
+  if (cloud.format > Tables.format)
     return yield* refused(
       `the tables of the schema ${name} have format ${cloud.format}, and this release knows format ${Tables.format}; run the newer release on this node`
     )

@@ -1,8 +1,8 @@
 /**
  * The tables, and the functions through which nodes use them. Together they are a stored format.
  *
- * A function keeps its query plans on the server and carries its own planner settings, so a node needs no state in
- * its connections. Nodes of two releases share the functions, so one that changes needs a new name.
+ * A function keeps its query plans on the server and carries its own planner settings. It names no schema: its caller
+ * sets the search path. Nodes of two releases share the functions, so one that changes needs a new name.
  *
  * No row is updated by every commit: it would become slow to read while some long transaction keeps the server from
  * vacuuming. In `catalog`, `sessions` and `keys`, a commit adds a row with its version, and deletes the earlier one.
@@ -10,17 +10,16 @@
 import type { Statement } from "../server.ts"
 import * as Prune from "./prune.ts"
 import * as Read from "./read.ts"
+import * as View from "./view.ts"
 import * as Write from "./write.ts"
 
 /**
  * `test/format/` has a dump of each format, which every later release must open.
  *
- * Once released, format N changes only by a migration to N + 1, in two steps. A node that starts adds what N + 1 needs
- * beside what N uses: tables, columns with defaults, and functions under new names. It keeps the number, and writes
- * rows that both can read, so the deploy can be rolled back. Once no old node runs, one transaction under the write
- * lock raises `cloud.format` and drops the old functions. From then on, a node of N refuses the schema by name.
+ * Once released, a format changes only by a migration (`migration.ts`), which adds what the next one needs beside it.
+ * `cloud.format` is the oldest format whose nodes can use the tables, so it stays while a deploy can be rolled back.
  */
-export const format = 1
+export const format = 2
 
 /** The log language with which a cloud begins. The engine needs it, and a later one would prevent a rollback. */
 export const firstLanguage = 3
@@ -28,7 +27,7 @@ export const firstLanguage = 3
 /** A node that holds the write lock, and sends nothing for this long, loses its connection and the lock. */
 export const lockIdleMs = 3000
 
-/** `stored` and `entries` name a collection or an index by a number, which is never used again. */
+/** As in format 1. `stored` and `entries` name a collection or an index by a number, which is never used again. */
 const tables = [
   // `horizon` is the oldest version that can be read.
   "cloud (format int not null, cluster text not null, log text not null, horizon bigint not null)",
@@ -55,31 +54,39 @@ const tables = [
 
 export const names = tables.map((table) => table.slice(0, table.indexOf(" ")))
 
+/**
+ * What format 2 adds, to new tables and to those that nodes of format 1 are using. So none may scan or rewrite a large
+ * table. Logical replication needs a key in each table; an operator may have added one.
+ */
+export const additions = [
+  "alter table cloud drop constraint if exists cloud_pkey, add primary key (cluster)",
+  "alter table leader drop constraint if exists leader_pkey, add primary key (term)",
+  "alter table entries add if not exists digest bytea not null default ''",
+  View.idText,
+  // The readers of the view need it, whatever the default privileges are.
+  "grant execute on function id_text to public"
+]
+
+/** `digest` stands for `rest`, which may be too long for a B-tree. Even one document can have a `key` twice. */
+export const entriesKey = { name: "entries_by_key", columns: "(index, key, digest) include (id)" }
+
+export const addEntriesKey = `alter table entries add constraint ${entriesKey.name} primary key ${entriesKey.columns}`
+
 /** Each query has one right plan, which must not depend on statistics. */
-const settings = `language plpgsql set plan_cache_mode = force_generic_plan set enable_seqscan = off
+export const settings = `language plpgsql set plan_cache_mode = force_generic_plan set enable_seqscan = off
   set enable_bitmapscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off set jit = off`
 
 /** The statements that fill the empty schema `name`, for one transaction. */
 export const create = (name: string, cluster: string): ReadonlyArray<Statement> => {
   const schema = `"${name}"`
-  const functions = [
-    lock,
-    since,
-    history,
-    recall,
-    Read.definition(),
-    Write.definition(),
-    Prune.definition()
-  ].map(([signature, body]) => {
-    return `create function ${schema}.${signature} ${settings} as $$ #variable_conflict use_column\n${body} $$`
-  })
   const statements = [
+    `select set_config('search_path', '${schema}, pg_temp', true)`,
     ...tables.map((table) => `create table ${schema}.${table}`),
-    `create index on ${schema}.entries (index, key) include (id)`,
-    `create index on ${schema}.keys (version)`,
-    `create view ${schema}.documents as
-      select c.name as collection, s.document ->> '_id' as id, s.rev, s.document
-      from ${schema}.catalog c join ${schema}.stored s on s.collection = c.number`,
+    ...additions,
+    addEntriesKey,
+    "create index on keys (version)",
+    `create index ${View.index(schema)}`,
+    `create view documents as ${View.query}`,
     ...functions,
     `insert into ${schema}.leader (term, until) values (0, '-infinity')`,
     `insert into ${schema}.commits values (0, 0, ${firstLanguage}, 0, 0, '')`
@@ -189,3 +196,30 @@ const recall = [
       end loop;
     end`
 ] as const
+
+/**
+ * Rolls back if the search path leads elsewhere than to the function's own schema, or to that of the transaction's
+ * first function (PG51). The default of `_home` is bound to an object, whereas a body looks names up. A rename waits
+ * for no lock, so this comes last.
+ */
+const requireHome = `if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if;`
+
+const define = ([signature, body]: readonly [string, string]) => {
+  const home = `${signature.includes("()") ? "" : ", "}_home regproc default 'id_text')`
+  const checked = body.replaceAll(/\breturn\b(?! next| query)|\bend$/g, `${requireHome} $&`)
+  return `create or replace function ${signature.replace(")", home)} ${settings}
+    as $$ #variable_conflict use_column\n${checked} $$`
+}
+
+/** The statements that create them in the schema of the search path. */
+export const functions = [
+  lock,
+  since,
+  history,
+  recall,
+  Read.definition(),
+  Write.definition(),
+  Prune.definition()
+].map(define)

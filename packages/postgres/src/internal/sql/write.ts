@@ -12,6 +12,9 @@ const each = (table: string, condition: string) =>
 const remove = (table: string, condition: string) =>
   `delete from ${table} where ctid = any(array(select place from ${each(table, condition)}))`
 
+/** The column `digest` of an entry. */
+export const digestOfRest = "case rest when '' then rest else sha256(rest) end"
+
 /** In the order of their execution: the columns of `r`, and a statement that takes them. */
 const writes = {
   commits: [
@@ -45,7 +48,10 @@ const writes = {
     "index int4, key bytea, rest bytea",
     remove("entries", "t.index = r.index and t.key = r.key and t.rest = r.rest")
   ],
-  entries: ["index int4, key bytea, rest bytea, id bytea", "insert into entries select * from r"],
+  entries: [
+    "index int4, key bytea, rest bytea, id bytea",
+    `insert into entries select *, ${digestOfRest} from r`
+  ],
   changes: [
     "version float8, op int4, collection int4, name text, uid float8, id bytea, kind text, before_rev float8, before text, after text",
     "insert into changes select * from r"
