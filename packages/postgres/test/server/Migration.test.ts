@@ -6,6 +6,7 @@ import { createHash } from "node:crypto"
 import type { Postgres } from "../../../harness/postgres/Postgres.ts"
 import * as Server from "../../src/internal/server.ts"
 import { explain } from "../../src/internal/server/failure.ts"
+import { buildKey, sqlOf } from "../../src/internal/sql/migration.ts"
 import { names } from "../../src/internal/sql/tables.ts"
 import { dump, load, loadText } from "../format/dump.ts"
 import * as Sample from "../sample.ts"
@@ -76,7 +77,7 @@ test("[PG52] nodes that start at once migrate published tables to those of a new
   assert.strictEqual(yield* dump(url, "--schema-only"), yield* dump(created.url, "--schema-only"))
 })
 
-test("[PG52] a migration gives way to a dump, and goes on after a build has failed", function* (given) {
+test("[PG52] a migration gives way to a dump and to a build, and goes on after a build has failed", function* (given) {
   const { sql, url } = yield* withFormat1(given)
   const dumping = yield* connect(url)
   for (const each of ["begin", "select from shop.entries"]) yield* dumping.query(each)
@@ -88,9 +89,14 @@ test("[PG52] a migration gives way to a dump, and goes on after a build has fail
     yield* report.query(each)
   yield* dumping.query("commit")
   yield* (yield* Fiber.join(starting)).commit([Sample.command(Sample.add("users", { _id: "new" }))])
-  const cancel = `select pg_cancel_backend(pid) from pg_stat_progress_create_index
+  const builds = `from pg_stat_progress_create_index
     where phase = 'waiting for old snapshots' and datname = current_database()`
-  yield* until(Effect.map(sql(cancel), ({ length }) => length > 0))
+  yield* until(Effect.map(sql(`select pid ${builds}`), ({ length }) => length > 0))
+  const { issue } = explain(
+    yield* Effect.flip(sql("set search_path = shop", "set lock_timeout = 1", sqlOf(buildKey)))
+  )
+  assert.include(issue, "another node is migrating")
+  yield* sql(`select pg_cancel_backend(pid) ${builds}`)
   yield* untilLogged(given.logged, /will go on later/)
   yield* report.query("commit")
   yield* untilLogged(given.logged, /format 2 is done/)

@@ -108,6 +108,8 @@ const replaceView: Step = {
   isDue: `not exists (select from pg_depend join pg_rewrite r on r.oid = objid
     where ev_class = to_regclass('documents') and refobjid = to_regproc('id_text'))`,
   statements: [
+    // Otherwise the planner expects many documents for each id.
+    "analyze stored",
     waitBriefly,
     `execute format($$create or replace view documents %s as ${View.query}$$,
       (select 'with (' || array_to_string(reloptions, ', ') || ')' from pg_class where oid = to_regclass('documents')))`
@@ -137,12 +139,17 @@ export const later: ReadonlyArray<Step> = [
   retireOldFunctions
 ]
 
+/** Autovacuum takes the same lock, but has no user. */
+const isBuilding = `exists (select from pg_locks join pg_stat_activity using (pid)
+  where mode = 'ShareUpdateExclusiveLock' and datname = current_database() and usename is not null
+    and relation = any('{${Tables.names}}'::regclass[]))`
+
 /**
- * One node at a time takes a step, as the owner of the tables. The lock on them stops no read or write. It waits for a
- * build that is still running, and makes autovacuum give way.
+ * One node at a time takes a step, as the owner of the tables. The lock on them stops no read or write, and makes
+ * autovacuum give way. A step must not wait for a build: that waits for the step in turn, and the server ends the build.
  */
 export const sqlOf = ({ isDue, statements }: Step) => `do $step$ begin
-  if not pg_try_advisory_xact_lock('cloud'::regclass::oid::int, 0) then
+  if ${isBuilding} or not pg_try_advisory_xact_lock('cloud'::regclass::oid::int, 0) then
     raise lock_not_available using message = 'another node is migrating the tables';
   end if;
   lock table ${Tables.names} in share update exclusive mode;
