@@ -28,13 +28,13 @@ const idOfPostgres = (flag: string) => Number(execFileSync("id", [flag, "postgre
 const user = () =>
   process.getuid?.() === 0 ? { uid: idOfPostgres("-u"), gid: idOfPostgres("-g") } : {}
 
-const tempFolder = Effect.map(newFolder, (folder) => {
+export const tempFolder = Effect.map(newFolder, (folder) => {
   const { gid = -1, uid = -1 } = user()
   fs.chownSync(folder, uid, gid)
   return folder
 })
 
-const runProgram = (name: string, ...args: ReadonlyArray<string>) =>
+export const runProgram = (name: string, ...args: ReadonlyArray<string>) =>
   Effect.promise(() => {
     if (installed === undefined) throw new Error(notInstalled)
     return promisify(execFile)(path.join(installed, name), args, { ...user(), cwd: os.tmpdir() })
@@ -62,6 +62,13 @@ export const startStandby = Effect.fnUntraced(function* (
   const from = `${primary.url}?application_name=${name}`
   yield* runProgram("pg_basebackup", "-D", folder, "-d", from, "-R", "--no-sync", "-c", "fast")
   return yield* serve(folder, settings)
+})
+
+/** A server on a copy of the files of `stopped`, as from a snapshot of its disk. */
+export const startCopy = Effect.fnUntraced(function* (stopped: { readonly folder: string }) {
+  const folder = yield* tempFolder
+  execFileSync("cp", ["-a", `${stopped.folder}/.`, folder])
+  return yield* serve(folder, {})
 })
 
 const serve = Effect.fnUntraced(function* (folder: string, settings: Settings) {

@@ -72,7 +72,7 @@ test("@long a node gives up a commit whose connection is silent", function* ({ a
   assert.strictEqual(yield* count, 2)
 }, 60_000)
 
-test("[PG41] a crash of the server loses nothing, and a watch continues", function* (postgres) {
+test("[PG41] [PG60] a crash of the server loses nothing, and a watch continues", function* (postgres) {
   const { count, counters, increment } = yield* startCloud(postgres.url, "crash")
   const seen: Array<number | string | undefined> = []
   yield* Stream.runForEach(counters.watch(), (event) =>
@@ -86,6 +86,8 @@ test("[PG41] a crash of the server loses nothing, and a watch continues", functi
   assert.strictEqual(yield* count, 2)
   yield* until(Effect.sync(() => seen.includes(2)))
   assert.deepStrictEqual(seen, ["ready", 1, 2])
+  // The disk might have been restored.
+  assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e12)
 })
 
 test("[PG42] after a failover that loses commits, a node stops and says what to do", function* (postgres) {

@@ -129,7 +129,7 @@ export const open = Effect.fnUntraced(function* (url: string, schema: string, no
       Effect.map(engine.commit([{ command: each }]), ([done]) => done!.result)
     )
   const bytes = PostgresBackup.take(server)
-  return { server, bytes, commit, backup: Backup.read(bytes) }
+  return { server, follower: engine.follower, bytes, commit, backup: Backup.read(bytes) }
 })
 
 const byFilter = (collection: string, filter: Fields) =>
@@ -155,14 +155,16 @@ const laterCommands = [
   command(add("new", { _id: "1", n: 1 }))
 ]
 
-/** The schema holds `state`, the result of `commands`, and goes on like the embedded store. */
+/** The schema holds `stored`, the result of `commands`, and goes on like the embedded store. */
 export const assertContinues = Effect.fnUntraced(function* (
   url: string,
   schema: string,
-  state: State.State
+  stored: State.State
 ) {
   const laterMs = Date.UTC(2201, 0)
-  const { backup, commit } = yield* open(url, schema, laterMs)
+  const { backup, commit, follower } = yield* open(url, schema, laterMs)
+  const { index, time } = follower.state()
+  const state = follower.gaps.at(-1)?.after === stored.index ? { ...stored, index, time } : stored
   assert.strictEqual((yield* backup).digest, digest(state))
   const expected = applyAll(laterCommands, state, laterMs)
   assert.deepStrictEqual(

@@ -54,6 +54,8 @@ export interface ExternalDocuments {
     until: LogIndex,
     max: number
   ) => Effect.Effect<History, Unavailable>
+  /** Whether the log has skipped this version, so that it can only be from a history that was lost, or from a copy. */
+  readonly isLost?: (version: number) => boolean
   /** Takes the result of an entry that this node has appended. */
   readonly resultAt: (index: LogIndex) => Result | undefined
   /** Saves decoding bytes that are about to be appended. */

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Head, Update } from "./follower.ts"
 import { toStored } from "./rows.ts"
 import type { Rows, Server, Statement } from "./server.ts"
+import { type Gap, gapAround } from "./sql/eras.ts"
 
 /** A node that is behind by more than `maxBytes` of changes skips them. */
 export const statement = ({ log, schema }: Server, known: Head, maxBytes: number): Statement => ({
@@ -30,7 +31,8 @@ export interface Row {
 /** `state`: at the commit that the node knew. Undefined if the server no longer has that commit. */
 export const toUpdate = (result: Rows, state: State): Update | undefined => {
   const [first, ...rows] = result as unknown as ReadonlyArray<Row>
-  if (first!.kind === "lost") return undefined
+  const gaps: ReadonlyArray<Gap> = JSON.parse(first!.before ?? "[]")
+  if (first!.kind === "lost" || gapAround(gaps, state.index) !== undefined) return undefined
   const { time_ms: time, ...head } = JSON.parse(first!.after!)
   const catalog = rows
     .filter(({ kind }) => kind === "catalog")
@@ -46,6 +48,7 @@ export const toUpdate = (result: Rows, state: State): Update | undefined => {
   return {
     head: { ...head, time },
     catalog,
+    gaps,
     isWhole: first!.kind === "whole",
     changes: first!.kind === "head" ? changes : undefined
   }
@@ -66,9 +69,10 @@ export const toChange = (row: Row, expires?: string): Change | Dropped => {
 const versionsMax = 5000
 
 export const history =
-  ({ query, schema }: Server): ExternalDocuments["history"] =>
+  ({ query, schema }: Server, gaps: ReadonlyArray<Gap>): ExternalDocuments["history"] =>
   (collection, from, until, max) => {
-    const through = Math.min(until, from.index + versionsMax) as LogIndex
+    const end = from.index + versionsMax
+    const through = Math.min(until, gapAround(gaps, end)?.version ?? end) as LogIndex
     const statement = {
       sql: `select * from ${schema}.history_2($1, $2, $3::int, $4, $5::int)`,
       params: [collection, BigInt(from.index), from.op, BigInt(through), max]

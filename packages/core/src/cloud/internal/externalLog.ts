@@ -14,6 +14,7 @@ import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { scanMaxDefault } from "@distri/store/state/Base"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { coarseSleep } from "../../sharedTimer.ts"
+import type { Address } from "../../transport/Address.ts"
 import { denyListCollection } from "../AccessServices.ts"
 import { callNode } from "../NodeCall.ts"
 import * as Tallies from "./tallies.ts"
@@ -114,26 +115,26 @@ const make = Effect.gen(function* () {
  * a seed that fails or does not reply in time.
  */
 const requireSameLog = Effect.fnUntraced(function* (
-  { identity, info }: ReplicatedLog["Service"],
+  { barrier, documents, identity, info }: ReplicatedLog["Service"],
   pool: ConnectionPool["Service"]
 ) {
   const ownLogId = yield* Effect.orDie(identity)
+  const differs = Effect.fnUntraced(function* (address: Address) {
+    const ask = callNode(pool.connect(address))(LogBarrier, { cluster: info.cluster })
+    if (documents === undefined) return (yield* ask).log !== ownLogId
+    // A copy of the documents has the same log id, but its versions are far from those of the original (PG62).
+    const [before, { index, log }, after] = yield* Effect.all([barrier, ask, barrier])
+    return log !== ownLogId || index < before || index > after
+  }, Effect.timeout(replyTimeout))
   const mismatched = yield* Effect.filter(
     Array.from(yield* pool.addresses).slice(0, seedsCheckedMax),
-    (address) => {
-      const call = callNode(pool.connect(address))
-      // Only the log id in the reply is needed.
-      return call(LogBarrier, { cluster: info.cluster }).pipe(
-        Effect.timeout(replyTimeout),
-        Effect.match({ onSuccess: (reply) => reply.log !== ownLogId, onFailure: () => false })
-      )
-    },
+    (address) => Effect.orElseSucceed(differs(address), () => false),
     { concurrency: "unbounded" }
   )
   if (mismatched.length > 0)
     return yield* Effect.die(
       new Error(
-        `the cloud at ${mismatched.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones`
+        `the cloud at ${mismatched.join(", ")} follows another log than this node's engine. A cloud cannot change its engine node by node: move its data with "distri engine copy", and stop all old nodes before you start the new ones. A node on a copy of the data must have no seeds in the original`
       )
     )
 })

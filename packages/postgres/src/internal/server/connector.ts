@@ -6,6 +6,7 @@ import * as Scope from "effect/Scope"
 import { PostgresError } from "../../PostgresOptions.ts"
 import { lockIdleMs } from "../sql/tables.ts"
 import * as Connection from "./connection.ts"
+import * as Copies from "./copies.ts"
 import { explain, Failure, noAnswer, refused } from "./failure.ts"
 import * as Migrator from "./migrator.ts"
 import type { Config } from "./options.ts"
@@ -107,15 +108,15 @@ export const start = (
   cluster: string
 ) => {
   let hasWarned = false
-  const prepare = (connection: Checked) =>
-    Schema.create(connection, name, cluster).pipe(
-      Effect.andThen(Schema.check(connection, name, cluster)),
-      Effect.map((cloud) => ({ cloud, isPooled: connection.isPooled })),
-      Effect.bind("isMigrating", () =>
-        Migrator.begin(connection, { name, overrides: overrideSql(name, true) })
-      ),
-      within(checkTimeoutMs)
-    )
+  const prepare = Effect.fnUntraced(function* (connection: Checked) {
+    yield* Copies.check(connection, name)
+    yield* Schema.create(connection, name, cluster)
+    const cloud = yield* Schema.check(connection, name, cluster)
+    const target = { name, overrides: overrideSql(name, /* isLocal */ true) }
+    const isMigrating = yield* Migrator.begin(connection, target)
+    const hasEraEnded = yield* Copies.endLease(connection, name)
+    return { cloud, hasEraEnded, isMigrating, isPooled: connection.isPooled }
+  }, within(checkTimeoutMs))
   const warnOnce = ({ issue, mayPass }: Failure) => {
     if (hasWarned || !mayPass) return Effect.void
     hasWarned = true

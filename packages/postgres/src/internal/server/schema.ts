@@ -112,7 +112,7 @@ export const check = Effect.fnUntraced(function* (
   const foreign = refused(
     `the schema ${name} has tables that are not Distri's, such as ${tables[0]!.name}; name a new or empty one with the option schema`
   )
-  const own = tables.filter((table) => Tables.names.includes(table.name))
+  const own = tables.filter((table) => [...Tables.names, "eras"].includes(table.name))
   if (!own.some((table) => table.name === "cloud")) return yield* foreign
   if (!own.every(({ may_write }) => may_write))
     return yield* refused(

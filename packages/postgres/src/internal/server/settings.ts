@@ -39,7 +39,8 @@ export const check = (connection: Connection, config: Config) =>
 const issueOf = (settings: Settings, { atomicPages }: Config): string | undefined => {
   if (Number(settings.server_version_num) < 150_000)
     return `its version is ${settings.server_version}; Distri needs 15 or later`
-  if (settings.is_standby) return "it is a standby; name the primary in the url"
+  if (settings.is_standby)
+    return "it is a standby; name the primary in the url, or promote it if its recovery has reached the target"
   if (settings.server_encoding !== "UTF8")
     return `server_encoding is ${settings.server_encoding}; use a database that was created with "encoding 'UTF8'"`
   if (settings.default_transaction_read_only === "on")

@@ -3,6 +3,7 @@
  *
  * No progress is stored: the server's catalog tells whether a step is due. So any node can go on, also on a copy.
  */
+import * as Eras from "./eras.ts"
 import * as Tables from "./tables.ts"
 import * as View from "./view.ts"
 import { digestOfRest } from "./write.ts"
@@ -30,6 +31,8 @@ const oldFunctions = `${ownFunctions} and 'plan_cache_mode=force_generic_plan' =
  * The functions of format 1 name the schema in which they were created, and their callers set no search path. So each
  * body moves to `NAME_1`, without that name, and `NAME` sets the path. The server binds a `begin atomic` to objects
  * and not to names, so that follows a rename.
+ *
+ * A node of format 1 would walk through a gap for days, so its history begins after that (PG65).
  */
 const confineOldFunctions = `declare f record; body text; begin
   for f in select proname, prosrc,
@@ -41,6 +44,8 @@ const confineOldFunctions = `declare f record; body text; begin
     body := regexp_replace(f.prosrc, '"[^"]+"[.]', '', 'g');
     body := regexp_replace(body, 'pg_notify[(][^,]+', 'pg_notify(current_schema()');
     body := replace(body, 'into entries select *', $$into entries select *, ${digestOfRest}$$);
+    body := replace(body, 'select horizon + 1',
+      'select greatest(horizon, (select max(version) from eras where after < _through)) + 1');
     execute format($$create or replace function %s_1 %s ${Tables.settings} as %L$$, f.proname, f.signature, body);
     execute format($$create or replace function %1$I %2$s language sql begin atomic
         select set_config('search_path',
@@ -49,6 +54,17 @@ const confineOldFunctions = `declare f record; body text; begin
       end$$, f.proname, f.signature, f.arguments);
   end loop; end`
 
+/** Whoever may use or dump the other tables needs the new one. */
+const grantEras = `declare g record; begin
+  for g in select a.* from pg_class, aclexplode(relacl) a where oid = 'commits'::regclass and grantee <> relowner loop
+    execute format('grant %s on eras to %s', g.privilege_type, coalesce(nullif(g.grantee, 0)::regrole::text, 'public'));
+  end loop; end`
+
+/** No gap is needed if a node has run since the server's start, and no restore has written the last commits. */
+const continueEra = `${Eras.first} from leader where until > pg_postmaster_start_time()
+  and (select count(distinct xmin::text) from (select xmin from commits order by version desc limit 2) c) = 2
+  on conflict do nothing`
+
 /** What a node of format 2 needs in order to start. Its time does not depend on the size of the tables. */
 export const first: Step = {
   isDue: `exists (select from ${oldFunctions})`,
@@ -56,6 +72,8 @@ export const first: Step = {
     takeWriteLock,
     waitBriefly,
     ...Tables.additions,
+    grantEras,
+    continueEra,
     // Until it has its key, so that a publication does not stop the deletes.
     "alter table entries replica identity full",
     ...Tables.functions,

@@ -8,6 +8,7 @@
  * vacuuming. In `catalog`, `sessions` and `keys`, a commit adds a row with its version, and deletes the earlier one.
  */
 import type { Statement } from "../server.ts"
+import * as Eras from "./eras.ts"
 import * as Prune from "./prune.ts"
 import * as Read from "./read.ts"
 import * as View from "./view.ts"
@@ -62,6 +63,7 @@ export const additions = [
   "alter table cloud drop constraint if exists cloud_pkey, add primary key (cluster)",
   "alter table leader drop constraint if exists leader_pkey, add primary key (term)",
   "alter table entries add if not exists digest bytea not null default ''",
+  `create table if not exists ${Eras.table}`,
   View.idText,
   // The readers of the view need it, whatever the default privileges are.
   "grant execute on function id_text to public"
@@ -96,7 +98,8 @@ export const create = (name: string, cluster: string): ReadonlyArray<Statement> 
     {
       sql: `insert into ${schema}.cloud values (${format}, $1, gen_random_uuid(), 0)`,
       params: [cluster]
-    }
+    },
+    { sql: Eras.first }
   ]
 }
 
@@ -121,9 +124,9 @@ const changeColumns =
   "kind text, version float8, op int, name text, uid float8, before_rev float8, before text, after text"
 
 /**
- * What has happened after a commit: nothing, or the last commit, rows of the catalog, and the changes. It is `lost`
- * if the server no longer has that commit, or has another log (PG43). From before the horizon, the `whole` catalog
- * comes without changes. Changes of more than `_bytes` are `skipped`.
+ * What has happened after a commit: nothing, or the last commit with the gaps, rows of the catalog, and the changes.
+ * It is `lost` if the server no longer has that commit, or has another log (PG43). From before the horizon, the
+ * `whole` catalog comes without changes. Changes of more than `_bytes` are `skipped`.
  */
 const since = [
   `since_2(_log text, _version bigint, _stamp text, _bytes int) returns table (${changeColumns}) stable`,
@@ -136,7 +139,7 @@ const since = [
       how := case when _version < (select horizon from cloud) then 'whole'
         when known.stamp is distinct from _stamp then 'lost'
         when head.changed - known.changed > _bytes then 'skipped' else 'head' end;
-      kind := how; after := to_json(head); return next;
+      kind := how; before := ${Eras.gapsAfter("_version")}; after := to_json(head); return next;
       if how = 'lost' then return; end if;
       return query select 'catalog', version::float8, 0, name, null::float8, null::float8, null, state::text
         from catalog where version > case how when 'whole' then -1 else _version end order by version;

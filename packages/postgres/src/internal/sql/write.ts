@@ -1,6 +1,7 @@
 /** The function `write`, which stores one commit. Each column of each kind of row is an array parameter. */
 import { array } from "../rows.ts"
 import type { Rows as Result, Statement } from "../server.ts"
+import * as Eras from "./eras.ts"
 
 const documentColumns =
   "collection int4, id bytea, rev float8, fingerprint float8, bytes int4, document text, exact text"
@@ -19,7 +20,7 @@ export const digestOfRest = "case rest when '' then rest else sha256(rest) end"
 const writes = {
   commits: [
     "version float8, time_ms float8, language int4, numbers int4, changed float8, stamp text",
-    "insert into commits select * from r"
+    `${Eras.requireCurrent} insert into commits select * from r`
   ],
   removeCatalog: [
     "version float8, name text",

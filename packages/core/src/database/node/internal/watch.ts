@@ -162,7 +162,7 @@ export const make = Effect.fnUntraced(function* (
 
 /** Opens a watch: resolves its start position, and waits until this node has applied the log that far. */
 const makeOpen = (
-  { changes, confirmLog, replica, sessionPosition }: Options,
+  { changes, confirmLog, external, replica, sessionPosition }: Options,
   failWhenBehind: Freshness.FailWhenBehind
 ) => {
   const catchUpTo = (index: number, graceMs: number) =>
@@ -192,8 +192,9 @@ const makeOpen = (
       if (token === undefined || token.collection !== collection) return yield* new ResumeInvalid()
       if (token.log !== log) return yield* rejectOtherLog
       // A position names the next change to read, so its entry may not be written yet.
-      yield* catchUpTo(token.place.index - 1, graceMs)
-      return token
+      const { index, op } = token.place
+      yield* catchUpTo(index - 1, graceMs)
+      return external?.isLost?.(op === 0 ? index - 1 : index) ? yield* new ResumeInvalid() : token
     }
     if (after !== undefined) {
       const { log: callerLog } = yield* CurrentRequest
@@ -203,6 +204,7 @@ const makeOpen = (
     }
     const { collections, index } = yield* catchUpTo(Math.max(after?.version ?? 0, seen), graceMs)
     const version = after?.version ?? index
+    if (external?.isLost?.(version)) return yield* new ResumeInvalid()
     const found = Tree.get(collections, collection)
     if (found !== undefined && found.uid <= version)
       return { uid: found.uid, place: WatchPosition.after(version) }
