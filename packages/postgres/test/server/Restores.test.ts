@@ -7,9 +7,10 @@ import * as Stream from "effect/Stream"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Proxy from "../../../harness/postgres/Proxy.ts"
 import * as Server from "../../src/internal/server.ts"
+import * as Blockers from "../../src/internal/server/blockers.ts"
 import { names } from "../../src/internal/sql/tables.ts"
 import { load } from "../format/dump.ts"
-import { refusal, startNode, withSharedServer } from "./support.ts"
+import { connect, open, refusal, startNode, until, withSharedServer } from "./support.ts"
 
 const test = withSharedServer({ wal_level: "logical" })
 
@@ -175,4 +176,22 @@ test("[PG65] a dump of format 1 gets a gap, which nodes of that format do not wa
     (select kind from shop.history('none', 1, 0, after + 1, 9)) as across,
     (select kind from shop.history('none', version + 1, 0, version + 1, 9)) as after from shop.eras`)
   assert.deepStrictEqual(row, { may_dump: true, before: "head", across: "lost", after: "head" })
+})
+
+test("[PG66] names a VACUUM FULL that waits behind a report", function* ({
+  postgres: { sql },
+  schema,
+  url
+}) {
+  const connection = yield* (yield* open(url)).connector.connect
+  const report = yield* connect(url)
+  yield* report.batch([{ sql: "begin" }, { sql: `select from ${schema}.documents` }])
+  yield* Effect.forkChild(sql(`vacuum full ${schema}.stored`))
+  yield* until(
+    Effect.map(sql("select from pg_locks where not granted"), ({ length }) => length > 0)
+  )
+  assert.include(
+    yield* Blockers.resolve(connection, schema),
+    `waits behind session ${report.processId} to lock`
+  )
 })
