@@ -45,14 +45,14 @@ export const requirePrimary = `if pg_is_in_recovery() then
 const output = "n, part, key, rev, bytes, fingerprint, document"
 
 /** The entries of the request's range, as `key`, `rest` and `id`. */
-const ranges = () => ({
+const ranges = {
   ids: `select id as key, ''::bytea as rest, id from stored where collection = c and id >= lo and id < hi`,
   entries: `select key, rest, id from entries where index = x
     and key between substr(lo, 1, ${keyMaxBytes}) and substr(hi, 1, ${keyMaxBytes})
     and key || rest >= lo and key || rest < hi`,
   /** Short bounds need only the index. */
   shortEntries: `select id from entries where index = x and key >= lo and key < hi`
-})
+}
 
 const isUnchanged = "(changed is null or id not in (select unnest(changed)))"
 const stored = "s.rev, s.bytes, s.fingerprint, coalesce(s.exact, s.document::text)"
@@ -71,7 +71,7 @@ const page = (query: string) => `
     exit when size > ${pageMaxBytes};
   end loop;`
 
-const lookups = () => `
+const lookups = `
   for ${output} in
     select r.n, case when r.version < oldest then ${Part.gone} else coalesce(f.part, ${Part.end}) end, null,
       f.rev, f.bytes, f.fingerprint, f.document
@@ -92,7 +92,7 @@ const lookups = () => `
   end loop;`
 
 /** Requests that follow each other often need the same rows, which are sent once. */
-const undo = () => `
+const undo = `
   if _seen[i] >= head then undone := null; undone_by := 0;
   elsif undone is distinct from array[c, v, _seen[i]::bigint] then
     undone := array[c, v, _seen[i]::bigint]; undone_by := i; part := ${Part.undo}; size := 0;
@@ -113,36 +113,31 @@ const undo = () => `
     end if;
   end if;`
 
-const pages = () => {
-  const { entries } = ranges()
-  const ofIds = (order: string) =>
-    page(`select s.id, ${stored} from stored s
+const ofIds = (order: string) =>
+  page(`select s.id, ${stored} from stored s
       where collection = c and id >= lo and id < hi order by id ${order} limit l`)
-  const ofEntries = (order: string) =>
-    page(`select e.key || e.rest, ${stored}
-      from (${entries} order by key ${order}, rest ${order} limit l) e
+const ofEntries = (order: string) =>
+  page(`select e.key || e.rest, ${stored}
+      from (${ranges.entries} order by key ${order}, rest ${order} limit l) e
       left join lateral (select * from stored where collection = c and id = e.id offset 0) s on true
       order by e.key ${order}, e.rest ${order}`)
-  const ofKeys = (order: string) =>
-    page(`select key || rest, 0, octet_length(key || rest), null, null
-      from (${entries} and ${isUnchanged} order by key ${order}, rest ${order} limit l) e`)
-  return `
+const ofKeys = (order: string) =>
+  page(`select key || rest, 0, octet_length(key || rest), null, null
+      from (${ranges.entries} and ${isUnchanged} order by key ${order}, rest ${order} limit l) e`)
+
+const pages = `
     if _kind[i] = ${Kind.keys} then ${bothWays(ofKeys)}
     elsif x = 0 then ${bothWays(ofIds)}
     else ${bothWays(ofEntries)} end if;
     if taken < l and size <= ${pageMaxBytes} then key := null; end if;`
-}
 
 const count = (range: string) =>
   `select count(*) into taken from (${range} and ${isUnchanged} limit l) e;`
 
-const counts = () => {
-  const { entries, ids, shortEntries } = ranges()
-  return `
-    if x = 0 then ${count(ids)}
-    elsif greatest(octet_length(lo), octet_length(hi)) < ${keyMaxBytes} then ${count(shortEntries)}
-    else ${count(entries)} end if;`
-}
+const counts = `
+    if x = 0 then ${count(ranges.ids)}
+    elsif greatest(octet_length(lo), octet_length(hi)) < ${keyMaxBytes} then ${count(ranges.shortEntries)}
+    else ${count(ranges.entries)} end if;`
 
 const skip = (range: string, by: (order: string) => string) => (order: string) =>
   `select e.passed, e.key || e.rest, ${stored} into taken, key, rev, bytes, fingerprint, document
@@ -151,14 +146,11 @@ const skip = (range: string, by: (order: string) => string) => (order: string) =
         lateral (select * from stored where collection = c and id = e.id offset 0) s;`
 
 /** Each changed document may have had an entry among those skipped, so that many fewer are. */
-const skips = () => {
-  const { entries, ids } = ranges()
-  return `
+const skips = `
     l := greatest(0, l - coalesce(cardinality(changed), 0));
-    if x = 0 then ${bothWays(skip(ids, (order) => `id ${order}`))}
-    else ${bothWays(skip(entries, (order) => `key ${order}, rest ${order}`))} end if;
+    if x = 0 then ${bothWays(skip(ranges.ids, (order) => `id ${order}`))}
+    else ${bothWays(skip(ranges.entries, (order) => `key ${order}, rest ${order}`))} end if;
     if taken > 0 then return next; size := octet_length(document); end if;`
-}
 
 /** `_seen`: the request has the undo rows up to this version already. */
 export const definition = () =>
@@ -176,18 +168,18 @@ export const definition = () =>
         into head, oldest, document, part
         from (select * from commits order by version desc limit 1) h, cloud w;
       n := 0; rev := head; return next;
-      if ${Kind.document} = any(_kind) then ${lookups()} end if;
+      if ${Kind.document} = any(_kind) then ${lookups} end if;
       <<requests>> for i in 1 .. cardinality(_kind) loop
         continue when _kind[i] = ${Kind.document};
         exit when spent > ${statementMaxBytes};
         n := i; key := null; document := null; fingerprint := null;
         c := _collection[i]; x := _index[i]; v := _version[i]; lo := _from[i]; hi := _to[i]; l := abs(_limit[i]);
         if v < oldest then part := ${Part.gone}; return next; continue; end if;
-        ${undo()}
+        ${undo}
         part := ${Part.row}; taken := 0; size := 0;
-        if _kind[i] = ${Kind.count} then ${counts()}
-        elsif _kind[i] = ${Kind.skip} then ${skips()}
-        else ${pages()} end if;
+        if _kind[i] = ${Kind.count} then ${counts}
+        elsif _kind[i] = ${Kind.skip} then ${skips}
+        else ${pages} end if;
         spent := spent + size;
         part := ${Part.end}; rev := taken; bytes := undone_by; document := null; return next;
       end loop;
