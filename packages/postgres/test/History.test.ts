@@ -111,6 +111,12 @@ withServer(
         assert.deepEqual(yield* sizes, before)
 
         yield* sql("update distri.keys set time_ms = 0 where position('old' in name) > 0")
+        // Each commit now takes a step of its own, and the old keys take two.
+        yield* sql(
+          "update distri.commits set changed = changed - 1e7 * ((select max(version) from distri.commits) - version)"
+        )
+        yield* sql(`insert into distri.keys (name, version, time_ms, fingerprint, result)
+          select int4send(n), 0, 0, 0, '' from generate_series(1, 2000) n`)
         yield* prune(server, -1000)
         const left = { stored: 5, entries: 5, changes: 0, catalog: 1, dropped: 0, keys: 1 }
         assert.deepEqual(yield* sizes, { ...before, ...left })
@@ -152,3 +158,20 @@ withServer("[PG7] builds an index beyond the budget of the heap", function* ({ u
     assert.equal((yield* collection(Indexed).explain({ filter })).index, "text")
   }).pipe(Effect.scoped, Effect.provide(Base))
 })
+
+it.live("[PG74] a kind of pruning that fails, or never ends, holds up no other", () =>
+  Effect.gen(function* () {
+    const turns: Array<unknown> = []
+    const send: Server.Send = ([, statement]) => {
+      const [kind] = statement!.params!
+      if (kind !== turns.at(-1)) turns.push(kind)
+      const isLeft = kind === "history" && !turns.includes("sessions")
+      return kind === "dropped"
+        ? Effect.fail(Server.unavailable)
+        : Effect.succeed([[], [{ prune_2: isLeft }]])
+    }
+    yield* prune({ reserve: Effect.succeed(send) } as never, 0)
+    const round = ["history", "dropped", "keys", "sessions"]
+    assert.deepEqual(turns, [...round, ...round])
+  })
+)
