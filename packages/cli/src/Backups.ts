@@ -7,7 +7,7 @@ import * as FileSystem from "effect/FileSystem"
 import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
-import { load, openCollections } from "./backupFile.ts"
+import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
@@ -134,7 +134,7 @@ export const restore = Command.make(
     }
 
     if (check) {
-      const contents = yield* Backup.verify(bytes, Files.inputNameOf(file))
+      const contents = yield* verifyWithKeys(bytes, file)
       const { json, text } = summarize(file, contents)
       const list = table(contents.collections, {
         COLLECTION: ({ name }) => name,

@@ -5,11 +5,13 @@ import * as Sha256 from "@distri/core/sha256"
 import * as NodeLoad from "@distri/node/NodeLoad"
 import * as Chunks from "@distri/store/snapshot/Chunks"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import { uniqueValues } from "@distri/store/state/Indexes"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { Duplicates } from "./duplicates.ts"
 import * as Files from "./Files.ts"
 import { formatBytes } from "./Output.ts"
 import { failCommand, type UserError } from "./Program.ts"
@@ -36,6 +38,45 @@ export const load = Effect.fnUntraced(function* <E, R>(
   yield* checkMemory((yield* Files.sizeOf(file)) ?? 0)
   return yield* Backup.read(bytes, source, checkMemory)
 })
+
+/** Like `Backup.verify`, and also refuses what only a load would notice: a unique key that occurs twice (PG72). */
+export const verifyWithKeys = Effect.fnUntraced(
+  function* <R>(bytes: Stream.Stream<Uint8Array, UserError, R>, file: string) {
+    const source = Files.inputNameOf(file)
+    const duplicates = new Duplicates()
+    // Each key begins with its place in this list.
+    const issues = ["one idempotency key has results of the versions"]
+    const verifier = Snapshot.makeVerifier(Sha256.make, {
+      key: (name, { index }) => duplicates.add(`0 ${name}`, `${index}`),
+      collection: ({ indexes, name }) => {
+        const first = issues.length
+        for (const index of indexes)
+          issues.push(`the unique index "${index.name}" of "${name}" has one key for the documents`)
+        return ({ document }, keys) => {
+          for (const [at, index] of indexes.entries())
+            for (const values of uniqueValues(index, document, keys[at]!))
+              duplicates.add(`${first + at} ${values}`, JSON.stringify(document["_id"]))
+        }
+      }
+    })
+    const verified = yield* Backup.decode(
+      Stream.tap(bytes, () => duplicates.makeRoom),
+      source,
+      verifier
+    )
+    const found = yield* duplicates.find
+    if (found === undefined) return Backup.summaryOf(verified)
+    return yield* failCommand(
+      `no cloud can start from ${source}: ${issues[parseInt(found.key)]} ${found.holders.join(" and ")}; use another backup`
+    )
+  },
+  Effect.scoped,
+  Effect.catchTag("PlatformError", ({ message }) =>
+    failCommand(
+      `cannot compare the unique keys in temporary files (${message}); set TMPDIR to a folder with room`
+    )
+  )
+)
 
 /** Verifies a backup. Its collections read their documents from the file again, within the scope. */
 export const openCollections = Effect.fnUntraced(function* (file: string) {

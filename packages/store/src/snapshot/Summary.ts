@@ -3,7 +3,7 @@
  *
  * **Gotchas**
  *
- * - Only a `StateBuilder` notices two documents with one unique key, or two results under one key.
+ * - Two documents with one unique key, or two results under one key, are left for a `Visitor` to notice.
  * - The digest covers what a running build has indexed, which can be summed up only if the record of the build
  *   comes before the documents.
  */
