@@ -1,10 +1,10 @@
 /** Queries, mutations, consumers and live queries, while the engine is slow or cannot load their documents. */
-import { Unavailable } from "@distri/core"
+import { Collection, Unavailable } from "@distri/core"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import { items, many } from "../../core/test/functions/mutations.ts"
+import { bodyOf, Items, items, many } from "../../core/test/functions/mutations.ts"
 import { Numbers, range } from "../../core/test/functions/topics.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { inShop, type Shop, until } from "./shop.ts"
@@ -147,5 +147,22 @@ test(
       assert.equal(yield* mutate(byIndex), 1)
     },
     { databaseLimits: { maxScanned: 10 } }
+  )
+)
+
+test(
+  "[PG73] at maxDocuments, an upsert is refused only if its document is new",
+  inShop(
+    function* ({ database, mutate, stored }) {
+      yield* stored.add(tea)
+      const upsert = [{ set: { count: 2 } }, { upsert: true }] as const
+      for (const each of [stored, Collection.over(database.documents, Items)]) {
+        yield* each.update("tea", ...upsert)
+        assert.equal((yield* Effect.flip(each.update("new", ...upsert)))._tag, "DatabaseFull")
+      }
+      const longer = items.update("tea", { set: { count: 3, text: "longer" } }, { upsert: true })
+      assert.equal(yield* mutate(bodyOf(Effect.as(longer, "done"))), "done")
+    },
+    { databaseLimits: { maxDocuments: 1 } }
   )
 )

@@ -42,6 +42,7 @@ import {
   retryUnknown
 } from "./retryPolicy.ts"
 import { makeWithin, type Within } from "./sharedTimeout.ts"
+import { withUpserts } from "./upserts.ts"
 
 /**
  * A validated command, and its encoding for the log. The log may hold it several times after retries. It
@@ -54,6 +55,8 @@ export interface Proposal {
   readonly data: Uint8Array
   /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
   readonly grows?: boolean
+  /** Set if an engine was asked for the documents of its upserts (`upserts.ts`). */
+  readonly addsDocument?: boolean
   /** The remote caller that must own the command's session, which an engine with `documents` checks. */
   readonly owner?: string | undefined
 }
@@ -296,7 +299,7 @@ const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appended, Wr
   Result.isResult(attempt)
 
 /** Appends commands to the log, unless they were already applied or exceed a limit. */
-interface Appender {
+export interface Appender {
   readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
   /**
    * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
@@ -320,15 +323,13 @@ const makeAppender = (
   limits: Limits
 ): Appender => {
   /** Returns the result if it is known without appending. */
-  const knownResult = ({
-    command,
-    grows
-  }: Proposal): Result.Result<Appended, WriteError> | undefined => {
+  const knownResult = (proposal: Proposal): Result.Result<Appended, WriteError> | undefined => {
+    const { addsDocument, command, grows } = proposal
     const state = replica.current()
     // A retry of an applied command gets the stored result.
     const known = findStoredResult(state, command.sender)
     if (known !== undefined) return Result.succeed({ indexOrResult: known, mayBeDuplicate: false })
-    const error = limitError(state, command, limits, grows)
+    const error = limitError(state, command, limits, grows, addsDocument)
     if (error === undefined) return undefined
     // A mutation that writes only its outcome, to a system collection, still takes a key.
     const isExempt = grows === undefined && isExemptFromLimits(command.operation)
@@ -366,7 +367,7 @@ const makeAppender = (
           : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
       { concurrency: "unbounded" }
     )
-  return { one, tryAll, retryRest }
+  return withUpserts({ one, tryAll, retryRest }, log.documents, replica, limits)
 }
 
 /** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
