@@ -12,12 +12,13 @@ import { address, Base, startClient } from "../../harness/cloud.ts"
 import { shown } from "../../core/test/functions/liveCloud.ts"
 import { type Body, Items, Look, Run, tagOf } from "../../core/test/functions/mutations.ts"
 import type { Unavailable } from "../../core/src/log/ReplicatedLog.ts"
+import type { Overloaded } from "../../core/src/rpc/RpcError.ts"
 import { PostgresEngine } from "../src/index.ts"
 import type { Postgres } from "../../harness/postgres/Postgres.ts"
 
 interface Faults {
   /** Runs before each read of documents. */
-  beforeRead: Effect.Effect<void, Unavailable>
+  beforeRead: Effect.Effect<void, Unavailable | Overloaded>
   /** So many appends commit, and then report an unknown outcome. */
   repliesToLose: number
 }
@@ -101,7 +102,9 @@ export const inShop = (
     yield* Effect.provide(Effect.scoped(test), Base) as Effect.Effect<void>
   }
 
-export const until = <E, R>(holds: Effect.Effect<boolean, E, R> | (() => boolean)) =>
+export const until = <E = never, R = never>(
+  holds: Effect.Effect<boolean, E, R> | (() => boolean)
+) =>
   Effect.repeat(Effect.isEffect(holds) ? holds : Effect.sync(holds), {
     until: (isSo) => isSo,
     schedule: Schedule.spaced(10)

@@ -15,6 +15,7 @@ import type { WatchPosition } from "@distri/store/watch/WatchPosition"
 import type { Work } from "@distri/store/Work"
 import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
+import type { Overloaded } from "../rpc/RpcError.ts"
 import type { Unavailable } from "./ReplicatedLog.ts"
 
 /** @category models */
@@ -39,7 +40,24 @@ export type History =
   | { readonly _tag: "Pruned"; readonly oldest: LogIndex }
 
 /** Runs work on one state, and loads what it needs. `begin` may be called several times. @category models */
-export type Run = <A>(begin: () => Work<A>) => Effect.Effect<A, Unavailable>
+export type Run = <A>(begin: () => Work<A>) => Effect.Effect<A, Unavailable | Overloaded>
+
+/** The part that one reader has in the memory for loaded documents. @category models */
+export interface Holding {
+  /** Whether it may hold this much in all. */
+  readonly fits: (bytes: number) => boolean
+  /** For a reader that has dropped its documents: waits until it may hold any amount. */
+  readonly awaitTurn: () => Effect.Effect<void>
+  readonly release: () => void
+}
+
+/** @category models */
+export interface ReadMemory {
+  /** For one run of a handler, which may keep all that it reads. */
+  readonly hold: () => Holding
+  /** Whether reads wait for memory. */
+  readonly isShort: () => boolean
+}
 
 /** @category models */
 export interface ExternalDocuments {
@@ -61,6 +79,7 @@ export interface ExternalDocuments {
   /** Saves decoding bytes that are about to be appended. */
   readonly cacheDecoded: (data: Uint8Array, command: Command) => void
   readonly run: Run
+  readonly memory?: ReadMemory
   /**
    * Begins to load what `likely` asks for first, so that this can share a round trip with a barrier. The result is
    * for one computation, on the same state or a later one.

@@ -7,7 +7,8 @@ import * as Committer from "./committer.ts"
 import * as Follower from "./follower.ts"
 import * as Loader from "./loader.ts"
 import * as Publisher from "./publisher.ts"
-import * as Run from "./run.ts"
+import { Run } from "./run.ts"
+import * as Runner from "./runner.ts"
 import type { Server } from "./server.ts"
 import type { Limits } from "./table.ts"
 
@@ -27,15 +28,22 @@ const defaultLimits = (heapBytes: number): Limits => ({
   pageMax: 2000,
   scanMax: scanMaxDefault,
   cacheBytes: Math.min(heapBytes / 16, 256 * mebibyte),
-  workBytes: Math.min(heapBytes / 8, 256 * mebibyte)
+  workBytes: Math.min(heapBytes / 8, 256 * mebibyte),
+  sharedBytes: heapBytes / 32,
+  turnWaitMs: 5000
 })
 
 export const make = Effect.fnUntraced(function* (server: Server, options: Options = {}) {
   const limits = { ...defaultLimits(getHeapStatistics().heap_size_limit), ...options.limits }
   const follower = yield* Follower.make(server, new Cache(limits.cacheBytes), limits)
   const loader = yield* Loader.make(server, follower)
-  const runner = Run.makeRunner(loader)
-  const publisher = Publisher.make(follower, runner.run, options.resident ?? [])
+  const runner = Runner.make(loader, limits)
+  // All reads wait for a resident collection, so it must not wait for their memory.
+  const publisher = Publisher.make(
+    follower,
+    (begin) => Effect.suspend(() => new Run().finish(begin, loader.load)),
+    options.resident ?? []
+  )
   const commit = yield* Committer.make(server, follower, publisher, limits, options.timeMs)
   return { commit, follower, limits, loader, publisher, runner }
 })

@@ -4,6 +4,7 @@ import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as Semaphore from "effect/Semaphore"
 import * as Batcher from "./batcher.ts"
 import type { Follower } from "./follower.ts"
 import * as Requests from "./requests.ts"
@@ -15,14 +16,19 @@ import { quickCountMax } from "./table.ts"
 export interface Loader {
   /** Waits for up to 5 s for a server that is down. */
   readonly load: Load<Unavailable>
-  /** Sends the requests at once. The effect waits for that attempt. */
-  readonly start: (requests: ReadonlyArray<Requests.Request>) => Effect.Effect<void>
+  /** May send the requests at once. The effect waits for that attempt, and does not keep them alive. */
+  readonly start: (
+    requests: ReadonlyArray<Requests.Request>,
+    onEnd: () => void
+  ) => Effect.Effect<void>
   /** The server's last version. */
   readonly barrier: Effect.Effect<LogIndex, Unavailable>
 }
 
 /** About the rows of one statement. With a few statements at a time, node and server work side by side. */
 const weightMax = 400
+/** Only so many loads of this weight or more are queued at a time, so that light ones and barriers wait for few. */
+const [heavyMax, heavyWeight] = [16, 100]
 /** A notification only shortens the wait for a commit, so none has to arrive. */
 const pollMs = 200
 const longTimeoutMs = 5 * 60_000
@@ -48,13 +54,19 @@ export const make = Effect.fnUntraced(function* (server: Server, follower: Follo
   const quick = yield* Batcher.make({ concurrency: 3, weightMax, stopped }, serve())
   const long = yield* Batcher.make({ concurrency: 2, weightMax: 0, stopped }, serve(longTimeoutMs))
 
+  const heavy = Semaphore.makeUnsafe(heavyMax)
+
+  const send = (requests: ReadonlyArray<Requests.Request>) => {
+    const weight = weightOf(requests)
+    if (requests.some(isLong)) return long.run(requests, weight)
+    const sending = quick.run(requests, weight)
+    return weight < heavyWeight ? sending : heavy.withPermit(sending)
+  }
   const loadOnce = (requests: ReadonlyArray<Requests.Request>) =>
-    Effect.flatMap(
-      (requests.some(isLong) ? long : quick).run(requests, weightOf(requests)),
-      ({ gone }) =>
-        gone.size > 0 && requests.some((each) => gone.has(each))
-          ? Effect.fail(versionGone)
-          : Effect.void
+    Effect.flatMap(send(requests), ({ gone }) =>
+      gone.size > 0 && requests.some((each) => gone.has(each))
+        ? Effect.fail(versionGone)
+        : Effect.void
     )
   const barrier = Effect.map(quick.run([], 0), ({ head }) => head as LogIndex)
   yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(barrier), pollMs)))
@@ -64,11 +76,13 @@ export const make = Effect.fnUntraced(function* (server: Server, follower: Follo
       Effect.catchIf(loadOnce(requests), throughOutage.while, () =>
         Effect.retry(loadOnce(requests), throughOutage)
       ),
-    start: (requests) => {
-      if (requests.length === 0 || requests.some(isLong)) return Effect.void
+    start: (requests, onEnd) => {
+      const weight = weightOf(requests)
+      const mustWait = weight >= heavyWeight && quick.backlog() > weightMax
+      if (requests.length === 0 || mustWait || requests.some(isLong)) return Effect.void
       const ended = Deferred.makeUnsafe<void>()
-      const resume = () => Deferred.doneUnsafe(ended, Effect.void)
-      quick.submit({ input: requests, weight: weightOf(requests), resume })
+      const resume = () => (onEnd(), Deferred.doneUnsafe(ended, Effect.void))
+      quick.submit({ input: requests, weight, resume })
       return Deferred.await(ended)
     },
     barrier

@@ -77,6 +77,20 @@ export const statement = (
   }
 }
 
+const bytesOfRows = (rows: ReadonlyArray<Row>) =>
+  rows.reduce((sum, { document }) => sum + 200 + (document?.length ?? 0), 0)
+
+/** About the memory of their answers, before those are decoded. */
+export const bytesOf = (requests: ReadonlyArray<Request>): number =>
+  requests.reduce(
+    (sum, { answer }) =>
+      sum +
+      (answer
+        ? bytesOfRows(answer.rows) + bytesOfRows(answer.undo) + bytesOfRows([answer.end])
+        : 0),
+    0
+  )
+
 const noRows: ReadonlyArray<Row> = []
 
 /** Gives the requests their answers, unless the server has lost commits. Some may stay without one. */

@@ -1,16 +1,17 @@
 /** Runs a computation of the store, and loads the rows that it asks for (`@distri/store/state/Base`). */
-import type { ExternalDocuments } from "@distri/core/log/ExternalDocuments"
+import type { Holding } from "@distri/core/log/ExternalDocuments"
 import { Unavailable } from "@distri/core/log/ReplicatedLog"
 import { ScanTooLong } from "@distri/store/state/Base"
 import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
-import type { Loader } from "./loader.ts"
 import type { Answer, Request } from "./requests.ts"
 
 /** Answers some of the requests, and at least one. */
 export type Load<E> = (requests: ReadonlyArray<Request>) => Effect.Effect<unknown, E>
 
 export const versionGone = new Unavailable({ reason: "SnapshotGone" })
+/** Ends a run that has outgrown its `holding`. `runner.ts` begins it again. */
+export const noRoom = new Unavailable({ reason: "Behind" })
 
 let current: Run | undefined
 
@@ -31,7 +32,13 @@ export class Run {
   isTooOld = false
   /** If set, it has loaded this many bytes, and may load no more. */
   spentBytes: number | undefined
+  holding: Holding | undefined
 
+  /** The memory of the answers since the last load, the most of any earlier load, and of those that it keeps. */
+  #freshBytes = 0
+  #passedBytes = 0
+  #keptBytes = 0
+  #heldBytes = 0
   readonly #wanted = new Set<Request>()
   /** What a second attempt will ask for again. */
   readonly #kept = new Map<string, Request>()
@@ -49,6 +56,16 @@ export class Run {
   add(key: string, request: Request): Request {
     this.#passing.set(key, request)
     return request
+  }
+
+  /** Counts the memory of an answer. */
+  decoded(bytes: number): void {
+    this.#freshBytes += bytes
+  }
+
+  /** Counts the documents that it holds across loads. */
+  holds(bytes: number): void {
+    this.#heldBytes = Math.max(this.#heldBytes, bytes)
   }
 
   /** If there is none yet, asks for it. */
@@ -82,6 +99,9 @@ export class Run {
       if (isKept) this.#kept.set(key, request)
       if (isKept || !this.#wanted.has(request)) this.#passing.delete(key)
     }
+    if (isKept) this.#keptBytes += this.#freshBytes
+    else this.#passedBytes = Math.max(this.#passedBytes, this.#freshBytes)
+    this.#freshBytes = 0
     const wanted = Array.from(this.#wanted)
     this.#wanted.clear()
     this.hasGuessed = false
@@ -98,6 +118,9 @@ export class Run {
     if (this.isTooOld) return Effect.fail(versionGone)
     const resume = Work.isPaused(work) ? work.resume : undefined
     if (resume === undefined && !this.hasGuessed) return Effect.succeed(work as A)
+    // A page of the result, which no one reports, is about as large as one load.
+    const bytes = this.#freshBytes + this.#keptBytes + Math.max(this.#passedBytes, this.#heldBytes)
+    if (this.holding?.fits(bytes) === false) return Effect.fail(noRoom)
     // An attempt that has guessed goes on while it can, to find its other questions.
     if (resume !== undefined && !this.isWaiting)
       return Effect.flatMap(Effect.yieldNow, () => this.finish(begin, load, resume))
@@ -105,13 +128,3 @@ export class Run {
     return Effect.flatMap(load(this.takeWanted()), () => this.finish(begin, load, after))
   }
 }
-
-export const makeRunner = (loader: Loader): Pick<ExternalDocuments, "run" | "prefetch"> => ({
-  run: (begin) => Effect.suspend(() => new Run().finish(begin, loader.load)),
-  prefetch: (likely) => {
-    const run = new Run()
-    run.step(likely)
-    const loaded = loader.start(run.takeWanted())
-    return (begin) => Effect.flatMap(loaded, () => run.finish(begin, loader.load))
-  }
-})

@@ -18,6 +18,10 @@ export interface Limits {
   readonly cacheBytes: number
   /** What one commit may load, or change. Also the documents that one read holds. */
   readonly workBytes: number
+  /** What all reads but one hold together. Handlers get as much again (`runner.ts`). */
+  readonly sharedBytes: number
+  /** How long a read waits for memory. */
+  readonly turnWaitMs: number
 }
 
 /** What all tables of a node share. */
@@ -76,6 +80,10 @@ export class Table implements Base.Source {
     return running().isLocked ? Infinity : this.edition.node.limits.workBytes
   }
 
+  holds(bytes: number): void {
+    running().holds(bytes)
+  }
+
   guessed(): void {
     const run = running()
     run.hasGuessed = true
@@ -131,7 +139,9 @@ export class Table implements Base.Source {
       const isAhead = ([key]: Base.Entry) => rest !== undefined && KeyRange.has(rest, key)
       const all = ahead.concat(undo)
       ahead = all.filter(isAhead)
-      run.isTooOld ||= footprintOf(ahead) > workBytes
+      const aheadBytes = footprintOf(ahead)
+      run.holds(aheadBytes)
+      run.isTooOld ||= aheadBytes > workBytes
       return entries
         .concat(all.filter((entry) => !isAhead(entry)))
         .toSorted(([a], [b]) => (a < b === reverse ? 1 : -1))
@@ -205,6 +215,7 @@ export class Table implements Base.Source {
         const { entries = [], undo = [] } = decoded as Partial<Page>
         const bytes = footprintOf(entries) + footprintOf(undo)
         Work.spend(bytes / 4)
+        if (kind === Kind.keys) run.decoded(bytes)
         if (cacheKey !== undefined && !run.isLocked) cache.offer(cacheKey, decoded, bytes)
         return decoded
       })
@@ -242,7 +253,9 @@ export class Table implements Base.Source {
   }
 
   #toStored(row: Row): Stored {
-    return toStored(row.document!, row.rev, this.edition.expires, row)
+    const stored = toStored(row.document!, row.rev, this.edition.expires, row)
+    running().decoded(stored.footprint)
+    return stored
   }
 
   #toPage(range: KeyRange.KeyRange, answer: Answer): Page {

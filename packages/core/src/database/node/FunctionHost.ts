@@ -50,6 +50,7 @@ export interface FunctionHost {
   readonly run: Run
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
+  readonly memory?: ExternalDocuments["memory"] | undefined
   readonly observe: Observe
   readonly warn: Warn
   /** Notes that a handler uses the definition, whose indexes the database may lack. */

@@ -68,11 +68,7 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
   const ended: Array<Ended> = []
 
   const giveUp = Effect.as(Effect.sleep(afterOutageMs), abandoned)
-  // A tick ends only when the engine answers, so that its outage does not count as the time of a run.
-  const tick: Effect.Effect<unknown, Error> = host.isExternal
-    ? Effect.andThen(Effect.sleep(100), host.latest)
-    : Effect.sleep(100)
-  const timeLimit = Effect.matchEffect(Effect.repeat(tick, { times: ticksMax - 1 }), {
+  const timeLimit = Effect.matchEffect(Effect.repeat(tickOf(host), { times: ticksMax - 1 }), {
     onSuccess: () => Effect.succeed(tooSlow),
     onFailure: () => giveUp
   })
@@ -132,3 +128,12 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, onPausedEnd
     oldestVersion: () => open.values().next().value?.version ?? Infinity
   }
 })
+
+/** A tick ends only when the engine answers and has memory, so that no outage or overload counts as the time of a run. */
+const tickOf = ({ isExternal, latest, memory }: FunctionHost): Effect.Effect<unknown, Error> =>
+  isExternal
+    ? Effect.andThen(
+        Effect.repeat(Effect.sleep(100), { while: () => memory?.isShort() === true }),
+        latest
+      )
+    : Effect.sleep(100)

@@ -2,15 +2,20 @@
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import type { Read } from "@distri/store/command/Command"
+import type { Stored } from "@distri/store/state/State"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentDecodeError } from "../../database/collection/CollectionError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import type { Holding } from "../../log/ExternalDocuments.ts"
 import { isSuccessExit } from "../../rpc/codec/bodies.ts"
+import { Overloaded } from "../../rpc/RpcError.ts"
 import * as Limits from "./limits.ts"
 
 /** A third of a live result is left for what a query adds to a page. */
 const pageDefaultBytes = 512 * 1024
+
+export const noRoom = new Overloaded({ reason: "memory", retryAfterMs: 500 })
 
 export class Meter {
   /** Of the handler. */
@@ -21,10 +26,13 @@ export class Meter {
   largestPageBytes = 0
   /** The fiber of the handler itself. */
   fiber: Fiber.Fiber<unknown, unknown> | undefined
+  /** Present if an engine loads the documents. */
+  holding: Holding | undefined
 
   readonly #host: Pick<FunctionHost, "warn">
   #pending = 0
   #steps = 0
+  #heldBytes = 0
 
   constructor(host: Pick<FunctionHost, "warn">, name: string, pageMaxBytes = pageDefaultBytes) {
     this.pageMaxBytes = pageMaxBytes
@@ -69,6 +77,13 @@ export class Meter {
       id,
       () => `${this.name} skips a document: ${message}`
     )
+  }
+
+  /** Counts documents that the handler gets. Returns an error if the node has no room for them (PG71). */
+  hold(found: ReadonlyArray<Stored>): Overloaded | undefined {
+    if (this.holding === undefined) return undefined
+    for (const { footprint } of found) this.#heldBytes += footprint
+    return this.holding.fits(this.#heldBytes) ? undefined : noRoom
   }
 
   /** Takes a read that may pause. */

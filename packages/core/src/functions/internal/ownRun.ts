@@ -18,6 +18,7 @@ import type { Stored } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import type { Holding } from "../../log/ExternalDocuments.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
 import { hasChildren, mayBeKept, siteOf } from "./fibers.ts"
@@ -28,6 +29,8 @@ export interface Owner {
   readonly host: FunctionHost
   readonly name: string
   readonly pageMaxBytes?: number | undefined
+  /** If given, what a run has read counts there, and so beyond the end of the run. */
+  readonly holding?: Holding | undefined
   /** A trial would repeat its effects outside the cloud, so plain concurrency starts none. */
   readonly mayHaveEffects?: boolean
 }
@@ -141,6 +144,10 @@ export class Run {
   start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
     const running = Effect.withFiber((fiber) => {
       this.meter.fiber = fiber
+      const { holding, host } = this.#owner
+      const own = holding === undefined ? host.memory?.hold() : undefined
+      if (own !== undefined) fiber.addObserver(() => own.release())
+      this.meter.holding = holding ?? own
       return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
     })
     return Effect.forkChild(running, startImmediately)

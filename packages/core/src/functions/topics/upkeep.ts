@@ -8,6 +8,7 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
+import type { Overloaded } from "../../rpc/RpcError.ts"
 import * as Rules from "../pure/Consumer.ts"
 import type { Host } from "./Host.ts"
 import * as Storage from "./storage.ts"
@@ -26,7 +27,7 @@ export interface Status extends Rules.Progress {
 export const statusesOf = (
   host: Host,
   state: State
-): Effect.Effect<ReadonlyArray<Status>, Unavailable> =>
+): Effect.Effect<ReadonlyArray<Status>, Unavailable | Overloaded> =>
   Effect.forEach(
     Storage.allConsumers(state),
     Effect.fnUntraced(function* (consumer) {

@@ -93,12 +93,16 @@ export const make = Effect.fnUntraced(function* (
     // Compiling a long `$in` costs as much as reading its page, so the page and its total share that.
     const compiled =
       options.total === true && ahead.compiled === query ? yield* prepare(query) : ahead.compiled
-    const { page } = yield* pageIn(state, query, compiled, paging, ahead.run)
+    const { count, page } = yield* pageIn(
+      state,
+      query,
+      compiled,
+      paging,
+      ahead.run,
+      options.total === true
+    )
     const { found, next } = page
-    const isOnlyPage = next === undefined && cursor === undefined && !skip
-    const total = options.total === true && {
-      total: isOnlyPage ? found.length : yield* countIn(state, query, compiled)
-    }
+    const total = count !== undefined && { total: count }
     // A watch continues from a snapshot's version, and must detect that the log was replaced since.
     const log = mode === "snapshot" ? logId() : undefined
     const versionAndLog = { version: state.index, ...(log !== undefined && { log }) }
@@ -177,6 +181,8 @@ const makeScans = (runWork: Run, observe: Observe) => {
     Effect.flatMap(runWith(work), (result) =>
       isReadResult<A>(result) ? Effect.succeed(result) : refuseRead(result as ReadRefused)
     )
+  const countOf = (state: State, query: Query, compiled: Compiled) =>
+    observe("count", state, query, () => readToEnd(Count.count(state, compiled)))
   return {
     prepare: (query: Query) =>
       Effect.flatMap(
@@ -188,18 +194,28 @@ const makeScans = (runWork: Run, observe: Observe) => {
       query: Query,
       compiled: Compiled,
       options: Reader.ReadOptions,
-      runWith: Run
+      runWith: Run,
+      hasTotal: boolean
     ) => {
       const request = options.skip === undefined ? query : { ...query, skip: options.skip }
-      return run(
-        () =>
-          observe("find", state, request, () => readToEnd(Reader.open(state, compiled, options))),
-        runWith
-      )
+      const find = () =>
+        observe("find", state, request, () => readToEnd(Reader.open(state, compiled, options)))
+      // In the same run, so that an engine counts the memory of the page meanwhile.
+      const addTotal = (
+        read: Reader.PageRead | ReadRefused
+      ): Work.Work<CountedPage | ReadRefused> => {
+        if (read._tag !== "Page") return read
+        const isOnlyPage = read.page.next === undefined && !options.resume && !options.skip
+        if (isOnlyPage) return { ...read, count: read.page.found.length }
+        return Work.andThen(countOf(state, query, compiled), (counted) =>
+          counted._tag === "Counted" ? { ...read, count: counted.count } : counted
+        )
+      }
+      return run<CountedPage>(hasTotal ? () => Work.andThen(find(), addTotal) : find, runWith)
     },
-    countIn: (state: State, query: Query, compiled: Compiled = query) =>
+    countIn: (state: State, query: Query) =>
       Effect.map(
-        run(() => observe("count", state, query, () => readToEnd(Count.count(state, compiled)))),
+        run(() => countOf(state, query, query)),
         ({ count }) => count
       ),
     explainIn: (state: State, query: Query) => run(() => readToEnd(Count.explain(state, query)))
@@ -219,6 +235,8 @@ const documentsPerStep = Work.stepCost / Work.entryCost
 
 /** The reader compiles a `Query` itself. */
 type Compiled = Query | Prepared.Prepared
+
+type CountedPage = Reader.PageRead & { readonly count?: number }
 
 type ReadResult = Reader.PageRead | Count.Counted | Count.Explanation
 

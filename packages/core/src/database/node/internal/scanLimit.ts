@@ -51,7 +51,7 @@ export const withScanLimit = Effect.fnUntraced(function* (
   /** While an engine is down, the append tells what became of the command. */
   const check = (command: Omit<Command, "language">): Effect.Effect<void, WriteError> =>
     Effect.flatMap(
-      Effect.orElseSucceed(isTooLong(command), () => false),
+      Effect.catchTag(isTooLong(command), "Unavailable", () => Effect.succeed(false)),
       (is) => (is ? refuse(new ScanTooLong("documents", max).refusal) : Effect.void)
     )
   return {

@@ -1,0 +1,72 @@
+/**
+ * Runs the reads of a node within its memory (PG70). A read that finds no room drops all that it has loaded, waits for
+ * its turn, and begins again. So no read waits while it holds memory.
+ *
+ * What handlers have read has a budget of its own, because a handler may wait for anything, even for another read.
+ */
+import type { ExternalDocuments } from "@distri/core/log/ExternalDocuments"
+import type { Unavailable } from "@distri/core/log/ReplicatedLog"
+import { Overloaded } from "@distri/core/rpc/RpcError"
+import type { Work } from "@distri/store/Work"
+import * as Effect from "effect/Effect"
+import { Budget, Share, smallBytes } from "./budget.ts"
+import type { Loader } from "./loader.ts"
+import { bytesOf } from "./requests.ts"
+import { noRoom, Run } from "./run.ts"
+import type { Limits } from "./table.ts"
+
+type Runner = Required<Pick<ExternalDocuments, "memory" | "prefetch" | "run">>
+type Reading<A> = Effect.Effect<A, Unavailable | Overloaded>
+
+const overloaded = Effect.fail(new Overloaded({ reason: "memory", retryAfterMs: 1000 }))
+
+export const make = (loader: Loader, { sharedBytes, turnWaitMs }: Limits): Runner => {
+  const [ofReads, ofHandlers] = [new Budget(sharedBytes), new Budget(sharedBytes)]
+  const inTime = Effect.timeoutOrElse({ duration: turnWaitMs, orElse: () => overloaded })
+
+  const attempt = <A>(begin: () => Work<A>, share: Share, run = new Run()): Reading<A> => {
+    run.holding = share
+    return Effect.catchEager(run.finish(begin, loader.load), (error) =>
+      error === noRoom
+        ? Effect.flatMap(inTime(share.awaitTurn()), () => attempt(begin, share))
+        : Effect.fail(error)
+    )
+  }
+  const finish = <A>(begin: () => Work<A>, takeRun?: () => Run | undefined) => {
+    const share = new Share(ofReads)
+    return Effect.ensuring(
+      Effect.suspend(() => attempt(begin, share, takeRun?.())),
+      Effect.sync(() => share.release())
+    )
+  }
+
+  return {
+    run: (begin) => Effect.suspend(() => finish(begin)),
+    prefetch: (likely) => {
+      const ahead = new Ahead()
+      const loaded = ahead.load(loader, likely)
+      return (begin) => Effect.flatMap(loaded, () => finish(begin, () => ahead.take()))
+    },
+    memory: { hold: () => new Share(ofHandlers), isShort: () => ofReads.waiting.size > 0 }
+  }
+}
+
+/** A run whose read has not begun, and perhaps never will. No budget counts it, so the collector may take a large one. */
+class Ahead {
+  #run: Run | WeakRef<Run> | undefined
+
+  load(loader: Loader, likely: () => unknown): Effect.Effect<void> {
+    const run = (this.#run = new Run())
+    run.step(likely)
+    const wanted = run.takeWanted()
+    return loader.start(wanted, () => {
+      if (bytesOf(wanted) > smallBytes / 4) this.#run = new WeakRef(run)
+    })
+  }
+
+  take(): Run | undefined {
+    const run = this.#run
+    this.#run = undefined
+    return run instanceof WeakRef ? run.deref() : run
+  }
+}
