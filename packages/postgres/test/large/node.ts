@@ -1,10 +1,10 @@
-/** A node of `main.ts`. It answers each message with its heap: what is alive, and the most since the last message. */
+/** A node of `main.ts` and `../crowd`. It answers each message with its heap: what is alive, and the most since the last message. */
 import { CloudNode } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Layer } from "effect"
-import { RpcGroup } from "effect/rpc"
 import { getHeapStatistics } from "node:v8"
 import { PostgresEngine } from "../../src/index.ts"
+import { Handlers, Services } from "../crowd/services.ts"
 
 export interface Heap {
   readonly address: string
@@ -28,5 +28,5 @@ const program = Effect.flatMap(CloudNode, ({ address, halted }) => {
 })
 
 const engine = PostgresEngine.layer({ url: process.argv[2]! })
-const Node = CloudNode.layer(RpcGroup.make(), { listen: "127.0.0.1:0", engine })
-DistriNode.runMain(Effect.provide(program, Layer.provide(Node, DistriNode.layer)))
+const Node = CloudNode.layer(Services, { listen: "127.0.0.1:0", engine })
+DistriNode.runMain(Effect.provide(program, Layer.provide(Node, [Handlers, DistriNode.layer])))
