@@ -151,10 +151,11 @@ test(
 )
 
 test(
-  "[PG73] at maxDocuments, an upsert is refused only if its document is new",
+  "[PG73] at maxDocuments, a retry gets its result, and an upsert is refused only if its document is new",
   inShop(
     function* ({ database, mutate, stored }) {
-      yield* stored.add(tea)
+      const add = stored.add(tea, { idempotencyKey: "first" })
+      assert.deepEqual(yield* add, yield* add)
       const upsert = [{ set: { count: 2 } }, { upsert: true }] as const
       for (const each of [stored, Collection.over(database.documents, Items)]) {
         yield* each.update("tea", ...upsert)

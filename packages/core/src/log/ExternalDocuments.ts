@@ -87,6 +87,8 @@ export interface ExternalDocuments {
   readonly prefetch: (likely: () => unknown) => Run
   /** The latest results under these names of `State.keys`. */
   readonly recall: (names: ReadonlyArray<string>) => Effect.Effect<State["keys"], Unavailable>
+  /** Whether a result is stored for the command's sender. */
+  readonly isRetry?: (command: Command) => Effect.Effect<boolean, Unavailable>
   /** The whole database, with its sessions and keys, at a version that has every write acknowledged so far. */
   readonly backup: Stream.Stream<Uint8Array, Unavailable>
 }

@@ -2,6 +2,7 @@
  * Loads and stores what makes a repeated write take effect once: sessions with their results, and the results under
  * keys. No node holds these. A commit loads those of its commands into its state, where the store finds them.
  */
+import { findStoredResult } from "@distri/store/apply/deduplication"
 import { nameOf } from "@distri/store/apply/mutations"
 import type { Command } from "@distri/store/command/Command"
 import type { Result } from "@distri/store/command/Result"
@@ -80,6 +81,13 @@ export const recallKeys = ({ query, schema }: Server, names: ReadonlyArray<strin
         : query({ sql: `select from ${schema}.cloud for no key update` })
     ),
     Effect.map((rows) => toRecalled(rows).keys)
+  )
+
+export const isRetry = ({ query, schema }: Server, command: Command) =>
+  Effect.map(
+    query(recall(schema, needsOf([command]), 0)),
+    (rows) =>
+      findStoredResult({ ...State.empty, ...toRecalled(rows) }, command.sender) !== undefined
   )
 
 /** A row of the function `recall` (`sql/tables.ts`). */

@@ -42,7 +42,7 @@ import {
   retryUnknown
 } from "./retryPolicy.ts"
 import { makeWithin, type Within } from "./sharedTimeout.ts"
-import { withUpserts } from "./upserts.ts"
+import { askAtLimit } from "./atLimit.ts"
 
 /**
  * A validated command, and its encoding for the log. The log may hold it several times after retries. It
@@ -55,7 +55,7 @@ export interface Proposal {
   readonly data: Uint8Array
   /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
   readonly grows?: boolean
-  /** Set if an engine was asked for the documents of its upserts (`upserts.ts`). */
+  /** Set if an engine was asked for the documents of its upserts (`atLimit.ts`). */
   readonly addsDocument?: boolean
   /** The remote caller that must own the command's session, which an engine with `documents` checks. */
   readonly owner?: string | undefined
@@ -367,7 +367,7 @@ const makeAppender = (
           : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
       { concurrency: "unbounded" }
     )
-  return withUpserts({ one, tryAll, retryRest }, log.documents, replica, limits)
+  return askAtLimit({ one, tryAll, retryRest }, log.documents, replica, limits)
 }
 
 /** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
