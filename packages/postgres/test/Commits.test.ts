@@ -160,10 +160,10 @@ test("[PG82] the leader commits for the other nodes, which commit themselves if 
     ["old", failed(false)],
     ["lost", failed(true)]
   ])
-  const node = Effect.fnUntraced(function* (name: string, leader?: string, log = server.log) {
+  const node = Effect.fnUntraced(function* (name: string, leader?: string, other = {}) {
     const here: Groups.Submit = (job) => (committers.push(name), submit(job))
     const forward = yield* Effect.provideService(
-      Forwarder.make({ ...server, log }, engine.follower, here, () => leader),
+      Forwarder.make({ ...server, ...other }, { ...engine.follower, ...other }, here, () => leader),
       NodeRequests,
       {
         serve: (_, handler) => Effect.sync(() => void handlers.set(name, handler)),
@@ -181,7 +181,11 @@ test("[PG82] the leader commits for the other nodes, which commit themselves if 
   const write = yield* node("node", "leader")
   assert.equal(yield* write(add("a", "a", inSession(1)), "ann"), "Written by leader")
   assert.equal(yield* write(add("b", "b", inSession(2)), "bob"), "SessionExpired by leader")
-  assert.equal(yield* (yield* node("copy", "leader", "another log"))(add("c")), "Written by copy")
+  for (const other of [{ log: "another" }, { gaps: [{ after: 1, version: 9 }] }])
+    assert.equal(
+      yield* (yield* node("copy", "leader", other))(add(`${Object.keys(other)}`)),
+      "Written by copy"
+    )
   assert.equal(yield* (yield* node("new", "old"))(add("d")), "Written by new")
   const retry = (yield* node("node", "lost"))(add("e"))
   assert.deepEqual([yield* retry, yield* retry], ["Ambiguous", "Written by node"])
@@ -213,7 +217,7 @@ test("[PG83] a commit that computes for longer than a frozen node keeps the lock
   )
   const [first, second] = yield* Effect.all([one!.commit(steps), waiting], { concurrency: 2 })
   assert.deepEqual(
-    [...first, ...second].map(({ index }) => index),
+    [...first, ...second].map(({ index }) => Number(index)),
     Arr.range(2, 10)
   )
 

@@ -2,7 +2,7 @@
  * Hands commands to the leader, so that one node gathers the groups and keeps its streak (PG82). Any node may commit,
  * so after a failure a node does that itself for a while.
  *
- * A wire format. The request has the schema and log id, and then for each command its owner as JSON and its bytes as
+ * A wire format. The request has the schema, log id and era, and then for each command its owner as JSON and its bytes as
  * Base64. The reply has for each command `[index, result]` as JSON, or `declined`, or `unknown`.
  */
 import { NodeRequests } from "@distri/core/cloud/NodeRequests"
@@ -30,15 +30,16 @@ const [requestMaxBytes, replyMaxLength] = [groupMaxBytes / 2, groupMaxBytes / 2]
 /** `leader`: undefined if there is none, or if it is this node. */
 export const make = Effect.fnUntraced(function* (
   { log, schema }: Pick<Server, "log" | "schema">,
-  { want }: Pick<Follower, "want">,
+  { gaps, want }: Pick<Follower, "gaps" | "want">,
   submitHere: Submit,
   leader: () => string | undefined
 ) {
   const requests = Option.getOrUndefined(yield* Effect.serviceOption(NodeRequests))
   if (requests === undefined) return submitHere
-  const place = `${schema} ${log}`
+  // A copy of the tables has the same log id.
+  const place = () => `${schema} ${log} ${gaps.at(-1)?.version ?? 0}`
   yield* requests.serve(topic, ([theirs, ...body]) =>
-    theirs === place ? answer(submitHere, body) : Effect.fail(new CallFailed({ started: false }))
+    theirs === place() ? answer(submitHere, body) : Effect.fail(new CallFailed({ started: false }))
   )
 
   let restUntilMs = 0
@@ -50,7 +51,7 @@ export const make = Effect.fnUntraced(function* (
       JSON.stringify(owner),
       Buffer.from(data).toString("base64")
     ])
-    return requests.call(node, topic, [place, ...body]).pipe(
+    return requests.call(node, topic, [place(), ...body]).pipe(
       Effect.timeout(answerMs),
       Effect.catch((error) =>
         Effect.succeed(
