@@ -1,6 +1,8 @@
 import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { assert } from "@effect/vitest"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -176,10 +178,10 @@ test("[PG45] a standby, to which a pooler may lead, answers no read", function* 
   const head = (yield* Engine.make(server)).follower.head()
   const standby = yield* Postgres.startStandby(postgres, "standby")
   const statements = [Requests.statement(server.schema, head, []), Feed.statement(server, head, 0)]
-  for (const { params = [], sql } of statements) {
-    yield* postgres.sql(sql, ...params)
-    const exit = yield* Effect.exit(standby.sql(sql, ...params))
-    assert.strictEqual(exit._tag, "Failure")
+  for (const statement of statements) {
+    yield* server.query(statement)
+    const exit = yield* Effect.exit(standby.sql(statement.sql, ...statement.params!))
+    assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "is a standby")
   }
 })
 

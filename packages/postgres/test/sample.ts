@@ -126,7 +126,10 @@ export const open = Effect.fnUntraced(function* (url: string, schema: string, no
   const engine = yield* Engine.make(server, { timeMs: () => nowMs })
   const commit = (all: ReadonlyArray<Command>) =>
     Effect.forEach(all, (each) =>
-      Effect.map(engine.commit([{ command: each }]), ([done]) => done!.result)
+      engine.commit([{ command: each }]).pipe(
+        Effect.repeat({ until: (done) => done.length > 0 }),
+        Effect.map(([done]) => done!.result)
+      )
     )
   const bytes = PostgresBackup.take(server)
   return { server, follower: engine.follower, bytes, commit, backup: Backup.read(bytes) }

@@ -13,6 +13,8 @@ export interface Batcher<I, A, E> {
   /** The function that it returns withdraws the job, unless that is being served. */
   readonly submit: (job: Job<I, A, E>) => () => void
   readonly run: (input: I, weight: number) => Effect.Effect<A, E>
+  /** The weight of the jobs that wait. */
+  readonly backlog: () => number
 }
 
 export interface Options<E> {
@@ -30,9 +32,12 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
 ) {
   const waiting = new Set<Job<I, A, E>>()
   const hasJobs = Latch.makeUnsafe()
+  let backlog = 0
   let isStopped = false
 
-  const withdraw = (job: Job<I, A, E>) => void waiting.delete(job)
+  const withdraw = (job: Job<I, A, E>) => {
+    if (waiting.delete(job)) backlog -= job.weight
+  }
   const round = Effect.suspend(() => {
     const jobs: Array<Job<I, A, E>> = []
     let weight = 0
@@ -66,6 +71,7 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
     if (isStopped) job.resume(Exit.fail(stopped))
     else {
       waiting.add(job)
+      backlog += job.weight
       hasJobs.openUnsafe()
     }
     return () => withdraw(job)
@@ -73,7 +79,8 @@ export const make = Effect.fnUntraced(function* <I, A, E>(
   const batcher: Batcher<I, A, E> = {
     submit,
     run: (input, weight) =>
-      Effect.callback((resume) => Effect.sync(submit({ input, weight, resume })))
+      Effect.callback((resume) => Effect.sync(submit({ input, weight, resume }))),
+    backlog: () => backlog
   }
   return batcher
 })

@@ -71,7 +71,7 @@ begin
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
 
-CREATE FUNCTION shop.prune_2(_history_ms double precision, _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS boolean
+CREATE FUNCTION shop.prune_2(_kind text, _history_ms double precision, _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS boolean
     LANGUAGE plpgsql
     SET plan_cache_mode TO 'force_generic_plan'
     SET enable_seqscan TO 'off'
@@ -82,8 +82,8 @@ CREATE FUNCTION shop.prune_2(_history_ms double precision, _home regproc DEFAULT
     SET jit TO 'off'
     AS $$ #variable_conflict use_column
 declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigint; new bigint;
-      gone dropped; last bytea; idle bytea[];
-    begin 
+      gone dropped; last bytea; idle bytea[]; removed int;
+    begin case _kind when 'history' then 
   select horizon into old from cloud for update;
   select max(version) into new from (
       select version, time_ms, lag(changed) over (order by version) - first_value(changed) over (order by version) as taken
@@ -94,32 +94,41 @@ declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigin
     delete from changes where version > old and version <= new;
     delete from commits where version >= old and version < new;
     delete from catalog where version > old and version <= new and state is null;
-    if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
-    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
-  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return true;
   end if;
+  if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return coalesce((select time_ms < now_ms - _history_ms from commits where version > new order by version limit 1), false);
+when 'dropped' then 
+  if not exists (select from dropped) then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return false; end if;
+  select horizon into old from cloud for update;
   select * into gone from dropped where version <= old order by number limit 1;
-  if found then
-    
-    with deleted as (delete from stored where ctid = any(array(select ctid from stored
-        where collection = gone.number and id >= gone.after order by id limit 2000)) returning id)
-      select id into last from deleted order by id desc limit 1;
-    if last is null then 
-    with deleted as (delete from entries where ctid = any(array(select ctid from entries
-        where index = gone.number and key >= gone.after order by key limit 2000)) returning key)
-      select key into last from deleted order by key desc limit 1; end if;
-    if last is null then delete from dropped where number = gone.number;
-    else update dropped set after = last where number = gone.number; end if;
-    if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+  if not found then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return false; end if;
+  
+  with deleted as (delete from stored where ctid = any(array(select ctid from stored
+      where collection = gone.number and id >= gone.after order by id limit 2000)) returning id)
+    select id into last from deleted order by id desc limit 1;
+  if last is null then 
+  with deleted as (delete from entries where ctid = any(array(select ctid from entries
+      where index = gone.number and key >= gone.after order by key limit 2000)) returning key)
+    select key into last from deleted order by key desc limit 1; end if;
+  if last is null then delete from dropped where number = gone.number;
+  else update dropped set after = last where number = gone.number; end if;
+  if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return true;
-  end if;
+when 'keys' then 
   delete from keys where ctid = any(array(
     select ctid from keys where ctid = any(array(select ctid from keys order by version limit 2000))
       and time_ms < now_ms - 86400000 for update skip locked));
-  if found then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+  get diagnostics removed = row_count;
+  if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
-  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return true; end if;
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return removed = 2000;
+when 'sessions' then 
   idle := array(select id from sessions where time_ms < now_ms - 3600000 limit 20);
   if cardinality(idle) = 0 then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
@@ -129,7 +138,7 @@ declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigin
     delete from results using ended where session = ended.id;
   if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
-  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return true; if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return cardinality(idle) = 20; end case; if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
 
@@ -289,7 +298,7 @@ declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; 
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
 
-CREATE FUNCTION shop.recall_2(_sessions bytea[], _from double precision[], _to double precision[], _keys bytea[], _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS TABLE(kind text, name bytea, number double precision, version double precision, time_ms double precision, owner bytea, value text, mutation text)
+CREATE FUNCTION shop.recall_2(_commands integer[], _kinds text[], _names bytea[], _seqs double precision[], _bytes integer, _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS TABLE(kind text, name bytea, number double precision, version double precision, time_ms double precision, owner bytea, value text, mutation text)
     LANGUAGE plpgsql STABLE
     SET plan_cache_mode TO 'force_generic_plan'
     SET enable_seqscan TO 'off'
@@ -299,20 +308,27 @@ CREATE FUNCTION shop.recall_2(_sessions bytea[], _from double precision[], _to d
     SET enable_sort TO 'off'
     SET jit TO 'off'
     AS $$ #variable_conflict use_column
-begin
-      for i in 1 .. cardinality(_sessions) loop
-        return query select 'session', id, lowest::float8, version::float8, time_ms::float8, owner,
-            (select json_agg(seq)::text from results where session = s.id and seq >= s.lowest), null
-          from (select * from sessions where id = _sessions[i] order by version desc limit 1) s;
-        return query select 'result', session, seq::float8, version::float8, time_ms::float8, null::bytea, result, null
-          from results where session = _sessions[i] and seq between _from[i]::bigint and _to[i]::bigint;
+declare size bigint := 0; begin
+      for i in 1 .. cardinality(_names) loop
+        kind := _kinds[i]; name := _names[i];
+        if size > _bytes and _commands[i] > _commands[i - 1] then
+          kind := 'cut'; number := _commands[i]; value := null; mutation := null; return next; if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return;
+        elsif kind = 'session' then
+          select lowest, version, time_ms, owner,
+              (select json_agg(seq)::text from results where session = s.id and seq >= s.lowest)
+            into number, version, time_ms, owner, value, mutation
+            from (select * from sessions where id = _names[i] order by version desc limit 1) s;
+        elsif kind = 'result' then
+          select seq, version, time_ms, result into number, version, time_ms, value, mutation
+            from results where session = _names[i] and seq = _seqs[i]::bigint;
+        else
+          select fingerprint, version, time_ms, result, mutation into number, version, time_ms, value, mutation
+            from keys where name = _names[i] order by version desc limit 1;
+        end if;
+        if found then return next; size := size + octet_length(concat(value, mutation)); end if;
       end loop;
-      if cardinality(_keys) > 0 then
-        return query select 'key', k.name, fingerprint::float8, version::float8, time_ms::float8, null::bytea,
-            result, mutation
-          from unnest(_keys) r(name),
-            lateral (select * from keys where name = r.name order by version desc limit 1) k;
-      end if;
     if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
@@ -341,7 +357,7 @@ declare head commits; known commits; how text; begin
       how := case when _version < (select horizon from cloud) then 'whole'
         when known.stamp is distinct from _stamp then 'lost'
         when head.changed - known.changed > _bytes then 'skipped' else 'head' end;
-      kind := how; after := to_json(head); return next;
+      kind := how; before := (select json_agg(g)::text from (select after, version from eras where version > _version) g); after := to_json(head); return next;
       if how = 'lost' then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return; end if;
@@ -355,7 +371,7 @@ declare head commits; known commits; how text; begin
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
 
-CREATE FUNCTION shop.write_2(commits_version double precision[], commits_time_ms double precision[], commits_language integer[], commits_numbers integer[], commits_changed double precision[], commits_stamp text[], removecatalog_version double precision[], removecatalog_name text[], catalog_version double precision[], catalog_name text[], catalog_number integer[], catalog_state text[], dropped_number integer[], dropped_version double precision[], removedocuments_collection integer[], removedocuments_id bytea[], replacedocuments_collection integer[], replacedocuments_id bytea[], replacedocuments_rev double precision[], replacedocuments_fingerprint double precision[], replacedocuments_bytes integer[], replacedocuments_document text[], replacedocuments_exact text[], documents_collection integer[], documents_id bytea[], documents_rev double precision[], documents_fingerprint double precision[], documents_bytes integer[], documents_document text[], documents_exact text[], removeentries_index integer[], removeentries_key bytea[], removeentries_rest bytea[], entries_index integer[], entries_key bytea[], entries_rest bytea[], entries_id bytea[], changes_version double precision[], changes_op integer[], changes_collection integer[], changes_name text[], changes_uid double precision[], changes_id bytea[], changes_kind text[], changes_before_rev double precision[], changes_before text[], changes_after text[], removesessions_id bytea[], removesessions_version double precision[], removesessions_low double precision[], removesessions_high double precision[], sessions_id bytea[], sessions_version double precision[], sessions_owner bytea[], sessions_lowest double precision[], sessions_time_ms double precision[], results_session bytea[], results_seq double precision[], results_version double precision[], results_time_ms double precision[], results_result text[], removekeys_name bytea[], removekeys_version double precision[], keys_name bytea[], keys_version double precision[], keys_time_ms double precision[], keys_fingerprint double precision[], keys_result text[], keys_mutation text[], _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS void
+CREATE FUNCTION shop.write_2(_log text, _stamp text, commits_version double precision[], commits_time_ms double precision[], commits_language integer[], commits_numbers integer[], commits_changed double precision[], commits_stamp text[], removecatalog_version double precision[], removecatalog_name text[], catalog_version double precision[], catalog_name text[], catalog_number integer[], catalog_state text[], dropped_number integer[], dropped_version double precision[], removedocuments_collection integer[], removedocuments_id bytea[], replacedocuments_collection integer[], replacedocuments_id bytea[], replacedocuments_rev double precision[], replacedocuments_fingerprint double precision[], replacedocuments_bytes integer[], replacedocuments_document text[], replacedocuments_exact text[], documents_collection integer[], documents_id bytea[], documents_rev double precision[], documents_fingerprint double precision[], documents_bytes integer[], documents_document text[], documents_exact text[], removeentries_index integer[], removeentries_key bytea[], removeentries_rest bytea[], entries_index integer[], entries_key bytea[], entries_rest bytea[], entries_id bytea[], changes_version double precision[], changes_op integer[], changes_collection integer[], changes_name text[], changes_uid double precision[], changes_id bytea[], changes_kind text[], changes_before_rev double precision[], changes_before text[], changes_after text[], removesessions_id bytea[], removesessions_version double precision[], removesessions_low double precision[], removesessions_high double precision[], sessions_id bytea[], sessions_version double precision[], sessions_owner bytea[], sessions_lowest double precision[], sessions_time_ms double precision[], results_session bytea[], results_seq double precision[], results_version double precision[], results_time_ms double precision[], results_result text[], removekeys_name bytea[], removekeys_version double precision[], keys_name bytea[], keys_version double precision[], keys_time_ms double precision[], keys_fingerprint double precision[], keys_result text[], keys_mutation text[], _home regproc DEFAULT 'shop.id_text'::regproc) RETURNS text
     LANGUAGE plpgsql
     SET plan_cache_mode TO 'force_generic_plan'
     SET enable_seqscan TO 'off'
@@ -365,7 +381,18 @@ CREATE FUNCTION shop.write_2(commits_version double precision[], commits_time_ms
     SET enable_sort TO 'off'
     SET jit TO 'off'
     AS $$ #variable_conflict use_column
-begin if cardinality(commits_version) > 0 then insert into commits select * from unnest(commits_version,commits_time_ms,commits_language,commits_numbers,commits_changed,commits_stamp) r(version,time_ms,language,numbers,changed,stamp); end if;
+begin
+      if _log is not null then
+        perform lock_2();
+        if not exists (select from cloud, (select stamp from commits order by version desc limit 1) head
+          where log = _log and stamp = _stamp) then if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return 'overtaken'; end if;
+      end if;
+      if cardinality(commits_version) > 0 then if (select origin = concat_ws(' ', extract(epoch from pg_postmaster_start_time()),
+    (select oid from pg_database where datname = current_database()),
+    (select tableoid || ' ' || log from cloud limit 1), e.xmin) from eras e order by version desc limit 1) is not true then
+  raise 'the server or its tables are new, so writes wait until a node has checked them' using errcode = '57D01'; end if; insert into commits select * from unnest(commits_version,commits_time_ms,commits_language,commits_numbers,commits_changed,commits_stamp) r(version,time_ms,language,numbers,changed,stamp); end if;
 if cardinality(removeCatalog_version) > 0 then delete from catalog where ctid = any(array(select place from unnest(removeCatalog_version,removeCatalog_name) r(version,name), lateral (select ctid as place from catalog t where t.version = r.version::bigint and t.name = r.name offset 0) found)); end if;
 if cardinality(catalog_version) > 0 then insert into catalog select version, name, number, state::json from unnest(catalog_version,catalog_name,catalog_number,catalog_state) r(version,name,number,state); end if;
 if cardinality(dropped_number) > 0 then insert into dropped select * from unnest(dropped_number,dropped_version) r(number,version); end if;
@@ -382,7 +409,11 @@ if cardinality(removeSessions_id) > 0 then delete from results where ctid = any(
 if cardinality(sessions_id) > 0 then insert into sessions select * from unnest(sessions_id,sessions_version,sessions_owner,sessions_lowest,sessions_time_ms) r(id,version,owner,lowest,time_ms); end if;
 if cardinality(results_session) > 0 then insert into results select * from unnest(results_session,results_seq,results_version,results_time_ms,results_result) r(session,seq,version,time_ms,result); end if;
 if cardinality(removeKeys_name) > 0 then delete from keys where ctid = any(array(select place from unnest(removeKeys_name,removeKeys_version) r(name,version), lateral (select ctid as place from keys t where t.name = r.name and t.version = r.version::bigint offset 0) found)); end if;
-if cardinality(keys_name) > 0 then insert into keys select * from unnest(keys_name,keys_version,keys_time_ms,keys_fingerprint,keys_result,keys_mutation) r(name,version,time_ms,fingerprint,result,mutation); end if; perform pg_notify(current_schema(), commits_version[1]::bigint::text); if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+if cardinality(keys_name) > 0 then insert into keys select * from unnest(keys_name,keys_version,keys_time_ms,keys_fingerprint,keys_result,keys_mutation) r(name,version,time_ms,fingerprint,result,mutation); end if;
+      if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
+    nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
+  raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; return 'written';
+    if 'id_text'::regproc::oid <> any(array[_home::oid, coalesce(
     nullif(current_setting('distri.home', true), ''), set_config('distri.home', _home::oid::text, true))::oid]) then
   raise 'the schema was renamed, or search_path names another; behind a pooler, set the option pooled'; end if; end $$;
 
@@ -456,6 +487,12 @@ CREATE TABLE shop.entries (
     digest bytea DEFAULT '\x'::bytea NOT NULL
 );
 
+CREATE TABLE shop.eras (
+    version bigint NOT NULL,
+    after bigint NOT NULL,
+    origin text NOT NULL
+);
+
 CREATE TABLE shop.keys (
     name bytea NOT NULL,
     version bigint NOT NULL,
@@ -514,39 +551,39 @@ INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_r
 INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (27, 0, 8, 'failed', 7, '\x33', 'added', NULL, NULL, '{"_id":"3","n":[3,0]}');
 INSERT INTO shop.changes (version, op, collection, name, uid, id, kind, before_rev, before, after) VALUES (30, 0, 7, 'building', 6, '\x34', 'added', NULL, NULL, '{"_id":"4","n":4}');
 
-INSERT INTO shop.cloud (format, cluster, log, horizon) VALUES (2, 'shop', '51ba0718-dbc3-44eb-813f-84248326024b', 0);
+INSERT INTO shop.cloud (format, cluster, log, horizon) VALUES (2, 'shop', '4f2e72e4-f099-47f9-bc1c-ac45782afd98', 0);
 
 INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (0, 0, 3, 0, 0, '');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (1, 1796083200000, 3, 0, 0, 'e5de1fbc-518f-481c-b0c7-369235d718e7');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (2, 1796083200000, 3, 0, 0, '9cc57146-bb0f-4f0b-8cbc-436801388ace');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (3, 1796083200000, 3, 4, 0, '49b7e3dd-0d51-4449-ae30-35d89d2ae538');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (4, 1796083200000, 3, 5, 0, '8fca9da9-53b8-4504-b682-7d67e6e5aa50');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (5, 1796083200000, 3, 6, 0, 'e26f2541-ccb9-4663-b58f-5e7d516271b7');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (6, 1796083200000, 3, 7, 0, '39765c9a-10ff-48d0-a618-bcb1a19bd9c5');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (7, 1796083200000, 3, 8, 0, 'e4f5de7e-4936-4355-ae43-e98ff8171266');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (8, 1796083200000, 3, 8, 1712, 'ff0f44ef-dc22-4b9f-ac47-9078d812a5e3');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (9, 1796083200000, 3, 8, 2249, '3c9f0ba9-01e5-4e63-91ea-85820a5e688f');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (10, 1796083200000, 3, 8, 5473, '5228fa29-55ee-4ce2-b902-54e3852a44c6');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (11, 1796083200000, 3, 8, 8413, '6acafdbd-203a-4505-986f-ed6e2b4eb667');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (12, 1796083200000, 3, 8, 11241, '31c46cc9-7ee3-4573-bebb-a31c8b0dd347');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (13, 1796083200000, 3, 8, 11649, 'eebfb1fd-9d2d-4103-bbac-8a5500380ec3');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (14, 1796083200000, 3, 8, 12057, '02066cc6-0329-4700-9c1c-9d8c0d77822a');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (15, 1796083200000, 3, 8, 15281, '53e42f31-8551-4708-9095-6a1aba6bcc1d');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (16, 1796083200000, 3, 8, 15281, '663145e8-a931-41e5-ae9c-19aa7b34f8f0');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (17, 1796083200000, 3, 8, 21729, '5f018395-ee36-4e27-b7a8-b752fa16a245');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (18, 1796083200000, 3, 8, 22134, '91e2bb7a-ee1d-4f08-b900-e926c47c6d71');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (19, 1796083200000, 3, 8, 22334, 'ec728d34-c85a-43b1-8c53-0c00d3e525fc');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (20, 1796083200000, 3, 8, 22803, '6238a598-83be-4e50-9f58-59e28c570601');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (21, 1796083200000, 3, 8, 23272, '69f1271d-52b8-4305-a642-8cbaf14a63b1');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (22, 1796083200000, 3, 8, 23741, 'e499ef11-ef31-44a8-8ba5-b7e43e6cac41');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (23, 1796083200000, 3, 9, 23741, '12715a45-2355-48ab-9e72-8d07fedad1d4');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (24, 1796083200000, 3, 9, 23741, '77b659b5-03ef-4599-a753-cd68cf596520');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (25, 1796083200000, 3, 9, 24210, 'dcc3121a-1e39-4452-912d-1251f5fdacc0');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (26, 1796083200000, 3, 9, 24679, '23614f88-0265-4c24-a65e-becebf1ebc35');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (27, 1796083200000, 3, 9, 25148, 'a9e3d0d6-82c9-4070-aedc-52b3ed26d2a7');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (28, 1796083200000, 3, 10, 25148, 'b5f218fa-6554-4731-8535-20866800558d');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (29, 1796083200000, 3, 10, 25148, 'ed284d6e-acce-4d7a-927b-46ed59f3db13');
-INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (30, 1796083200000, 3, 10, 25553, '0a3047d7-f019-4d79-96ad-32135c465478');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (1, 1796083200000, 3, 0, 0, 'e813f83f-05ec-4dd2-8fc9-b8cf4e6c9451');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (2, 1796083200000, 3, 0, 0, '143b693a-45f0-47cf-a7d1-b360c81905ae');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (3, 1796083200000, 3, 4, 0, '94ef9dc6-5bbc-4504-8bbf-24a73b245c4e');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (4, 1796083200000, 3, 5, 0, 'c30fa787-21dc-4ef4-944c-1054c1927bf0');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (5, 1796083200000, 3, 6, 0, '213b53b6-8442-4bb1-9e36-9caee85f23b4');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (6, 1796083200000, 3, 7, 0, '6e9c2ead-d483-4b32-a21a-572e5023e98b');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (7, 1796083200000, 3, 8, 0, '706313fe-fea8-4cc4-bb18-d1849704f9f0');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (8, 1796083200000, 3, 8, 1712, '3da5d83a-b1df-4af5-9bc7-b0bebe5581d7');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (9, 1796083200000, 3, 8, 2249, '3af477da-cacd-4ff4-99dc-72b9ef039bd9');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (10, 1796083200000, 3, 8, 5473, '66e9a202-75a4-44bf-a22f-74dd7718a01a');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (11, 1796083200000, 3, 8, 8413, 'c5bf4302-6876-4b68-b44f-9508e88f50af');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (12, 1796083200000, 3, 8, 11241, 'fb6671e3-0dac-488e-91ce-808ba81155e8');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (13, 1796083200000, 3, 8, 11649, '994a95ec-8d76-4655-a930-41ea65a07457');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (14, 1796083200000, 3, 8, 12057, '2f006f5d-2724-4937-8323-6ddda45a0b3b');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (15, 1796083200000, 3, 8, 15281, 'ee274d4c-7e93-4419-9ea2-983df6add130');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (16, 1796083200000, 3, 8, 15281, 'acc9e7b3-e9a2-44c0-831d-8b888473807e');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (17, 1796083200000, 3, 8, 21729, 'b9198e39-53bc-48b0-8b62-210fc5d00662');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (18, 1796083200000, 3, 8, 22134, '58336d45-8507-43cd-97b0-f1b8806b4f53');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (19, 1796083200000, 3, 8, 22334, '2e5d4142-cb88-410b-8719-b56112c93849');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (20, 1796083200000, 3, 8, 22803, 'd055ee2e-61ab-45f1-b678-69d9689528c9');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (21, 1796083200000, 3, 8, 23272, 'a504cdce-afdc-40bf-9a6a-15fb748c6da0');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (22, 1796083200000, 3, 8, 23741, '4894306e-5e38-47b2-869e-fdd5ea4bba06');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (23, 1796083200000, 3, 9, 23741, '96725f2e-8c71-4c13-8418-679beba01f03');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (24, 1796083200000, 3, 9, 23741, '423e9393-90a1-41e4-adc5-3f1f55cf0640');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (25, 1796083200000, 3, 9, 24210, '84b03fed-5fd5-4021-8295-63cc096efd70');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (26, 1796083200000, 3, 9, 24679, '7e481ff3-4b52-41e6-8235-ccdbc4985365');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (27, 1796083200000, 3, 9, 25148, 'ec33b61d-ae74-469a-be87-30c0854126c7');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (28, 1796083200000, 3, 10, 25148, '959ea0b7-fbec-4231-af7d-6f3d17f83bf1');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (29, 1796083200000, 3, 10, 25148, 'd2f929f1-5e7f-42ec-abdd-b8f9459fb3d8');
+INSERT INTO shop.commits (version, time_ms, language, numbers, changed, stamp) VALUES (30, 1796083200000, 3, 10, 25553, '46eba2f7-b9fa-44b7-9f92-6a7557ffb581');
 
 INSERT INTO shop.dropped (number, version, after) VALUES (6, 19, '\x');
 INSERT INTO shop.dropped (number, version, after) VALUES (10, 29, '\x');
@@ -569,6 +606,8 @@ INSERT INTO shop.entries (index, key, rest, id, digest) VALUES (9, '\x02400fc3bf
 INSERT INTO shop.entries (index, key, rest, id, digest) VALUES (9, '\x02c2bfc3b000000000000031', '\x', '\x31', '\x');
 INSERT INTO shop.entries (index, key, rest, id, digest) VALUES (9, '\x0502c2bfc3b000000000000002400fc3bfc3bfc3bfc3bfc3bfc3bf0031', '\x', '\x31', '\x');
 INSERT INTO shop.entries (index, key, rest, id, digest) VALUES (9, '\x02c3801000000000000034', '\x', '\x34', '\x');
+
+INSERT INTO shop.eras (version, after, origin) VALUES (0, 0, '1798569704.271394 5 16385 4f2e72e4-f099-47f9-bc1c-ac45782afd98 724');
 
 INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x5b22616e6e222c227669736974225d', 15, 1796083200000, 3190343680140114, '{"_tag":"Written","version":15,"matched":1,"modified":1,"id":"ann"}', NULL);
 INSERT INTO shop.keys (name, version, time_ms, fingerprint, result, mutation) VALUES ('\x5b22616e6e222c2272656675736564225d', 16, 1796083200000, 367104696730213, '{"_tag":"DuplicateKey","collection":"users","index":"name","id":"ann"}', NULL);
@@ -613,6 +652,9 @@ ALTER TABLE ONLY shop.dropped
 
 ALTER TABLE ONLY shop.entries
     ADD CONSTRAINT entries_by_key PRIMARY KEY (index, key, digest) INCLUDE (id);
+
+ALTER TABLE ONLY shop.eras
+    ADD CONSTRAINT eras_pkey PRIMARY KEY (version);
 
 ALTER TABLE ONLY shop.keys
     ADD CONSTRAINT keys_pkey PRIMARY KEY (name, version);

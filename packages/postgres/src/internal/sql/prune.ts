@@ -67,10 +67,9 @@ const steps = { history, dropped, keys, sessions }
 
 export const kinds = Object.keys(steps) as ReadonlyArray<keyof typeof steps>
 
-export const definition = () =>
-  [
-    "prune_2(_kind text, _history_ms float8) returns bool",
-    `declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigint; new bigint;
+export const definition = [
+  "prune_2(_kind text, _history_ms float8) returns bool",
+  `declare now_ms bigint := extract(epoch from clock_timestamp()) * 1000; old bigint; new bigint;
       gone dropped; last bytea; idle bytea[]; removed int;
     begin case _kind ${kinds.map((kind) => `when '${kind}' then ${steps[kind]}`).join("\n")} end case; end`
-  ] as const
+] as const

@@ -153,12 +153,11 @@ const skips = `
     if taken > 0 then return next; size := octet_length(document); end if;`
 
 /** `_seen`: the request has the undo rows up to this version already. */
-export const definition = () =>
-  [
-    `read_2(_known bigint, _stamp text, _kind int[], _collection int[], _index int[], _from bytea[], _to bytea[],
+export const definition = [
+  `read_2(_known bigint, _stamp text, _kind int[], _collection int[], _index int[], _from bytea[], _to bytea[],
       _limit int[], _version float8[], _seen float8[])
     returns table (n int, part int, key bytea, rev float8, bytes int, fingerprint float8, document text) stable`,
-    `declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; l int; taken int; size int;
+  `declare head bigint; oldest bigint; c int; x int; v bigint; lo bytea; hi bytea; l int; taken int; size int;
       spent int := 0; undone bigint[]; undone_by int := 0; changed bytea[]; changed_for bigint[];
     begin
       ${requirePrimary}
@@ -184,4 +183,4 @@ export const definition = () =>
         part := ${Part.end}; rev := taken; bytes := undone_by; document := null; return next;
       end loop;
     end`
-  ] as const
+] as const

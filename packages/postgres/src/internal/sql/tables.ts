@@ -222,7 +222,7 @@ export const functions = [
   since,
   history,
   recall,
-  Read.definition(),
-  Write.definition(),
-  Prune.definition()
+  Read.definition,
+  Write.definition,
+  Prune.definition
 ].map(define)

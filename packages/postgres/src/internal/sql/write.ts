@@ -126,19 +126,19 @@ export const statement = (schema: string, rows: Rows, previous?: Previous): Stat
 
 export const isWritten = ([row]: Result): boolean => row!["outcome"] === "written"
 
-export const definition = () => {
-  const parameters = kinds.flatMap(({ columns, kind }) =>
-    columns.map(([name, type]) => `${kind}_${name} ${type}[]`)
-  )
-  const statements = kinds.map(({ columns, kind, sql }) => {
-    const names = columns.map(([name]) => name)
-    const rows = `unnest(${names.map((name) => `${kind}_${name}`)}) r(${names})`
-    const whole = sql.replaceAll(/from r\b/g, `from ${rows}`)
-    return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
-  })
-  return [
-    `write_2(_log text, _stamp text, ${parameters.join(", ")}) returns text`,
-    `begin
+const parameters = kinds.flatMap(({ columns, kind }) =>
+  columns.map(([name, type]) => `${kind}_${name} ${type}[]`)
+)
+const statements = kinds.map(({ columns, kind, sql }) => {
+  const names = columns.map(([name]) => name)
+  const rows = `unnest(${names.map((name) => `${kind}_${name}`)}) r(${names})`
+  const whole = sql.replaceAll(/from r\b/g, `from ${rows}`)
+  return `if cardinality(${kind}_${names[0]}) > 0 then ${whole}; end if;`
+})
+
+export const definition = [
+  `write_2(_log text, _stamp text, ${parameters.join(", ")}) returns text`,
+  `begin
       if _log is not null then
         perform lock_2();
         if not exists (select from cloud, (select stamp from commits order by version desc limit 1) head
@@ -147,5 +147,4 @@ export const definition = () => {
       ${statements.join("\n")}
       return 'written';
     end`
-  ] as const
-}
+] as const
