@@ -176,6 +176,7 @@ test("[PG44] a mutation is replayed only once the synchronous standby has its ou
 test("[PG45] a standby, to which a pooler may lead, answers no read", function* (postgres) {
   const server = yield* open(postgres.url, "behind")
   const head = (yield* Engine.make(server)).follower.head()
+  yield* postgres.sql("alter function behind.since_2 set search_path = behind")
   const standby = yield* Postgres.startStandby(postgres, "standby")
   const statements = [Requests.statement(server.schema, head, []), Feed.statement(server, head, 0)]
   for (const statement of statements) {
