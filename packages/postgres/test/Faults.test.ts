@@ -89,7 +89,7 @@ test("[PG41] [PG60] a crash of the server loses nothing, and a watch continues",
   yield* until(Effect.sync(() => seen.includes(2)))
   assert.deepStrictEqual(seen, ["ready", 1, 2])
   // The disk might have been restored.
-  assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e12)
+  assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e9)
 })
 
 test("[PG42] after a failover that loses commits, a node stops and says what to do", function* (postgres) {

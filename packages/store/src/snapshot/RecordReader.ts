@@ -234,7 +234,7 @@ const makeSessionsReader = (snapshotIndex: LogIndex, sink: Sink) => {
 
 /** Reads the results of one-shot commands, which have an idempotency key instead of a session. */
 const makeKeysReader = (snapshotIndex: LogIndex, sink: Sink) => {
-  let previousOrder = -1
+  let previousOrder: number | bigint = -1
   return (record: Value): string | undefined => {
     const decoded = decodeKey(record)
     if (decoded._tag === "Failure") return decoded.failure.message

@@ -32,7 +32,7 @@ const entryBytes = 100
 export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilder => {
   const edit = Tree.makeEdit()
   const buildRecords: Array<Value> = []
-  const keysByLogIndex: Array<readonly [number, string]> = []
+  const keysByLogIndex: Array<readonly [number | bigint, string]> = []
   const { keys, keysFootprint, keysSum, resultBytes, sessions } = emptyState
   const results = { keys, keysFootprint, keysSum, resultBytes, sessions }
   let footprint = 0

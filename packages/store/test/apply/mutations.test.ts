@@ -14,8 +14,8 @@ import { add, batch, create, Node, type Op, system, update } from "../model/node
 import { ofKeys } from "../model/sums.ts"
 import { bytesOf, restored } from "../snapshot/states.ts"
 
-const start = () => {
-  const node = new Node({ ...State.empty, language: 3 })
+const start = (index = 0) => {
+  const node = new Node({ ...State.empty, language: 3, index: index as never })
   node.run(batch(create(), add("x", { n: 0 }), add("y", { n: 0 })))
   return node
 }
@@ -106,22 +106,26 @@ it("[FN18] the refusal of the first mutation is the result, and is not stored", 
   )
 })
 
-it("[FN1] outcomes survive a snapshot, and expire with the other keys", () => {
-  const node = start()
-  commit(node, call("b", 0, []), call("a", 3, []))
-  const copy = restored(bytesOf(node.state))
-  assert.deepStrictEqual(
-    Array.from(Tree.entries(copy.keys)),
-    Array.from(Tree.entries(node.state.keys))
-  )
-  assert.deepStrictEqual(
-    [digest(copy), copy.keysFootprint],
-    [digest(node.state), node.state.keysFootprint]
-  )
-  node.run({ _tag: "ExpireSessions", sessionsBefore: 0, keysBefore: 0 })
-  const { keyOrder, keys, keysFootprint, keysSum } = node.state
-  assert.deepStrictEqual([keys.size, keyOrder.size, keysSum, keysFootprint], [0, 0, 0, 0])
-})
+it.each([0, 2 ** 45 - 3, 2 ** 52])(
+  "[FN1] outcomes survive a snapshot, and expire with the other keys, from version %d",
+  (index) => {
+    const node = start(index)
+    commit(node, call("b", 0, []), call("a", 3, []))
+    commit(node, call("d", 0, []), call("c", 0, []))
+    const copy = restored(bytesOf(node.state))
+    assert.deepStrictEqual(
+      Array.from(Tree.entries(copy.keys)),
+      Array.from(Tree.entries(node.state.keys))
+    )
+    assert.deepStrictEqual(
+      [digest(copy), copy.keysFootprint],
+      [digest(node.state), node.state.keysFootprint]
+    )
+    node.run({ _tag: "ExpireSessions", sessionsBefore: 0, keysBefore: 0 })
+    const { keyOrder, keys, keysFootprint, keysSum } = node.state
+    assert.deepStrictEqual([keys.size, keyOrder.size, keysSum, keysFootprint], [0, 0, 0, 0])
+  }
+)
 
 it("[FN1] a commit in the way of language 2 is refused once language 3 is enabled", () => {
   const node = new Node()

@@ -19,8 +19,8 @@ export const gapAround = (gaps: ReadonlyArray<Gap>, version: number): Gap | unde
 export const table =
   "eras (version bigint primary key, after bigint not null, origin text not null)"
 
-/** Microseconds since 2025, which are safe integers for 285 years. */
-const clockVersion = `(extract(epoch from clock_timestamp()) - ${Date.UTC(2025, 0) / 1000}) * 1000000`
+/** 100,000 a second since 2026. That stays below 2^45 until 2037, and 0.1.0 misorders mutations from there on. */
+const clockVersion = `(extract(epoch from clock_timestamp()) - ${Date.UTC(2026, 0) / 1000}) * 100000`
 
 /**
  * A copy of the files runs in another process, or as another database. A copy of the rows has another `xmin`, the
