@@ -123,6 +123,9 @@ test("[PG54] a role that does not own the tables is told the cure, and needs it 
   )
   yield* load(as("keeper"), 1)
   yield* sql(
+    "alter default privileges for role keeper revoke execute on functions from public",
+    "revoke execute on all functions in schema shop from public",
+    "grant execute on all functions in schema shop to app",
     "grant usage on schema shop to app",
     "grant select, insert, update, delete on all tables in schema shop to app"
   )
@@ -130,6 +133,16 @@ test("[PG54] a role that does not own the tables is told the cure, and needs it 
   yield* migrate(as("app"), given.logged)
   yield* sql("revoke keeper from app")
   assert.isEmpty(yield* sql("select 1 from pg_proc where proowner = 'app'::regrole"))
+  yield* sql("set role app", "select shop.lock()", "reset role")
+  for (const [change, cause] of [
+    ["alter table shop.stored enable row level security", "row-level security"],
+    ["revoke execute on function shop.read_2 from app", "may not run the functions"]
+  ] as const) {
+    yield* sql(change)
+    const { message } = yield* Effect.flip(open(as("app")))
+    assert.include(message, cause)
+    yield* sql(message.split('"')[1]!)
+  }
   yield* Sample.assertContinues(as("app"), "shop", state)
 })
 

@@ -29,7 +29,8 @@ const tablesSql = `select coalesce(json_agg(t), '[]') from (select relname as na
       where datname = current_database() and relation = c.oid and mode = 'RowExclusiveLock') as is_loading
   from pg_class c join pg_namespace n on n.oid = relnamespace
   where nspname = $1 and relname = any('{${names}}')
-    and has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select') order by 1) t`
+    and has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select')
+    and not row_security_active(c.oid) order by 1) t`
 
 interface Rows {
   readonly has: Readonly<Record<string, boolean>>

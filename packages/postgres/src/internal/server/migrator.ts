@@ -23,6 +23,7 @@ interface Found {
   readonly role: string
   readonly owner: string
   readonly is_owner: boolean
+  readonly is_superusers: boolean
   readonly is_published: boolean
 }
 
@@ -37,6 +38,7 @@ const run = ({ driver }: Checked, { overrides }: Target, statement: string) => {
 const find = (connection: Checked, target: Target, steps: ReadonlyArray<Migration.Step>) => {
   const sql = `select case ${steps.map(({ isDue }, at) => `when ${isDue} then ${at}`).join(" ")} end as due,
       quote_ident(current_user) as role, relowner::regrole::text as owner, pg_has_role(relowner, 'usage') as is_owner,
+      (select rolsuper from pg_roles where oid = relowner) as is_superusers,
       exists (select from pg_publication_tables where schemaname = current_schema() and tablename = 'entries') as is_published
     from pg_class where oid = 'cloud'::regclass`
   return Effect.map(run(connection, target, sql), ([row]) => row as never as Found)
@@ -44,8 +46,8 @@ const find = (connection: Checked, target: Target, steps: ReadonlyArray<Migratio
 
 const titleOf = ({ name }: Target) => `the migration of the schema ${name} to format ${format}`
 
-const needsOwner = ({ owner, role }: Found) =>
-  `only the owner of the tables can do it. Until a node logs that it is done, give one node the role ${owner}, or run "grant ${owner} to ${role}"`
+const needsOwner = ({ is_superusers, owner, role }: Found) =>
+  `only the owner of the tables can do it. Until a node logs that it is done, give one node the role ${owner}${is_superusers ? "" : `, or run "grant ${owner} to ${role}"`}`
 
 const inUse =
   "another session is using the tables, such as a dump, a report or another node's migration; wait for its end"

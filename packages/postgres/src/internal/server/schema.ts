@@ -17,17 +17,22 @@ interface Found {
   readonly database: string
   readonly exists: boolean
   readonly may_create: boolean
+  readonly may_execute: boolean
   readonly tables: ReadonlyArray<{
     readonly name: string
     readonly is_logged: boolean
     readonly may_write: boolean
+    readonly hides_rows: boolean
   }>
 }
 
 const findSql = `select to_json(f) from (select quote_ident(current_user) as role,
     quote_ident(current_database()) as database, n.oid is not null as exists,
     coalesce(has_schema_privilege(n.oid, 'create'), has_database_privilege(current_database(), 'create')) as may_create,
+    not exists (select from pg_proc p where pronamespace = n.oid and not has_function_privilege(p.oid, 'execute')
+      and proname = any('{${Tables.functionNames.map((name) => `${name}_2`)}}')) as may_execute,
     array(select to_json(t) from (select relname as name, relpersistence = 'p' as is_logged,
+        row_security_active(c.oid) as hides_rows,
         has_schema_privilege(n.oid, 'usage') and (select bool_and(has_table_privilege(c.oid, p))
           from unnest('{select,insert,update,delete}'::text[]) p) as may_write
       from pg_class c where relnamespace = n.oid and relkind in ('r', 'p', 'v', 'm', 'f') order by 1) t) as tables
@@ -40,15 +45,21 @@ const duplicates = new Set<string | undefined>(["23505", "42P06", "42P07", "4271
 
 /** Creates the schema if it is missing, and the tables if it is empty. */
 export const create = (connection: Connection, name: string, cluster: string) =>
-  fillIfEmpty(connection, name, Tables.create(name, cluster))
+  Effect.when(
+    Effect.logInfo(
+      `the schema ${name} had no tables, so this is a new cloud; if it should have data, check the url and the option schema`
+    ),
+    fillIfEmpty(connection, name, Tables.create(name, cluster))
+  )
 
+/** Returns whether it was empty. */
 const fillIfEmpty = Effect.fnUntraced(function* (
   connection: Connection,
   name: string,
   statements: ReadonlyArray<Statement>
 ) {
   const { database, exists, may_create, role, tables } = yield* find(connection, name)
-  if (tables.length > 0) return
+  if (tables.length > 0) return false
   if (!may_create)
     return yield* refused(
       exists
@@ -65,6 +76,7 @@ const fillIfEmpty = Effect.fnUntraced(function* (
       () => Effect.void
     )
   )
+  return true
 })
 
 /** The only table of a schema from the start of a copy until its commit. */
@@ -100,7 +112,7 @@ export const check = Effect.fnUntraced(function* (
   name: string,
   cluster?: string
 ) {
-  const { role, tables } = yield* find(connection, name)
+  const { may_execute, role, tables } = yield* find(connection, name)
   if (tables.length === 0)
     return yield* refused(
       `the schema ${name} has no tables; check that this is the server of the cloud, or restore them`
@@ -117,6 +129,15 @@ export const check = Effect.fnUntraced(function* (
   if (!own.every(({ may_write }) => may_write))
     return yield* refused(
       `the role may not change the tables of the schema ${name}; run "grant usage on schema ${name} to ${role}; grant select, insert, update, delete on all tables in schema ${name} to ${role}"`
+    )
+  if (!may_execute)
+    return yield* refused(
+      `the role may not run the functions of the schema ${name}; run "grant execute on all functions in schema ${name} to ${role}"`
+    )
+  const secured = own.find(({ hides_rows }) => hides_rows)?.name
+  if (secured !== undefined)
+    return yield* refused(
+      `row-level security may hide rows of ${name}.${secured} from the role; run "alter table ${name}.${secured} disable row level security", or use the role that owns it`
     )
   const cloud = yield* queryJson<Cloud | null>(
     connection,

@@ -25,7 +25,7 @@ const ownFunctions = `pg_proc where pronamespace = quote_ident(current_schema())
 
 /** The setting tells them from a user's function of the same name. */
 const oldFunctions = `${ownFunctions} and 'plan_cache_mode=force_generic_plan' = any(proconfig)
-  and proname in ('lock', 'since', 'history', 'recall', 'read', 'write', 'prune')`
+  and proname = any('{${Tables.functionNames}}')`
 
 /**
  * The functions of format 1 name the schema in which they were created, and their callers set no search path. So each
@@ -54,10 +54,22 @@ const confineOldFunctions = `declare f record; body text; begin
       end$$, f.proname, f.signature, f.arguments);
   end loop; end`
 
+const grantee = "coalesce(nullif(g.grantee, 0)::regrole::text, 'public')"
+
 /** Whoever may use or dump the other tables needs the new one. */
 const grantEras = `declare g record; begin
   for g in select a.* from pg_class, aclexplode(relacl) a where oid = 'commits'::regclass and grantee <> relowner loop
-    execute format('grant %s on eras to %s', g.privilege_type, coalesce(nullif(g.grantee, 0)::regrole::text, 'public'));
+    execute format('grant %s on eras to %s', g.privilege_type, ${grantee});
+  end loop; end`
+
+/** A database may give nobody the right to run a new function. */
+const grantFunctions = `declare g record; begin
+  for g in select f.oid::regprocedure as name, grantee
+    from (select oid from ${ownFunctions} and proname ~ '^(${Tables.functionNames.join("|")})_[12]$') f,
+      (select coalesce(proacl, acldefault('f', proowner)) as acl from ${ownFunctions} and proname = 'lock' and pronargs = 0) l,
+      aclexplode(acl)
+  loop
+    execute format('grant execute on function %s to %s', g.name, ${grantee});
   end loop; end`
 
 /** No gap is needed if a node has run since the server's start, and no restore has written the last commits. */
@@ -77,7 +89,8 @@ export const first: Step = {
     // Until it has its key, so that a publication does not stop the deletes.
     "alter table entries replica identity full",
     ...Tables.functions,
-    confineOldFunctions
+    confineOldFunctions,
+    grantFunctions
   ]
 }
 

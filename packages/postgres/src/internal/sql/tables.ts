@@ -216,6 +216,9 @@ const define = ([signature, body]: readonly [string, string]) => {
     as $$ #variable_conflict use_column\n${checked} $$`
 }
 
+/** Each has the number of its format behind this, as in `lock_2`. */
+export const functionNames = ["lock", "since", "history", "recall", "read", "write", "prune"]
+
 /** The statements that create them in the schema of the search path. */
 export const functions = [
   lock,
