@@ -9,6 +9,7 @@ import { SettleMs } from "../../../core/test/functions/liveCloud.ts"
 import { runner } from "../../../harness/simulated.ts"
 import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
+import * as Server from "../../src/internal/server.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { alone, files, skipped } from "./selection.ts"
 
@@ -35,8 +36,12 @@ let [tests, nodes] = [0, 0]
 const unused = new Set([...alone, ...Object.values(skipped).flat()])
 
 const run = (name: string, body: Parameters<typeof runner.register>[1]) =>
-  test(name, function* ({ url }) {
+  test(name, function* ({ sql, url }) {
     const cloud = { url, schema: `test_${++tests}` }
+    // As after a restart of the server in many years, so that no code relies on small versions.
+    const create = Effect.scoped(Server.open({ url, schema: `${cloud.schema}_` }, "distri"))
+    yield* Effect.provide(create, Logger.layer([]))
+    yield* sql(`update ${cloud.schema}_.eras set version = ${2 ** 46}`)
     yield* Effect.scoped(body()).pipe(
       Effect.provideService(Cloud, cloud),
       Effect.provideService(SettleMs, 1000),

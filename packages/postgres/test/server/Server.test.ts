@@ -230,7 +230,9 @@ describe.concurrent("failures @long", () => {
     const write = socket.write.bind(socket)
     socket.write = (bytes: Uint8Array) => write(bytes.subarray(0, -5))
     const holding = yield* Effect.forkChild(
-      frozen.batch([{ sql: "begin" }, { sql: `select ${schema}.lock_2()` }])
+      frozen.batch(
+        ["begin", `set search_path = ${schema}`, "select lock_2()"].map((sql) => ({ sql }))
+      )
     )
     const isHeld = postgres.sql(
       "select from pg_locks where locktype = 'advisory' and pid = $1",
