@@ -1,0 +1,61 @@
+/** Tickets and comments. An open ticket that gets no comment in time is escalated. */
+import { asSystem, db } from "distri"
+import { Queue, transact } from "distri/cluster"
+import { DateTime, Effect, Layer, Schema } from "effect"
+import * as Api from "./api.ts"
+import { Comments, Members, Orgs, Tickets } from "./model.ts"
+import { notify, verified } from "./webhooks.ts"
+
+class Deadlines extends Queue.make("deadlines", Schema.String) {}
+const untouched = { status: "open", assignee: null, escalated: false, comments: 0 } as const
+
+const open = Effect.fnUntraced(function* (draft: typeof Api.OpenTicket.payloadSchema.Type) {
+  const { orgId } = draft
+  const { slaSeconds } = yield* db(Orgs).getOrFail(orgId)
+  const [last] = yield* db(Tickets).find({ filter: { orgId }, sort: [["number", -1]], limit: 1 })
+  const [number, createdAt] = [(last?.number ?? 0) + 1, yield* DateTime.nowAsDate]
+  const ticketId = yield* db(Tickets).add({ ...draft, ...untouched, number, createdAt })
+  yield* Deadlines.offer(ticketId, { delay: `${slaSeconds} seconds` })
+  yield* notify(ticketId, "opened")
+  return { ticketId, number }
+})
+
+const escalate = Effect.fnUntraced(function* (ticketId: string) {
+  const { status, comments } = yield* db(Tickets).getOrFail(ticketId)
+  if (status !== "open" || comments > 0) return
+  yield* db(Tickets).update(ticketId, { set: { escalated: true } })
+  yield* notify(ticketId, "escalated")
+})
+export const escalation = Deadlines.consume((id) => transact(() => asSystem(escalate(id))))
+
+export const tickets = Layer.mergeAll(
+  Api.OpenTicket.toLayer(open),
+  Api.Inbound.toLayer((request) => asSystem(Effect.flatMap(verified(request), open))),
+  Api.SetStatus.toLayer(function* ({ ticketId, status }) {
+    yield* db(Tickets).update(ticketId, { set: { status } })
+    yield* notify(ticketId, "status")
+  }),
+  Api.Assign.toLayer(function* ({ ticketId, userId }) {
+    const { orgId } = yield* db(Tickets).getOrFail(ticketId)
+    if (userId !== null && (yield* db(Members).count({ orgId, userId })) === 0)
+      return yield* new Api.Refused({ message: "The assignee is no member." })
+    yield* db(Tickets).update(ticketId, { set: { assignee: userId } })
+  }),
+  Api.AddComment.toLayer(function* ({ ticketId, text }) {
+    yield* db(Tickets).update(ticketId, { inc: { comments: 1 } })
+    const { orgId, comments: number } = yield* db(Tickets).getOrFail(ticketId)
+    const [{ name: author }, at] = [yield* Api.Me, yield* DateTime.nowAsDate]
+    yield* db(Comments).add({ orgId, ticketId, number, text, author, at })
+  }),
+  Api.Inbox.toLayer(({ orgId, status, cursor }) =>
+    db(Tickets).page({ filter: { orgId, status }, sort: [["number", -1]], limit: 10, cursor })
+  ),
+  Api.Counts.toLayer(({ orgId }) => {
+    const count = (status: typeof Api.Status.Type) => db(Tickets).count({ orgId, status })
+    return Effect.all({ open: count("open"), pending: count("pending"), closed: count("closed") })
+  }),
+  Api.Thread.toLayer(function* ({ ticketId }) {
+    const comments = yield* db(Comments).find({ filter: { ticketId }, sort: [["number", 1]] })
+    return { ticket: yield* db(Tickets).getOrFail(ticketId), comments }
+  })
+)
