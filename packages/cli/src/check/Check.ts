@@ -44,6 +44,16 @@ const flags = {
   firstSeed: seedFlag("first-seed", "The seed to begin with. Default: 1"),
   seed: seedFlag("seed", "Runs only this seed, and shows what the program prints"),
   timeMs: msFlag("time", "Starts no seed after this time. Without --seeds, runs until then"),
+  coverageMin: optionalFlag(
+    Flag.Finite("coverage-min").pipe(
+      Flag.withMetavar("SHARE"),
+      Flag.filter(
+        (share) => share >= 0 && share <= 1,
+        () => "a share from 0 to 1, such as 0.9"
+      )
+    ),
+    "Fails if a smaller share of the services has succeeded. Default: that of check.ts, else 0"
+  ),
   workers: countFlag("workers", "How many seeds run at once. Default: as cores and memory allow"),
   timeoutMs: msFlag("seed-timeout", "Fails a seed that takes longer. Default: 1m, 10m with --from"),
   from: optionalFlag(
@@ -74,8 +84,12 @@ export const check = Command.make(
       return yield* failCommand("--seed runs one seed; leave out --seeds, --first-seed and --time")
     const timeoutMs = input.timeoutMs ?? defaultsOf(input).timeoutMs
     const settings = { path, from, previous, timeoutMs, showsOutput: seed !== undefined }
-    const { failure, summary, text } = yield* Effect.scoped(search(input, settings))
-    if (failure === undefined) return yield* report({ passed: true, ...summary }, text)
+    const { failure, shortfall, summary, text } = yield* Effect.scoped(search(input, settings))
+    if (failure === undefined) {
+      if (shortfall === undefined) return yield* report({ passed: true, ...summary }, text)
+      yield* report({ passed: false, rule: "Coverage", detail: shortfall, ...summary }, text)
+      return yield* failCommand(shortfall)
+    }
 
     const { detail, rule } = failure.finding
     const command = commandFor(input, failure.seed)
@@ -88,7 +102,7 @@ export const check = Command.make(
   })
 ).pipe(
   describe(
-    "Tests your program in the simulator, with drawn calls and faults. It needs no cloud and no test. Exit status 1: a seed breaks a rule",
+    "Tests your program in the simulator, with drawn calls and faults. It needs no cloud and no test. Exit status 1: a seed breaks a rule, or too few services succeed",
     "distri check",
     "distri check --time 10m --first-seed 1000",
     "distri check --from shop.backup --previous ../deployed"
@@ -134,8 +148,15 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   )
   const failure = yield* firstFailure(seeds(), workers)
   const summary = { files: first.files, seeds: ran, ms: elapsedMs(), coverage }
-  const headline = `${first.files.join(" with ")}: ${plural(ran, "seed")} passed in ${formatDuration(summary.ms)}`
-  return { failure, summary, text: [headline, Coverage.describe(coverage), ...notes].join("\n") }
+  const coverageMin = input.coverageMin ?? (input.seed === undefined ? first.coverageMin : 0)
+  const shortfall = Coverage.findShortfall(coverage, coverageMin)
+  const verdict = `${first.files.join(" with ")}: ${plural(ran, "seed")} ${shortfall ? "ran" : "passed"} in ${formatDuration(summary.ms)}`
+  return {
+    failure,
+    shortfall,
+    summary,
+    text: [Coverage.describe(coverage), ...notes, verdict].join("\n")
+  }
 })
 
 /** A flag replaces the seeds of the project's options. */

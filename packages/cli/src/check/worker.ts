@@ -1,5 +1,5 @@
 /** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
-import { checkSeed, explain, type SeedResult } from "@distri/simulation/app/check"
+import { checkSeed, explain, isRehearsal, type SeedResult } from "@distri/simulation/app/check"
 import * as Effect from "effect/Effect"
 import { enableCompileCache } from "node:module"
 import { parentPort } from "node:worker_threads"
@@ -29,7 +29,9 @@ const requests = {
     const old = previous === undefined ? undefined : await load(previous)
     const deploy = { ...(from !== undefined && { from }), ...(old && { previous: old.app }) }
     project = { app, files, options: { ...options, ...deploy } }
-    return { files, seeds: options.seeds }
+    const coverageMin =
+      isRehearsal(project.options) || options.replay ? undefined : options.coverageMin
+    return { files, seeds: options.seeds, coverageMin }
   },
   check: (seed: number) => Effect.runPromise(checkSeed(project.app, project.options, seed)),
   explain: (finding: Finding) =>

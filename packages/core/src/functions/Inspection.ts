@@ -16,12 +16,10 @@ export type { Steps } from "./internal/definition.ts"
 export { type Intermediary, Witness } from "./internal/witness.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
-export const query = (host: FunctionHost, body: () => unknown) => {
-  const state = host.current()
-  return ownRun({ host, name: "an inspection" }, (own) =>
+export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>
+  ownRun({ host, name: "an inspection" }, (own) =>
     Effect.provideService(toHandler(body)(undefined), DbRead, {
       ...own.reading(readerOf(host, state, own.meter)),
       skips: false
     })
   )
-}

@@ -2,6 +2,7 @@
  * Draws calls that have a chance to succeed. A value from the schema gives the shape. Its texts and numbers are
  * then replaced, as far as the schema allows: by those of one earlier call or document, by others of the same
  * name, or by readable new ones. A few keep what the schema gave, however odd.
+ * Once people have signed up, a `Scene` chooses the known values and the user.
  */
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
@@ -12,7 +13,8 @@ import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { Random } from "../random/Random.ts"
 import * as Json from "./json.ts"
-import { type Memory, nameOf, type Source, type Value } from "./Memory.ts"
+import { type Memory, named, nameOf, type Source, type Value } from "./Memory.ts"
+import { Scene } from "./Scene.ts"
 import { type Call, leavesOf, mapLeaves } from "./Script.ts"
 
 const strangers = ["ada", "bob", "eve"]
@@ -38,18 +40,25 @@ export class Caller {
     this.oddRatio = random.pick([0, 0.05, 0.3])
   }
 
-  /** `newRatio`: the chance of new values instead of known ones. Undefined if nothing can be drawn. */
-  draw(service: Service.Any, newRatio = 0.15): Call | undefined {
+  /** `newRatio`: the chance of new values instead of known ones. `about`: for a `Scene`. Undefined if nothing can be drawn. */
+  draw(service: Service.Any, newRatio = 0.15, about: ReadonlyArray<Source> = []): Call | undefined {
     const { random } = this
     const { payload: schema } = Parts.of(service)
     const isOdd = random.chance(this.oddRatio)
     const shape = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(shape)) return undefined
-    const sources = random.chance(0.85) ? this.memory.currentSources : this.memory.sources
+    const scene = this.sceneAbout(about)
+    const sources = scene
+      ? []
+      : random.chance(0.85)
+        ? this.memory.currentSources
+        : this.memory.sources
     const focus = this.focusFor(shape.value, sources)
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
     const payload = this.fill(schema, shape.value, (name, leaf) => {
       if (isOdd && random.chance(0.5)) return []
+      if (scene && Json.literalsOf(schema).has(leaf)) return []
+      if (scene) return [...scene.value(name, leaf, knownRatio), ...this.invent(name, leaf)]
       const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
       return [...known, ...this.invent(name, leaf)]
     })
@@ -57,17 +66,36 @@ export class Caller {
     return this.withUser(
       service,
       { call: service._tag, ...(payload !== null && { payload }) },
-      focus
+      focus,
+      scene
     )
   }
 
   /** `call` for a newly drawn user, which is likely that of `focus`. */
-  withUser(service: Service.Any, given: Call, focus?: Source): Call | undefined {
+  withUser(
+    service: Service.Any,
+    given: Call,
+    focus?: Source,
+    scene = this.sceneAbout(this.memory.documentsIn(given.payload))
+  ): Call | undefined {
     const call = Struct.omit(given, ["user"])
     const { isUserOptional, user: definition } = Service.optionsOf(service)
     if (definition === undefined || (isUserOptional && this.random.chance(0.25))) return call
-    const user = this.drawUser(definition, focus)
+    const user = (scene && this.drawPerson(definition, scene)) ?? this.drawUser(definition, focus)
     return user === undefined ? undefined : { ...call, user }
+  }
+
+  private sceneAbout(sources: ReadonlyArray<Source>): Scene | undefined {
+    return this.memory.people.length > 0 ? new Scene(this.random, this.memory, sources) : undefined
+  }
+
+  /** Undefined for another kind of user, and at times if the option `users` has one of this kind. */
+  private drawPerson({ schema }: User.Any, scene: Scene): unknown {
+    const { memory, random, users = [] } = this
+    const fits = (user: unknown) => Option.isSome(Json.decode(schema, memory.resolve(user)))
+    if (users.some(fits) && random.chance(0.25)) return undefined
+    const user = { $user: (scene.person() ?? random.pick(memory.people)).person }
+    return fits(user) ? user : undefined
   }
 
   private drawUser({ key, schema }: User.Any, focus: Source | undefined): unknown {
@@ -183,17 +211,3 @@ export class Caller {
 
 const hasUser = ({ call, values }: Source) =>
   call?.user !== undefined || values.some(({ value }) => strangers.includes(value as string))
-
-/** For `tag`: the values of `tag` and `tagList`. For `order`, `orderId` and `id`: also the ids of `orders`. */
-const named = (name: string, sources: ReadonlyArray<Source>): ReadonlyArray<Value> => {
-  const stem = name.replace(/(_id|Id|^id)s?$|y$/, "").toLowerCase()
-  return sources.flatMap(({ collection, values }) =>
-    values.filter((each) =>
-      each.name === "_id"
-        ? collection?.toLowerCase().startsWith(stem)
-        : each.name === name ||
-          (name !== "" && each.name.startsWith(name)) ||
-          (each.name === "id" && name.endsWith("Id"))
-    )
-  )
-}

@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import type { SuccessfulCall } from "./CheckOptions.ts"
+import type { Invariant, SuccessfulCall } from "./CheckOptions.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import type { Call } from "./Script.ts"
@@ -40,6 +40,9 @@ export const obstacleOf = (service: Service.Any): string | undefined => {
   if (Service.callersOf(Service.optionsOf(service)) === "nodes") return "only nodes may call it"
   return Parts.of(service).input === undefined ? undefined : "it takes a stream or a file"
 }
+
+export const writes = (service: Service.Any): boolean =>
+  ["keyed", "once"].includes(Service.optionsOf(service).repeat)
 
 export class Calls {
   /** The first call that could not be made. */
@@ -122,6 +125,17 @@ export class Calls {
       .filter(({ service }) => service._tag === _tag)
       .map(({ payload, result, user }) => ({ user, payload, result }))
 
+  readonly ask: Parameters<Invariant>[0]["ask"] = (user, service, payload) =>
+    Effect.map(
+      this.send({ call: { call: service._tag }, service, user, payload }),
+      Exit.getSuccess
+    ) as never
+
+  /** The result of a call that has just succeeded. */
+  get lastResult(): unknown {
+    return this.successes.at(-1)?.result
+  }
+
   private send(request: Request): Effect.Effect<Exit.Exit<unknown, unknown>> {
     const { call, payload, service } = request
     const { repeat, waits } = Service.optionsOf(service)
@@ -157,7 +171,7 @@ export class Calls {
 }
 
 const asUser = <A, E, R>({ service, user }: Request, effect: Effect.Effect<A, E, R>) =>
-  user === undefined
+  user === undefined || Service.optionsOf(service).user === undefined
     ? effect
     : Effect.provideService(effect, Service.optionsOf(service).user!, user)
 

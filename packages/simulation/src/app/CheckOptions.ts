@@ -1,6 +1,7 @@
 /** The arguments of `Sim.check`. */
 import type { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import type { TestUser, TestUsers } from "@distri/core/cloud/TestUsers"
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { Steps } from "@distri/core/functions/Inspection"
@@ -9,6 +10,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import type * as Service from "@distri/core/rpc/Service"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import type * as Option from "effect/Option"
 import type { Services } from "../program/Program.ts"
 import type { Script } from "./Script.ts"
 
@@ -22,14 +24,31 @@ export interface SuccessfulCall<S extends Service.Any> {
   readonly result: Service.Success<S>
 }
 
+/** @category models */
+export interface RecentCall<S extends Service.Any> extends SuccessfulCall<S> {
+  /** Reads the documents as they were when the call began. */
+  readonly before: <A, E>(read: Effect.Effect<A, E, DbRead>) => Effect.Effect<A, E>
+}
+
 /**
- * A query that passes by returning nothing, `true`, or a document. It reads with `db`, and may call queries with `Client`.
- * `calls` lists the successful calls of a service so far.
+ * A query that passes by returning nothing, `true`, or a document. It reads with `db`, as the system, and may call
+ * queries with `Client`.
  *
  * @category models
  */
 export type Invariant = (run: {
+  /** The successful calls of a service so far. */
   readonly calls: <S extends Service.Any>(service: S) => ReadonlyArray<SuccessfulCall<S>>
+  /** Those since the invariants last held, without the ones that ran beside another. */
+  readonly recent: <S extends Service.Any>(service: S) => ReadonlyArray<RecentCall<S>>
+  /** All who have signed up. */
+  readonly users: ReadonlyArray<TestUser>
+  /** Calls a query as `user`. None if it fails. */
+  readonly ask: <S extends Service.Any>(
+    user: TestUser,
+    query: S,
+    payload: Service.Payload<S>
+  ) => Effect.Effect<Option.Option<Service.Success<S>>>
 }) => boolean | void | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
 
 /** @category models */
@@ -44,6 +63,12 @@ export interface CheckOptions {
   readonly users?:
     | ReadonlyArray<{ readonly id: string; readonly [field: string]: unknown }>
     | undefined
+  /** Makes an account with a session, and returns its user. Default: that of the node's library of accounts. */
+  readonly signUp?: TestUsers["Service"]["signUp"] | undefined
+  /** Ends the session of a user of `signUp`. From then on, none of their calls may succeed. */
+  readonly signOut?: TestUsers["Service"]["signOut"] | undefined
+  /** From 0 to 1. The check fails if a smaller share of the services that it calls has ever succeeded. Default 0. */
+  readonly coverageMin?: number | undefined
   /** The services that are not called. */
   readonly except?: ReadonlyArray<Service.Any> | undefined
   /** The names of the workflows and services that may wait for ever, as for a person's approval. */
@@ -80,6 +105,10 @@ const findInOptions = issueFinder<CheckOptions>(
       `an object of generator functions: { "no stock is negative": function* () { ... } }`,
     setup: (value) => "~effect/Effect" in Object(value) || "an Effect, which may use Client",
     users: listOf((user) => typeof Object(user).id === "string", `a list such as [{ id: "ada" }]`),
+    signUp: callback,
+    signOut: callback,
+    coverageMin: (value) =>
+      (typeof value === "number" && value >= 0 && value <= 1) || "a share from 0 to 1, such as 0.9",
     except: listOf(Rpc.isRpc, "a list of services, not of their names"),
     mayWait: listOf(
       (name) => typeof name === "string",

@@ -41,8 +41,16 @@ export const describe = (coverage: Coverage): string => {
   return [
     `${headline}. These never did, and so are hardly tested:`,
     ...never.map((service) => `  ${service}: ${describeEndings(coverage[service]!)}`),
-    "If they lack documents or a role, add those with the options setup and users."
+    "If they lack a login, documents or a role, add those with the options signUp, setup and users."
   ].join("\n")
+}
+
+/** Why the check fails, if too few services have succeeded. Those that it cannot call do not count. */
+export const findShortfall = (coverage: Coverage, min = 0): string | undefined => {
+  const called = Object.values(coverage).filter((endings) => !Object.values(endings).includes(0))
+  const reached = called.filter((endings) => endings[succeeded]).length
+  if (reached / Math.max(1, called.length) >= min) return undefined
+  return `only ${reached} of the ${called.length} services that the check can call have succeeded, and coverageMin is ${min}. Run more seeds, give them what they lack, or list them in the option except`
 }
 
 /** An ending that never happened is the reason why a service is not called. */

@@ -1,4 +1,5 @@
-/** Remembers the successful calls and the stored documents of a run, whose values later calls use. */
+/** Remembers the users, the successful calls and the stored documents of a run, whose values later calls use. */
+import type { Person, TestUser } from "@distri/core/cloud/TestUsers"
 import { collectionInfos } from "@distri/core/functions/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -13,11 +14,14 @@ export interface Value {
   readonly written: string | number | Reference
 }
 
-/** A call or a document. Its values belong together, as an article's slug and its author do. */
+/** A call, a document or a person. Its values belong together, as an article's slug and its author do. */
 export interface Source {
   readonly values: ReadonlyArray<Value>
   readonly call?: Call
   readonly collection?: string
+  /** The ids of the steps during which a document was written. */
+  readonly steps?: ReadonlyArray<number>
+  readonly person?: string
   readonly isDeleted?: boolean
 }
 
@@ -42,11 +46,32 @@ const valuesMax = 60
 
 export const nameOf = (path: Path): string => path.findLast((key) => typeof key === "string") ?? ""
 
+/** For `tag`: the values of `tag` and `tagList`. For `order`, `orderId` and `id`: also the ids of `orders` and `auth-order`. */
+export const named = (name: string, sources: ReadonlyArray<Source>): ReadonlyArray<Value> => {
+  const stem = name.replace(/(_id|Id|^id)s?$|y$/, "").toLowerCase()
+  return sources.flatMap(({ collection, values }) =>
+    values.filter((each) =>
+      each.name === "_id"
+        ? collection
+            ?.toLowerCase()
+            .replace(/^auth-/, "")
+            .startsWith(stem)
+        : each.name === name ||
+          (name !== "" && each.name.startsWith(name)) ||
+          (each.name === "id" && name.endsWith("Id"))
+    )
+  )
+}
+
 export class Memory {
   /** The time of the log when the documents were last taken in. */
   nowMs = epochMs
+  readonly people: Array<Source> = []
+  /** By name. */
+  readonly signedOut = new Set<string>()
+  private readonly usersByName = new Map<string, TestUser>()
   private readonly calls: Array<Source> = []
-  private readonly results = new Map<number, unknown>()
+  private readonly results = new Map<number, { readonly call: Call; readonly result: unknown }>()
   private readonly collections = new Map<string, Map<string, Entry>>()
   private readonly trees = new Map<string, unknown>()
   /** What the script itself has said. These values are the same in every run. */
@@ -68,6 +93,26 @@ export class Memory {
     return current.filter((each) => !each.call || !textsOf(each).some(isGone))
   }
 
+  get users(): ReadonlyArray<TestUser> {
+    return [...this.usersByName.values()]
+  }
+
+  /** Without the people whose user names a deleted document, such as a session. */
+  get signedIn(): ReadonlyArray<Source> {
+    const isGone = ({ value }: Value) => {
+      const documents = this.withId(value)
+      return documents.length > 0 && documents.every(({ isDeleted }) => isDeleted)
+    }
+    return this.people.filter(
+      ({ person, values }) => !this.signedOut.has(person!) && !values.some(isGone)
+    )
+  }
+
+  /** Undefined unless it has succeeded. */
+  callWithId(id: number | undefined): Call | undefined {
+    return this.results.get(id!)?.call
+  }
+
   get documentCount(): number {
     return this.sources.filter(({ collection, isDeleted }) => collection && !isDeleted).length
   }
@@ -77,11 +122,16 @@ export class Memory {
     return [...this.collections.values()].flatMap((each) => each.get(id as string)?.source ?? [])
   }
 
+  /** The documents whose ids are in `json`. */
+  documentsIn(json: unknown): ReadonlyArray<Source> {
+    return leavesOf(this.resolve(json)).flatMap(([leaf]) => this.withId(leaf))
+  }
+
   /** `json` without its references. A reference that leads nowhere becomes `undefined`. */
   resolve(json: unknown): unknown {
     return mapLeaves(json, (leaf) => {
       if (isReference(leaf))
-        return leaf.path.reduce((part, key) => Object(part)[key], this.rootOf(leaf))
+        return (leaf.path ?? []).reduce((part, key) => Object(part)[key], this.rootOf(leaf))
       return leaf
     })
   }
@@ -94,9 +144,19 @@ export class Memory {
     for (const [leaf] of leavesOf([user, payload])) this.literals.add(leaf)
   }
 
+  noteSignUp(person: Person, user: TestUser): void {
+    this.usersByName.set(person.name, user)
+    for (const text of Object.values(person)) this.literals.add(text)
+    const values = this.valuesOf({ ...person, ...user }, (path) => ({ $user: person.name, path }))
+    this.people.push({
+      person: person.name,
+      values: values.map((each) => (each.name === "id" ? { ...each, name: "userId" } : each))
+    })
+  }
+
   noteSuccess(call: Call, result: unknown): void {
     const { id = -1 } = call
-    this.results.set(id, result)
+    this.results.set(id, { call, result })
     const sent = leavesOf(call.payload).flatMap(([leaf, path]) =>
       valueAt(path, this.resolve(leaf), leaf as Value["written"])
     )
@@ -120,25 +180,34 @@ export class Memory {
         if (known?.stored.fingerprint === stored.fingerprint && !known.source.isDeleted) continue
         const by = known?.by ?? step
         const nth = known?.nth ?? (by === setupId ? 0 : bornIn(entries, by).length)
-        entries.set(id, this.entryOf(collection, stored, by, nth))
+        entries.set(
+          id,
+          this.entryOf(collection, stored, [...(known?.source.steps ?? []), step], nth)
+        )
         changes.push({ collection, id, stored })
       }
       for (const [id, entry] of entries) {
         if (entry.source.isDeleted || Tree.get(documents, id) !== undefined) continue
-        entry.source = { ...entry.source, isDeleted: true }
+        entry.source = { ...entry.source, steps: [...entry.source.steps!, step], isDeleted: true }
         if (entry.stored.expiresMs > state.time) changes.push({ collection, id, stored: undefined })
       }
     }
     return changes
   }
 
-  private entryOf(collection: string, stored: Stored, by: number, nth: number): Entry {
+  private entryOf(
+    collection: string,
+    stored: Stored,
+    steps: ReadonlyArray<number>,
+    nth: number
+  ): Entry {
+    const by = steps[0]!
     const json: unknown = JSON.parse(JSON.stringify(stored.document))
     if (by === setupId) for (const [leaf] of leavesOf(json)) this.literals.add(leaf)
     const place = { $stored: collection, by, ...(nth > 0 && { nth }) }
     const values = this.valuesOf(json, (path) => ({ ...place, path }))
     for (const text of textsOf({ values })) this.everStored.add(text)
-    return { by, nth, stored, json, source: { collection, values } }
+    return { by, nth, stored, json, source: { collection, steps, values } }
   }
 
   private valuesOf(json: unknown, referenceTo: (path: Path) => Reference): ReadonlyArray<Value> {
@@ -153,7 +222,8 @@ export class Memory {
   }
 
   private rootOf(reference: Reference): unknown {
-    if ("$result" in reference) return this.results.get(reference.$result)
+    if ("$result" in reference) return this.results.get(reference.$result)?.result
+    if ("$user" in reference) return this.usersByName.get(reference.$user)
     const born = bornIn(this.collections.get(reference.$stored) ?? new Map(), reference.by)
     // Shrinking a burst leaves fewer documents.
     return born[(reference.nth ?? 0) % born.length]?.json

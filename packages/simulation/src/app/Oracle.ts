@@ -3,6 +3,8 @@ import { Client, type FullClient } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import * as Inspection from "@distri/core/functions/Inspection"
+import { of as partsOf } from "@distri/core/rpc/codec/Parts"
+import * as Service from "@distri/core/rpc/Service"
 import * as Verdict from "@distri/core/Verdict"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
@@ -13,11 +15,12 @@ import * as Schedule from "effect/Schedule"
 import type { Machine } from "../program/Machine.ts"
 import type { World } from "../program/World.ts"
 import type { Answer, Calls, Request } from "./Calls.ts"
-import type { CheckOptions } from "./CheckOptions.ts"
+import type { CheckOptions, Invariant, RecentCall } from "./CheckOptions.ts"
 import type { Memory } from "./Memory.ts"
 import type { Sharing } from "./Sharing.ts"
+import type { Accounts } from "./signUps.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
-import { finishWorkflows } from "./workflows.ts"
+import { finishWorkflows, runDelayedJobs } from "./workflows.ts"
 
 export interface Parts {
   readonly world: World
@@ -26,6 +29,7 @@ export interface Parts {
   readonly memory: Memory
   readonly calls: Calls
   readonly sharing: Sharing
+  readonly accounts: Accounts | undefined
 }
 
 export type Checking = Effect.Effect<void, Violation, SecureRandom>
@@ -37,6 +41,7 @@ export class Oracle {
   private readonly parts: Parts
   private readonly codecs: ReadonlyMap<string, Inspection.DocumentCodec<unknown>>
   private readonly subscriptions: Array<readonly [Request, () => Answer]> = []
+  private recent: Array<Request & RecentCall<any>> = []
 
   constructor(parts: Parts) {
     this.parts = parts
@@ -51,6 +56,15 @@ export class Oracle {
     return this.parts.world.nodes
       .map(({ cloud }) => Context.getUnsafe(cloud.context!, Database))
       .reduce((a, b) => (b.host!.current().index > a.host!.current().index ? b : a))
+  }
+
+  /** Lets every node apply what was written past the client. */
+  get catchUp(): Effect.Effect<void> {
+    return Effect.forEach(
+      this.parts.world.nodes,
+      ({ cloud }) => Effect.ignore(Context.getUnsafe(cloud.context!, Database).barrier),
+      { discard: true }
+    )
   }
 
   /** What has changed since the last time. Fails if such a document does not fit its schema. */
@@ -74,6 +88,28 @@ export class Oracle {
       sharing.check(new Map(world.nodes.map((node) => [node.name, stateOf(node)])))
     )
   }
+
+  /** Makes a call while no other is under way, so that the state before it is known. */
+  readonly callAlone = Effect.fnUntraced(
+    { self: this },
+    function* (this: Oracle, request: Request) {
+      const { calls, memory } = this.parts
+      const state = this.database.host!.current()
+      const answer = yield* calls.make(request)
+      if (!answer || "error" in answer) return answer
+      const before = (read: unknown) =>
+        Inspection.query(this.database.host!, () => read, state) as never
+      this.recent.push({ ...request, result: calls.lastResult, before })
+      const { call, service } = request
+      // A stream that is cut off before its refusal looks like an empty one.
+      const isOpen =
+        Service.optionsOf(service).isUserOptional ||
+        (partsOf(service).output && Equal.equals(answer.result, []))
+      if (isOpen || !memory.signedOut.has(Object(call.user).$user)) return answer
+      const detail = `${call.call} succeeds for a user who has signed out. Look the session up for all services, with toLayer of the User`
+      return yield* new Violation({ rule: "SessionOutlived", subject: call.call, detail })
+    }
+  )
 
   follow(request: Request) {
     return Effect.map(this.parts.calls.follow(request), (latest) => {
@@ -107,18 +143,24 @@ export class Oracle {
     return once.pipe(
       Effect.retry(patience),
       Effect.catch(() => Effect.andThen(this.checkWorkflows, once)),
-      Effect.asVoid
+      Effect.map(() => void (this.recent = []))
     )
   }
 
-  get checkWorkflows(): Checking {
+  get runDelayedJobs(): Checking {
+    return Effect.suspend(() => runDelayedJobs(this.work))
+  }
+
+  private get work() {
     const { options, world } = this.parts
     const skipAhead = (ms: number) => {
       for (const machine of [...world.nodes, ...world.clients]) machine.shiftWallClock(ms)
     }
-    return Effect.suspend(() =>
-      finishWorkflows({ database: this.database, skipAhead, mayWait: options.mayWait ?? [] })
-    ).pipe(
+    return { database: this.database, skipAhead, mayWait: options.mayWait ?? [] }
+  }
+
+  get checkWorkflows(): Checking {
+    return Effect.suspend(() => finishWorkflows(this.work)).pipe(
       Effect.flatMap((problem) =>
         problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
       )
@@ -126,8 +168,13 @@ export class Oracle {
   }
 
   private checkInvariant(name: string): Effect.Effect<void, Violation> {
-    const { calls, client, options } = this.parts
-    const run = { calls: calls.successesOf }
+    const { calls, client, memory, options } = this.parts
+    const run: Parameters<Invariant>[0] = {
+      calls: calls.successesOf,
+      recent: ({ _tag }) => this.recent.filter(({ service }) => service._tag === _tag) as never,
+      users: memory.users,
+      ask: calls.ask
+    }
     const body = () => {
       const steps = options.invariants![name]!(run)
       const isWork = Effect.isEffect(steps) || typeof Object(steps).next === "function"

@@ -1,4 +1,7 @@
 /** Carries out the steps of a script, and checks after each what it was allowed to do. */
+import { Client } from "@distri/core/client/Client"
+import type { TestUser } from "@distri/core/cloud/TestUsers"
+import { Database } from "@distri/core/database/node/Database"
 import * as Service from "@distri/core/rpc/Service"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -11,8 +14,9 @@ import type { World } from "../program/World.ts"
 import type { Answer, Request } from "./Calls.ts"
 import type { Change } from "./Memory.ts"
 import { Oracle, type Parts } from "./Oracle.ts"
-import type { Again, Burst, Call, Step } from "./Script.ts"
-import { show, Violation } from "./Violation.ts"
+import type { Again, Burst, Call, SignOut, SignUp, Step, Wait } from "./Script.ts"
+import { signUp } from "./signUps.ts"
+import { describeCause, show, Violation } from "./Violation.ts"
 
 type Playing = Effect.Effect<void, Violation, Scope.Scope | SecureRandom>
 
@@ -32,6 +36,7 @@ export class Player {
   private readonly firstResults = new Map<number, readonly [Request, Answer]>()
   /** The id of the latest step that has one. A document that appears now is that step's. */
   private stepId = -1
+  private hadFaults = false
 
   constructor(parts: Parts, restless: ReadonlySet<string>) {
     this.parts = parts
@@ -46,8 +51,58 @@ export class Player {
 
   play(step: Step): Playing {
     if ("again" in step) return this.again(step)
+    if ("wait" in step) return this.wait(step)
+    if ("signUp" in step) return this.signUp(step)
+    if ("signOut" in step) return this.signOut(step)
     return "together" in step ? this.burst(step) : this.call(step)
   }
+
+  /** Runs the code of an option. It may fail only after a fault. */
+  runOption(name: string, code: () => Effect.Effect<unknown, unknown, Client | Database>) {
+    return Effect.suspend(code).pipe(
+      Effect.provideService(Client, this.parts.client),
+      Effect.provideService(Database, this.oracle.database),
+      Effect.catchCause((cause) => {
+        if (this.hadFaults) return Effect.void
+        const detail = `the option ${name} fails: ${describeCause(cause)}`
+        return new Violation({ rule: "Setup", subject: "", detail })
+      })
+    )
+  }
+
+  private readonly signUp = Effect.fnUntraced(
+    { self: this },
+    function* (this: Player, step: SignUp) {
+      const { accounts, calls, memory, world } = this.parts
+      if (accounts === undefined) return void (calls.unmade ??= { call: "signUp" })
+      this.stepId = step.id ?? -1
+      yield* this.runOption("signUp", () => signUp(accounts, memory, step.signUp, world.nodes[0]!))
+      yield* this.oracle.catchUp
+      yield* this.changes
+    }
+  )
+
+  private readonly signOut = Effect.fnUntraced(
+    { self: this },
+    function* (this: Player, step: SignOut) {
+      const { accounts, calls, memory } = this.parts
+      const user = memory.resolve({ $user: step.signOut }) as TestUser | undefined
+      if (!accounts?.signOut || !user) return void (calls.unmade ??= { call: "signOut" })
+      yield* this.runOption("signOut", () =>
+        Effect.map(accounts.signOut!(user), () => memory.signedOut.add(step.signOut))
+      )
+      yield* this.oracle.catchUp
+      yield* this.changes
+    }
+  )
+
+  private readonly wait = Effect.fnUntraced({ self: this }, function* (this: Player, step: Wait) {
+    this.stepId = step.id ?? -1
+    yield* this.oracle.runDelayedJobs
+    yield* this.changes
+    yield* this.oracle.checkInvariants
+    yield* this.oracle.checkLiveResults
+  })
 
   private prepare(call: Call): Request | undefined {
     const { calls, world } = this.parts
@@ -55,7 +110,6 @@ export class Player {
   }
 
   private readonly call = Effect.fnUntraced({ self: this }, function* (this: Player, call: Call) {
-    const { calls } = this.parts
     const request = this.prepare(call)
     if (request === undefined) return
     const { _tag: name } = request.service
@@ -63,13 +117,13 @@ export class Player {
     if (call.live) yield* this.oracle.follow(request)
     // A query cannot write.
     if (kind === "query")
-      return yield* Effect.andThen(calls.make(request), this.oracle.checkSharing)
+      return yield* Effect.andThen(this.oracle.callAlone(request), this.oracle.checkSharing)
     const complaint = `${name} has repeat: "${repeat}", so clients retry it freely, but it has`
     if (repeat === "read" || repeat === "pure")
-      yield* this.withoutChanges(calls.make(request), "ReadWrites", name, complaint)
+      yield* this.withoutChanges(this.oracle.callAlone(request), "ReadWrites", name, complaint)
     else {
       this.stepId = call.id ?? -1
-      const answer = yield* calls.make(request)
+      const answer = yield* this.oracle.callAlone(request)
       if (answer && "result" in answer) this.firstResults.set(this.stepId, [request, answer])
       yield* this.changes
     }
@@ -103,7 +157,7 @@ export class Player {
       const { addressPool, clients, internet, journal, net, nodes } = world
       const machines = new Map([...nodes, ...clients].map((each) => [each.name, each]))
       const injector = new FaultInjector(net, journal, machines, addressPool, faults)
-      internet.isFaulty = true
+      internet.isFaulty = this.hadFaults = true
       yield* Effect.sleep(
         Math.max(...[...faults, ...together].map(({ at = 0 }) => at)) + aftermathMs
       )
@@ -122,7 +176,7 @@ export class Player {
     { self: this },
     function* (
       this: Player,
-      sending: Effect.Effect<Answer>,
+      sending: Effect.Effect<Answer, Violation>,
       rule: keyof typeof cures,
       subject: string,
       intro: string

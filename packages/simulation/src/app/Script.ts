@@ -9,6 +9,8 @@ import type { Fault } from "../program/Fault.ts"
 export type Path = ReadonlyArray<string | number>
 
 export type Reference =
+  /** The user who has signed up under this name, or a part of it. */
+  | { readonly $user: string; readonly path?: Path }
   /** A part of the result of the call with this id. */
   | { readonly $result: number; readonly path: Path }
   /** A part of a document of this collection: of the `nth` (from 0) that appeared during the step `by`. */
@@ -37,7 +39,23 @@ export interface Burst {
   readonly faults?: ReadonlyArray<Fault>
 }
 
-export type Step = Call | Again | Burst
+/** Makes the person of this name a user. */
+export interface SignUp {
+  readonly id?: number
+  readonly signUp: string
+}
+
+export interface SignOut {
+  readonly signOut: string
+}
+
+/** Sets the clocks ahead until the delayed jobs have run. */
+export interface Wait {
+  readonly id?: number
+  readonly wait: "jobs"
+}
+
+export type Step = Call | Again | Burst | SignUp | SignOut | Wait
 
 export interface Script {
   readonly seed: number
@@ -49,7 +67,8 @@ export const callsOf = (step: Step): ReadonlyArray<Call> =>
   "together" in step ? step.together : "call" in step ? [step] : []
 
 export const isReference = (value: unknown): value is Reference =>
-  typeof Object(value).$result === "number" || typeof Object(value).$stored === "string"
+  typeof Object(value).$result === "number" ||
+  typeof (Object(value).$stored ?? Object(value).$user) === "string"
 
 /** Rebuilds a JSON value. A reference counts as a leaf. */
 export const mapLeaves = (

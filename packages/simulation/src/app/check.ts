@@ -19,7 +19,7 @@ import { isRehearsal, rehearse } from "./rehearsal.ts"
 import { type Finding, type Outcome, runScript } from "./runScript.ts"
 import { shrinkScript } from "./shrinkScript.ts"
 
-export type { App, CheckOptions }
+export { type App, type CheckOptions, isRehearsal }
 
 /** Plain data, so that threads can send it. */
 export interface SeedResult extends Outcome {
@@ -69,6 +69,13 @@ export const check = Effect.fnUntraced(function* (
       : `seed ${seed}: ${yield* explain(app, options, finding)}`
     return yield* new SimulationFailed({ text })
   }
+  // One seed that is repeated need not reach what all do, nor need the few calls of a rehearsal.
+  const isWhole = only === undefined && !isRehearsal(options)
+  const shortfall = isWhole && Coverage.findShortfall(coverage, options.coverageMin)
+  if (shortfall)
+    return yield* new SimulationFailed({
+      text: `${Coverage.describe(coverage)}\nCoverage: ${shortfall}`
+    })
   if (replay === undefined) yield* Console.log(Coverage.describe(coverage))
   return { coverage, neverSucceeded: Coverage.neverSucceeded(coverage) }
 })

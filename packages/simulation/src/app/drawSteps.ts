@@ -5,8 +5,11 @@ import { drawFaults } from "../program/FaultPlan.ts"
 import { machineNames } from "../program/Options.ts"
 import { Random } from "../random/Random.ts"
 import { Caller } from "./Caller.ts"
+import { writes } from "./Calls.ts"
+import { Explorer } from "./Explorer.ts"
 import type { Memory } from "./Memory.ts"
 import type { Burst, Call, Step } from "./Script.ts"
+import type { Accounts } from "./signUps.ts"
 
 interface Setting {
   readonly seed: number
@@ -14,6 +17,7 @@ interface Setting {
   readonly services: ReadonlyArray<Service.Any>
   readonly users: ReadonlyArray<unknown> | undefined
   readonly memory: Memory
+  readonly accounts: Accounts | undefined
 }
 
 const faultKinds = { partitions: true, slowness: true, resets: true, pauses: true, restarts: true }
@@ -26,16 +30,20 @@ const fewDocuments = 8
 export const nodesFor = (seed: number): number => (seed % 2 === 0 ? 1 : 3)
 
 export function* drawSteps(setting: Setting): Generator<Step> {
-  const { memory, nodes, seed, services, users } = setting
+  const { accounts, memory, nodes, seed, services, users } = setting
   if (services.length === 0) return
   const random = new Random(seed, "calls")
   const caller = new Caller(random, memory, users)
+  let [id, subscriptions] = [0, 0]
+  const explorer =
+    accounts && new Explorer({ random, memory, caller, services, nextId: () => ++id })
+  if (explorer) yield* explorer.begin()
+  const lasting = services.filter((each) => !explorer?.endsSessions(each))
   // Each run favours other services (Groce et al., "Swarm testing", 2012).
-  const urn = services.flatMap((each) =>
+  const urn = (lasting.length > 0 ? lasting : services).flatMap((each) =>
     Array.from({ length: random.pick(writes(each) ? [1, 2, 6] : [1, 2]) }, () => each)
   )
   const writing = urn.some(writes) ? urn.filter(writes) : urn
-  let [id, subscriptions] = [0, 0]
   const numbered = (call: Call | undefined) => (call === undefined ? [] : [{ ...call, id: ++id }])
 
   /** Calls at one moment. Most share their payload, so that they meet at one document. */
@@ -57,7 +65,9 @@ export function* drawSteps(setting: Setting): Generator<Step> {
   }
 
   // An opening stores some documents. Programs tend to list first the services that others depend on.
-  for (const service of random.chance(0.8) ? services.filter(writes).slice(0, openingMax) : [])
+  for (const service of !explorer && random.chance(0.8)
+    ? services.filter(writes).slice(0, openingMax)
+    : [])
     for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
       const before = memory.documentCount
       yield* numbered(caller.draw(service, 0.5))
@@ -82,11 +92,15 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     }
     if (random.chance(0.15)) yield burst(1, false)
     if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield burst(5, true)
+    if (explorer && turn % 3 === 1) yield* explorer.episode()
+    if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
+      if (turn === count && accounts.signOut) yield* explorer.signOut()
+      yield { id: ++id, wait: "jobs" }
+      // A key is not remembered for ever.
+      keyed.length = 0
+    }
   }
 }
-
-const writes = (service: Service.Any): boolean =>
-  ["keyed", "once"].includes(Service.optionsOf(service).repeat)
 
 /** Faults of any kind, and crashes and resets shortly after a wave, while its calls are under way. */
 const faultsFor = (random: Random, nodes: number, waves: number): ReadonlyArray<Fault> => {

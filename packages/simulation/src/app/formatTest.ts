@@ -10,8 +10,10 @@ export const formatTest = ({ rule, script, subject }: Finding, options: CheckOpt
   const formatCall = ({ at, call, id, live, payload, user }: Call) =>
     format({ id: used.has(id!) ? id : undefined, at, call, live, user, payload })
   const formatStep = (step: Step): string => {
-    if ("again" in step) return format(step)
+    if ("again" in step || "signOut" in step) return format(step)
     if ("call" in step) return formatCall(step)
+    if (!("together" in step))
+      return format({ ...step, id: used.has(step.id!) ? step.id : undefined })
     const fields = [
       ...(used.has(step.id!) ? [`id: ${step.id}`] : []),
       `together: ${block("[]", step.together.map(formatCall))}`,
@@ -33,7 +35,7 @@ const idsUsedBy = (step: Step): ReadonlyArray<number> =>
   "again" in step
     ? [step.again]
     : leavesOf(callsOf(step)).flatMap(([leaf]) =>
-        isReference(leaf) ? ("by" in leaf ? leaf.by : leaf.$result) : []
+        isReference(leaf) && !("$user" in leaf) ? ("by" in leaf ? leaf.by : leaf.$result) : []
       )
 
 const indent = (text: string) => text.replaceAll(/^/gm, "  ")

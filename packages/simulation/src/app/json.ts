@@ -38,6 +38,17 @@ const withAnyTexts = memoize((schema: Schema.Top): Schema.Top =>
   Schema.make(stripChecks(schema.ast))
 )
 
+/** The values among which a schema has a choice, such as those of a status. */
+export const literalsOf = memoize((schema: Schema.Top): ReadonlySet<unknown> => {
+  const found = new Set<unknown>()
+  const visit = (ast: SchemaAST.AST): SchemaAST.AST => {
+    if (ast._tag === "Literal") found.add(ast.literal)
+    return Parts.mapChildren(ast, visit)
+  }
+  visit(schema.ast)
+  return found
+})
+
 const arbitraryOf = memoize((schema: Schema.Top) => Arbitrary.schema(schema))
 
 /** If Effect cannot generate a text, such as one for a pattern with a lookahead, the result has any texts. */

@@ -32,6 +32,7 @@ import { Memory, setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
 import { misfits, missingIndexes, refusedDefinitions } from "./rehearsalData.ts"
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
+import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
 
 type Side = "old" | "new"
@@ -39,7 +40,7 @@ type Side = "old" | "new"
 export interface Plan
   extends
     Record<Side, App>,
-    Pick<CheckOptions, "except" | "fetch" | "mayWait" | "setup" | "users"> {
+    Pick<CheckOptions, "except" | "fetch" | "mayWait" | "setup" | "signUp" | "users"> {
   readonly seed: number
   readonly backup: BackupFile | undefined
   readonly rollback: boolean
@@ -133,7 +134,8 @@ class Director {
     for (const machine of [...world.nodes, ...world.clients]) machine.boot()
     for (const node of world.nodes) yield* this.awaitStart(node, 1)
     for (const { name } of world.nodes) this.sides.set(name, "old")
-    if (plan.backup === undefined) yield* this.setUp()
+    if (plan.backup === undefined) yield* this.setUp(plan.setup)
+    yield* this.signUp()
     this.services.old = servicesOf(world.nodes[0]!)
     // Without a backup, these calls store the data.
     for (let round = 0; round < (plan.backup ? 1 : 4); round++) yield* this.call()
@@ -169,8 +171,16 @@ class Director {
       this.world.recordViolation("NodeStalled", `Stalled: ${node.name} does not start`)
   }
 
-  private *setUp(): Steps {
-    const { setup } = this.plan
+  /** The option may call what only the new release has. The coverage then shows that nobody got in. */
+  private *signUp(): Steps {
+    const node = this.world.nodes[0]!
+    const accounts = !this.world.hasFailed && accountsOf(this.plan, node)
+    if (!accounts) return
+    const one = (name: string) => Effect.exit(signUp(accounts, this.memory, name, node))
+    yield* this.setUp(Effect.forEach(names.slice(0, crowd), one))
+  }
+
+  private *setUp(setup: Plan["setup"]): Steps {
     if (setup === undefined) return
     const client = Client.layer({ seeds: [this.world.addressPool.addressOf("n1")] })
     yield* this.onNode((database) =>

@@ -1,6 +1,6 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
-import { Database } from "@distri/core/database/node/Database"
+import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -18,7 +18,8 @@ import { Memory, setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
-import { describeCause, show, Violation } from "./Violation.ts"
+import { accountsOf } from "./signUps.ts"
+import { show, type Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
 export interface Finding {
@@ -162,19 +163,19 @@ class Run {
       if (services === undefined || this.problem !== undefined) return
       const [client, memory] = [yield* Client, new Memory()]
       const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
-      const player = new Player({ world, options, client, memory, calls, sharing }, this.restless)
+      const accounts = accountsOf(options, world.nodes[0]!)
+      if (options.signOut && !accounts)
+        return void (this.problem = "the option signOut needs the option signUp")
+      const player = new Player(
+        { world, options, client, memory, calls, sharing, accounts },
+        this.restless
+      )
       const { oracle } = player
-      if (options.setup !== undefined)
-        yield* options.setup.pipe(
-          Effect.provideService(Database, oracle.database),
-          Effect.catchCause((cause) => {
-            const detail = `the option setup fails: ${describeCause(cause)}`
-            return new Violation({ rule: "Setup", subject: "", detail })
-          })
-        )
+      if (options.setup !== undefined) yield* player.runOption("setup", () => options.setup!)
       yield* oracle.changes(setupId)
       const drawn = {
         ...plan,
+        accounts,
         memory,
         users: options.users,
         services: this.callable(services)
@@ -198,13 +199,11 @@ class Run {
   )
 
   private readonly onEnd: OnEnd = (name, failure) => {
-    this.count(Coverage.ofCall(name, failure))
-    if (
-      failure === undefined ||
-      this.steps.some((step) => "together" in step && step.faults?.length)
-    )
-      return
     const service = this.world.nodes[0]!.cloud.services!.get(name)!
+    // A stream that a fault holds up is cut off, which is no success.
+    if (!failure && Parts.of(service).output && hasFaults(this.steps.at(-1)!)) return
+    this.count(Coverage.ofCall(name, failure))
+    if (failure === undefined || this.steps.some(hasFaults)) return
     const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
     if (violation !== undefined) this.report(violation)
   }
@@ -225,6 +224,8 @@ class Run {
     })
   }
 }
+
+const hasFaults = (step: Step) => "together" in step && !!step.faults?.length
 
 const findProblem = (
   services: ReadonlyMap<string, Service.Any> | undefined,

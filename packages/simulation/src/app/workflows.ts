@@ -8,7 +8,7 @@
  * to clients. So call this only while no fault touches the node.
  */
 import * as Consumers from "@distri/core/cloud/ConsumerServices"
-import type { Run, RunDetail } from "@distri/core/cloud/workflows/Work"
+import type { JobState, Run, RunDetail } from "@distri/core/cloud/workflows/Work"
 import * as Workflows from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
 import * as Clock from "effect/Clock"
@@ -46,6 +46,8 @@ const pollMs = 500
 const patienceMs = 30_000
 /** A replay of a held run, or a signal on its way, needs this long to show. */
 const quietMs = 2000
+/** The default. A running job is due again when it ends. */
+const leaseMs = 10_000
 const skipsMax = 24
 const totalMs = 300_000
 /** So many sleeping runs decide how far one skip goes. */
@@ -74,6 +76,38 @@ export const finishWork = Effect.fnUntraced(function* (options: MayNotSkip) {
   )
   return [...ofRunners, ...(yield* stuckConsumers(ask))]
 }, Effect.scoped)
+
+/**
+ * Sets the clocks ahead until the jobs that are delayed now have ended, with their retries and the jobs that they
+ * start at once (SIM51). Not while one may run, whose lease would end by that.
+ */
+export const runDelayedJobs = Effect.fnUntraced(
+  function* ({ database, skipAhead }: Options) {
+    const ask = yield* operatorOf(database)
+    const awaited = new Set((yield* listJobs(ask, "pending")).map(({ id }) => id))
+    let [seen, stillMs] = ["", 0]
+    for (let ms = 0; ms < totalMs / 2; ms += pollMs) {
+      const nowMs = yield* Clock.currentTimeMillis
+      const jobs = (yield* listJobs(ask, "pending"))
+        .map(({ at, ...job }) => ({ ...job, inMs: at.getTime() - nowMs }))
+        .filter(({ attempts, id, inMs }) => awaited.has(id) || attempts > 0 || inMs <= 0)
+      const states = jobs.map(({ attempts, id, inMs }) => [id, attempts, inMs > 0]).join()
+      ;[seen, stillMs] = [states, states === seen ? stillMs + pollMs : 0]
+      // A job stays due if it has no consumer, or waits for another of its key.
+      const isBusy = jobs.some(({ attempts, cause, inMs }) =>
+        inMs <= 0 ? stillMs < leaseMs : attempts > 0 && (cause === undefined || inMs <= leaseMs)
+      )
+      const delays = jobs.map(({ inMs }) => inMs).filter((inMs) => inMs > 0)
+      if (!isBusy && delays.length === 0) return
+      const horizonMs = 2 * Math.min(...delays) + 60_000
+      if (!isBusy) skipAhead(Math.max(...delays.filter((inMs) => inMs <= horizonMs)))
+      yield* Effect.sleep(pollMs)
+    }
+  },
+  Effect.catchTag("NoRunner", () => Effect.void),
+  Effect.orDie,
+  Effect.scoped
+)
 
 const services = Workflows.WorkflowServices.merge(Consumers.ConsumerServices)
 type Services = RpcGroup.Rpcs<typeof services>
@@ -230,23 +264,26 @@ const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
   return [...problems, ...(yield* jobsIn(ask, "failed", "JobFailed", "has failed for good", cure))]
 })
 
-const jobsIn = Effect.fnUntraced(function* (
-  ask: Ask,
-  state: "failed" | "waiting",
-  rule: Problem["rule"],
-  what: string,
-  cure: string
-) {
-  const problems: Array<Problem> = []
-  for (const { jobs: counts, name: queue } of (yield* ask(Workflows.SummarizeWork, undefined))
-    .queues) {
-    if (counts[state] === 0) continue
-    const { jobs } = yield* ask(Workflows.ListJobs, { queue, state, limit: pageSize })
-    for (const { cause, id } of jobs)
-      problems.push({ rule, of: `a job of the queue ${queue}`, id, what, cause, cure })
-  }
-  return problems
+const listJobs = Effect.fnUntraced(function* (ask: Ask, state: JobState) {
+  const { queues } = yield* ask(Workflows.SummarizeWork, undefined)
+  const pages = yield* Effect.forEach(
+    queues.filter(({ jobs }) => jobs[state] > 0),
+    ({ name: queue }) => ask(Workflows.ListJobs, { queue, state, limit: pageSize })
+  )
+  return pages.flatMap(({ jobs }) => jobs)
 })
+
+const jobsIn = (ask: Ask, state: JobState, rule: Problem["rule"], what: string, cure: string) =>
+  Effect.map(listJobs(ask, state), (jobs) =>
+    jobs.map(({ cause, id, queue }): Problem => ({
+      rule,
+      of: `a job of the queue ${queue}`,
+      id,
+      what,
+      cause,
+      cure
+    }))
+  )
 
 const heldWork = Effect.fnUntraced(function* (ask: Ask) {
   const what = "cannot be read, and so waits"

@@ -1,0 +1,156 @@
+/**
+ * Takes users who have signed up to the services that only a sequence of calls opens (SIM49).
+ *
+ * When a service first succeeds, the services that have made and changed its document are kept as its *sequence*:
+ * `Invite, Accept`. An *episode* runs one again, perhaps with another call in between, and goes on with calls about
+ * what it has changed or deleted. A run keeps only its own sequences, so that its seed alone repeats it.
+ */
+import type * as Service from "@distri/core/rpc/Service"
+import type { Random } from "../random/Random.ts"
+import type { Caller } from "./Caller.ts"
+import { writes } from "./Calls.ts"
+import type { Memory, Source } from "./Memory.ts"
+import type { Call, Step } from "./Script.ts"
+import { crowd, names } from "./signUps.ts"
+
+interface Parts {
+  readonly random: Random
+  readonly memory: Memory
+  readonly caller: Caller
+  readonly services: ReadonlyArray<Service.Any>
+  readonly nextId: () => number
+}
+
+/** What a run has learnt about a service. */
+interface Lead {
+  readonly service: Service.Any
+  /** Those whose ids its payloads have had. */
+  readonly collections: Set<string | undefined>
+  readonly successes: Array<Call>
+  sequence?: ReadonlyArray<Lead>
+  tries: number
+  endsSessions?: boolean
+}
+
+type Steps<A = void> = Generator<Step, A>
+
+const sequenceMax = 6
+const triesMax = 3
+
+export class Explorer {
+  private readonly parts: Parts
+  private readonly leads: ReadonlyArray<Lead>
+  private readonly newcomers = [...names]
+  /** The documents that the latest write of this episode has changed. */
+  private subject: ReadonlyArray<Source> = []
+
+  constructor(parts: Parts) {
+    this.parts = parts
+    this.leads = parts.services.map((service) => ({
+      service,
+      collections: new Set(),
+      successes: [],
+      tries: 0
+    }))
+  }
+
+  /** Tries each service that writes. Programs tend to list first those that others depend on. */
+  *begin(): Steps {
+    yield* this.signUp()
+    for (const lead of this.leads) if (writes(lead.service)) yield* this.reach(lead)
+  }
+
+  *episode(): Steps {
+    const { random } = this.parts
+    this.subject = []
+    yield* this.signUp()
+    const kept = this.leads.filter(({ endsSessions, sequence }) => sequence && !endsSessions)
+    const sequence = this.rarest(kept)?.sequence ?? []
+    // Without its beginning, it works on a document that has a past.
+    for (const lead of sequence.slice(random.chance(0.5) ? 0 : random.below(sequence.length))) {
+      if (this.subject.length > 0 && random.chance(0.2)) yield* this.attempt(this.follower())
+      yield* this.reach(lead)
+    }
+    for (let left = random.integer(2, 5); left > 0; left--) yield* this.attempt(this.follower())
+  }
+
+  /** Signs somebody out, who then repeats a call of each service. */
+  *signOut(): Steps {
+    const { memory, nextId, random } = this.parts
+    const name = random.pick(memory.signedIn)?.person
+    if (name === undefined) return
+    yield { signOut: name }
+    for (const { successes } of this.leads) {
+      const call = successes.findLast(({ user }) => Object(user).$user === name)
+      if (call !== undefined) yield { ...call, id: nextId() }
+    }
+  }
+
+  /** Such a service is seldom called, since its user is lost with all that they own. */
+  endsSessions(service: Service.Any): boolean {
+    return this.leads.some((lead) => lead.service === service && lead.endsSessions)
+  }
+
+  /** Also replaces those whose sessions have ended. */
+  private *signUp(): Steps {
+    const { memory, nextId } = this.parts
+    while (memory.signedIn.length < crowd && this.newcomers.length > 0)
+      yield { id: nextId(), signUp: this.newcomers.shift()! }
+  }
+
+  private *reach(lead: Lead): Steps {
+    for (let tries = 0; tries < triesMax; tries++) if (yield* this.attempt(lead)) return
+  }
+
+  /** Makes a call about the subject: alone, twice, or in a race. Returns whether it has succeeded. */
+  private *attempt(lead: Lead): Steps<boolean> {
+    const { caller, memory, nextId, random } = this.parts
+    const { service } = lead
+    const draw = (of: Service.Any) => caller.draw(of, 0.4, this.subject)
+    const drawn = draw(service)
+    lead.tries++
+    if (drawn === undefined) return false
+    const call = { ...drawn, id: nextId() }
+    const about = memory.documentsIn(call.payload)
+    const sessions = memory.signedIn.length
+    const isRace = lead.sequence !== undefined && random.chance(0.12)
+    const rival = isRace && (random.chance(0.5) ? drawn : draw(this.follower().service))
+    const step = rival ? { together: [call, { ...rival, id: nextId() }], id: nextId() } : call
+    yield step
+    if (lead.successes.length === 0) for (const each of about) lead.collections.add(each.collection)
+    if (memory.callWithId(call.id) === undefined) return false
+    lead.successes.push(call)
+    if (!writes(service)) return true
+    lead.sequence ??= [...this.pastOf(about), lead].slice(-sequenceMax)
+    lead.endsSessions ||= !rival && memory.signedIn.length < sessions
+    const changed = memory.sources.filter(({ steps }) => steps?.at(-1) === step.id)
+    if (changed.length > 0) this.subject = changed
+    const echo =
+      random.chance(0.2) && (random.chance(0.5) ? drawn : caller.withUser(service, drawn))
+    if (echo) yield { ...echo, id: nextId() }
+    return true
+  }
+
+  /** The services that have written the youngest of these documents. */
+  private pastOf(documents: ReadonlyArray<Source>): ReadonlyArray<Lead> {
+    const [steps = []] = documents.map((each) => each.steps!).toSorted((a, b) => b[0]! - a[0]!)
+    const tags = new Set(steps.map((id) => this.parts.memory.callWithId(id)?.call))
+    return [...tags].flatMap((tag) => this.leads.filter(({ service }) => service._tag === tag))
+  }
+
+  /** Mostly a service that takes the id of the subject. */
+  private follower(): Lead {
+    const open = this.leads.filter(({ endsSessions }) => !endsSessions)
+    const fitting = open.filter(({ collections }) =>
+      this.subject.some(({ collection }) => collections.has(collection))
+    )
+    const isFitting = fitting.length > 0 && this.parts.random.chance(0.6)
+    return this.rarest(isFitting ? fitting : open) ?? this.leads[0]!
+  }
+
+  /** Of two, that which has succeeded less. Tries count a little, or a hopeless one would take them all. */
+  private rarest(leads: ReadonlyArray<Lead>): Lead | undefined {
+    const wear = ({ successes, tries }: Lead) => successes.length + tries / 5
+    return this.parts.random.sample(leads, 2).toSorted((a, b) => wear(a) - wear(b))[0]
+  }
+}
