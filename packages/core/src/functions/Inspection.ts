@@ -5,6 +5,7 @@ import { DbRead } from "./DbRead.ts"
 import { toHandler } from "./internal/definition.ts"
 import { ownRun } from "./internal/ownRun.ts"
 import { readerOf } from "./internal/reader.ts"
+import { asSystem } from "./System.ts"
 
 export { collectionInfos } from "../database/node/internal/descriptions.ts"
 export {
@@ -15,10 +16,10 @@ export {
 export type { Steps } from "./internal/definition.ts"
 export { type Intermediary, Witness } from "./internal/witness.ts"
 
-/** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied. */
+/** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied, without rules. */
 export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>
   ownRun({ host, name: "an inspection" }, (own) =>
-    Effect.provideService(toHandler(body)(undefined), DbRead, {
+    Effect.provideService(asSystem(toHandler(body)(undefined)), DbRead, {
       ...own.reading(readerOf(host, state, own.meter)),
       skips: false
     })

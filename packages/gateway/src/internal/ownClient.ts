@@ -2,6 +2,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as OwnClient from "@distri/core/client/OwnClient"
 import type { CloudNode } from "@distri/core/cloud/CloudNode"
+import { isDeclared } from "@distri/core/rpc/Policy"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -25,6 +26,11 @@ export const withClient =
     >
 
 const clientLayer = Effect.fnUntraced(function* (options: GatewayOptions) {
+  const ruled = options.collections?.find?.((each) => isDeclared(Object(each)))
+  if (ruled !== undefined)
+    throw new TypeError(
+      `the gateway cannot serve the collection ${ruled.collection}, since that would skip its rules; expose a query or a mutation instead`
+    )
   const provided = yield* OwnClient.provided
   if (provided !== undefined) return Layer.succeed(Client, provided)
   const own = Option.getOrUndefined(yield* OwnClient.find)

@@ -5,6 +5,15 @@ import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
 
+/** Clients of the database pass by rules, so a node that has some admits only those that it is told of (AC8). */
+export const databaseCallers = (given: Callers | undefined, [ruled]: ReadonlySet<string>) => {
+  if (ruled === undefined || typeof given === "function") return given
+  if (given === undefined || given === "nodes") return "nodes"
+  throw new TypeError(
+    `database: "${given}" would let them skip the rules of ${ruled}; remove the option, or give a function that admits only the keys that may use all documents`
+  )
+}
+
 /**
  * By service name. Without a cloud key, `database: "nodes"` makes
  * `backup` default to `nodes` too, because any client could otherwise read the database through a backup. It

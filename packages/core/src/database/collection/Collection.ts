@@ -27,6 +27,8 @@ import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Fields } from "@distri/store/value/Value"
 import * as Checked from "../../Options.ts"
+import * as Policy from "../../rpc/Policy.ts"
+import type * as User from "../../rpc/User.ts"
 import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
 import type { Documents } from "../protocol/Documents.ts"
 import { decoding } from "./internal/checkedDocuments.ts"
@@ -121,6 +123,28 @@ export interface Collection<Name extends string, S extends DocumentSchema> exten
   readonly collection: Name
 }
 
+/** What `make` adds to a collection. @category models */
+export interface WithRules<S extends DocumentSchema> {
+  /**
+   * Limits `db` to the documents that match the filters of these rules, and closes the collection to all code without
+   * this user, except in `asSystem`. Provide the result to the node.
+   *
+   * A rule reads with `db`, without rules, and returns a filter, or `false` for no document. One outside `read` does
+   * not exist. One that is written must match both, before and after. Without `write`, the user writes none.
+   */
+  rules<
+    U extends User.Any,
+    R extends Effect.Effect<any, any, any> = never,
+    W extends Effect.Effect<any, any, any> = never
+  >(
+    user: U,
+    rules: {
+      readonly read: Policy.Body<U["Service"], R, FilterOf<S["Encoded"]> | false>
+      readonly write?: Policy.Body<U["Service"], W, FilterOf<S["Encoded"]> | false>
+    }
+  ): Policy.LayerOf<R | W, User.Identifier<U>>
+}
+
 /** @category models @since 0.1.0 */
 export type Any = Collection<string, DocumentSchema>
 
@@ -187,7 +211,7 @@ const checkDefaults = Checked.checker("Collection.over", decoding)
 export const make = <const Name extends string, S extends DocumentSchema>(
   name: Name,
   options: Options<S>
-): Collection<Name, S> => {
+): Collection<Name, S> & WithRules<S> => {
   checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
   const { indexes: given, ...rest } = options ?? {}
@@ -198,7 +222,9 @@ export const make = <const Name extends string, S extends DocumentSchema>(
   // A function, so that a class can extend it and inherit these fields as static members.
   const definition = Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
   chainOf(definition).check(definition)
-  return definition
+  const rules = (user: unknown, body: unknown) =>
+    Policy.declare(definition, { collection: definition, user, body })
+  return Object.defineProperty(definition, "rules", { value: rules, writable: true })
 }
 
 /**

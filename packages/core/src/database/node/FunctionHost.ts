@@ -51,6 +51,8 @@ export interface FunctionHost {
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly memory?: ExternalDocuments["memory"] | undefined
+  /** The collections for which this node has rules. */
+  readonly ruled: ReadonlySet<string>
   readonly observe: Observe
   readonly warn: Warn
   /** Notes that a handler uses the definition, whose indexes the database may lack. */

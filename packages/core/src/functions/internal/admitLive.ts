@@ -15,6 +15,7 @@ import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { NotAuthorized, type RpcError, ServiceNotFound } from "../../rpc/RpcError.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
+import { actAs, UserActor, withGrant } from "../access/actors.ts"
 import {
   type Outcome,
   payloadMaxLength,
@@ -88,6 +89,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
   const { _tag: name, middlewares, payloadSchema } = service
   const options = Service.optionsOf(service)
   const intercept = Intercept.make(service, context, refuse)
+  const jobsOf = makeJobsOf(definition)
   const invalid = (issue: string) => refuse(new InvalidPayload({ service: name, issue }))
   const logDefect = (defect: unknown) =>
     void Effect.runForkWith(context)(
@@ -107,7 +109,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
     // Encoded again, so that the order of fields and unknown fields do not prevent sharing.
     const payload = Result.flatMap(decoded, (value) => snapshotOf(payloadSchema, value))
     if (Result.isFailure(payload)) return yield* invalid(payload.failure)
-    if (intercept === undefined) return jobsOf(definition, payload.success, undefined)
+    if (intercept === undefined) return jobsOf(payload.success, undefined)
 
     let jobs: Jobs<Job> | undefined
     // In the place of the handler, so it has the user that the handler of a call would have.
@@ -115,7 +117,7 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
       const { user } = options
       const value: unknown = user && Context.getUnsafe(inner, user)
       const seen = value === undefined ? undefined : snapshotOf(user!.schema, value)
-      jobs = jobsOf(definition, payload.success, seen && Result.getOrThrow(seen))
+      jobs = jobsOf(payload.success, seen && Result.getOrThrow(seen))
     })
     const checks = intercept(describe, Result.getOrThrow(decoded), request, identity)
     yield* middlewares.size === 0
@@ -129,27 +131,31 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
 const decode = ({ restore }: Snapshot) => Result.getOrThrow(restore())
 
 /** Each run decodes its own payload and user, so no handler or middleware can alter those of another. */
-const jobsOf = (
-  { context, guard, handler, service }: Definition,
-  payload: Snapshot,
-  user: Snapshot | undefined
-): Jobs<Job> => {
-  const definition = Service.optionsOf(service).user!
-  const jobOf = (body: Handler, isGuard: boolean, seenUser: Snapshot | undefined): Job => {
-    const run = Effect.suspend(() => body(decode(payload)))
+const makeJobsOf = ({ context, guard, handler, service }: Definition) => {
+  const { user: definition } = Service.optionsOf(service)
+  const policy = definition && Context.getUnsafe(context, Queries).policies.get(definition.key)
+  /** The collections with rules that the handler has used on this node. */
+  const needed = new Set<string>()
+
+  return (payload: Snapshot, user: Snapshot | undefined): Jobs<Job> => {
+    const run = (body: Handler) => Effect.suspend(() => body(decode(payload)))
+    const jobOf = (effect: Job["effect"], isGuard: boolean, who: string | undefined): Job => {
+      const key = JSON.stringify([service._tag, isGuard, who, payload.key])
+      return { key, service, isGuard, context, effect }
+    }
+    const actor = policy && new UserActor(policy, () => user && decode(user))
+    // The whole user, and not its id: a result may depend on any field, such as a role.
+    const ofUser = (effect: Job["effect"], isGuard: boolean) => {
+      const withUser =
+        user && Effect.suspend(() => Effect.provideService(effect, definition!, decode(user)))
+      return jobOf(actAs(actor, withUser ?? effect), isGuard, user?.key)
+    }
+    if (guard === undefined) return { guard, handler: () => ofUser(run(handler), false) }
+    const granting = Effect.flatMap(run(guard), () => actor?.grant(needed) ?? Effect.succeed(""))
     return {
-      // The whole user, and not its id: a result may depend on any field, such as a role.
-      key: JSON.stringify([service._tag, isGuard, seenUser?.key, payload.key]),
-      service,
-      isGuard,
-      context,
-      effect:
-        seenUser === undefined
-          ? run
-          : Effect.suspend(() => Effect.provideService(run, definition, decode(seenUser)))
+      guard: ofUser(granting, true),
+      handler: (grant) =>
+        jobOf(policy ? withGrant(grant, policy, needed, run(handler)) : run(handler), false, grant)
     }
   }
-  return guard === undefined
-    ? { guard, handler: jobOf(handler, /* isGuard */ false, user) }
-    : { guard: jobOf(guard, /* isGuard */ true, user), handler: jobOf(handler, false, undefined) }
 }

@@ -6,6 +6,7 @@ import * as Result from "effect/Result"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
+import { toNotAuthorized } from "../../rpc/denial.ts"
 import { reasonOf } from "../../rpc/refusedValues.ts"
 import { BodyTooLarge, ServiceFailed } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -24,6 +25,8 @@ export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   let defects = 0
   const failed = ({ _tag: service }: Service.Any, cause: Cause.Cause<unknown>) => {
+    const denied = toNotAuthorized(service, cause)
+    if (denied !== undefined) return refusal(denied)
     const id = `live-${++defects}`
     fork(Effect.logError(`${service} failed (${id})`, cause))
     const reason = reasonOf(Cause.squash(cause))

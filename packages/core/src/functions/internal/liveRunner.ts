@@ -20,7 +20,7 @@ import { ReadSet } from "./readSet.ts"
 export interface Job {
   readonly key: string
   readonly service: Service.Any
-  /** The value of a guard is not sent. */
+  /** The value of a guard is the grant of its handler, and is not sent. */
   readonly isGuard: boolean
   /** The services of the handler's layer. */
   readonly context: Context.Context<never>

@@ -22,7 +22,7 @@ export const retryMs = 15_000
 /** The estimated memory for one read in the index. */
 const readBytes = 200
 
-const allowed: Outcome = { kind: "success", json: "", ended: false }
+const allowed = (grant: unknown): Outcome => ({ kind: "success", json: `${grant}`, ended: false })
 const noMemory = refusal(new Overloaded({ reason: "memory", retryAfterMs: retryMs }))
 
 export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instruments: Instruments) {
@@ -52,7 +52,8 @@ export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instrumen
       const { isGuard, service } = view.job
       if (view.members.size === 0) return noMemory
       record(service._tag, ms)
-      const outcome = isGuard && Exit.isSuccess(exit) ? allowed : outcomeOf(service, exit, meter)
+      const outcome =
+        isGuard && Exit.isSuccess(exit) ? allowed(exit.value) : outcomeOf(service, exit, meter)
       if (exit !== tooSlow) meter?.note(Limits.liveMs, ms)
       if (view.latest !== run) return outcome
       const bytes = outcome.json.length + readBytes * reads.size

@@ -19,6 +19,7 @@ import { copy } from "@distri/store/value/Copy"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
+import { lacksRules, Ruled, type Write } from "../access/ruled.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
 import { hasChildren, mayBeKept, siteOf } from "./fibers.ts"
@@ -95,6 +96,7 @@ export class Run {
   readonly meter: Meter
 
   readonly #owner: Owner
+  #ruled: Ruled | undefined
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #hasEnded = false
@@ -108,7 +110,7 @@ export class Run {
   }
 
   reading(read: DbRead["Service"]): DbRead["Service"] {
-    return {
+    const reader: DbRead["Service"] = {
       meter: this.meter,
       skips: read.skips === true,
       get: (definition, id) =>
@@ -123,10 +125,14 @@ export class Run {
         this.#refusal(definition, "grouping") ??
         Effect.map(read.group(definition, copy(query), grouping), (groups) => groups.map(copy))
     }
+    if (this.#owner.host.ruled.size === 0) return reader
+    return (this.#ruled = new Ruled(this.#owner, reader)).reading()
   }
 
-  writing(write: DbWrite["Service"]): DbWrite["Service"] {
+  /** Comes after `reading`, through which the rules read. */
+  writing(unruled: Write): DbWrite["Service"] {
     this.#mayWrite = true
+    const write = this.#ruled?.writing(unruled) ?? unruled
     return (definition, operation) => {
       if (this.#hasEnded) this.#unfinishedWrites += 1
       const refusal = this.#refusal(definition, "write")
@@ -186,8 +192,10 @@ export class Run {
     return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
   }
 
-  #refusal({ collection }: Any, method: string): Effect.Effect<never> | undefined {
+  #refusal(definition: Any, method: string): Effect.Effect<never> | undefined {
     const owner = this.#owner
+    const lacking = lacksRules(definition, owner.host.ruled)
+    if (lacking !== undefined) return lacking
     if (this.#hasEnded && this.held === undefined) {
       // Nobody may be waiting for this fiber.
       const error = outlived(owner)
@@ -197,7 +205,7 @@ export class Run {
     if (fiber === this.meter.fiber) return undefined
     const frames = siteOf(fiber, this.meter.fiber!)
     if (owner.mayHaveEffects && !mayBeKept(frames)) return undefined
-    const use = `${owner.name} makes a ${method} of ${collection}`
+    const use = `${owner.name} makes a ${method} of ${definition.collection}`
     const site = frames + use
     if (trustedOn(owner.host).has(site)) return undefined
     ;(this.held ??= new Map()).set(site, use)

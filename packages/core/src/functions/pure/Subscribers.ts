@@ -21,7 +21,8 @@ export interface Job {
 /** Without a guard, everyone gets the handler's outcome. With one, only while the guard succeeds (FN9). */
 export interface Jobs<J> {
   readonly guard: J | undefined
-  readonly handler: J
+  /** `grant` is the text of the guard's success, or empty (AC6). */
+  readonly handler: (grant: string) => J
 }
 
 export interface View<J> {
@@ -44,6 +45,7 @@ export interface Member<J> {
   guard: View<J> | undefined
   /** Absent while the guard fails, so that a user without access causes no run of the handler. */
   handler: View<J> | undefined
+  grant: string
   /** The runs of its group's step. */
   guardRun: Run<J> | undefined
   handlerRun: Run<J> | undefined
@@ -116,6 +118,7 @@ export class Subscribers<J extends Job> {
       jobs,
       guard: undefined,
       handler: undefined,
+      grant: "",
       guardRun: undefined,
       handlerRun: undefined,
       delivered: undefined,
@@ -143,7 +146,7 @@ export class Subscribers<J extends Job> {
     for (const member of this.#joining) {
       if (member.hasLeft) continue
       const { guard, handler } = member.jobs
-      if (guard === undefined) member.handler = this.#attach(member, handler)
+      if (guard === undefined) member.handler = this.#attach(member, handler(""))
       else member.guard = this.#attach(member, guard)
     }
     for (const [group, token] of this.#syncing) {
@@ -193,6 +196,15 @@ export class Subscribers<J extends Job> {
     this.#release(run)
   }
 
+  /** Abandons the run of a handler that needs another grant, and lets the guards of its members run again. */
+  askGuards(run: Run<J>): void {
+    for (const member of run.view.members) {
+      this.#dropHandler(member)
+      if (member.guard!.latest !== undefined) this.invalidate(member.guard!)
+    }
+    this.abandon(run)
+  }
+
   #release(run: Run<J>): void {
     const { waiting } = run
     run.waiting = []
@@ -238,14 +250,18 @@ export class Subscribers<J extends Job> {
 
   #applyGuard(step: Step<J>, member: Member<J>): void {
     if (member.hasLeft || member.guardRun === undefined) return
-    if (member.guardRun.outcome!.kind !== "success") {
-      this.#detach(member, member.handler)
-      member.handler = member.handlerRun = undefined
-    } else if (member.handler === undefined) {
-      member.handler = this.#attach(member, member.jobs.handler)
-      // A first result can follow later. But the guard's earlier error does not hold at this version.
-      if (member.delivered !== undefined) step.isInVain = true
-    }
+    const { json, kind } = member.guardRun.outcome!
+    if (kind !== "success" || json !== member.grant) this.#dropHandler(member)
+    if (kind !== "success" || member.handler !== undefined) return
+    member.grant = json
+    member.handler = this.#attach(member, member.jobs.handler(json))
+    // A first result can follow later. But an earlier error or result does not hold at this version.
+    if (member.delivered !== undefined) step.isInVain = true
+  }
+
+  #dropHandler(member: Member<J>): void {
+    this.#detach(member, member.handler)
+    member.handler = member.handlerRun = undefined
   }
 
   #attach(member: Member<J>, job: J): View<J> {

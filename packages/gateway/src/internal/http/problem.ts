@@ -1,4 +1,5 @@
 /** Turns failures into a status and problem details (RFC 9457). */
+import { sessionEnded } from "@distri/core/rpc/denial"
 import { codeOf } from "@distri/core/rpc/refusedValues"
 import { STATUS_CODES } from "node:http"
 import type { Issue, ProblemDetails } from "../../GatewayOptions.ts"
@@ -111,11 +112,15 @@ const detailByTag: Readonly<Record<string, string>> = {
   ServiceNotFound: "the gateway exposes this service, but no node offers it"
 }
 
+export const invalidToken = { "www-authenticate": `Bearer error="invalid_token"` }
+
 /** An error that `tagsByStatus` does not list is a write that conflicts with the database's state: 409. */
 export const toProblem = (failure: Failure): Problem => {
   if (failure instanceof Problem) return failure
   const { message, retryAfterMs } = failure
   const code = codeOf(failure) ?? failure._tag
+  if (code === "NotAuthorized" && message.endsWith(sessionEnded))
+    return new Problem(401, message, { code, headers: invalidToken })
   const headers = retryAfterMs ? { "retry-after": String(Math.ceil(retryAfterMs / 1000)) } : {}
   return new Problem(statusByTag.get(code) ?? 409, detailByTag[code] ?? message, { code, headers })
 }

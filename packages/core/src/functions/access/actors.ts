@@ -1,0 +1,131 @@
+/**
+ * An *actor* gives `db` the filters of the rules. That of a user computes them. The shared handler of a live query
+ * has no user, and gets them in a *grant* from the run of its guard (AC6).
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { equals } from "effect/Equal"
+import * as Exit from "effect/Exit"
+import * as Base64 from "@distri/store/value/Base64"
+import type { Decoded } from "@distri/store/value/Json"
+import * as Packed from "@distri/store/value/Packed"
+import type { Fields } from "@distri/store/value/Value"
+import { deniedFor, deny } from "../../rpc/denial.ts"
+import { Acting } from "../../rpc/Policy.ts"
+import * as Service from "../../rpc/Service.ts"
+import { DbRead } from "../DbRead.ts"
+import { fresh } from "../internal/fresh.ts"
+import type { Kind, Policies, UserPolicy } from "./policies.ts"
+import { Restriction } from "./restriction.ts"
+
+export interface Actor {
+  readonly refuse?: never
+  /** Undefined if the collection has no rules for its kind of user. */
+  restrictionOf(
+    collection: string,
+    kind: Kind,
+    reader: DbRead["Service"]
+  ): Effect.Effect<Restriction> | undefined
+}
+
+export class UserActor implements Actor {
+  declare readonly refuse?: never
+  readonly policy: UserPolicy
+  /** Returns a copy. */
+  readonly user: () => unknown
+
+  constructor(policy: UserPolicy, user: () => unknown) {
+    this.policy = policy
+    this.user = user
+  }
+
+  restrictionOf(collection: string, kind: Kind, reader: DbRead["Service"]) {
+    return this.policy.rules.get(collection)?.[kind](this.user(), reader)
+  }
+
+  is(other: unknown): boolean {
+    return (
+      other instanceof UserActor &&
+      other.policy === this.policy &&
+      equals(other.user(), this.user())
+    )
+  }
+
+  /** Runs `effect` once the lookups have passed (AC1). */
+  admit<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return this.policy.lookups.reduceRight(
+      (next, lookup) =>
+        withReader((reader) => {
+          const user = this.user()
+          return user === undefined ? next : Effect.andThen(lookup(user, reader), next)
+        }),
+      effect
+    )
+  }
+
+  /** For each collection its filter, or why it is denied. Equal texts mean equal results of a handler. */
+  grant(collections: Iterable<string>): Effect.Effect<string> {
+    const entryOf = (collection: string) =>
+      withReader((reader) => this.restrictionOf(collection, "read", reader)!).pipe(
+        Effect.map(({ filter }) => [collection, filter]),
+        Effect.catchCause((cause) => {
+          const reason = deniedFor(cause)
+          return reason === undefined
+            ? Effect.failCause(cause)
+            : Effect.succeed([collection, reason])
+        })
+      )
+    return Effect.map(Effect.forEach([...collections], entryOf), (entries) =>
+      Base64.encode(Packed.encode(entries))
+    )
+  }
+}
+
+/** Whoever a skipped document would ban would be admitted. */
+const withReader = <A, E>(use: (reader: DbRead["Service"]) => Effect.Effect<A, E>) =>
+  Effect.withFiber(({ context }) => use({ ...Context.getUnsafe(context, DbRead), skips: false }))
+
+/** For the user that `context` has. Undefined if no lookup or rule concerns the user of `service`. */
+export const actorOf = (
+  policies: Policies,
+  service: Service.Any,
+  context: Context.Context<never>
+) => {
+  const { user } = Service.optionsOf(service)
+  const policy = user && policies.get(user.key)
+  return policy && new UserActor(policy, fresh(user!.schema, Context.getUnsafe(context, user!)))
+}
+
+/** Runs a guard or a handler for `actor`. */
+export const actAs = <A, E>(actor: UserActor | undefined, effect: Effect.Effect<A, E>) =>
+  actor === undefined ? effect : Effect.provideService(actor.admit(effect), Acting, actor)
+
+/** The result of a run that has needed a collection outside its grant. */
+export const needsGrant = Symbol("needsGrant")
+
+/** Adds to `needed` what the grant lacks, so that the guards of this query compute it from now on. */
+export const withGrant = (
+  grant: string,
+  { rules }: UserPolicy,
+  needed: Set<string>,
+  handler: Effect.Effect<unknown, unknown>
+) =>
+  Effect.suspend(() => {
+    const { value } = Packed.decode(Base64.decode(grant)!) as Decoded
+    const granted = new Map<string, Fields | string>(value as never)
+    let isComplete = true
+    const actor: Actor = {
+      restrictionOf: (collection) => {
+        const found = granted.get(collection)
+        if (typeof found === "string") return deny(found)
+        if (found !== undefined) return Effect.succeed(new Restriction(found))
+        if (!rules.has(collection)) return undefined
+        needed.add(collection)
+        isComplete = false
+        return Effect.interrupt
+      }
+    }
+    return Effect.flatMap(Effect.exit(Effect.provideService(handler, Acting, actor)), (exit) =>
+      isComplete ? exit : Exit.succeed(needsGrant)
+    )
+  })

@@ -1,0 +1,65 @@
+/** What the rules of a collection allow one write (AC4). */
+import * as Effect from "effect/Effect"
+import { DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
+import type { Stored } from "@distri/store/state/State"
+import { denialOf } from "../../rpc/denial.ts"
+import type { DbError, DbOperation } from "../DbWrite.ts"
+import type { Restriction } from "./restriction.ts"
+
+/** The steps of an attempt. The commit validates what `get` has read. */
+interface Steps<A> {
+  readonly get: (id: string) => Effect.Effect<Stored | undefined>
+  readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
+  readonly abort: (error: Error) => Effect.Effect<never>
+}
+
+export class Permit {
+  readonly #collection: string
+  readonly #visible: Restriction
+  readonly #writable: Restriction
+
+  constructor(collection: string, visible: Restriction, writable: Restriction) {
+    this.#collection = collection
+    this.#visible = visible
+    this.#writable = writable
+  }
+
+  /** For the documents that a write has matched, and for what it has made of them. */
+  check(documents: ReadonlyArray<Stored | undefined>): Error | undefined {
+    return documents.every((each) => !each || (this.#visible.has(each) && this.#writable.has(each)))
+      ? undefined
+      : denialOf(`its user may not write this document of ${this.#collection}`)
+  }
+
+  /** Applies `operation` as if only the visible documents existed, apart from their unique keys. */
+  apply<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
+    const applying =
+      "id" in operation
+        ? this.#applyById(operation, steps)
+        : steps.apply("filter" in operation ? this.#visible.narrow(operation) : operation)
+    return Effect.catchTag(applying, "DuplicateKey", (error) =>
+      Effect.flatMap(steps.get(error.id), (holder) => {
+        const { collection, index } = error
+        return index !== "_id" && this.#hides(holder)
+          ? new DuplicateKey({ collection, index, id: "(hidden)" })
+          : error
+      })
+    )
+  }
+
+  #applyById<A>(operation: DbOperation & { readonly id: string }, { abort, apply, get }: Steps<A>) {
+    const place = { collection: this.#collection, id: operation.id }
+    return Effect.flatMap(get(operation.id), (stored): Effect.Effect<A, DbError> => {
+      if (this.#hides(stored))
+        return "upsert" in operation && operation.upsert === true
+          ? new DuplicateKey({ ...place, index: "_id" })
+          : new DocumentNotFound(place)
+      const denial = this.check([stored])
+      return denial === undefined ? apply(operation) : abort(denial)
+    })
+  }
+
+  #hides(stored: Stored | undefined): boolean {
+    return stored !== undefined && !this.#visible.has(stored)
+  }
+}

@@ -1,0 +1,121 @@
+/** Checks the lookups and rules that a node was given, and makes them ready to run. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
+import * as Option from "effect/Option"
+import type { Any } from "../../database/collection/Collection.ts"
+import * as Options from "../../Options.ts"
+import { deny, sessionEnded } from "../../rpc/denial.ts"
+import * as Policy from "../../rpc/Policy.ts"
+import * as Service from "../../rpc/Service.ts"
+import * as User from "../../rpc/User.ts"
+import * as Verdict from "../../Verdict.ts"
+import { DbRead } from "../DbRead.ts"
+import { toHandler } from "../internal/definition.ts"
+import { system } from "../System.ts"
+import { type Restriction, restrictionOf } from "./restriction.ts"
+
+export type Kind = "read" | "write"
+
+/** Runs a lookup or a rule for a user, or for none. */
+type Evaluate<A> = (user: unknown, reader: DbRead["Service"]) => Effect.Effect<A>
+
+/** All that holds for one kind of user. */
+export interface UserPolicy {
+  readonly lookups: Array<Evaluate<void>>
+  /** By collection. */
+  readonly rules: Map<string, Record<Kind, Evaluate<Restriction>>>
+}
+
+/** By the key of the user. */
+export type Policies = ReadonlyMap<string, UserPolicy>
+
+/** Makes the context of a query from that of a Layer. */
+type Confine = (context: Context.Context<never>, name: string) => Context.Context<never>
+
+export const nameOf = ({ key }: User.Any): string => key.slice("User/".length)
+
+export const make = (node: Context.Context<never>, confine: Confine): Policies => {
+  const policies = new Map<string, UserPolicy>()
+  for (const provided of Policy.providedIn(node)) {
+    const user = User.requiredOf(provided.user) ?? provided.user
+    const name = provided.collection?.collection
+    if (!User.isUser(user))
+      throw new TypeError(`the rules of ${name} need a user: rules(Me, { read, write })`)
+    const policy: UserPolicy = policies.get(user.key) ?? { lookups: [], rules: new Map() }
+    policies.set(user.key, policy)
+    const prepare = preparer(provided, user, confine)
+    if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare))
+    else if (!policy.rules.has(name)) policy.rules.set(name, rulesOf(provided, user, prepare))
+    else throw new TypeError(`${name} has two sets of rules for ${nameOf(user)}; join them by $or`)
+  }
+  return policies
+}
+
+export const requireLookups = (policies: Policies, services: Iterable<Service.Any>): void => {
+  for (const service of services) {
+    const { user } = Service.optionsOf(service)
+    if (user !== undefined && Policy.isDeclared(user) && !policies.get(user.key)?.lookups.length)
+      throw new Error(
+        `the user of ${service._tag} has a lookup, which this node lacks: provide ${nameOf(user)}.toLayer(...) to the layer of the node`
+      )
+  }
+}
+
+type Prepare = ReturnType<typeof preparer>
+
+/** The result runs `body` as a query of the system. If that fails, the call is denied for `reason`. */
+const preparer =
+  (provided: Policy.Provided, definition: User.Any, confine: Confine) =>
+  (body: unknown, who: string, reason: string): Evaluate<unknown> => {
+    if (typeof body !== "function")
+      throw new TypeError(`${who} is a generator function, which gets the user`)
+    const handler = toHandler(body as never, who)
+    const context = Context.add(confine(provided.context, who), Policy.Acting, system)
+    const toArgument = provided.user === definition ? identity : Option.fromUndefinedOr
+    const refuse = () => deny(reason)
+    return (user, reader) =>
+      Effect.setContext(
+        Effect.catchEager(handler(toArgument(user)), refuse),
+        Context.add(Context.add(context, definition, user), DbRead, reader)
+      )
+  }
+
+const lookupOf = (
+  { body }: Policy.Provided,
+  definition: User.Any,
+  prepare: Prepare
+): Evaluate<void> => {
+  const who = `the lookup of ${nameOf(definition)}`
+  const run = prepare(body, who, sessionEnded)
+  const judge = (value: unknown) => {
+    const slip = Verdict.slipOf(value)
+    if (slip !== undefined) return Effect.die(Verdict.errorOf(who, slip))
+    return Verdict.refusalOf(value) === undefined ? Effect.void : deny(sessionEnded)
+  }
+  return (user, reader) => Effect.flatMap(run(user, reader), judge)
+}
+
+const ofWrite = "write is for every kind of write"
+const checkRules = Options.checker<Record<Kind, unknown>>(
+  "rules",
+  { read: true, write: true },
+  { strict: true, synonyms: { create: ofWrite, insert: ofWrite, update: ofWrite, delete: ofWrite } }
+)
+
+const rulesOf = (provided: Policy.Provided, definition: User.Any, prepare: Prepare) => {
+  const collection = provided.collection as Any
+  const name = collection.collection
+  checkRules(provided.body as never)
+  const { read, write = () => Effect.succeed(false) } = Object(provided.body)
+  const ruleOf = (kind: Kind, body: unknown): Evaluate<Restriction> => {
+    const who = `the rule ${kind} of ${name}`
+    const run = prepare(body, who, `its user may not ${kind} ${name}`)
+    const toRestriction = restrictionOf(collection, who)
+    return (user, reader) =>
+      user === undefined && provided.user === definition
+        ? deny(`${name} is only for a user, and the call has none; log in`)
+        : Effect.map(run(user, reader), toRestriction)
+  }
+  return { read: ruleOf("read", read), write: ruleOf("write", write) }
+}

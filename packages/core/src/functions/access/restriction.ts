@@ -1,0 +1,58 @@
+/** The filter that a rule has returned. */
+import { compile } from "@distri/store/filter/compile"
+import * as Filter from "@distri/store/filter/Filter"
+import type { Stored } from "@distri/store/state/State"
+import { isPlain } from "@distri/store/value/Compare"
+import { copy } from "@distri/store/value/Copy"
+import type { Fields } from "@distri/store/value/Value"
+import type { Any } from "../../database/collection/Collection.ts"
+import { fieldsOf } from "../../database/collection/internal/replaceDocument.ts"
+import { namesIn } from "../../database/collection/internal/transaction/validators.ts"
+import * as Verdict from "../../Verdict.ts"
+
+export class Restriction {
+  readonly filter: Fields
+  readonly #node: Filter.Expression
+  #matches: ReturnType<typeof compile> | undefined
+
+  constructor(filter: Fields, who = "a rule") {
+    const parsed = Filter.parse(filter)
+    if (parsed._tag !== "Filter")
+      throw new TypeError(
+        `${who} returned a filter that is wrong at "${parsed.path}": ${parsed.issue}`
+      )
+    this.filter = filter
+    this.#node = parsed.node
+  }
+
+  has({ document }: Stored): boolean {
+    return (this.#matches ??= compile(this.#node))(document)
+  }
+
+  /** The planner sees through the `$or`, while an upsert takes no values from it. */
+  narrow<A extends { readonly filter?: Fields | undefined }>(request: A): A {
+    const { filter = {} } = request
+    return { ...request, filter: { $and: [filter], $or: [this.filter] } }
+  }
+}
+
+const nothing = new Restriction({ _id: { $in: [] } })
+
+/** The result checks what the rule `who` has returned. A mistyped field under `$ne` would admit every document. */
+export const restrictionOf = (collection: Any, who: string) => {
+  const fields = fieldsOf(collection)
+  const isUnknown = (name: string) => name !== "_id" && fields?.has(name) === false
+  return (value: unknown): Restriction => {
+    if (value === false) return nothing
+    if (typeof value !== "object" || value === null || !isPlain(value))
+      throw Verdict.errorOf(who, {
+        what: Verdict.describe(value),
+        cure: "return a filter, {} for all documents, or false for none"
+      })
+    const unknown = namesIn(value).find(isUnknown)
+    if (unknown === undefined) return new Restriction(copy(value as Fields), who)
+    throw new TypeError(
+      `${who} returned a filter on "${unknown}"; the documents have ${[...fields!.keys()].join(", ")}`
+    )
+  }
+}

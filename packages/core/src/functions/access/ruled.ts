@@ -1,0 +1,143 @@
+/** Applies the rules of collections to the reads and writes of one run (AC3 to AC5). */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Semaphore from "effect/Semaphore"
+import type { Any } from "../../database/collection/Collection.ts"
+import { Acting, isDeclared } from "../../rpc/Policy.ts"
+import type { DbRead } from "../DbRead.ts"
+import type { DbOperation, DbWrite } from "../DbWrite.ts"
+import type { Owner } from "../internal/ownRun.ts"
+import { system } from "../System.ts"
+import type { Actor } from "./actors.ts"
+import { Permit } from "./permit.ts"
+import type { Kind } from "./policies.ts"
+import type { Restriction } from "./restriction.ts"
+
+type Reader = DbRead["Service"]
+
+export type Write = (
+  collection: Any,
+  operation: DbOperation,
+  permit?: Permit
+) => ReturnType<DbWrite["Service"]>
+
+interface Known {
+  readonly actor: Actor
+  readonly collection: string
+  readonly kind: Kind
+  readonly restriction: Restriction
+}
+
+export class Ruled {
+  readonly #owner: Owner
+  readonly #reader: Reader
+  #known: Array<Known> = []
+  /** In a run that may write: the collections that its rules have read. */
+  #sources: Set<string> | undefined
+  #lock: Semaphore.Semaphore | undefined
+
+  constructor(owner: Owner, reader: Reader) {
+    this.#owner = owner
+    this.#reader = reader
+  }
+
+  reading(): Reader {
+    const reader = this.#reader
+    const under = <A>(definition: Any, use: (visible: Restriction) => Effect.Effect<A>) => {
+      const visible = this.#restrictionOf(definition, "read")
+      return visible && Effect.flatMapEager(visible, use)
+    }
+    return {
+      ...reader,
+      get: (definition, id) =>
+        under(definition, (visible) =>
+          Effect.mapEager(reader.get(definition, id), (stored) =>
+            stored && visible.has(stored) ? stored : undefined
+          )
+        ) ?? reader.get(definition, id),
+      find: (definition, read) =>
+        under(definition, (visible) => reader.find(definition, visible.narrow(read))) ??
+        reader.find(definition, read),
+      count: (definition, read) =>
+        under(definition, (visible) => reader.count(definition, visible.narrow(read))) ??
+        reader.count(definition, read),
+      group: (definition, query, grouping) =>
+        under(definition, (visible) => reader.group(definition, visible.narrow(query), grouping)) ??
+        reader.group(definition, query, grouping)
+    }
+  }
+
+  /** A rule sees the writes of its run, such as the membership in an organisation that it has just founded. */
+  writing(write: Write): DbWrite["Service"] {
+    const sources = (this.#sources = new Set())
+    return (definition, operation) => {
+      const { collection } = definition
+      const visible = this.#restrictionOf(definition, "read")
+      const writing =
+        visible === undefined
+          ? write(definition, operation)
+          : Effect.flatMap(
+              Effect.all([visible, this.#restrictionOf(definition, "write")!]),
+              (both) => write(definition, operation, new Permit(collection, ...both))
+            )
+      return Effect.map(writing, (written) => {
+        if (sources.has(collection)) this.#known = []
+        return written
+      })
+    }
+  }
+
+  /** Undefined if the calling fiber may use all documents. */
+  #restrictionOf(definition: Any, kind: Kind): Effect.Effect<Restriction> | undefined {
+    const { collection } = definition
+    if (!this.#owner.host.ruled.has(collection)) return undefined
+    const fiber = Fiber.getCurrent()!
+    const actor = fiber.getRef(Acting) as Actor
+    if (actor === system) return undefined
+    const compute = () => this.#compute(actor, collection, kind)
+    return fiber === this.#reader.meter!.fiber
+      ? compute()
+      : (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(Effect.suspend(compute))
+  }
+
+  #compute(actor: Actor | undefined, collection: string, kind: Kind): Effect.Effect<Restriction> {
+    const known = this.#known
+    for (const each of known)
+      if (each.actor === actor && each.collection === collection && each.kind === kind)
+        return Effect.succeed(each.restriction)
+    const computing = actor?.restrictionOf?.(collection, kind, this.#readerOfRules())
+    if (computing === undefined) return Effect.die(lacksUser(this.#owner.name, collection))
+    return Effect.map(computing, (restriction) => {
+      known.push({ actor: actor!, collection, kind, restriction })
+      return restriction
+    })
+  }
+
+  #readerOfRules(): Reader {
+    const [reader, sources] = [{ ...this.#reader, skips: false }, this.#sources]
+    if (sources === undefined) return reader
+    const noted = (definition: Any) => (sources.add(definition.collection), definition)
+    return {
+      ...reader,
+      get: (definition, id) => reader.get(noted(definition), id),
+      find: (definition, read) => reader.find(noted(definition), read),
+      count: (definition, read) => reader.count(noted(definition), read),
+      group: (definition, ...rest) => reader.group(noted(definition), ...rest)
+    }
+  }
+}
+
+const lacksUser = (name: string, collection: string) =>
+  new Error(
+    `${name} uses ${collection} without a user for whom that has rules; give it the option user, or wrap the code in asSystem(...) if it may use all documents`
+  )
+
+/** A defect if the program has made rules for the collection, and has not given them to this node (AC9). */
+export const lacksRules = (definition: Any, ruled: ReadonlySet<string>) =>
+  isDeclared(definition) && !ruled.has(definition.collection)
+    ? Effect.die(
+        new Error(
+          `${definition.collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node`
+        )
+      )
+    : undefined

@@ -1,0 +1,65 @@
+/**
+ * What a program says about access to its data: the lookups of users, and the rules of collections. Browsers load
+ * definitions, so this only records them, and `functions/access` enforces them.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+
+/** The arguments of `Me.toLayer` or `Tickets.rules`, unchecked. */
+export interface Declaration {
+  /** Absent for a lookup. */
+  readonly collection?: { readonly collection: string }
+  readonly user: unknown
+  readonly body: unknown
+}
+
+export type Provided = Declaration & { readonly context: Context.Context<never> }
+
+const prefix = "@distri/core/Policy/"
+const declaredKey = Symbol.for(prefix)
+let count = 0
+
+/** Marks `owner`, the user or collection, so that a node notices if it was not given the Layer (AC9). */
+export const declare = (owner: object, declaration: Declaration): Layer.Layer<never> => {
+  Object.defineProperty(owner, declaredKey, { value: true })
+  return Layer.effect(
+    Context.Service<never, Provided>(prefix + ++count),
+    Effect.map(Effect.context<never>(), (context) => ({ ...declaration, context }))
+  )
+}
+
+/** Whether this process has made a lookup for the user, or rules for the collection. */
+export const isDeclared = (owner: object): boolean => declaredKey in owner
+
+export const providedIn = ({ mapUnsafe }: Context.Context<never>): ReadonlyArray<Provided> =>
+  [...mapUnsafe].flatMap(([key, value]) => (key.startsWith(prefix) ? [value] : []))
+
+/** The names of the collections that have rules. */
+export const ruledIn = (context: Context.Context<never>): ReadonlySet<string> =>
+  new Set(providedIn(context).flatMap(({ collection }) => collection?.collection ?? []))
+
+/** A lookup or a rule: a generator function, or one that returns an Effect. */
+export type Body<User, Yielded, A> = (user: User) => {
+  [Symbol.iterator](): Iterator<Yielded, A, never>
+}
+
+interface Named<Name extends string> {
+  readonly key: `@distri/core/${Name},${string}`
+}
+
+/** The Layer of a lookup or of rules, or else a message. */
+export type LayerOf<Yielded, User> = [
+  Extract<Effect.Services<Yielded>, Named<"DbWrite" | "database/Database" | "client/Client">>
+] extends [never]
+  ? Layer.Layer<never, never, Exclude<Effect.Services<Yielded>, Named<"DbRead"> | User>>
+  : "a lookup or a rule only reads, and only by db"
+
+/** For whom a fiber uses the database (`functions/access/actors.ts`). Undefined: for no user. */
+export const Acting = Context.Reference<
+  | {
+      /** Takes the name of a collection, or a request, that would pass by `db`. Returns a defect if it must not. */
+      readonly refuse?: (subject: unknown) => Effect.Effect<never> | undefined
+    }
+  | undefined
+>("@distri/core/Acting", { defaultValue: () => undefined })

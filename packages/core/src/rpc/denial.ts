@@ -1,0 +1,33 @@
+/**
+ * How a lookup or a rule ends a call. A denial is a defect, so that no handler takes it for an error of its own, and
+ * a mutation stores it like one. The caller gets `NotAuthorized`. Both texts are wire formats.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { shownToCaller } from "./RequestContext.ts"
+import { NotAuthorized } from "./RpcError.ts"
+
+const prefix = "NotAuthorized: "
+
+/** The `reason` after a lookup has failed. A gateway answers it with status 401. */
+export const sessionEnded = "the session of its user has ended; log in again"
+
+export const denialOf = (reason: string): Error =>
+  Object.assign(new Error(reason), { [shownToCaller]: prefix + reason })
+
+export const deny = (reason: string): Effect.Effect<never> => Effect.die(denialOf(reason))
+
+/** Undefined unless `cause` is a denial. */
+export const deniedFor = (cause: Cause.Cause<unknown>): string | undefined => {
+  const shown = String(Object(Cause.squash(cause))[shownToCaller])
+  return shown.startsWith(prefix) ? shown.slice(prefix.length) : undefined
+}
+
+export const toNotAuthorized = (service: string, cause: Cause.Cause<unknown>) => {
+  const reason = deniedFor(cause)
+  return reason === undefined ? undefined : new NotAuthorized({ service, reason })
+}
+
+export const hasSessionEnded = (exit: Exit.Exit<unknown, unknown>): boolean =>
+  Exit.isFailure(exit) && deniedFor(exit.cause) === sessionEnded
