@@ -6,6 +6,7 @@ import * as Collection from "../../database/collection/Collection.ts"
 import { Database } from "../../database/node/Database.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
+import * as NodePart from "../NodePart.ts"
 
 /** After this long, a node starts serving even if its collections are not created. */
 const createTimeout = "30 seconds"
@@ -22,7 +23,7 @@ export const createCollections = Effect.fnUntraced(function* (
   // authenticates (`isProven`) gives clients names that could be denied.
   if ((yield* transportOf("a CloudNode")).isProven === true) yield* ensure([DenyListEntries])
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
-  const collections = typeof declared === "function" ? [declared] : declared
+  const collections = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
   if (collections.length === 0) return
   const creation = yield* ensure(collections)
   if (!hasCaughtUp) return

@@ -3,10 +3,12 @@ import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
+import * as NodePart from "../NodePart.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
 
 /** Clients of the database pass by rules, so a node that has some admits only those that it is told of (AC8). */
 export const databaseCallers = (given: Callers | undefined, [ruled]: ReadonlySet<string>) => {
+  if (given === undefined && NodePart.provided().some((part) => part.isPrivate)) return "nodes"
   if (ruled === undefined || typeof given === "function") return given
   if (given === undefined || given === "nodes") return "nodes"
   throw new TypeError(

@@ -1,0 +1,30 @@
+/** Lets a library bring services and collections to a node, by one layer that the program provides to it. */
+import * as Context from "effect/Context"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import type * as Collection from "../database/collection/Collection.ts"
+import type { Database } from "../database/node/Database.ts"
+import type * as Service from "../rpc/Service.ts"
+
+/** @category models */
+export interface NodePart {
+  /** Of `Service.make`, and named `distri/...`. */
+  readonly services: ReadonlyArray<Service.Any>
+  readonly collections: ReadonlyArray<Collection.Any>
+  /** Makes `database: "nodes"` the default. */
+  readonly isPrivate: boolean
+  /** The node builds it once it has a database, which is before that can be read. */
+  readonly handlers: Layer.Layer<never, never, Database>
+}
+
+const prefix = "@distri/core/cloud/NodePart/"
+
+/** A node has one part of each `name`. @category layers */
+export const layer = (name: string, part: NodePart): Layer.Layer<never> =>
+  Layer.succeed(Context.Service<never, NodePart>(prefix + name), part)
+
+/** Not an effect, because one more step of a fiber would change the order of events for existing seeds. */
+export const provided = (): ReadonlyArray<NodePart> =>
+  Array.from(Fiber.getCurrent()!.context.mapUnsafe).flatMap(([key, part]) =>
+    key.startsWith(prefix) ? [part] : []
+  )
