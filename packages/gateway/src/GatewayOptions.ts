@@ -7,6 +7,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import type * as Schema from "effect/Schema"
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
+import type { Accounts } from "./Accounts.ts"
 
 /** A logged-in user. Idempotency keys are scoped by `id`. Extend it with your own fields. @category models */
 export interface User {
@@ -99,6 +100,8 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
     | ((
         credentials: Credentials
       ) => Effect.Effect<U | undefined, unknown, R> | PromiseLike<U | undefined>)
+  /** From `BetterAuth.make`, in place of `authenticate`: serves its routes, and makes its session or API key the user. */
+  readonly accounts?: Accounts<U> | undefined
   /**
    * Returns `true` to allow a request. Default: every user may use all that is exposed. For a call without a
    * login, it gets the user `{ id: "anonymous" }`.

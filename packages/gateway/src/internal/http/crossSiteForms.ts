@@ -12,7 +12,7 @@ import type { Exchange } from "./exchange.ts"
 import type { Route } from "./route.ts"
 
 export const make = (
-  { authenticate, crossSiteForms = [], routes }: GatewayOptions,
+  { accounts, authenticate, crossSiteForms = [], routes }: GatewayOptions,
   services: ReadonlyArray<Service.Any>
 ) => {
   const hasLogin = typeof authenticate === "function"
@@ -25,7 +25,7 @@ export const make = (
     const service = services
       .map(Service.optionsOf)
       .find(({ http }) => http?.method === "POST" && http.path === path)
-    if (service === undefined && (routes === undefined || path.includes("{")))
+    if (service === undefined && ((routes ?? accounts) === undefined || path.includes("{")))
       throw refuse(
         "is neither the POST route of a service, nor a path without parameters of the option routes"
       )

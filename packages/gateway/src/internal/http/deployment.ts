@@ -37,7 +37,7 @@ export const checkMounted = (options: GatewayOptions): void => {
       throw new TypeError(
         `a mounted gateway has no option "${name}", since it has no socket; set that on the server in which it is mounted`
       )
-  if (options.authenticate === undefined)
+  if (options.authenticate === undefined && options.accounts === undefined)
     throw new TypeError(
       `a mounted gateway cannot know who reaches its server; give it the option authenticate (a function, or "anyone")`
     )

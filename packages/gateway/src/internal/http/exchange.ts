@@ -115,13 +115,19 @@ export abstract class Exchange {
     body: string | Uint8Array,
     headers?: Headers
   ): Effect.Effect<void> {
+    return this.sendFields(status, ["content-type", type], body, headers)
+  }
+
+  /** `fields`: names and values in turn, so that a name may repeat. */
+  sendFields(
+    status: number,
+    fields: ReadonlyArray<string>,
+    body: string | Uint8Array,
+    headers?: Headers
+  ): Effect.Effect<void> {
     return Effect.suspend(() => {
       const length = String(Buffer.byteLength(body))
-      const response = this.#writeHead(
-        status,
-        ["content-type", type, "content-length", length],
-        headers
-      )
+      const response = this.#writeHead(status, [...fields, "content-length", length], headers)
       if (body.length > smallBodyLengthMax)
         return Effect.map(this.#write(body), () => void response.end())
       response.end(body)

@@ -1,0 +1,38 @@
+/** What the option `accounts` needs of a library that has the routes of a login, such as `distri/better-auth`. */
+import type { Client } from "@distri/core/client/Client"
+import type * as Effect from "effect/Effect"
+import type { Credentials, User } from "./GatewayOptions.ts"
+import type { CloudError } from "./internal/http/problem.ts"
+
+/** @category models */
+export interface Accounts<U extends User = User> {
+  /** Where browsers find its routes, such as `/api/auth`. */
+  readonly path: string
+  /** Where they find the gateway, if that is set. Its name counts as one of `hosts`. */
+  readonly origin: string | undefined
+  /** Throws if it cannot work at such a gateway. `isNamed`: that has `hosts` or `tls`. */
+  readonly check: (gateway: { readonly isNamed: boolean; readonly isLoopback: boolean }) => void
+  readonly authenticate: (
+    credentials: Credentials
+  ) => Effect.Effect<U | undefined, CloudError, Client>
+  readonly respond: (request: AccountRequest) => Effect.Effect<AccountResponse, CloudError, Client>
+}
+
+/** @category models */
+export interface AccountRequest {
+  readonly method: string
+  /** The path as browsers know it, and the query. */
+  readonly target: string
+  /** `distri-address` has the visitor's address. */
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: Uint8Array
+  /** The gateway's option. */
+  readonly origins: ReadonlyArray<string>
+}
+
+/** @category models */
+export interface AccountResponse {
+  readonly status: number
+  readonly headers: ReadonlyArray<readonly [string, string]>
+  readonly body: Uint8Array
+}
