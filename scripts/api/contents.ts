@@ -13,6 +13,7 @@ export const purposes: Readonly<Record<string, string>> = {
   "distri/cluster": "Effect's workflows, entities, queues and cron on a cloud.",
   "distri/simulation": "A cloud for tests, the simulator, and the linearizability checker.",
   "distri/dashboard": "The dashboard, served by your own process.",
+  "distri/better-auth": "Accounts, sessions and API keys, by better-auth.",
   "distri/postgres": "The engine that keeps the documents in PostgreSQL.",
   "distri/jetstream": "The engine that keeps the log on NATS JetStream.",
   "distri/image": "Services that hide encrypted content in pictures.",

@@ -22,6 +22,7 @@ const bundles = {
 /** A bundle must not need the optional peers, which this project has. */
 const withoutPeers = [
   "sharp",
+  "better-auth",
   "@effect/sql-pg",
   "@nats-io/jetstream",
   "@nats-io/transport-node",

@@ -1,0 +1,32 @@
+/** The code of docs/guides/accounts.md. */
+import { apiKey } from "@better-auth/api-key"
+import { organization } from "better-auth/plugins/organization"
+import { CloudNode, type CloudNodeOptions, db, Query, User } from "distri"
+import { BetterAuth } from "distri/better-auth"
+import { Gateway } from "distri/gateway"
+import { Layer, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
+
+declare const sendMail: (to: string, subject: string, text: string) => Promise<void>
+
+class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String })) {}
+
+const auth = BetterAuth.make(Me, {
+  mail: ({ to, subject, text }) => sendMail(to, subject, text),
+  emailAndPassword: { enabled: true, requireEmailVerification: true },
+  plugins: [organization(), apiKey({ rateLimit: { maxRequests: 600, timeWindow: 60_000 } })]
+})
+
+export const node = (options: CloudNodeOptions) =>
+  CloudNode.layer(Api, options).pipe(Layer.provide([auth.layer, myOrgs]))
+
+export const gateway = ({ listen }: { listen: string }) =>
+  Gateway.layer({ listen, services: Api, accounts: auth })
+
+class MyOrgs extends Query.make("MyOrgs", { user: Me, success: Schema.Array(Schema.String) }) {}
+class Api extends RpcGroup.make(MyOrgs) {}
+
+const myOrgs = MyOrgs.toLayer(function* () {
+  const { id } = yield* Me
+  return yield* db(auth.collections.member).distinct("organizationId", { userId: id })
+})

@@ -1,0 +1,100 @@
+/**
+ * Makes a collection of each of better-auth's models (AC21).
+ *
+ * The names are a stored format: `auth-MODEL`, and an index is named after its fields. `modelName` and `fields`,
+ * which rename the tables and columns of SQL, change none of them.
+ */
+import * as Collection from "@distri/core/database/collection/Collection"
+import type { Fields } from "@distri/store/value/Value"
+import type { BetterAuthOptions } from "better-auth"
+import { type BetterAuthDBSchema, type DBFieldAttribute, getAuthTables } from "better-auth/db"
+import * as Effect from "effect/Effect"
+import * as Record from "effect/Record"
+import * as Schema from "effect/Schema"
+
+type Table = BetterAuthDBSchema[string]
+
+export interface Model {
+  readonly name: string
+  readonly fields: Table["fields"]
+  readonly definition: Collection.Any
+}
+export type Models = Readonly<Record<string, Model>>
+
+/** Other models have a use for what has expired, such as an invitation or a signing key. */
+const expiring = ["session", "verification", "apikey"]
+
+/** What better-auth searches or sorts by without declaring it. */
+const undeclared: Readonly<Record<string, Table["indexes"]>> = {
+  user: [{ fields: ["createdAt"] }],
+  account: [{ fields: ["accountId", "providerId"] }],
+  apikey: [{ fields: ["expiresAt"] }]
+}
+
+export const make = (options: BetterAuthOptions): Models => {
+  const core = getAuthTables({})
+  return Record.map(getAuthTables(options), (table, name) => {
+    const { id: _, ...fields } = table.fields
+    // Users and sessions are older than the plugin that adds a field to them.
+    const schemas = Record.map(fields, (field, key) =>
+      schemaOf(field, core[name] !== undefined && !(key in core[name].fields))
+    )
+    const definition = Collection.make(`auth-${name}`, {
+      document: Schema.Struct({ _id: Schema.String, ...schemas }),
+      indexes: indexesOf(fields, [...(undeclared[name] ?? []), ...(table.indexes ?? [])]),
+      ...(expiring.includes(name) && { expires: "expiresAt" })
+    } as never)
+    return { name, fields, definition }
+  })
+}
+
+const schemaByType: Readonly<Record<string, Schema.Codec<unknown>>> = {
+  number: Schema.Finite,
+  boolean: Schema.Boolean,
+  date: Schema.Date,
+  "string[]": Schema.Array(Schema.String),
+  "number[]": Schema.Array(Schema.Finite)
+}
+
+const schemaOf = (field: DBFieldAttribute, mayBeMissing: boolean) => {
+  const type = (typeof field.type === "string" && schemaByType[field.type]) || Schema.String
+  if (mayBeMissing || field.required === false) return Schema.optional(Schema.NullOr(type))
+  const fallback = fallbackOf(field)
+  return fallback === null
+    ? type
+    : type.pipe(Schema.withDecodingDefaultKey(Effect.succeed(fallback)))
+}
+
+/** The value of a field in a document that is older than it. */
+const fallbackOf = ({ defaultValue = null, type }: DBFieldAttribute) =>
+  typeof defaultValue === "function" || type === "json" ? null : defaultValue
+
+const indexesOf = (fields: Table["fields"], declared: NonNullable<Table["indexes"]>) => {
+  const single = Object.entries(fields)
+    .filter(([, { index, references, unique }]) => index || references || unique)
+    .map(([key, { unique }]) => ({ fields: [key], unique }))
+  const byName = new Map<string, object>()
+  for (const { fields: keys, unique = false } of [...single, ...declared]) {
+    const name = keys.join("-")
+    if (unique || !byName.has(name)) byName.set(name, { name, keys, unique })
+  }
+  return [...byName.values()]
+}
+
+/** The stored name of what better-auth calls `column`. */
+export const keyOf = ({ fields }: Model, column: string): string =>
+  column === "id"
+    ? "_id"
+    : (Object.keys(fields).find((key) => fields[key]!.fieldName === column) ?? column)
+
+export const toDocument = (model: Model, row: unknown): Fields =>
+  Record.mapKeys(row as Fields, (column) => keyOf(model, column))
+
+/** As in SQL, a row has every column. */
+export const toRow = ({ fields }: Model, document: Fields): Record<string, unknown> => ({
+  id: document["_id"],
+  ...Record.mapEntries(fields, (field, key) => [
+    field.fieldName ?? key,
+    key in document ? document[key] : fallbackOf(field)
+  ])
+})

@@ -1,0 +1,119 @@
+/** Runs better-auth on a node, and serves the gateways. */
+import * as NodePart from "@distri/core/cloud/NodePart"
+import { Simulator } from "@distri/core/cloud/Simulator"
+import { Database } from "@distri/core/database/node/Database"
+import { addressHeader } from "@distri/core/rpc/Limit"
+import type { AccountRequest, AccountResponse } from "@distri/gateway/Accounts"
+import type { Auth, BetterAuthOptions } from "better-auth"
+import { isAPIError } from "better-auth/api"
+import { betterAuth } from "better-auth/minimal"
+import * as Effect from "effect/Effect"
+import { constTrue } from "effect/Function"
+import * as Layer from "effect/Layer"
+import { makeOptions, originsHeader } from "./defaults.ts"
+import { makeOutbox, Outbox } from "./mails.ts"
+import { enter } from "./promises.ts"
+import { AccountsUnavailable, KeyLimited } from "./services.ts"
+import type { Settings } from "./settings.ts"
+import { identify } from "./users.ts"
+
+type Call = <A>(
+  body: (auth: Auth) => Promise<A>,
+  isSure?: (result: A) => boolean
+) => Effect.Effect<A, AccountsUnavailable>
+
+/** Handlers and jobs are built outside their node, and know it by its database. */
+const byDatabase = new WeakMap<Database["Service"], Call>()
+
+export const layer = (settings: Settings) =>
+  NodePart.layer("better-auth", {
+    services: Object.values(settings.services),
+    collections: Object.values(settings.models).map(({ definition }) => definition),
+    // Whoever writes these collections can log in as anybody.
+    isPrivate: true,
+    handlers: Layer.unwrap(Effect.map(start(settings), (call) => handlersOf(settings, call)))
+  })
+
+const start = Effect.fnUntraced(function* (settings: Settings) {
+  const options = yield* makeOptions(settings)
+  const outbox = yield* makeOutbox(settings)
+  let auth: Auth | undefined
+  const call: Call = (body, isSure = constTrue) =>
+    enter(() => body((auth ??= betterAuth(options))), isSure).pipe(
+      Effect.provideService(Outbox, outbox)
+    )
+  byDatabase.set(yield* Database, call)
+  // A check starts thousands of nodes, and none of them gets a request for better-auth.
+  if ((yield* Simulator) !== undefined) return call
+  if (!settings.isTest) yield* checkMail(options)
+  yield* Effect.orDie(call(({ $context }) => $context))
+  return call
+})
+
+const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAuthOptions) => {
+  const cure = "give BetterAuth.make the option mail"
+  if (passwords?.requireEmailVerification && !emailVerification?.sendVerificationEmail)
+    return Effect.die(
+      new TypeError(`with requireEmailVerification and no mail, nobody could log in; ${cure}`)
+    )
+  return passwords?.enabled && !passwords.sendResetPassword
+    ? Effect.logWarning(`nobody can reset a password or verify an address; ${cure}`)
+    : Effect.void
+}
+
+const handlersOf = ({ origin, services }: Settings, call: Call) =>
+  Layer.merge(
+    services.Respond.toLayer((request) =>
+      call(
+        (auth) => respond(auth, request, origin),
+        ({ status }) => status < 400
+      ).pipe(
+        Effect.timeoutOrElse({
+          duration: "20 seconds",
+          orElse: () => new AccountsUnavailable({ message: "better-auth has not answered in 20 s" })
+        }),
+        // A promise goes on when its caller gives up, so it has to keep its place in the service's `concurrency`.
+        Effect.uninterruptible
+      )
+    ),
+    services.Identify.toLayer((credentials) =>
+      Effect.flatMap(
+        call((auth) => identify(auth, credentials), Boolean),
+        (found) => (found instanceof KeyLimited ? Effect.fail(found) : Effect.succeed(found))
+      )
+    )
+  )
+
+const respond = async (
+  auth: Auth,
+  { body, headers: given, method, origins, target }: AccountRequest,
+  origin = `http://${given["host"]}`
+): Promise<AccountResponse> => {
+  // A `Request` would throw at these.
+  if (!URL.canParse(origin + target) || method === "TRACE")
+    return { status: 400, headers: [], body: new Uint8Array() }
+  const headers = new Headers(given)
+  headers.set(addressHeader, given[addressHeader]?.replace("/64", "") ?? "")
+  headers.set(originsHeader, origins.join(" "))
+  const hasBody = body.length > 0 && method !== "GET" && method !== "HEAD"
+  const response = await auth.handler(
+    new Request(origin + target, { method, headers, body: hasBody ? new Uint8Array(body) : null })
+  )
+  // The gateway's own pages have the cookie, and their scripts must not be able to read it.
+  const dropped = ["content-length", given["sec-fetch-site"] === "same-origin" && "set-auth-token"]
+  return {
+    status: response.status,
+    headers: [...response.headers].filter(([name]) => !dropped.includes(name)),
+    body: new Uint8Array(await response.arrayBuffer())
+  }
+}
+
+export const use = <A>(body: (auth: Auth) => Promise<A>) =>
+  Database.use((database) => {
+    const call = byDatabase.get(database)
+    if (call === undefined)
+      throw new Error("this node has no accounts; provide auth.layer to CloudNode.layer")
+    return Effect.catchDefect(Effect.orDie(call(body)), (error) =>
+      isAPIError(error) ? Effect.fail(error) : Effect.die(error)
+    )
+  })

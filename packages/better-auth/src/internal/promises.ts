@@ -1,0 +1,59 @@
+/**
+ * Crosses between fibers and better-auth's promises.
+ *
+ * **Gotcha**: better-auth keeps its request and its transaction in `AsyncLocalStorage`, and a fiber runs in the
+ * storage of whoever has woken it. So each crossing goes `outside` first, or a request could join another's.
+ */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Predicate from "effect/Predicate"
+import { AsyncLocalStorage } from "node:async_hooks"
+import { AccountsUnavailable } from "./services.ts"
+
+export const outside = AsyncLocalStorage.snapshot()
+
+interface Call {
+  readonly context: Context.Context<never>
+  fault?: AccountsUnavailable
+}
+
+const calls = new AsyncLocalStorage<Call>()
+
+/**
+ * Calls better-auth. That reports a fault of the cloud as an error of its own, even as an invalid key. So after
+ * one, only a result for which `isSure` holds counts.
+ */
+export const enter = <A>(body: () => Promise<A>, isSure: (result: A) => boolean) =>
+  Effect.contextWith((context: Context.Context<never>) => {
+    const call: Call = { context }
+    const running = Effect.promise(() => outside(() => calls.run(call, body)))
+    return Effect.flatMap(Effect.exit(running), (exit): Effect.Effect<A, AccountsUnavailable> =>
+      call.fault && !(exit._tag === "Success" && isSure(exit.value))
+        ? Effect.fail(call.fault)
+        : exit
+    )
+  })
+
+const faults = [
+  "Unavailable",
+  "Overloaded",
+  "NotCommitted",
+  "CollectionNotFound",
+  "RateLimiterError"
+]
+
+export const noteFault = (error: Error): void => {
+  const call = calls.getStore()
+  if (call && faults.some((tag) => Predicate.isTagged(error, tag)))
+    call.fault = new AccountsUnavailable({ message: error.message })
+}
+
+/** Runs `effect` with the services of the fiber that has called better-auth. */
+export const run = <A, E>(effect: Effect.Effect<A, E, any>): Promise<A> => {
+  const call = calls.getStore()
+  if (call === undefined)
+    throw new Error(
+      "BetterAuth.run and BetterAuth.send work only in a hook or callback of better-auth"
+    )
+  return outside(() => Effect.runPromiseWith(call.context)(effect as Effect.Effect<A, E>))
+}

@@ -1,0 +1,51 @@
+/** The services between a gateway and the nodes. They are no mutations, so the log gets none of their payloads. */
+import type { Identity } from "@distri/core/rpc/Access"
+import * as Service from "@distri/core/rpc/Service"
+import * as Schema from "effect/Schema"
+
+/** The tags of these two give the status at the gateway: 503 and 429. */
+export class AccountsUnavailable extends Schema.TaggedError<AccountsUnavailable>()("Unavailable", {
+  message: Schema.String
+}) {}
+
+export class KeyLimited extends Schema.TaggedError<KeyLimited>()("TooManyCalls", {
+  message: Schema.String,
+  retryAfterMs: Schema.Finite
+}) {}
+
+export const Credentials = Schema.Struct({ token: Schema.String, cookie: Schema.String })
+
+/** A caller names the visitor's address, so it must be one that may vouch for the user. */
+export const make = (trust: ReadonlyArray<string>) => {
+  const callers = (caller: Identity) =>
+    (caller._tag === "Client" ? trust.includes(caller.name) : caller._tag !== "Anonymous")
+      ? undefined
+      : "this caller may not log users in; list its key's name in the option trust of the user"
+  return {
+    Respond: Service.make("distri/AuthRespond", {
+      payload: Schema.Struct({
+        method: Schema.String,
+        target: Schema.String,
+        headers: Schema.Record(Schema.String, Schema.String),
+        body: Schema.Uint8Array,
+        origins: Schema.Array(Schema.String)
+      }),
+      success: Schema.Struct({
+        status: Schema.Int,
+        headers: Schema.Array(Schema.Tuple([Schema.String, Schema.String])),
+        body: Schema.Uint8Array
+      }),
+      error: AccountsUnavailable,
+      callers
+    }),
+    /** Returns the whole user as JSON, so that gateway and node may differ in the fields that they declare. */
+    Identify: Service.make("distri/AuthIdentify", {
+      payload: Credentials,
+      success: Schema.NullOr(Schema.String),
+      error: Schema.Union([AccountsUnavailable, KeyLimited]),
+      // At worst, a retry counts one use of an API key twice.
+      repeat: "read",
+      callers
+    })
+  }
+}

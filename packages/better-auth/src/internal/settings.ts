@@ -1,0 +1,122 @@
+/** Checks the arguments of `BetterAuth.make`, and reads the environment (AC26). */
+import * as Checked from "@distri/core/Options"
+import * as User from "@distri/core/rpc/User"
+import * as DistriNode from "@distri/node/DistriNode"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import { createHmac } from "node:crypto"
+import type { Login, Options } from "../BetterAuth.ts"
+import * as Models from "./models.ts"
+import * as Services from "./services.ts"
+
+export type Settings = ReturnType<typeof make>
+
+export const make = (user: User.Any, options: Options) => {
+  if (!User.isUser(user) || options === undefined)
+    throw new TypeError("BetterAuth.make takes a user and options: BetterAuth.make(Me, { ... })")
+  checkOptions(options)
+  Checked.throwIfIssue(issueOf(options))
+  const models = Models.make(options)
+  checkFields(user, ["id", "sessionId", "permissions", ...Object.keys(models["user"]!.fields)])
+  const { BETTER_AUTH_URL, DISTRI_UNDER_DEV, NODE_ENV } = process.env
+  const url = (!DISTRI_UNDER_DEV && options.baseURL) || BETTER_AUTH_URL
+  const schema = Schema.fromJsonString(Schema.toCodecJson(user.schema))
+  return {
+    options,
+    models,
+    services: Services.make(user.trust),
+    decodeUser: Schema.decodeSync(schema) as (json: string) => Login,
+    isDev: Boolean(DISTRI_UNDER_DEV),
+    isTest: NODE_ENV === "test",
+    origin: url ? originOf(url) : undefined,
+    path: options.basePath ?? "/api/auth",
+    sendsMail: options.mail !== undefined || hasSender(options),
+    // Derived, so that no token of `Jwt.make` passes for one of better-auth. Every cookie depends on this form.
+    secret:
+      options.secret ??
+      createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
+  }
+}
+
+const checkOptions = Checked.checker<Options>(
+  "BetterAuth.make",
+  {
+    mail: Checked.callback,
+    baseURL: Checked.text,
+    basePath: (value) => /^(?:\/[\w-]+)+$/.test(String(value)) || `a path like "/api/auth"`,
+    secret: (value) =>
+      (typeof value === "string" && value.length >= 32) || "at least 32 random characters",
+    plugins: Checked.list,
+    account: true,
+    advanced: true,
+    appName: true,
+    databaseHooks: true,
+    disabledPaths: true,
+    emailAndPassword: true,
+    emailVerification: true,
+    experimental: true,
+    hooks: true,
+    logger: true,
+    onAPIError: true,
+    rateLimit: true,
+    secrets: true,
+    session: true,
+    socialProviders: true,
+    trustedOrigins: true,
+    user: true,
+    verification: true
+  },
+  {
+    synonyms: {
+      database: "the accounts are kept in the collections of the cloud",
+      secondaryStorage: "a session must be in its collection, or a logout could not end its calls",
+      telemetry: "it is always off",
+      email: "mail",
+      sendMail: "mail"
+    }
+  }
+)
+
+const issueOf = ({ advanced, plugins, rateLimit }: Options) => {
+  if (advanced?.database?.generateId === "serial")
+    return `the id of a document is a string; remove generateId: "serial"`
+  if (advanced?.ipAddress?.ipAddressHeaders ?? advanced?.ipAddress?.trustedProxies)
+    return "the gateway finds the address of a visitor; use its options trustProxy and proxyHeader for advanced.ipAddress"
+  if (rateLimit?.storage !== undefined)
+    return "all nodes share their counts already; remove rateLimit.storage"
+  return plugins?.some(({ id }) => id === "bearer")
+    ? "bearer tokens work already, and only with their signature; remove the plugin bearer"
+    : undefined
+}
+
+const checkFields = ({ schema }: User.Any, known: ReadonlyArray<string>) => {
+  const ast = SchemaAST.toEncoded(schema.ast)
+  const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
+  if (!names.includes("sessionId"))
+    throw new TypeError(
+      "the user of BetterAuth.make needs its session: Schema.Struct({ id: Schema.String, sessionId: Schema.String })"
+    )
+  const unknown = names.find((name) => !known.includes(name))
+  if (unknown !== undefined)
+    throw new TypeError(`better-auth's user has no field "${unknown}"; it has ${known.join(", ")}`)
+}
+
+const originOf = (text: string) => {
+  const url = URL.parse(text)
+  if (url?.protocol.startsWith("http") && url.pathname === "/") return url.origin
+  throw new TypeError(
+    `baseURL or BETTER_AUTH_URL is "${text}"; write it like https://app.example.com, and a path as basePath`
+  )
+}
+
+/** Whether the program gives a callback such as `sendMagicLink`. */
+const hasSender = ({ emailAndPassword, emailVerification, plugins = [], user }: Options) =>
+  [
+    emailAndPassword,
+    emailVerification,
+    user?.changeEmail,
+    user?.deleteUser,
+    ...plugins.map(({ options }) => options)
+  ]
+    .flatMap((section) => Object.entries(section ?? {}))
+    .some(([name, value]) => name.startsWith("send") && typeof value === "function")

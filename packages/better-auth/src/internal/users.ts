@@ -1,0 +1,63 @@
+/** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
+import { DbRead } from "@distri/core/functions/DbRead"
+import type { Auth } from "better-auth"
+import * as Effect from "effect/Effect"
+import type { Login } from "../BetterAuth.ts"
+import type { Models } from "./models.ts"
+import { type Credentials, KeyLimited } from "./services.ts"
+
+export const keyPrefix = "key:"
+
+/** Returns the user as JSON. */
+export const identify = async (auth: Auth, { cookie, token }: typeof Credentials.Type) => {
+  // A header takes no other characters, and the token of a WebSocket may have any.
+  if (!/^[!-~]*$/.test(token)) return null
+  const found = await auth.api.getSession({
+    headers: new Headers(token ? { authorization: `Bearer ${token}` } : { cookie }),
+    // This request cannot renew the cookie, so it must not renew the session.
+    query: { disableCookieCache: true, disableRefresh: true }
+  })
+  if (found !== null) return JSON.stringify({ ...found.user, sessionId: found.session.id })
+  return token ? identifyKey(auth, token) : null
+}
+
+/** What is used of `@better-auth/api-key`, which a program need not have. */
+interface KeyApi {
+  verifyApiKey?(request: { body: { key: string } }): Promise<{
+    key: { id: string; referenceId: string; permissions: object | null } | null
+    error: { code: string; details?: { tryAgainIn: number } } | null
+  }>
+}
+
+const identifyKey = async ({ $context, api }: Auth, token: string) => {
+  const { error, key } = (await (api as KeyApi).verifyApiKey?.({ body: { key: token } })) ?? {}
+  if (error?.code === "RATE_LIMITED" || error?.code === "USAGE_EXCEEDED")
+    return new KeyLimited({
+      message: "this API key is beyond the rateLimit or the quota that the plugin apiKey gave it",
+      retryAfterMs: error.details?.tryAgainIn ?? 0
+    })
+  const user = key && (await (await $context).internalAdapter.findUserById(key.referenceId))
+  if (!user || Object(user).banned === true) return null
+  return JSON.stringify({
+    ...user,
+    sessionId: keyPrefix + key.id,
+    permissions: key.permissions ?? undefined
+  })
+}
+
+/** It decodes no document: that is faster, and no change of a schema logs anybody out. */
+export const lookup = (models: Models) => {
+  const get = (model: string, id: string) =>
+    DbRead.use((read) =>
+      models[model] ? read.get(models[model].definition, id) : Effect.undefined
+    )
+  return function* ({ id, sessionId }: Login) {
+    if (!sessionId.startsWith(keyPrefix))
+      return (yield* get("session", sessionId))?.document["userId"] === id
+    const key = (yield* get("apikey", sessionId.slice(keyPrefix.length)))?.document
+    if (key?.["referenceId"] !== id || key["enabled"] === false) return false
+    // better-auth deletes the sessions of a user who is banned or deleted, but not the keys.
+    const user = yield* get("user", id)
+    return user !== undefined && user.document["banned"] !== true
+  }
+}
