@@ -13,7 +13,7 @@ import { completion, suggestions } from "./suggestions.ts"
 import { escalation, tickets } from "./tickets.ts"
 import { delivery, inbound } from "./webhooks.ts"
 
-const own = { cluster: "helpdesk", collections: Object.values(Model), database: "nodes" } as const
+const own = { cluster: "helpdesk", collections: Object.values(Model) }
 export const app = <E = never>(options: CloudNodeOptions<E>) =>
   Layer.mergeAll(escalation, delivery, completion).pipe(
     Layer.provide([ClusterDistri.layer({ keepFinished: "1 day" }), FetchHttpClient.layer]),

@@ -6,6 +6,7 @@ import { Me } from "./api.ts"
 
 const { SSO_URL: discoveryUrl, SSO_ID: clientId = "", SSO_SECRET: clientSecret } = process.env
 const sso = { providerId: "sso", clientId, clientSecret, scopes: ["email", "profile"] }
+const keys = apiKey({ rateLimit: { maxRequests: 600, timeWindow: 60_000 } })
 
 export const auth = BetterAuth.make(Me, {
   emailAndPassword: {
@@ -14,5 +15,5 @@ export const auth = BetterAuth.make(Me, {
     revokeSessionsOnPasswordReset: true
   },
   emailVerification: { autoSignInAfterVerification: true, sendOnSignIn: true },
-  plugins: [apiKey(), genericOAuth({ config: discoveryUrl ? [{ ...sso, discoveryUrl }] : [] })]
+  plugins: [keys, genericOAuth({ config: discoveryUrl ? [{ ...sso, discoveryUrl }] : [] })]
 })

@@ -1,51 +1,44 @@
 /** What must hold whatever the users do. `distri check` draws their calls. */
-import { Client, db } from "distri"
+import { db } from "distri"
 import type { Sim } from "distri/simulation"
-import { ConfigProvider, DateTime, Effect, Layer, Option } from "effect"
+import { ConfigProvider, DateTime, Effect, Layer } from "effect"
 import * as Api from "./api.ts"
 import { app as helpdesk } from "./app.ts"
-import { Comments, Invitations, Members, Orgs, Suggestions, Tickets } from "./model.ts"
+import { Comments, Invitations, Members, Orgs, Tickets } from "./model.ts"
 
 const config = ConfigProvider.fromUnknown({ MODEL_URL: "https://model.test" })
 export const app: Sim.App = (node) => Layer.provide(helpdesk(node), ConfigProvider.layer(config))
 
+type Target = { orgId: string } | { ticketId: string } | { memberId: string }
+const roleAt = Effect.fnUntraced(function* (it: Target, userId: string) {
+  if ("ticketId" in it) it = yield* db(Tickets).getOrFail(it.ticketId)
+  if ("memberId" in it) it = yield* db(Members).getOrFail(it.memberId)
+  return (yield* db(Members).find({ filter: { orgId: it.orgId, userId } }))[0]?.role
+})
+const isEmpty = (it: unknown): boolean =>
+  it instanceof Object ? Object.values(it).every(isEmpty) : !it
+
 const invariants: Record<string, Sim.Invariant> = {
-  *"a stranger sees nothing of an organisation"({ users, ask }) {
-    for (const { _id: orgId } of yield* db(Orgs).find({})) {
-      const members = yield* db(Members).distinct("userId", { orgId })
-      const user = users.find(({ id }) => !members.includes(id))
-      if (user === undefined) continue
-      const team = yield* ask(user, Api.Team, { orgId })
-      if (Option.exists(team, ({ length }) => length > 0)) return "its team"
-      for (const { _id, status } of yield* db(Tickets).find({ filter: { orgId }, limit: 1 })) {
-        const inbox = yield* ask(user, Api.Inbox, { orgId, status })
-        if (Option.exists(inbox, ({ documents }) => documents.length > 0)) return "its inbox"
-        const counts = yield* ask(user, Api.Counts, { orgId })
-        if (Option.exists(counts, (all) => all[status] > 0)) return "its counts"
-        if (Option.isSome(yield* ask(user, Api.Thread, { ticketId: _id }))) return "a ticket"
-      }
-      for (const { _id: ticketId } of yield* db(Suggestions).find({ filter: { orgId }, limit: 1 }))
-        if (Option.isSome(yield* ask(user, Api.Suggestion, { ticketId }))) return "a suggestion"
-    }
+  *"a stranger sees nothing of an organisation"({ recent }) {
+    for (const query of [Api.Team, Api.Inbox, Api.Counts, Api.Thread, Api.Suggestion])
+      for (const { before, payload, result, user } of recent(query))
+        if (!isEmpty(result) && !(yield* before(roleAt(payload, user!.id)))) return query._tag
   },
-  *"only an owner manages, and a viewer changes no ticket"({ users }) {
-    const { call } = yield* Client
-    for (const seat of yield* db(Members).find({ filter: { role: { $ne: "owner" } } })) {
-      const { _id: memberId, orgId, role } = seat
-      const me = users.find(({ id }) => id === seat.userId) as Api.Me["Service"]
-      const [ticket] = role === "viewer" ? yield* db(Tickets).find({ filter: { orgId } }) : []
-      const forbidden = Effect.firstSuccessOf([
-        call(Api.SetRole, { memberId, role }),
-        call(Api.Invite, { orgId, role, email: "guest@example.test" }),
-        call(Api.SetWebhook, { orgId, url: "https://example.test" }),
-        ...(ticket ? [call(Api.SetStatus, { ticketId: ticket._id, status: ticket.status })] : [])
-      ])
-      if (me && (yield* Effect.isSuccess(Api.Me.as(me)(forbidden)))) return role
-    }
+  *"owners manage, and agents work on tickets"({ recent }) {
+    for (const call of [Api.Invite, Api.SetRole, Api.Remove, Api.SetWebhook])
+      for (const { before, payload, user } of recent(call))
+        if ((yield* before(roleAt(payload, user!.id))) !== "owner") return call._tag
+    for (const call of [Api.OpenTicket, Api.SetStatus, Api.Assign, Api.AddComment, Api.Suggest])
+      for (const { before, payload, user } of recent(call))
+        if (((yield* before(roleAt(payload, user!.id))) ?? "viewer") === "viewer") return call._tag
   },
-  *"an invitation works once"({ calls }) {
-    const accepted = calls(Api.Accept).map(({ payload }) => payload.invitationId)
-    return (yield* db(Invitations).count({ _id: { $in: accepted } })) === 0
+  *"an invitation gives its role to its addressee, once"({ recent, users }) {
+    for (const { before, payload, user } of recent(Api.Accept)) {
+      const { orgId, email, role } = yield* before(db(Invitations).getOrFail(payload.invitationId))
+      if (users.find((one) => one["email"] === email)?.id !== user!.id) return "another user"
+      if ((yield* roleAt({ orgId }, user!.id)) !== role) return false
+      if ((yield* db(Invitations).count({ email, orgId })) > 0) return "it is still there"
+    }
   },
   *"an organisation has an owner, and numbers its tickets from 1"() {
     for (const { _id: orgId } of yield* db(Orgs).find({})) {
@@ -55,11 +48,9 @@ const invariants: Record<string, Sim.Invariant> = {
     }
   },
   *"a ticket counts its comments, and its assignee is a member"() {
-    for (const { _id: ticketId, orgId, comments, assignee: userId } of yield* db(Tickets).find(
-      {}
-    )) {
-      if ((yield* db(Comments).count({ orgId, ticketId })) !== comments) return "a wrong count"
-      if (userId && (yield* db(Members).count({ orgId, userId })) !== 1) return "no member"
+    for (const { _id, orgId, comments, assignee } of yield* db(Tickets).find({})) {
+      if ((yield* db(Comments).count({ orgId, ticketId: _id })) !== comments) return "the count"
+      if (assignee && !(yield* roleAt({ orgId }, assignee))) return "no member"
     }
   },
   *"a ticket is escalated exactly if it has waited too long"({ calls }) {
