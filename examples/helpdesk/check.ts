@@ -6,8 +6,8 @@ import * as Api from "./api.ts"
 import { app as helpdesk } from "./app.ts"
 import { Comments, Invitations, Members, Orgs, Tickets } from "./model.ts"
 
-const config = ConfigProvider.fromUnknown({ MODEL_URL: "https://model.test" })
-export const app: Sim.App = (node) => Layer.provide(helpdesk(node), ConfigProvider.layer(config))
+const config = ConfigProvider.layer(ConfigProvider.fromUnknown({ MODEL_URL: "https://model.test" }))
+export const app: typeof helpdesk = (node) => Layer.provide(helpdesk(node), config)
 
 type Target = { orgId: string } | { ticketId: string } | { memberId: string }
 const roleAt = Effect.fnUntraced(function* (it: Target, userId: string) {

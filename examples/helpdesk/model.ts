@@ -4,9 +4,10 @@ import { Schema } from "effect"
 import { Comment, Member, Seat, Ticket } from "./api.ts"
 
 const { Boolean, Date, Int, optionalKey, String, Struct } = Schema
+const [_id, orgId] = [String, String]
 
 export class Orgs extends Collection.make("orgs", {
-  document: Struct({ name: String, slaSeconds: Int, secret: String, url: optionalKey(String) })
+  document: Struct({ _id, name: String, slaSeconds: Int, secret: String, url: optionalKey(String) })
 }) {}
 export class Members extends Collection.make("members", {
   document: Member,
@@ -29,10 +30,10 @@ export class Tickets extends Collection.make("tickets", {
   ]
 }) {}
 export class Comments extends Collection.make("comments", {
-  document: Struct({ ...Comment.fields, orgId: String, ticketId: String, number: Int, at: Date }),
+  document: Struct({ ...Comment.fields, _id, orgId, ticketId: String, number: Int, at: Date }),
   indexes: [{ name: "ticket", keys: ["ticketId", "number"] }]
 }) {}
 /** `_id` is that of the ticket. */
 export class Suggestions extends Collection.make("suggestions", {
-  document: Struct({ _id: String, orgId: String, job: String, text: String, done: Boolean })
+  document: Struct({ _id, orgId, job: String, text: String, done: Boolean })
 }) {}
