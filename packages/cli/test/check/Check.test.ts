@@ -41,6 +41,17 @@ it("[SIM27] @long the first line of a failure is the command that repeats it", (
   assert.deepEqual([again.stdout, again.status, found.status], [found.stdout, 1, 1])
 }, 240_000)
 
+it("[SIM54] @long begins with its coverage, and fails below the share of check.ts or the flag", () => {
+  const folder = projectWith({
+    "app.ts": program("").replace("Schema.Int", "Schema.Never"),
+    "check.ts": "export const options = { seeds: [2], coverageMin: 0.9 }"
+  })
+  const { status, stderr, stdout } = distri(folder, "check")
+  assert.match(stdout, /^0 of 0 calls succeeded, of 0 of 1 services/)
+  assert.include(stderr, "coverageMin is 0.9")
+  assert.deepEqual([status, distri(folder, "check --coverage-min 0").status], [1, 0])
+}, 240_000)
+
 it.each([
   ["process.exit(0)", "1m", /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/],
   ["for (;;);", "5s", /Stuck: the program still ran after 5s.*\n.*adding.*app.ts/]

@@ -24,10 +24,11 @@ interface Parts {
 /** What a run has learnt about a service. */
 interface Lead {
   readonly service: Service.Any
-  /** Those whose ids its payloads have had. */
-  readonly collections: Set<string | undefined>
   readonly successes: Array<Call>
-  sequence?: ReadonlyArray<Lead>
+  /** Of its first success, and until then of its latest try. */
+  sequence: ReadonlyArray<Lead>
+  /** Those whose ids that call had. */
+  collections: ReadonlyArray<string | undefined>
   tries: number
   endsSessions?: boolean
 }
@@ -48,23 +49,27 @@ export class Explorer {
     this.parts = parts
     this.leads = parts.services.map((service) => ({
       service,
-      collections: new Set(),
+      sequence: [],
+      collections: [],
       successes: [],
       tries: 0
     }))
   }
 
-  /** Tries each service that writes. Programs tend to list first those that others depend on. */
+  /** Tries each service. Programs tend to list first those that others depend on. */
   *begin(): Steps {
     yield* this.signUp()
-    for (const lead of this.leads) if (writes(lead.service)) yield* this.reach(lead)
+    for (const lead of this.leads) yield* this.reach(lead)
   }
 
   *episode(): Steps {
     const { random } = this.parts
     this.subject = []
     yield* this.signUp()
-    const kept = this.leads.filter(({ endsSessions, sequence }) => sequence && !endsSessions)
+    const kept = this.leads.filter(
+      ({ endsSessions, service, successes }) =>
+        !endsSessions && (writes(service) || successes.length === 0)
+    )
     const sequence = this.rarest(kept)?.sequence ?? []
     // Without its beginning, it works on a document that has a past.
     for (const lead of sequence.slice(random.chance(0.5) ? 0 : random.below(sequence.length))) {
@@ -102,33 +107,42 @@ export class Explorer {
     for (let tries = 0; tries < triesMax; tries++) if (yield* this.attempt(lead)) return
   }
 
-  /** Makes a call about the subject: alone, twice, or in a race. Returns whether it has succeeded. */
+  /** Makes a call about the subject: alone or in a race. Returns whether it has succeeded. */
   private *attempt(lead: Lead): Steps<boolean> {
     const { caller, memory, nextId, random } = this.parts
     const { service } = lead
-    const draw = (of: Service.Any) => caller.draw(of, 0.4, this.subject)
+    const draw = (of: Service.Any) => caller.draw(of, 0.25, this.subject)
     const drawn = draw(service)
     lead.tries++
     if (drawn === undefined) return false
     const call = { ...drawn, id: nextId() }
     const about = memory.documentsIn(call.payload)
     const sessions = memory.signedIn.length
-    const isRace = lead.sequence !== undefined && random.chance(0.12)
+    const isRace = lead.successes.length > 0 && random.chance(0.12)
     const rival = isRace && (random.chance(0.5) ? drawn : draw(this.follower().service))
     const step = rival ? { together: [call, { ...rival, id: nextId() }], id: nextId() } : call
     yield step
-    if (lead.successes.length === 0) for (const each of about) lead.collections.add(each.collection)
+    if (lead.successes.length === 0 && (about.length > 0 || lead.sequence.length === 0)) {
+      lead.sequence = [...this.pastOf(about), lead].slice(-sequenceMax)
+      lead.collections = about.map(({ collection }) => collection)
+    }
     if (memory.callWithId(call.id) === undefined) return false
     lead.successes.push(call)
     if (!writes(service)) return true
-    lead.sequence ??= [...this.pastOf(about), lead].slice(-sequenceMax)
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
     const changed = memory.sources.filter(({ steps }) => steps?.at(-1) === step.id)
     if (changed.length > 0) this.subject = changed
-    const echo =
-      random.chance(0.2) && (random.chance(0.5) ? drawn : caller.withUser(service, drawn))
-    if (echo) yield { ...echo, id: nextId() }
+    if (!lead.endsSessions) yield* this.echo(service, drawn)
     return true
+  }
+
+  /** At times repeats a call: once, as somebody else, or so often that a page fills. */
+  private *echo(service: Service.Any, call: Call): Steps {
+    const { caller, nextId, random } = this.parts
+    const times = random.chance(0.02) ? 12 : random.chance(0.1) ? 1 : 0
+    for (let left = times; left > 0; left--) yield { ...call, id: nextId() }
+    const other = random.chance(0.15) && caller.withUser(service, call)
+    if (other) yield { ...other, id: nextId() }
   }
 
   /** The services that have written the youngest of these documents. */
@@ -142,7 +156,7 @@ export class Explorer {
   private follower(): Lead {
     const open = this.leads.filter(({ endsSessions }) => !endsSessions)
     const fitting = open.filter(({ collections }) =>
-      this.subject.some(({ collection }) => collections.has(collection))
+      this.subject.some(({ collection }) => collections.includes(collection))
     )
     const isFitting = fitting.length > 0 && this.parts.random.chance(0.6)
     return this.rarest(isFitting ? fitting : open) ?? this.leads[0]!

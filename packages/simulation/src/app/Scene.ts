@@ -41,6 +41,7 @@ export class Scene {
   /** A known value for the field `name`, or none if it should get a new one. `knownRatio` is not for ids. */
   value(name: string, leaf: unknown, knownRatio: number): ReadonlyArray<Value["written"]> {
     const { people, random } = this
+    if (name === "cursor") return this.closest((source) => named("next", [source]))
     const fits = ({ value }: Value) => typeof value === typeof leaf
     const like = named(name, this.current).filter(fits)
     const hasKeys = name !== "" && like.some(isKey)
@@ -48,6 +49,7 @@ export class Scene {
     // A name such as `assignee` or `token` does not say what it takes, until a call has succeeded.
     const isGuess = !hasKeys && random.chance(like.length === 0 ? 0.7 : 0.1)
     const isOfPerson = ({ value }: Value) => people.some((person) => isOf(person, value))
+    if (/mail/i.test(name) && random.chance(0.8)) return this.ofPerson(true)
     const isPerson = isGuess ? random.chance(0.5) : random.sample(like, 1).some(isOfPerson)
     if (isPerson && typeof leaf === "string") return this.ofPerson(/mail/i.test(name))
     const isMadeUp = (each: Value) => fits(each) && each.written !== each.value

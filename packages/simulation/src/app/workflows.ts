@@ -244,7 +244,7 @@ const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: bo
   } satisfies Problem
 })
 
-/** The runs that have ended in a defect, and the jobs that have used up their attempts. */
+/** The runs that have ended in a defect, and the jobs that have used up their attempts or lack a user (SIM52). */
 const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
   const problems: Array<Problem> = []
   for (const run of yield* listRuns(ask, { states: ["failed"] })) {
@@ -261,7 +261,15 @@ const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
     })
   }
   const cure = "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
-  return [...problems, ...(yield* jobsIn(ask, "failed", "JobFailed", "has failed for good", cure))]
+  const failed = yield* jobsIn(ask, "failed", "JobFailed", "has failed for good", cure)
+  const retried = yield* jobsIn(
+    ask,
+    "pending",
+    "JobFailed",
+    "is refused",
+    "No retry can mend that."
+  )
+  return [...problems, ...failed, ...retried.filter(({ cause }) => cause?.includes("asSystem("))]
 })
 
 const listJobs = Effect.fnUntraced(function* (ask: Ask, state: JobState) {

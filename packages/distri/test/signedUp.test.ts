@@ -1,0 +1,147 @@
+/** `Sim.check` with users who have signed up. */
+import { db } from "@distri/core"
+import { TestUsers } from "@distri/core/cloud/TestUsers"
+import { Sim } from "@distri/simulation"
+import { checkSeed } from "@distri/simulation/app/check"
+import { findShortfall } from "@distri/simulation/app/Coverage"
+import type { Step } from "@distri/simulation/app/Script"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Option } from "effect"
+import { type Bug, Essays, login, press, Read } from "./press.ts"
+
+const failureOf = (bug: Bug | undefined, options: Sim.CheckOptions) =>
+  Effect.map(Effect.flip(Sim.check(press(bug), options)), ({ message }) => message)
+const replaying = (...steps: Array<Step>) => ({ ...login, replay: { seed: 1, nodes: 1, steps } })
+
+const user = { $user: "ada" }
+const begun = [{ signUp: "ada" }, { id: 1, call: "Begin", user }]
+const payload = { essayId: { $stored: "essays", by: 1, path: ["_id"] } }
+
+const options: Sim.CheckOptions = {
+  ...login,
+  invariants: {
+    *"only its owner reads an essay"({ recent }) {
+      for (const call of recent(Read))
+        if (
+          (yield* call.before(db(Essays).getOrFail(call.payload.essayId))).owner !== call.user?.id
+        )
+          return false
+      return true
+    }
+  }
+}
+
+describe("Sim.check", { timeout: 120_000 }, () => {
+  it.effect(
+    "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address",
+    () => Sim.check(press(), { ...options, seeds: [2], coverageMin: 1 })
+  )
+
+  it.effect(
+    "[SIM48] [SIM53] tries what belongs to another, and prints a test that repeats it @long",
+    () =>
+      Effect.gen(function* () {
+        const text = yield* failureOf("leak", { ...options, seeds: [2, 4] })
+        assert.lengthOf(text.match(/(call|signUp): /g)!, 4, text)
+        const pasted = new Function(
+          "options",
+          `return ${/check\(app, (.*)\)\.pipe/s.exec(text)![1]}`
+        )(options)
+        assert.include(yield* failureOf("leak", pasted), "only its owner")
+        yield* Sim.check(press(), pasted)
+      })
+  )
+
+  it.effect(
+    "[SIM49] a seed passes under faults, and does not depend on those before it @long",
+    () =>
+      Effect.gen(function* () {
+        const first = yield* checkSeed(press(), options, 1)
+        assert.isUndefined(first.finding)
+        assert.deepStrictEqual(yield* checkSeed(press(), options, 1), first)
+      })
+  )
+
+  it.effect.each([
+    ["no lookup", "SessionOutlived"],
+    ["late job", "JobFailed"]
+  ] as const)("[SIM50] [SIM51] draws the steps that show %s @long", ([bug, rule]) =>
+    Effect.map(checkSeed(press(bug), login, 2), ({ finding }) =>
+      assert.strictEqual(finding?.rule, rule)
+    )
+  )
+
+  it.effect("[SIM47] the users of a rehearsal sign up too @long", () =>
+    Effect.map(
+      Sim.check(press(), { ...login, seeds: 1, previous: press(), rollback: false }),
+      ({ neverSucceeded }) => assert.notInclude(neverSucceeded, "Begin")
+    )
+  )
+
+  it.effect(
+    "[SIM47] [SIM53] takes the users from a Layer of the node, and gives them to invariants",
+    () =>
+      Effect.gen(function* () {
+        const reads: Record<string, boolean> = {}
+        yield* Sim.check((node) => Layer.provide(press()(node), Layer.succeed(TestUsers, login)), {
+          replay: replaying({ signUp: "bob" }, ...begun).replay,
+          invariants: {
+            *asks({ ask, users }) {
+              for (const { _id: essayId } of yield* db(Essays).find({}))
+                for (const each of users)
+                  reads[each.id] = Option.isSome(yield* ask(each, Read, { essayId }))
+            }
+          }
+        })
+        assert.deepStrictEqual(reads, { "writer-bob": false, "writer-ada": true })
+      })
+  )
+
+  it.effect("[SIM53] shows an invariant the documents as they were before a call", () =>
+    Sim.check(press(), {
+      ...options,
+      ...replaying(...begun, { call: "Read", user, payload }, { call: "Discard", user, payload })
+    })
+  )
+
+  const failures: Array<[string, Bug | undefined, Sim.CheckOptions]> = [
+    [
+      "fits the User of no service",
+      undefined,
+      { signUp: () => Effect.succeed({ id: "a" }), seeds: [2] }
+    ],
+    ["needs the option signUp", undefined, { signOut: login.signOut, seeds: [2] }],
+    [
+      "SessionOutlived: Read",
+      "no lookup",
+      replaying(...begun, { signOut: "ada" }, { call: "Read", user, payload })
+    ],
+    [
+      "has failed for good",
+      "late job",
+      replaying(...begun, { call: "Discard", user, payload }, { wait: "jobs" })
+    ],
+    ["is refused", "job without user", replaying(...begun, { signUp: "bob" }, { signUp: "eve" })],
+    [
+      "Register uses essays without a user",
+      "handler without user",
+      replaying({ call: "Register", payload: "" })
+    ]
+  ]
+  it.effect.each(failures)("[SIM47] [SIM50] [SIM51] [SIM52] reports %s", ([words, bug, given]) =>
+    Effect.map(failureOf(bug, given), (text) => assert.include(text, words))
+  )
+
+  it.effect("[SIM54] fails below a share of the services that it can call", () =>
+    Effect.gen(function* () {
+      assert.match(
+        yield* failureOf(undefined, { seeds: [2], coverageMin: 0.9 }),
+        /^\d+ of \d+ calls.*only 1 of the 11 services/s
+      )
+      assert.include(yield* failureOf(undefined, { coverageMin: 90 }), "such as 0.9")
+      const coverage = { A: { succeeded: 1 }, B: {}, C: { "only nodes may call it": 0 } }
+      assert.isUndefined(findShortfall(coverage, 0.5))
+      assert.isDefined(findShortfall(coverage, 0.51))
+    })
+  )
+})
