@@ -15,7 +15,8 @@ import type { Sim } from "@distri/simulation"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
-const { Int, Literal, String: Text, Struct, Union } = Schema
+const { Int, Literal, Struct, Union } = Schema
+const Text = Schema.NonEmptyString.check(Schema.isMaxLength(40))
 
 class Writer extends User.make("Writer", Struct({ id: Text, sessionId: Text, email: Text })) {}
 class Sessions extends Collection.make("sessions", { document: Struct({ email: Text }) }) {}
@@ -23,7 +24,7 @@ class Offers extends Collection.make("offers", {
   document: Struct({ essayId: Text, email: Text })
 }) {}
 export class Essays extends Collection.make("essays", {
-  document: Struct({ owner: Text, stage: Int })
+  document: Struct({ _id: Text, owner: Text, stage: Int })
 }) {}
 class Reminders extends Queue.make("reminders", Text) {}
 

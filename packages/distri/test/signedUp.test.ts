@@ -110,6 +110,16 @@ describe("Sim.check", { timeout: 120_000 }, () => {
       undefined,
       { signUp: () => Effect.succeed({ id: "a" }), seeds: [2] }
     ],
+    [
+      "does not take this payload",
+      undefined,
+      {
+        ...replaying(...begun),
+        invariants: {
+          typo: ({ ask, users }) => Effect.map(ask(users[0]!, Read, {} as never), Option.isNone)
+        }
+      }
+    ],
     ["needs the option signUp", undefined, { signOut: login.signOut, seeds: [2] }],
     [
       "SessionOutlived: Read",
@@ -125,7 +135,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     [
       "Register uses essays without a user",
       "handler without user",
-      replaying({ call: "Register", payload: "" })
+      replaying({ call: "Register", payload: "a" })
     ]
   ]
   it.effect.each(failures)("[SIM47] [SIM50] [SIM51] [SIM52] reports %s", ([words, bug, given]) =>

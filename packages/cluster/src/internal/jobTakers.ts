@@ -2,6 +2,7 @@
  * Gives jobs to the workers of this node that wait for one, the _takers_. For each queue that has takers, one fiber
  * waits until the replica has a job that is due, and then claims one for each taker with a single write (WF25).
  */
+import { tellSimulator } from "@distri/core/cloud/Simulator"
 import { Database } from "@distri/core/database/node/Database"
 import type { ReadError, WriteError } from "@distri/core/database/protocol/DatabaseError"
 import * as Clock from "effect/Clock"
@@ -73,6 +74,8 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
   const awaitDue = yield* makeAwaitDue
   const fork = yield* FiberSet.makeRuntime()
   const desks = new Map<string, Desk>()
+  const wakeWorkers = () => desks.forEach(({ changed }) => changed.openUnsafe())
+  tellSimulator({ wakeWorkers })
   yield* followJobs({
     onChange: ({ after }) => {
       const job = after?.document as Job | undefined
@@ -81,7 +84,7 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
       const desk = desks.get(job.queue)
       if (desk !== undefined && job.at.getTime() < desk.sleepsUntilMs) desk.changed.openUnsafe()
     },
-    onMissed: () => desks.forEach(({ changed }) => changed.openUnsafe())
+    onMissed: wakeWorkers
   })
 
   /** Returns how many jobs it has claimed. Those whose takers have left meanwhile go back. */

@@ -15,6 +15,8 @@ export interface Simulator {
   services?: ReadonlyMap<string, Service.Any>
   /** `Integrity.findProblem`. */
   findReplicaProblem?: (() => string | undefined) | undefined
+  /** Lets the workers of queues notice at once that the clock was set ahead. */
+  wakeWorkers?: () => void
   /** Set when it has started. */
   node?: CloudNode["Service"]
   context?: Context.Context<never>

@@ -125,10 +125,15 @@ export class Calls {
       .filter(({ service }) => service._tag === _tag)
       .map(({ payload, result, user }) => ({ user, payload, result }))
 
+  /** A mistake in the question must not pass for a refusal. */
   readonly ask: Parameters<Invariant>[0]["ask"] = (user, service, payload) =>
-    Effect.map(
-      this.send({ call: { call: service._tag }, service, user, payload }),
-      Exit.getSuccess
+    Effect.flatten(this.send({ call: { call: service._tag }, service, user, payload })).pipe(
+      Effect.tapError((error) =>
+        ["InvalidPayload", "ServiceNotFound"].includes(Object(error)._tag)
+          ? Effect.die(error)
+          : Effect.void
+      ),
+      Effect.option
     ) as never
 
   /** The result of a call that has just succeeded. */

@@ -148,23 +148,21 @@ export class Oracle {
   }
 
   get runDelayedJobs(): Checking {
-    return Effect.suspend(() => runDelayedJobs(this.work))
-  }
-
-  private get work() {
-    const { options, world } = this.parts
-    const skipAhead = (ms: number) => {
-      for (const machine of [...world.nodes, ...world.clients]) machine.shiftWallClock(ms)
-    }
-    return { database: this.database, skipAhead, mayWait: options.mayWait ?? [] }
+    return Effect.suspend(() => Effect.flatMap(runDelayedJobs(this.work), failIfAny))
   }
 
   get checkWorkflows(): Checking {
-    return Effect.suspend(() => finishWorkflows(this.work)).pipe(
-      Effect.flatMap((problem) =>
-        problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
-      )
-    )
+    return Effect.suspend(() => Effect.flatMap(finishWorkflows(this.work), failIfAny))
+  }
+
+  private get work() {
+    const { accounts, options, world } = this.parts
+    const skipAhead = (ms: number) => {
+      for (const machine of [...world.nodes, ...world.clients]) machine.shiftWallClock(ms)
+      for (const { cloud, process } of accounts ? world.nodes : [])
+        if (cloud.wakeWorkers) world.kernel.schedule(process!, cloud.wakeWorkers)
+    }
+    return { database: this.database, skipAhead, mayWait: options.mayWait ?? [] }
   }
 
   private checkInvariant(name: string): Effect.Effect<void, Violation> {
@@ -193,6 +191,9 @@ export class Oracle {
     )
   }
 }
+
+const failIfAny = (problem: Pick<Violation, "detail" | "rule"> | undefined) =>
+  problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
 
 const stateOf = ({ cloud }: Machine) => Context.getUnsafe(cloud.context!, Database).host!.current()
 

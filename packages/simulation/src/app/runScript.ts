@@ -1,5 +1,6 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
+import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
@@ -18,7 +19,7 @@ import { Memory, setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
-import { accountsOf } from "./signUps.ts"
+import { type Accounts, accountsOf } from "./signUps.ts"
 import { show, type Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
@@ -77,6 +78,7 @@ class Run {
   private readonly sharing = new Sharing()
   private world!: World
   private calls: Calls | undefined
+  private accounts: Accounts | undefined
   private coverage = Coverage.empty
   private problem: string | undefined
 
@@ -117,6 +119,7 @@ class Run {
     const { fetch } = this.options
     const observers = Layer.mergeAll(
       this.sharing.layer,
+      Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)
     )
@@ -137,6 +140,12 @@ class Run {
           Effect.catchTag("Violation", (violation) => Effect.sync(() => this.report(violation)))
         )
     }
+  }
+
+  /** The log's time, by which jobs are due, follows a skip only if the machines seem to have slept (RL18). */
+  private readonly uptimeMs = () => {
+    const { clients, kernel } = this.world
+    return kernel.nowMs + ((this.accounts && clients[0]!.process?.wallOffsetMs) ?? 0)
   }
 
   private readonly report = (violation: Violation): void => {
@@ -163,7 +172,7 @@ class Run {
       if (services === undefined || this.problem !== undefined) return
       const [client, memory] = [yield* Client, new Memory()]
       const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
-      const accounts = accountsOf(options, world.nodes[0]!)
+      const accounts = (this.accounts = accountsOf(options, world.nodes[0]!))
       if (options.signOut && !accounts)
         return void (this.problem = "the option signOut needs the option signUp")
       const player = new Player(

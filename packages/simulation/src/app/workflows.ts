@@ -54,18 +54,19 @@ const totalMs = 300_000
 const sampleSize = 20
 const pageSize = 1000
 
+export const finishWorkflows = (options: Options) => Effect.map(finishWork(options), firstOf)
+
 /** The first problem, with the number of those like it. */
-export const finishWorkflows = (options: Options) =>
-  Effect.map(finishWork(options), (problems) => {
-    const [first] = problems
-    if (first === undefined) return undefined
-    const others =
-      problems.filter(({ of, rule }) => rule === first.rule && of === first.of).length - 1
-    const { cause, cure, id, of, rule, what } = first
-    const more = others > 0 ? ` (and ${others} more)` : ""
-    const detail = `${of}, id ${id}${more}, ${what}${cause ? `: ${cause}` : ""}\n${cure}`
-    return { rule: rule as string, detail }
-  })
+const firstOf = (problems: ReadonlyArray<Problem>) => {
+  const [first] = problems
+  if (first === undefined) return undefined
+  const others =
+    problems.filter(({ of, rule }) => rule === first.rule && of === first.of).length - 1
+  const { cause, cure, id, of, rule, what } = first
+  const more = others > 0 ? ` (and ${others} more)` : ""
+  const detail = `${of}, id ${id}${more}, ${what}${cause ? `: ${cause}` : ""}\n${cure}`
+  return { rule: rule as string, detail }
+}
 
 /** All problems, once the work has ended or stands still. Without `skipAhead`, sleeping runs are left asleep. */
 export const finishWork = Effect.fnUntraced(function* (options: MayNotSkip) {
@@ -97,14 +98,18 @@ export const runDelayedJobs = Effect.fnUntraced(
       const isBusy = jobs.some(({ attempts, cause, inMs }) =>
         inMs <= 0 ? stillMs < leaseMs : attempts > 0 && (cause === undefined || inMs <= leaseMs)
       )
-      const delays = jobs.map(({ inMs }) => inMs).filter((inMs) => inMs > 0)
-      if (!isBusy && delays.length === 0) return
-      const horizonMs = 2 * Math.min(...delays) + 60_000
-      if (!isBusy) skipAhead(Math.max(...delays.filter((inMs) => inMs <= horizonMs)))
+      if (!isBusy) {
+        const delays = jobs.map(({ inMs }) => inMs).filter((inMs) => inMs > 0)
+        const problem = firstOf(yield* endedBadly(ask))
+        if (problem !== undefined || delays.length === 0) return problem
+        const horizonMs = 2 * Math.min(...delays) + 60_000
+        skipAhead(Math.max(...delays.filter((inMs) => inMs <= horizonMs)))
+      }
       yield* Effect.sleep(pollMs)
     }
+    return undefined
   },
-  Effect.catchTag("NoRunner", () => Effect.void),
+  Effect.catchTag("NoRunner", () => Effect.undefined),
   Effect.orDie,
   Effect.scoped
 )
