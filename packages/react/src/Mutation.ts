@@ -85,7 +85,10 @@ export const useMutation = <S extends Service.Any>(
       })
       result.then(
         () => count(-1),
-        (error) => count(-1, { error })
+        (error) => {
+          store.onError?.(error)
+          count(-1, { error })
+        }
       )
       return result
     },

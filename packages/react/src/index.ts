@@ -1,4 +1,5 @@
 /** The public API of `@distri/react`. */
+export { AccountProvider, type AccountProviderProps } from "./Account.ts"
 export { type Live, skip, useConnection, useLive, usePages } from "./Live.ts"
 export { type MutationOptions, type MutationState, useMutation } from "./Mutation.ts"
 export { DistriProvider, type ProviderProps } from "./Provider.ts"

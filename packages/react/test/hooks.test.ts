@@ -4,7 +4,6 @@ import { Gateway } from "@distri/gateway"
 import { assert, it, vi } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
 import { createElement as h, StrictMode, useEffect } from "react"
-import { createRoot } from "react-dom/client"
 import { renderToString } from "react-dom/server"
 import { Platform } from "../../gateway/test/support.ts"
 import { Add, Api, makeHandlers, Me, Mine, TooMuch } from "../../promises/test/support.ts"
@@ -19,6 +18,7 @@ import {
 } from "../src/index.ts"
 import * as Board from "./board/api.ts"
 import { handlers as board } from "./board/handlers.ts"
+import { makeRoot } from "./makeRoot.ts"
 
 class Double extends Query.make("Double", {
   user: Me.optional,
@@ -200,24 +200,6 @@ const Probe = ({ onRender, use }: { use: () => unknown; onRender: (result: unkno
   useEffect(() => onRender(result))
   return null
 }
-
-/** With what React asks of a window and a container while it renders no element. */
-const makeRoot = Effect.acquireRelease(
-  Effect.sync(() => {
-    Object.assign(globalThis, { window: { HTMLIFrameElement: Function } })
-    return createRoot({
-      nodeType: 1,
-      tagName: "DIV",
-      ownerDocument: null,
-      addEventListener: () => {}
-    } as never)
-  }),
-  (root) =>
-    Effect.sync(() => root.unmount()).pipe(
-      Effect.andThen(Effect.yieldNow),
-      Effect.map(() => Reflect.deleteProperty(globalThis, "window"))
-    )
-)
 
 const changes = <A>(all: ReadonlyArray<A>) =>
   all.filter((each, at) => at === 0 || each !== all[at - 1])

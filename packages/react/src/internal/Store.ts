@@ -44,6 +44,8 @@ export const keyOf = (query: Query.Any, payload: unknown): string =>
 
 export class Store {
   connection: ConnectionState = "connecting"
+  /** Hears of each failure of a query or call. */
+  declare onError?: (error: unknown) => void
   #isOver = false
   readonly #run: Run
   readonly #entries = new Map<string, Entry>()
@@ -88,6 +90,7 @@ export class Store {
 
   #addEntry(key: string, query: Query.Any, payload: unknown): Entry {
     const receive = (answer: Answer) => {
+      if (answer.status === "failure") this.onError?.(answer.error)
       entry.latest = answer
       this.#show([entry])
     }
