@@ -38,7 +38,7 @@ export const openPage = Effect.gen(function* () {
     Effect.promise(() => chromium.launch({ executablePath: executablePath!, args })),
     (browser) => Effect.promise(() => browser.close())
   )
-  const page = yield* Effect.promise(() => browser.newPage())
+  const page = yield* Effect.promise(async () => (await browser.newContext()).newPage())
   // The test's own timeout applies.
   page.setDefaultTimeout(0)
   const problems: Array<string> = []

@@ -1,4 +1,4 @@
-/** Starts what `pnpm conduit` does, on free ports and with a data folder of its own. */
+/** Starts what `pnpm conduit` or `pnpm helpdesk` does, on free ports and with a data folder of its own. */
 import assert from "node:assert"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -6,13 +6,14 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { launch } from "./launch.ts"
 
-export const startConduit = () => {
-  const folder = mkdtempSync(join(tmpdir(), "distri-conduit-"))
+export const startExample = (name: string, env?: NodeJS.ProcessEnv) => {
+  const folder = mkdtempSync(join(tmpdir(), `distri-${name}-`))
   const anyPort = ["--listen", "--dashboard", "--address"].flatMap((flag) => [flag, "127.0.0.1:0"])
-  const command = ["packages/cli/src/bin.ts", "dev", "examples/conduit/main.ts"]
+  const command = ["packages/cli/src/bin.ts", "dev", `examples/${name}/main.ts`]
   const args = [...command, ...anyPort, "--data", folder, "--json"]
   const dev = launch(process.execPath, args, {
     cwd: join(import.meta.dirname, "../.."),
+    env: { ...process.env, ...env },
     stopSignal: "SIGTERM"
   })
   let leaderPid: number | undefined
@@ -27,6 +28,7 @@ export const startConduit = () => {
   return {
     folder,
     url,
+    printed: dev.printed,
     leaderPid: () => leaderPid,
     killLeader: () => {
       assert(leaderPid, "no leader is known")

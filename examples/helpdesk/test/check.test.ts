@@ -1,0 +1,35 @@
+import { assert, it } from "@effect/vitest"
+import { Sim } from "distri/simulation"
+import { Effect } from "effect"
+import * as fs from "node:fs"
+import { join } from "node:path"
+import { newFolder } from "../../../packages/harness/newFolder.ts"
+import { Suggest } from "../api.ts"
+import * as check from "../check.ts"
+
+const run = ({ app, options }: typeof check, except: Sim.CheckOptions["except"] = []) =>
+  Sim.check(app, { ...options, except, seeds: [2], coverageMin: 0.5 })
+
+it.live("the help desk keeps its invariants @long", () => run(check), 120_000)
+
+it.live(
+  "without the rule of the tickets, the check fails @long",
+  () =>
+    Effect.gen(function* () {
+      const [cwd, copy] = [join(import.meta.dirname, ".."), yield* newFolder]
+      fs.symlinkSync(join(cwd, "node_modules"), join(copy, "node_modules"))
+      for (const file of fs.globSync("*.{ts,json}", { cwd })) {
+        const text = fs.readFileSync(join(cwd, file), "utf8")
+        fs.writeFileSync(join(copy, file), text.replace(/Tickets\.rules.*/, ""))
+      }
+      const broken = yield* Effect.promise(() => import(`${copy}/check.ts`))
+      // Its defect would fail the check before an invariant does.
+      const failure = yield* Effect.flip(run(broken, [Suggest]))
+      assert.match(
+        failure.message,
+        /Invariant: "(a stranger sees nothing|owners manage)/,
+        failure.message
+      )
+    }).pipe(Effect.scoped),
+  120_000
+)

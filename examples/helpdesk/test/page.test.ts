@@ -1,0 +1,170 @@
+/** Three users in Chromium, on what `pnpm helpdesk` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { join } from "node:path"
+import { openPage, type Page, skipIfMissing } from "../../../packages/harness/chromium.ts"
+import { startExample } from "../../../packages/harness/startExample.ts"
+
+const [email, password, subject] = ["ada@example.test", "correct horse", "The printer is on fire"]
+
+it.live(
+  "[AC40] [AC41] users sign up and work together, until a removal, a logout or a reset @long",
+  (context) => {
+    skipIfMissing(context)
+    return Effect.gen(function* () {
+      const outside = yield* startOutside
+      const desk = yield* Effect.acquireRelease(
+        Effect.sync(() => startExample("helpdesk", outside.env)),
+        ({ stop }) => Effect.promise(stop)
+      )
+      const { page: ada, problems } = yield* openPage
+      yield* Effect.promise(async () => {
+        const url = await desk.url
+        const mailed = async (path: string) =>
+          (await desk.printed(new RegExp(`${url}/api/auth/${path}[^\\s"\\\\]+`)))[0]
+        const bob = await ada.context().browser()!.newPage()
+        const tab = await ada.context().newPage()
+        for (const page of [ada, bob, tab]) page.setDefaultTimeout(60_000)
+        for (const page of [bob, tab]) page.on("pageerror", ({ message }) => problems.push(message))
+        /** Reports how long `page` still shows the ticket. */
+        const ends = async (cause: string, page: Page, act: () => Promise<unknown>) => {
+          await sees(page, subject)
+          const start = process.uptime()
+          const isGone = `!document.body.textContent.includes("${subject}")`
+          await Promise.all([act(), page.waitForFunction(isGone, null, { polling: 10 })])
+          await context.annotate(`${cause}: ${Math.round(1000 * (process.uptime() - start))} ms`)
+        }
+
+        await ada.goto(url)
+        await click(ada, "No account")
+        await submit(ada, "Sign up", { name: "Ada", email, password })
+        const link = await mailed("verify-email")
+        await submit(ada, "Log in", { email, password })
+        await sees(ada, "Email not verified")
+        await shoot(ada, "1-signed-up")
+        await ada.goto(link)
+        await bob.goto(url)
+        await submit(bob, "Single sign-on")
+        await workTogether(ada, bob, outside.finishReply)
+        await useKey(ada, url)
+
+        await ends("a removal", bob, () => choose(ada, "Bob", "remove"))
+        await shoot(bob, "4-removed")
+        await tab.goto(url)
+        await ends("a logout", tab, () => submit(ada, "Log out"))
+        await submit(tab, "Log in", { email, password })
+
+        // Another browser, so that only the cloud can tell the tab.
+        await click(bob, "bob@example.test")
+        await submit(bob, "Log out")
+        await click(bob, "No account")
+        await submit(bob, "Reset password", { email })
+        await bob.goto(await mailed("reset-password"))
+        await ends("a reset", tab, () => submit(bob, "Set password", { password: "second one" }))
+        await submit(tab, "Log in", { email, password })
+        await sees(tab, "Invalid email or password")
+        await shoot(tab, "5-reset-elsewhere")
+
+        for (const page of [tab, bob])
+          await submit(page, "Log in", { email, password: "second one" })
+        await click(bob, email)
+        const passwords = { password: "second one", "new password": "third one" }
+        await ends("a new password", tab, () => submit(bob, "Change password", passwords))
+        await sees(tab, "Log in")
+        await bob.reload()
+        await sees(bob, subject)
+      })
+      assert.deepStrictEqual(problems, [])
+    }).pipe(Effect.scoped)
+  },
+  240_000
+)
+
+const workTogether = async (ada: Page, bob: Page, finishReply: () => void) => {
+  await submit(ada, "Create organisation", { name: "Acme" })
+  await submit(ada, "Open ticket", { subject, body: "It began after lunch.", requester: "Cy" })
+  await submit(ada, "Invite", { email: "Bob@example.test" })
+  await sees(bob, "Join Acme")
+  assert.notInclude(await bob.content(), subject)
+  await shoot(bob, "2-invited")
+  await submit(bob, "Join Acme")
+  for (const page of [ada, bob]) await click(page, subject)
+  await submit(bob, "Reply", { text: "Is it plugged in?" })
+  await sees(ada, "Bob: Is it plugged in?")
+  await submit(bob, "Suggest a reply")
+  await sees(ada, "Please leave▌")
+  finishReply()
+  await sees(ada, "Please leave the building.")
+  await choose(ada, "Assignee", "Bob")
+  await shoot(ada, "3-ticket")
+}
+
+const useKey = async (page: Page, url: string) => {
+  await click(page, email)
+  const key = await (await submit(page, "Create API key", { name: "script" })).textContent()
+  const script = (await page.context().browser()!.newContext()).request
+  const headers = { authorization: `Bearer ${key}` }
+  const get = (id = page.url().split("/").at(-1)) =>
+    script.get(`${url}/api/tickets/${id}`, { headers })
+  // More than better-auth allows a key by default.
+  for (let n = 0; n < 12; n++) assert.include(await (await get()).text(), subject)
+  assert.strictEqual((await get("none")).status(), 404)
+  await submit(page, "Revoke API key", { name: "script" })
+  await sees(page, "1 revoked")
+  assert.strictEqual((await get()).status(), 401)
+}
+
+/** Returns where the form will show its result. */
+const submit = async (page: Page, name: string, values: Record<string, string> = {}) => {
+  const form = page.getByRole("form", { name, exact: true })
+  for (const [field, value] of Object.entries(values))
+    await form.getByPlaceholder(field, { exact: true }).fill(value)
+  await form.getByRole("button").click()
+  return form.locator("output")
+}
+const sees = (page: Page, text: string) => page.getByText(text).first().waitFor()
+const click = (page: Page, text: string) => page.getByText(text).click()
+const choose = (page: Page, menu: string, label: string) =>
+  page.getByLabel(menu).selectOption({ label })
+const { SCREENSHOTS } = process.env
+const shoot = async (page: Page, name: string) =>
+  SCREENSHOTS && page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) })
+
+/** An OAuth provider at which Bob is logged in, and a model that stops in the middle of its reply. */
+const startOutside = Effect.gen(function* () {
+  let finishReply: () => void
+  const server = createServer((request, response) => {
+    const { pathname, searchParams: query } = new URL(request.url!, url)
+    if (pathname === "/model") {
+      finishReply = () => response.end(" the building.")
+      return response.write("Please leave")
+    }
+    const location = `${query.get("redirect_uri")}?code=1&state=${query.get("state")}`
+    if (pathname === "/authorize") return response.writeHead(302, { location }).end()
+    const answer = {
+      "/discovery": {
+        issuer: url,
+        authorization_endpoint: `${url}/authorize`,
+        token_endpoint: `${url}/token`,
+        userinfo_endpoint: `${url}/user`
+      },
+      "/token": { access_token: "of Bob", token_type: "Bearer" },
+      "/user": { id: "7", sub: "7", name: "Bob", email: "bob@example.test", email_verified: true }
+    }[pathname]
+    return response.setHeader("content-type", "application/json").end(JSON.stringify(answer))
+  })
+  yield* Effect.acquireRelease(
+    Effect.callback((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
+    () => Effect.sync(() => server.close().closeAllConnections())
+  )
+  const url: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const env = {
+    SSO_URL: `${url}/discovery`,
+    SSO_ID: "a",
+    SSO_SECRET: "b",
+    MODEL_URL: `${url}/model`
+  }
+  return { env, finishReply: () => finishReply() }
+})
