@@ -14,7 +14,7 @@ class Login extends Mutation.make("Login", {
 
 const services = [Login]
 
-/** `examples/starter/login.ts` checks passwords. */
+/** `examples/conduit/users.ts` checks passwords. */
 declare const checkPassword: (email: string, password: string) => Effect.Effect<{ _id: string }>
 
 const tokens = Jwt.make({ secret: DistriNode.secret() })

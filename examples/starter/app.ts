@@ -3,38 +3,38 @@ import { CloudNode, type CloudNodeOptions, Collection, db } from "distri"
 import { Gateway } from "distri/gateway"
 import { Layer, Schema } from "effect"
 import { Api, Greet, Me, Visits } from "./api.ts"
-import { Accounts, login, tokens } from "./login.ts"
+import { auth } from "./auth.ts"
 
 export class Visitors extends Collection.make("visitors", {
-  document: Schema.Struct({ _id: Schema.String, visits: Schema.Int }),
+  document: Schema.Struct({ _id: Schema.String, name: Schema.String, visits: Schema.Int }),
   indexes: [{ name: "most", keys: ["visits"] }]
 }) {}
 
 // One transaction, which takes effect once, however often the client has to retry.
 const greet = Greet.toLayer(function* () {
-  const { id } = yield* Me
-  yield* db(Visitors).update(id, { inc: { visits: 1 } }, { upsert: true })
-  return `Hello, ${id}!`
+  const { id, name } = yield* Me
+  yield* db(Visitors).update(id, { set: { name }, inc: { visits: 1 } }, { upsert: true })
+  return `Hello, ${name}!`
 })
 
 const visits = Visits.toLayer(function* () {
   const most = yield* db(Visitors).find({ sort: [["visits", -1]], limit: 10 })
-  return most.map((visitor) => ({ name: visitor._id, visits: visitor.visits }))
+  return most.map(({ name, visits }) => ({ name, visits }))
 })
 
 export const app = <E = never>(options: CloudNodeOptions<E>) =>
   CloudNode.layer(Api, {
     ...options,
     cluster: "my-app",
-    collections: [Accounts, Visitors],
+    collections: [Visitors],
     // Only handlers reach the documents. Without this, every client key and `distri db` read and write them all.
     database: "nodes"
-  }).pipe(Layer.provide([login, greet, visits]))
+  }).pipe(Layer.provide([auth.layer, greet, visits]))
 
 export const gateway = (options: { readonly listen: string }) =>
   Gateway.layer({
     ...options,
     services: Api,
-    authenticate: tokens.authenticate,
+    accounts: auth,
     files: `${import.meta.dirname}/page/dist`
   })

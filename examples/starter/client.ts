@@ -2,13 +2,14 @@
 import { Client } from "distri"
 import { DistriNode } from "distri/node"
 import { Console, Effect, Result, Stream } from "effect"
-import { Greet, Me, Visits } from "./api.ts"
+import { Greet, Visits } from "./api.ts"
+import { connectAs } from "./connect.ts"
 
 let [succeeded, failed, last, top] = [0, 0, "Waiting for the cloud.", ""]
 
-const visit = Effect.fn(function* (name: string) {
+const visit = Effect.gen(function* () {
   const client = yield* Client
-  const result = yield* Effect.result(client.call(Greet, undefined).pipe(Me.as({ id: name })))
+  const result = yield* Effect.result(client.call(Greet, undefined))
   if (Result.isSuccess(result)) succeeded++
   else failed++
   last = Result.getOrElse(result, ({ message }) => message)
@@ -28,10 +29,9 @@ const report = Effect.gen(function* () {
   yield* Console.log(`${succeeded} succeeded, ${failed} failed: ${last} ${top}`)
 })
 
-const tasks = [visit("Earth"), visit("Mars"), visit("Venus"), follow, report]
+const tasks = [visit, visit, visit, follow, report]
 
 Effect.forEach(tasks, (task) => Effect.forever(task), { concurrency: "unbounded" }).pipe(
-  Effect.provide(Client.layer(DistriNode.clientSettings())),
-  Effect.provide(DistriNode.layer),
+  Effect.provide(await connectAs("Earth")),
   DistriNode.runMain
 )

@@ -36,16 +36,24 @@ const serve = async ({ code, prints }: Block, cwd = project) => {
   return command
 }
 
-const logIn = async (page: Page, url: string, name: string) => {
+const press = (page: Page, name: string) => page.getByRole("button", { name }).click()
+
+const enter = async (page: Page, name: string, button: string) => {
+  await page.getByPlaceholder("email").fill(`${name}@example.test`)
+  await page.getByPlaceholder("password").fill("long enough")
+  await press(page, button)
+  await sees(page, "Log out")
+}
+
+const signUp = async (page: Page, url: string, name: string) => {
   await page.goto(url)
   await page.getByPlaceholder("name").fill(name)
-  await page.getByPlaceholder("password").fill("long enough")
-  await page.getByRole("button", { name: "Log in" }).click()
+  await enter(page, name, "Sign up")
 }
 
 const send = async (page: Page, text: string) => {
   await page.getByPlaceholder("message").fill(text)
-  await page.getByRole("button", { name: "Send" }).click()
+  await press(page, "Send")
 }
 
 const sees = (page: Page, text: string) => page.getByText(text).waitFor()
@@ -65,13 +73,12 @@ const develop = async (ada: Page, bob: Page) => {
   }
   const url = "http://127.0.0.1:8080"
 
-  await logIn(ada, url, "ada")
-  await ada.getByRole("button", { name: "Log out" }).waitFor()
+  await signUp(ada, url, "ada")
   await follow(services, /the change is in effect/)
 
   await follow(livePage, /page +\| built/)
-  await logIn(ada, url, "ada")
-  await logIn(bob, url, "bob")
+  await ada.reload()
+  await signUp(bob, url, "bob")
   await send(ada, "hello")
   await sees(bob, "ada: hello")
   await bob.goto("http://127.0.0.1:7300")
@@ -83,7 +90,7 @@ const develop = async (ada: Page, bob: Page) => {
   await dev.printed(/is running/)
 
   await follow(job, /^(?=[^]*page +\| built)[^]*the change is in effect/)
-  await logIn(ada, url, "ada")
+  await ada.reload()
   await ada.getByRole("button", { name: "Remind me" }).first().click()
   await sees(ada, "reminder: still there?")
   await dev.stop()
@@ -121,6 +128,8 @@ const deployToMachines = async (hosts: ReadonlyArray<Hosts.Host>) => {
   await run(on(hosts[0]!, afterExports(onEachMachine!, listNodes!)))
   const code = `npx node -p 'fetch("http://10.0.0.2:8080").then((page) => page.text()).then(console.log)'`
   await run(on(hosts[0]!, { language: "sh", code, prints: /<main id="root">/ }))
+  const signsUp = `npx node -e 'import("./connect.ts").then((it) => it.connectAs("ada", "http://10.0.0.2:8080"))'`
+  await run(on(hosts[0]!, { language: "sh", code: signsUp, prints: /$/ }))
   await Promise.all(nodes.map(({ stop }) => stop()))
 }
 
@@ -133,15 +142,18 @@ const deployHere = async (ada: Page, bob: Page) => {
     )
   const [first, ...others] = await startAll()
   await run(afterExports(inEachTerminal!, listNodes!))
-  await logIn(ada, "http://127.0.0.1:8082", "ada")
-  await logIn(bob, "http://127.0.0.1:8083", "bob")
+  await signUp(ada, "http://127.0.0.1:8082", "ada")
+  await signUp(bob, "http://127.0.0.1:8083", "bob")
   await first!.stop()
   await send(ada, "two are enough")
   await sees(bob, "ada: two are enough")
   await Promise.all(others.map(({ stop }) => stop()))
 
   const again = await startAll()
-  await logIn(bob, "http://127.0.0.1:8081", "bob")
+  await bob.goto("http://127.0.0.1:8081")
+  await press(bob, "Log out")
+  await press(bob, "I have an account")
+  await enter(bob, "bob", "Log in")
   await sees(bob, "ada: two are enough")
   await Promise.all(again.map(({ stop }) => stop()))
 }

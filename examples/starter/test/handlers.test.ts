@@ -1,29 +1,28 @@
 /** Tests the handlers, first by themselves and then on three simulated nodes while the network fails. */
 import { Client } from "distri"
 import { Sim, TestCloud } from "distri/simulation"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
 import { assert, test } from "vitest"
-import { Greet, Login, Me, Visits } from "../api.ts"
+import { Greet, Me, Visits } from "../api.ts"
 import { app } from "../app.ts"
+import { auth } from "../auth.ts"
 
-const earth = Me.as({ id: "Earth" })
+const signUp = auth.addUser({ name: "Earth" })
 
 test("greets a visitor, and counts the visit", () =>
   Effect.gen(function* () {
     const client = yield* Client
-    assert.equal(yield* client.call(Greet, undefined), "Hello, Earth!")
+    const earth = Me.as(yield* signUp)
+    assert.equal(yield* earth(client.call(Greet, undefined)), "Hello, Earth!")
     assert.deepEqual(yield* client.call(Visits, undefined), [{ name: "Earth", visits: 1 }])
-  }).pipe(earth, Effect.provide(TestCloud.layer(app)), Effect.runPromise))
+  }).pipe(Effect.provide(TestCloud.layer(app)), Effect.runPromise))
 
-test("a name keeps its first password", { timeout: 30_000 }, () =>
-  Effect.gen(function* () {
-    const client = yield* Client
-    const login = (password: string) => client.call(Login, { name: "Earth", password })
-    yield* login("blue marble")
-    assert.equal((yield* Effect.flip(login("red planet")))._tag, "WrongPassword")
-    assert.isNotEmpty(yield* login("blue marble"))
-  }).pipe(Effect.provide(TestCloud.layer(app)), Effect.runPromise)
-)
+/** Each node stores this user when it starts. */
+const earth = Me.as({
+  id: "user-earth@example.com",
+  sessionId: "session-earth@example.com",
+  name: "Earth"
+})
 
 type Visitor = Sim.Client<"greet", string>
 
@@ -39,6 +38,7 @@ const verify = ({ history, nodes }: Visitor) =>
     const client = yield* Client
     const visits = (yield* client.call(Visits, undefined))[0]?.visits ?? 0
     const answered = history().filter(({ outcome }) => outcome !== undefined)
+    assert.isNotEmpty(answered)
     assert.isAtLeast(visits, answered.length, "a visit was lost")
     assert.isAtMost(visits, history().length, "a visit was counted twice")
   }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
@@ -51,7 +51,8 @@ test("counts each visit once", { timeout: 120_000 }, () =>
     clients: 2,
     duration: "5 seconds",
     rounds: 25,
-    node: ({ address, others }) => app({ listen: address, seeds: others }),
+    node: ({ address, others }) =>
+      Layer.provideMerge(Layer.effectDiscard(signUp), app({ listen: address, seeds: others })),
     client: visit,
     verify,
     faults: Sim.faults({ partitions: true, resets: true, slowness: true }),

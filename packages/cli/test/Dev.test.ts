@@ -25,7 +25,7 @@ it.live(
       const url = lastWord(yield* printed("open http"))
       const app = yield* Effect.promise(() => page.context().browser()!.newPage())
       app.setDefaultTimeout(0)
-      const token = yield* post(url, "Login", account)
+      const token = yield* signUp(url)
       let replies = 0
       let isDone = false
       const greet = Effect.map(post(url, "Greet", null, token), () => replies++)
@@ -34,7 +34,8 @@ it.live(
 
       yield* Effect.promise(async () => {
         await app.goto(url)
-        await app.fill("[placeholder=name]", account.name)
+        await app.click("button:text('I have an account')")
+        await app.fill("[placeholder=email]", account.email)
         await app.fill("[placeholder=password]", account.password)
         await app.click("button:text('Log in')")
         await page.goto(dashboard)
@@ -89,14 +90,22 @@ it.live("in production, one process is the node and the gateway @long", () =>
       DISTRI_SECRET: "s".repeat(32)
     })
     const url = lastWord(yield* printed("the gateway listens on"))
-    const token = yield* post(url, "Login", account)
+    const token = yield* signUp(url)
     assert.strictEqual(yield* post(url, "Greet", null, token), "Hello, Earth!")
     assert.strictEqual(yield* stop, "status 0")
   }).pipe(Effect.scoped)
 )
 
-const account = { name: "Earth", password: "blue marble" }
+const account = { name: "Earth", email: "earth@example.test", password: "blue marble" }
 const lastWord = (line: string) => line.split(" ").at(-1)!
+
+const signUp = (url: string) =>
+  Effect.promise(async () => {
+    const headers = { "content-type": "application/json", origin: url }
+    const body = JSON.stringify(account)
+    const response = await fetch(`${url}/api/auth/sign-up/email`, { method: "POST", headers, body })
+    return response.headers.get("set-auth-token") ?? assert.fail(await response.text())
+  })
 
 const post = (url: string, service: string, payload: unknown, token?: unknown) =>
   Effect.promise(async (): Promise<unknown> => {
