@@ -7,7 +7,9 @@ import { Invitations, Members, Orgs, Tickets } from "./model.ts"
 
 /** As the system, since the caller is no member yet. */
 const join = (seat: Omit<typeof Api.Seat.Type, "_id">) =>
-  Api.Me.use(({ id, name }) => asSystem(db(Members).add({ ...seat, userId: id, name })))
+  Api.Me.use(({ id, name, email }) =>
+    asSystem(db(Members).add({ ...seat, userId: id, name, email }))
+  )
 
 const keepOwner = Effect.fnUntraced(function* (orgId: string) {
   if ((yield* db(Members).count({ orgId, role: "owner" })) === 0)
@@ -30,6 +32,8 @@ export const orgs = Layer.mergeAll(
     const { name: orgName } = yield* db(Orgs).getOrFail(orgId)
     const until = DateTime.toDateUtc(DateTime.add(yield* DateTime.now, { days: 7 }))
     yield* db(Invitations).add({ orgId, orgName, role, email: email.toLowerCase(), until })
+    if ((yield* db(Members).count({ orgId, email: email.toLowerCase() })) > 0)
+      return yield* new Api.Refused({ message: `${email} is a member.` })
   }),
   Api.Accept.toLayer(function* ({ invitationId }) {
     const { orgId, orgName, role, email } = yield* db(Invitations).getOrFail(invitationId)
