@@ -61,7 +61,7 @@ export const makeOptions = Effect.fnUntraced(function* (settings: Settings) {
     telemetry: { enabled: false },
     database: (all: BetterAuthOptions) => Adapter.make(store, models, all),
     // The database has the token of a session, but not its signature.
-    plugins: [bearer({ requireSignature: true }), gatewayOrigins, ...(options.plugins ?? [])]
+    plugins: [...(options.plugins ?? []), gatewayOrigins, bearer({ requireSignature: true })]
   }
   return complete
 })

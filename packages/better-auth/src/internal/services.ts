@@ -36,6 +36,8 @@ export const make = (trust: ReadonlyArray<string>) => {
         body: Schema.Uint8Array
       }),
       error: AccountsUnavailable,
+      // Anybody may sign up, and better-auth stores a name or an image of any length.
+      bodyBytesMax: 64 * 1024,
       callers
     }),
     /** Returns the whole user as JSON, so that gateway and node may differ in the fields that they declare. */

@@ -1,24 +1,29 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
+import { constantTimeEqual, makeSignature } from "better-auth/crypto"
 import * as Effect from "effect/Effect"
+import { parseHeader } from "effect/http/Cookies"
+import { unescape } from "node:querystring"
 import type { Login } from "../BetterAuth.ts"
 import type { Models } from "./models.ts"
 import { type Credentials, KeyLimited } from "./services.ts"
 
 export const keyPrefix = "key:"
 
-/** Returns the user as JSON. */
+/**
+ * Returns the user as JSON. Not by `api.getSession`: that would run the hooks of all plugins at each call, such as
+ * one that signs a JWT, and `customSession` replaces its result.
+ */
 export const identify = async (auth: Auth, { cookie, token }: typeof Credentials.Type) => {
-  // A header takes no other characters, and the token of a WebSocket may have any.
-  if (!/^[!-~]*$/.test(token)) return null
-  const found = await auth.api.getSession({
-    headers: new Headers(token ? { authorization: `Bearer ${token}` } : { cookie }),
-    // This request cannot renew the cookie, so it must not renew the session.
-    query: { disableCookieCache: true, disableRefresh: true }
-  })
-  if (found !== null) return JSON.stringify({ ...found.user, sessionId: found.session.id })
-  return token ? identifyKey(auth, token) : null
+  const { authCookies, internalAdapter, secret } = await auth.$context
+  const signed = unescape(token) || parseHeader(cookie)[authCookies.sessionToken.name]
+  const [value = "", signature = ""] = signed?.split(".") ?? []
+  if (!constantTimeEqual(signature, await makeSignature(value, secret)))
+    return token ? identifyKey(auth, token) : null
+  // The collection has no session that has expired.
+  const found = await internalAdapter.findSession(value)
+  return found && JSON.stringify({ ...found.user, sessionId: found.session.id })
 }
 
 /** What is used of `@better-auth/api-key`, which a program need not have. */
