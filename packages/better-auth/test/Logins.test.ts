@@ -1,0 +1,235 @@
+import { apiKey } from "@better-auth/api-key"
+import { Client, Service, User } from "@distri/core"
+import { Gateway } from "@distri/gateway"
+import { DistriNode } from "@distri/node"
+import { assert, it } from "@effect/vitest"
+import { admin } from "better-auth/plugins/admin"
+import { organization } from "better-auth/plugins/organization"
+import { Effect, Layer, Schema, Stream } from "effect"
+import { vi } from "vitest"
+import { BetterAuth } from "../src/index.ts"
+import * as Services from "../src/internal/services.ts"
+import { bearer, emailAndPassword, live, Me, start, test, visitorOf, Who } from "./program.ts"
+
+const ada = "ada@example.com"
+
+test("[AC24] a cookie or a signed token is the user, until the logout", function* () {
+  const session = { cookieCache: { enabled: true } }
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, session }))
+  const { headers, login } = yield* node.signUp("ada")
+  const token = bearer(headers.get("set-auth-token"))
+  assert.lengthOf(headers.getSetCookie(), 2)
+  assert.deepEqual(
+    yield* Effect.forEach([login, token, {}, { ...login, ...bearer("a.b") }], node.who),
+    [ada, ada, 401, 401]
+  )
+  assert.equal((yield* node.signUp("a".repeat(40_000))).status, 413)
+  const ofPage = yield* node.signIn("ada", { "sec-fetch-site": "same-origin" })
+  assert.isNull(ofPage.headers.get("set-auth-token"))
+  yield* node.auth("/sign-out", {}, login)
+  assert.deepEqual(yield* Effect.forEach([login, token, ofPage.login], node.who), [401, 401, ada])
+  assert.equal((yield* node.send("/metrics", undefined, login)).status, 401)
+})
+
+test("[AC24] an API key is its user, within its limit, and never beyond its permissions", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 2 } })] })
+  const { onNode, who } = yield* start(auth)
+  const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+  const create = (body: object) => onNode(auth.use(({ api }) => api.createApiKey({ body })))
+  const { key } = yield* create({ userId })
+  const narrow = yield* create({ userId, permissions: { files: ["read"] } })
+  assert.deepEqual(
+    yield* Effect.forEach(
+      [bearer(key), { "x-api-key": key }, bearer(key), bearer("other"), bearer(narrow.key)],
+      who
+    ),
+    [ada, ada, 429, 401, 403]
+  )
+  assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
+})
+
+it("[AC24] only a key that may vouch for the user may pass requests on", () => {
+  for (const service of Object.values(Services.make(["gateway"]))) {
+    const callers = Service.optionsOf(service).callers as (caller: object) => unknown
+    const all = [
+      { _tag: "Cloud" },
+      { _tag: "Client", name: "gateway" },
+      { _tag: "Client", name: "other" },
+      { _tag: "Anonymous" }
+    ]
+    assert.deepEqual(
+      all.map((caller) => callers(caller) === undefined),
+      [true, true, false, false]
+    )
+  }
+})
+
+test("[AC25] a live query ends with its session, its key or its user", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [apiKey(), admin()] })
+  const { client, onNode } = yield* start(auth)
+  const past = { expiresAt: new Date(0) }
+  const endings = [
+    ["session"],
+    ["session", past],
+    ["session", { userId: "other" }],
+    ["apikey"],
+    ["apikey", past],
+    ["apikey", { enabled: false }],
+    ["user"],
+    ["user", { banned: true }]
+  ] as const
+  for (const [at, [model, update]] of endings.entries()) {
+    const user = yield* onNode(auth.addUser({ name: `u${at}` }))
+    const key = yield* onNode(
+      auth.use(({ api }) => api.createApiKey({ body: { userId: user.id } }))
+    )
+    const where = [
+      { field: "id", value: { session: user.sessionId, apikey: key.id, user: user.id }[model] }
+    ]
+    const end = auth.use(async ({ $context }) => {
+      const { adapter } = await $context
+      await (update ? adapter.update({ model, where, update }) : adapter.delete({ model, where }))
+    })
+    const seen: Array<string> = []
+    const error = yield* client.live!(Who, undefined).pipe(
+      Stream.runForEach(({ value }) => (seen.push(value), onNode(end))),
+      Me.as(model === "session" ? user : { ...user, sessionId: `key:${key.id}` }),
+      Effect.flip
+    )
+    assert.deepEqual([seen, Object(error)._tag], [[user.email], "NotAuthorized"])
+  }
+})
+
+it.each<[object, RegExp, Schema.Struct.Fields?]>([
+  [{ emailAndPasword: {} }, /emailAndPassword/],
+  [{ database: {} }, /collections of the cloud/],
+  [{ secondaryStorage: {} }, /logout/],
+  [{ telemetry: { enabled: true } }, /always off/],
+  [{ secret: "short" }, /32/],
+  [{ baseURL: "app.example.com" }, /https:/],
+  [{ plugins: [{ id: "bearer" }] }, /remove the plugin/],
+  [{ rateLimit: { storage: "memory" } }, /share their counts/],
+  [{ advanced: { database: { generateId: "serial" } } }, /is a string/],
+  [{ advanced: { ipAddress: { ipAddressHeaders: [] } } }, /trustProxy/],
+  [{}, /needs its session/, {}],
+  [{}, /no field "mail"/, { sessionId: Schema.String, mail: Schema.String }]
+])("[AC26] refuses %j: %s", (options, message, fields) => {
+  const user = fields
+    ? User.make("Me", Schema.Struct({ id: Schema.String, ...fields }) as never)
+    : Me
+  assert.throws(() => BetterAuth.make(user as typeof Me, options), message)
+})
+
+test("[AC26] refuses a gateway or node at which accounts cannot work", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword, mail: () => {} })
+  const { onNode, signUp } = yield* start({ ...auth, layer: Me.toLayer(() => Effect.void) })
+  assert.match((yield* signUp("ada")).json.detail, /provide auth.layer/)
+  for (const [options, message] of [
+    [{ hosts: ["app.example.com"] }, /HTTPS; set BETTER_AUTH_URL/],
+    [{ listen: "0.0.0.0:0" }, /links of mails; set BETTER_AUTH_URL/],
+    [{ basePath: "/app" }, /"\/app\/auth"/],
+    [{ authenticate: "anyone" }, /remove one/]
+  ] as const) {
+    const gateway = Gateway.layer({ listen: "127.0.0.1:0", accounts: auth, ...options })
+    assert.match(String(yield* Effect.exit(onNode(Layer.build(gateway)))), message)
+  }
+  const { fetch } = yield* onNode(Gateway.handler({ accounts: auth }))
+  assert.match(
+    (yield* visitorOf({ fetch, url: "http://192.0.2.1" }).signUp("ada")).json.detail,
+    /links of mails/
+  )
+})
+
+test("[AC26] behind a proxy, links and cookies follow baseURL", function* () {
+  const [url, other, links] = [
+    "https://app.example.com",
+    "https://www.example.com",
+    Array<string>()
+  ]
+  const mail = (sent: BetterAuth.Mail) => void links.push(sent.url)
+  const auth = BetterAuth.make(Me, { emailAndPassword, baseURL: url, mail })
+  const mounted = Gateway.handler({
+    accounts: auth,
+    services: [Who],
+    basePath: "/api",
+    origins: [other],
+    trustProxy: 1
+  })
+  const { fetch } = yield* (yield* start(auth)).onNode(mounted)
+  const { signUp, who } = visitorOf({ fetch, url })
+  const { login } = yield* signUp("ada", { origin: other })
+  assert.match(login.cookie, /^__Secure-/)
+  assert.equal(yield* who(login), ada)
+  const reset = (redirectTo: string) =>
+    visitorOf({ fetch, url: "http://192.0.2.1" }).send("/auth/request-password-reset", {
+      email: ada,
+      redirectTo
+    })
+  assert.equal((yield* reset("https://elsewhere.example")).status, 403)
+  yield* reset(other)
+  assert.match(links[0]!, /^https:\/\/app.example.com\/api\/auth\/reset-password\//)
+})
+
+test("[AC27] mails verify an address, invite, and reset a password", function* () {
+  const mails: Array<BetterAuth.Mail> = []
+  const node = yield* start(
+    BetterAuth.make(Me, {
+      emailAndPassword: { ...emailAndPassword, requireEmailVerification: true },
+      plugins: [organization()],
+      mail: (mail) => Client.use(() => (mails.push(mail), Effect.fail("no stamp")))
+    })
+  )
+  yield* node.signUp("ada")
+  assert.equal((yield* node.signIn("ada")).status, 403)
+  yield* node.auth(mails[0]!.url.split("/api/auth")[1]!)
+  const { login } = yield* node.signIn("ada")
+  yield* node.auth("/organization/create", { name: "Acme", slug: "acme" }, login)
+  const { json } = yield* node.auth(
+    "/organization/invite-member",
+    { email: "bob@example.com", role: "member" },
+    login
+  )
+  assert.include(mails[1]!.text, `/?invitation=${json.id}`)
+  yield* node.auth("/request-password-reset", { email: ada })
+  const token = new URL(mails[2]!.url).pathname.split("/").at(-1)
+  const reset = node.auth("/reset-password", { token, newPassword: "another password" })
+  const resets = yield* Effect.all([reset, reset, reset], { concurrency: 3 })
+  assert.sameMembers(
+    resets.map(({ status }) => status),
+    [200, 400, 400]
+  )
+  assert.equal(yield* node.who(login), 401)
+  assert.deepEqual(
+    mails.map(({ kind }) => kind),
+    ["verify", "invitation", "reset"]
+  )
+  assert.match(node.logs.join(), /kind reset was not sent.*no stamp/)
+})
+
+live("[AC27] without mail, production warns or refuses; distri dev prints", function* () {
+  const secret = DistriNode.secret()
+  const strict = {
+    secret,
+    emailAndPassword: { ...emailAndPassword, requireEmailVerification: true }
+  }
+  vi.stubEnv("NODE_ENV", "")
+  assert.match(
+    (yield* start(BetterAuth.make(Me, { secret, emailAndPassword }))).logs.join(),
+    /option mail/
+  )
+  assert.match(
+    String(yield* Effect.exit(start(BetterAuth.make(Me, strict)))),
+    /nobody could log in/
+  )
+  vi.stubEnv("DISTRI_UNDER_DEV", "1")
+  const mail = vi.fn()
+  const auth = BetterAuth.make(Me, { ...strict, mail, baseURL: "https://app.example.com" })
+  vi.unstubAllEnvs()
+  const { logs, signUp } = yield* start(auth)
+  yield* signUp("ada")
+  assert.match(
+    logs.join(),
+    /mail to ada@example.com[^]*http:\/\/127.0.0.1:\d+\/api\/auth\/verify-email/
+  )
+  assert.isEmpty(mail.mock.calls)
+})
