@@ -2,6 +2,7 @@
  * Finds a query that keeps a result of `db` in a variable, for its later runs (SIM46). A node cannot see that. Here
  * each guard and handler of a query runs twice at one version, and must make the same kinds of read.
  */
+import { DbRead } from "@distri/core/functions/DbRead"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import type { Intermediary } from "@distri/core/functions/Inspection"
 import { copy } from "@distri/store/value/Copy"
@@ -27,7 +28,10 @@ export const withSecondRuns = (inner: Witness, report: (found: Violation) => voi
     const context = yield* Effect.context<never>()
     const again = copy(payload)
     const isShared = again === payload && Object(payload) === payload
-    if (isShared || Context.getOrUndefined(context, DbWrite) || Context.get(context, Reads))
+    // The handler of a job has neither.
+    const isQuery =
+      Context.getOrUndefined(context, DbRead) && !Context.getOrUndefined(context, DbWrite)
+    if (isShared || !isQuery || Context.get(context, Reads))
       return yield* inner.handler(name, handler, [payload])
     const [first, second] = [new Set<string>(), new Set<string>()]
     const run = (value: unknown, reads: Set<string>) =>
