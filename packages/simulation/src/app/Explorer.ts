@@ -30,6 +30,8 @@ interface Lead {
   /** Those whose ids that call had. */
   collections: ReadonlyArray<string | undefined>
   tries: number
+  /** Whether that call took up what another user had made, as an invitation. Such sequences bring people together. */
+  isHandover?: boolean
   endsSessions?: boolean
 }
 
@@ -59,23 +61,22 @@ export class Explorer {
   /** Tries each service. Programs tend to list first those that others depend on. */
   *begin(): Steps {
     yield* this.signUp()
-    for (const lead of this.leads) yield* this.reach(lead)
+    for (const lead of this.leads) {
+      yield* this.reach(lead)
+      if (lead.successes.length === 0) yield* this.repeat(lead)
+      if (lead.isHandover) for (let times = 0; times < 2; times++) yield* this.repeat(lead)
+    }
   }
 
   *episode(): Steps {
     const { random } = this.parts
-    this.subject = []
     yield* this.signUp()
     const kept = this.leads.filter(
       ({ endsSessions, service, successes }) =>
         !endsSessions && (writes(service) || successes.length === 0)
     )
-    const sequence = this.rarest(kept)?.sequence ?? []
-    // Without its beginning, it works on a document that has a past.
-    for (const lead of sequence.slice(random.chance(0.5) ? 0 : random.below(sequence.length))) {
-      if (this.subject.length > 0 && random.chance(0.2)) yield* this.attempt(this.follower())
-      yield* this.reach(lead)
-    }
+    const handovers = kept.filter(({ isHandover }) => isHandover)
+    yield* this.repeat(this.rarest(handovers.length > 0 && random.chance(0.2) ? handovers : kept))
     for (let left = random.integer(2, 5); left > 0; left--) yield* this.attempt(this.follower())
   }
 
@@ -86,7 +87,7 @@ export class Explorer {
     if (name === undefined) return
     yield { signOut: name }
     for (const { successes } of this.leads) {
-      const call = successes.findLast(({ user }) => Object(user).$user === name)
+      const call = successes.findLast((each) => memory.makerOf({ call: each }) === name)
       if (call !== undefined) yield { ...call, id: nextId() }
     }
   }
@@ -103,6 +104,20 @@ export class Explorer {
       yield { id: nextId(), signUp: this.newcomers.shift()! }
   }
 
+  private *repeat(goal: Lead | undefined): Steps {
+    const { random } = this.parts
+    const { sequence = [] } = goal ?? {}
+    this.subject = []
+    // Without its beginning, it works on a document that has a past. Many new tenants would all stay small.
+    const isWhole = goal?.isHandover || random.chance(sequence[0]?.collections.length ? 0.5 : 0.2)
+    for (const lead of isWhole
+      ? sequence
+      : sequence.slice(-1 - random.below(sequence.length - 1))) {
+      if (this.subject.length > 0 && random.chance(0.15)) yield* this.attempt(this.follower())
+      yield* this.reach(lead)
+    }
+  }
+
   private *reach(lead: Lead): Steps {
     for (let tries = 0; tries < triesMax; tries++) if (yield* this.attempt(lead)) return
   }
@@ -112,7 +127,8 @@ export class Explorer {
     const { caller, memory, nextId, random } = this.parts
     const { service } = lead
     const draw = (of: Service.Any) => caller.draw(of, 0.25, this.subject)
-    const drawn = draw(service)
+    let drawn = draw(service)
+    if (drawn && lead.isHandover && !this.isOfAnother(drawn)) drawn = draw(service)
     lead.tries++
     if (drawn === undefined) return false
     const call = { ...drawn, id: nextId() }
@@ -129,6 +145,7 @@ export class Explorer {
     if (memory.callWithId(call.id) === undefined) return false
     lead.successes.push(call)
     if (!writes(service)) return true
+    lead.isHandover ??= this.isOfAnother(call)
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
     const changed = memory.sources.filter(({ steps }) => steps?.at(-1) === step.id)
     if (changed.length > 0) this.subject = changed
@@ -143,6 +160,12 @@ export class Explorer {
     for (let left = times; left > 0; left--) yield { ...call, id: nextId() }
     const other = random.chance(0.15) && caller.withUser(service, call)
     if (other) yield { ...other, id: nextId() }
+  }
+
+  private isOfAnother(call: Call): boolean {
+    const { memory } = this.parts
+    const makers = memory.documentsIn(call.payload).flatMap((each) => memory.makerOf(each) ?? [])
+    return makers.length > 0 && !makers.includes(memory.makerOf({ call })!)
   }
 
   /** The services that have written the youngest of these documents. */
@@ -164,7 +187,7 @@ export class Explorer {
 
   /** Of two, that which has succeeded less. Tries count a little, or a hopeless one would take them all. */
   private rarest(leads: ReadonlyArray<Lead>): Lead | undefined {
-    const wear = ({ successes, tries }: Lead) => successes.length + tries / 5
+    const wear = ({ successes, tries }: Lead) => successes.length + tries / 3
     return this.parts.random.sample(leads, 2).toSorted((a, b) => wear(a) - wear(b))[0]
   }
 }

@@ -113,6 +113,11 @@ export class Memory {
     return this.results.get(id!)?.call
   }
 
+  /** The name of the person who has made a call, or a document. */
+  makerOf({ call, steps = [] }: Partial<Source>): string | undefined {
+    return Object((call ?? this.callWithId(steps[0]))?.user).$user
+  }
+
   get documentCount(): number {
     return this.sources.filter(({ collection, isDeleted }) => collection && !isDeleted).length
   }

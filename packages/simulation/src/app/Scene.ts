@@ -57,22 +57,28 @@ export class Scene {
     return this.closest((source) => named(name, [source]).filter(hasKeys ? isKey : fits), hasKeys)
   }
 
-  /** Somebody whom the anchor names or who has made it, else one who has to do with it, and seldom any other. */
+  /** Somebody whom the anchor names, or who has made it, or who has to do with it, and seldom any other. */
   person(): Source | undefined {
     const { anchor, people, random } = this
     const start = anchor ? [anchor] : this.wanted
     const above = this.above(start)
-    const circles = [start, above, this.beside(above)].slice(random.below(3))
+    const withoutMakers = start.map(({ values }) => ({ values }))
+    const circles = [withoutMakers, above, this.beside(above)].slice(random.below(3))
     for (const circle of random.chance(outsiderRatio) ? [] : circles) {
-      const found = [...new Set(circle.flatMap((source) => this.peopleOf(source)))]
+      const found = this.peopleIn(circle)
       if (found.length > 0) return random.pick(found)
     }
     return random.pick(people)
   }
 
   private ofPerson(isAddress: boolean) {
+    const { anchor, people, random } = this
+    const inside = this.peopleIn(this.beside(this.above(anchor ? [anchor] : [])))
+    const outside = people.filter((each) => !inside.includes(each))
     // An address is often that of somebody who is yet to join.
-    const person = isAddress ? this.random.pick(this.people) : this.person()
+    const person = isAddress
+      ? (random.chance(0.7) && random.pick(outside)) || random.pick(people)
+      : this.person()
     if (person === undefined) return []
     this.anchor ??= person
     return named(isAddress ? "email" : "userId", [person]).map(({ written }) => written)
@@ -82,11 +88,9 @@ export class Scene {
     const { anchor, current, memory, random, wanted } = this
     const start = anchor ? [anchor] : wanted
     const above = this.above(start)
-    // Some document leads to its tenant, so the busy tenants get busier.
-    const lucky = this.above(random.sample(current, 1))
     const circles = random.chance(strayRatio)
       ? [memory.sources]
-      : [wanted, start, above, this.beside(above), lucky, current]
+      : [wanted, start, above, this.beside(above), this.crowded(), current]
     for (const circle of circles) {
       const source = random.pick(circle.filter((each) => valuesOf(each).length > 0))
       if (source === undefined) continue
@@ -97,6 +101,15 @@ export class Scene {
       return [value.written]
     }
     return []
+  }
+
+  /** Of the surroundings of a few documents, those with the most people, so that these meet. */
+  private crowded(): ReadonlyArray<Source> {
+    const documents = this.current.filter(({ collection }) => collection)
+    const circles = this.random.sample(documents, 4).map((each) => this.beside(this.above([each])))
+    const sizeOf = (circle: ReadonlyArray<Source>) =>
+      10 * this.peopleIn(circle).length + circle.length
+    return circles.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0] ?? []
   }
 
   /** These, the documents that they name, and so on. */
@@ -117,15 +130,19 @@ export class Scene {
     )
   }
 
-  private peopleOf({ call, steps = [], values }: Source): ReadonlyArray<Source> {
-    const maker = Object((call ?? this.memory.callWithId(steps[0]))?.user).$user
+  private peopleIn(sources: ReadonlyArray<Source>): ReadonlyArray<Source> {
+    const texts = new Set(sources.flatMap(({ values }) => values.map(({ value }) => value)))
+    const makers = new Set(sources.map((each) => this.memory.makerOf(each)))
     return this.people.filter(
-      (each) => each.person === maker || values.some(({ value }) => isOf(each, value))
+      ({ person, values }) =>
+        makers.has(person) || values.some((each) => isPersonal(each) && texts.has(each.value))
     )
   }
 }
 
 const isKey = ({ name }: Value) => name === "_id"
 
+const isPersonal = ({ name }: Value) => name === "userId" || name === "email"
+
 const isOf = ({ values }: Source, text: unknown) =>
-  values.some(({ name, value }) => value === text && (name === "userId" || name === "email"))
+  values.some((each) => each.value === text && isPersonal(each))

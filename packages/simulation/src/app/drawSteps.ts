@@ -75,7 +75,9 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     }
 
   const keyed: Array<number> = []
-  const count = Math.min(120, (nodes === 1 ? 40 : 12) + (nodes === 1 ? 3 : 1) * services.length)
+  const turns = Math.min(120, (nodes === 1 ? 40 : 12) + (nodes === 1 ? 3 : 1) * services.length)
+  // The episodes make up for it.
+  const count = explorer ? Math.min(turns, 6 + 3 * services.length, 60) : turns
   for (let turn = 1; turn <= count; turn++) {
     const service = random.pick(urn)
     const { kind, repeat } = Service.optionsOf(service)
@@ -92,7 +94,7 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     }
     if (random.chance(0.15)) yield burst(1, false)
     if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield burst(5, true)
-    if (explorer && turn % 3 === 1) yield* explorer.episode()
+    if (explorer && turn % 2 === 1) yield* explorer.episode()
     if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
       if (turn === count && accounts.signOut) yield* explorer.signOut()
       yield { id: ++id, wait: "jobs" }
