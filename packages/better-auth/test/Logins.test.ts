@@ -131,7 +131,7 @@ test("[AC26] refuses a gateway or node at which accounts cannot work", function*
     [{ authenticate: "anyone" }, /remove one/]
   ] as const) {
     const gateway = Gateway.layer({ listen: "127.0.0.1:0", accounts: auth, ...options })
-    assert.match(String(yield* Effect.exit(onNode(Layer.build(gateway)))), message)
+    assert.match(String(yield* Effect.exit(onNode(Effect.asVoid(Layer.build(gateway))))), message)
   }
   const { fetch } = yield* onNode(Gateway.handler({ accounts: auth }))
   assert.match(
@@ -218,7 +218,7 @@ live("[AC27] without mail, production warns or refuses; distri dev prints", func
     /option mail/
   )
   assert.match(
-    String(yield* Effect.exit(start(BetterAuth.make(Me, strict)))),
+    String(yield* Effect.exit(Effect.asVoid(start(BetterAuth.make(Me, strict))))),
     /nobody could log in/
   )
   vi.stubEnv("DISTRI_UNDER_DEV", "1")

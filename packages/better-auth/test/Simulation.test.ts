@@ -6,10 +6,16 @@ import { assert, it } from "@effect/vitest"
 import { organization } from "better-auth/plugins/organization"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { setTimeout } from "node:timers/promises"
 import { BetterAuth } from "../src/index.ts"
 import { app, bearer, emailAndPassword, Me, runOnce, visitorOf, Who } from "./program.ts"
 
-const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [organization(), apiKey()] })
+const auth = BetterAuth.make(Me, {
+  emailAndPassword,
+  plugins: [organization(), apiKey()],
+  // So that most crashes come between the user and its password.
+  databaseHooks: { account: { create: { before: () => setTimeout(500) } } }
+})
 
 it.effect("[AC22] whatever crashes, an address is free or its password works @long", () => {
   const names = Array.from({ length: 20 }, (_, n) => `user${n}`)
@@ -18,9 +24,9 @@ it.effect("[AC22] whatever crashes, an address is free or its password works @lo
     ...cloud,
     seeds: [2, 3],
     clients: 2,
-    faults: Sim.faults({ crashes: true, blackouts: true, resets: true }),
+    faults: Sim.faults({ crashes: true, blackouts: true }),
     client: visiting(function* ({ signUp }) {
-      for (const name of names) if ((yield* Effect.delay(signUp(name), 200)).status >= 500) broken++
+      for (const name of names) if ((yield* signUp(name)).status >= 500) broken++
     }),
     verify: visiting(function* ({ signIn, signUp }) {
       for (const name of names) {

@@ -52,8 +52,15 @@ export const emailAndPassword = {
 type Body = () => Effect.fn.Return<void, unknown, Scope.Scope | Transport | Load | SecureRandom>
 
 /** `Sim.passes` would compare two runs, and the plugin for API keys remembers the first. */
-export const runOnce = (options: Parameters<typeof Sim.run>[0]) =>
-  Effect.map(Sim.run(options), ({ violations }) => assert.isEmpty(violations, inspect(violations)))
+export const runOnce = Effect.fnUntraced(function* (options: Parameters<typeof Sim.run>[0]) {
+  let hasEnded = false
+  const { violations } = yield* Sim.run({
+    ...options,
+    client: (given) => Effect.map(options.client(given), () => void (hasEnded = true))
+  })
+  assert.isEmpty(violations, inspect(violations))
+  assert.isTrue(hasEnded, "the test still waits")
+})
 
 /** Runs as one process of the simulator, which has its nodes in memory. */
 export const test = (name: string, body: Body) =>
