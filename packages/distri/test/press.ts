@@ -103,14 +103,15 @@ const handlers = (bug?: Bug) =>
   )
 
 export const press =
-  (bug?: Bug): Sim.App =>
+  (bug?: Bug, onJob = () => {}): Sim.App =>
   (options) =>
-    Reminders.consume((id) =>
-      transact(function* () {
+    Reminders.consume(function* (id) {
+      onJob()
+      yield* transact(function* () {
         if (bug === "late job") yield* asSystem(db(Essays).getOrFail(id))
         if (bug === "job without user") yield* db(Essays).get(id)
       })
-    ).pipe(
+    }).pipe(
       Layer.provide(ClusterDistri.layer({ keepFinished: "1 day" })),
       Layer.provideMerge(
         CloudNode.layer(Api, { ...options, collections: [Sessions, Offers, Essays] })

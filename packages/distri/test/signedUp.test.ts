@@ -104,6 +104,17 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     })
   )
 
+  it.effect("[SIM46] [SIM51] runs a delayed job, and only once", () =>
+    Effect.gen(function* () {
+      let runs = 0
+      yield* Sim.check(
+        press(undefined, () => runs++),
+        replaying(...begun, { wait: "jobs" })
+      )
+      assert.strictEqual(runs, 1)
+    })
+  )
+
   const failures: Array<[string, Bug | undefined, Sim.CheckOptions]> = [
     [
       "fits the User of no service",

@@ -28,6 +28,8 @@ export interface Finding {
   readonly subject: string
   readonly detail: string
   readonly script: Script
+  /** The ids of the steps during which a document has changed. */
+  readonly writing?: ReadonlyArray<number>
 }
 
 export interface Outcome {
@@ -76,6 +78,7 @@ class Run {
   /** Set for a run that only watches, for so long, what changes after its last step. */
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
+  private readonly memory = new Memory()
   private world!: World
   private calls: Calls | undefined
   private accounts: Accounts | undefined
@@ -110,7 +113,8 @@ class Run {
         if (first === undefined) return Effect.succeed({ coverage, unmade: this.calls?.unmade })
         const { detail, rule, subject = "" } = first as Violation
         const script = { seed, nodes, steps: this.steps }
-        return Effect.succeed({ coverage, finding: { rule, subject, detail, script } })
+        const writing = this.memory.sources.flatMap(({ steps = [] }) => steps)
+        return Effect.succeed({ coverage, finding: { rule, subject, detail, script, writing } })
       }
     )
   }
@@ -166,11 +170,11 @@ class Run {
   private readonly playAll = Effect.fnUntraced(
     { self: this },
     function* (this: Run) {
-      const { options, plan, sharing, world } = this
+      const { memory, options, plan, sharing, world } = this
       const services = world.nodes[0]!.cloud.services
       this.problem = findProblem(services, plan, options)
       if (services === undefined || this.problem !== undefined) return
-      const [client, memory] = [yield* Client, new Memory()]
+      const client = yield* Client
       const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
       const accounts = (this.accounts = accountsOf(options, world.nodes[0]!))
       if (options.signOut && !accounts)

@@ -6,6 +6,8 @@ import type { Finding } from "./runScript.ts"
 import type { Burst, Call, Script, Step } from "./Script.ts"
 
 const runsMax = 300
+/** In a longer script, the steps that a failure needs are too scattered for halving. */
+const longSteps = 40
 
 /** Tries each of some simpler scripts once. */
 const trying =
@@ -36,11 +38,32 @@ const withBurst = (script: Script, at: number, parts: Partial<Burst>): Script =>
   steps: script.steps.with(at, { ...burstAt(script, at), ...parts })
 })
 
+/** Without the steps that have written nothing, except the last few. */
+const onlyWriting = ({ script, writing = [] }: Finding): Script => ({
+  ...script,
+  steps: script.steps.filter(
+    (step, at, { length }) =>
+      at >= length - 8 || !("id" in step) || "signUp" in step || writing.includes(step.id!)
+  )
+})
+
+const kindOf = (step: Step) => ("call" in step ? step.call : Object.keys(step).join())
+
+/** Leaves out all calls of a service at once, or all bursts. */
+const byKind = listShrinker<Script, string>(
+  ({ steps }) => (steps.length > longSteps ? [...new Set(steps.map(kindOf))].toReversed() : []),
+  (script, kinds) => ({
+    ...script,
+    steps: script.steps.filter((step) => kinds.includes(kindOf(step)))
+  })
+)
+
 const shrinkers: ReadonlyArray<Shrinker<Script>> = [
   // First, because it makes all later runs cheap.
   trying(
     (script) => script.nodes > 1 && { ...script, nodes: 1, steps: script.steps.map(withoutFaults) }
   ),
+  byKind,
   listShrinker<Script, Step>(
     ({ steps }) => steps,
     (script, steps) => ({ ...script, steps })
@@ -71,7 +94,8 @@ export const shrinkScript = Effect.fnUntraced(function* (
       if (isSame) smallest = found
       return isSame
     })
-  if (!(yield* stillFails(finding.script))) return undefined
-  yield* shrink(finding.script, shrinkers, stillFails, runsMax)
+  const isCut = finding.script.steps.length > longSteps && (yield* stillFails(onlyWriting(finding)))
+  if (!isCut && !(yield* stillFails(finding.script))) return undefined
+  yield* shrink(smallest.script, shrinkers, stillFails, runsMax)
   return smallest
 })
