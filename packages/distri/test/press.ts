@@ -19,9 +19,11 @@ const { Int, Literal, Struct, Union } = Schema
 const Text = Schema.NonEmptyString.check(Schema.isMaxLength(40))
 
 class Writer extends User.make("Writer", Struct({ id: Text, sessionId: Text, email: Text })) {}
-class Sessions extends Collection.make("sessions", { document: Struct({ email: Text }) }) {}
+class Sessions extends Collection.make("sessions", {
+  document: Struct({ _id: Text, email: Text })
+}) {}
 class Offers extends Collection.make("offers", {
-  document: Struct({ essayId: Text, email: Text })
+  document: Struct({ _id: Text, essayId: Text, email: Text })
 }) {}
 export class Essays extends Collection.make("essays", {
   document: Struct({ _id: Text, owner: Text, stage: Int })
@@ -103,7 +105,7 @@ const handlers = (bug?: Bug) =>
   )
 
 export const press =
-  (bug?: Bug, onJob = () => {}): Sim.App =>
+  (bug?: Bug, onJob = () => {}): Parameters<typeof Sim.check>[0] =>
   (options) =>
     Reminders.consume(function* (id) {
       onJob()

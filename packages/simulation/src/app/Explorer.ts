@@ -109,7 +109,9 @@ export class Explorer {
     const { sequence = [] } = goal ?? {}
     this.subject = []
     // Without its beginning, it works on a document that has a past. Many new tenants would all stay small.
-    const isWhole = goal?.isHandover || random.chance(sequence[0]?.collections.length ? 0.5 : 0.2)
+    const isWhole =
+      goal?.isHandover ||
+      random.chance(sequence.length > 2 || sequence[0]?.collections.length ? 0.5 : 0.2)
     for (const lead of isWhole
       ? sequence
       : sequence.slice(-1 - random.below(sequence.length - 1))) {
@@ -149,9 +151,23 @@ export class Explorer {
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
     const changed = memory.sources.filter(({ steps }) => steps?.at(-1) === step.id)
     if (changed.length > 0) this.subject = changed
+    if (changed.length > 0 && lead.successes.length <= 2) yield* this.pressOn()
     if (!lead.endsSessions) yield* this.echo(service, drawn)
     return true
   }
+
+  /** A document in a new state may open a service that has only failed so far. */
+  private *pressOn(): Steps {
+    const closed = this.leads.filter(({ successes, tries }) => tries > 0 && successes.length === 0)
+    const fitting = closed.filter(
+      (lead) => lead.collections.length === 0 || this.takesSubject(lead)
+    )
+    for (const lead of this.parts.random.sample(fitting, 8))
+      if (lead.successes.length === 0) yield* this.attempt(lead)
+  }
+
+  private readonly takesSubject = ({ collections }: Lead): boolean =>
+    this.subject.some(({ collection }) => collections.includes(collection));
 
   /** At times repeats a call: once, as somebody else, or so often that a page fills. */
   private *echo(service: Service.Any, call: Call): Steps {
@@ -178,9 +194,7 @@ export class Explorer {
   /** Mostly a service that takes the id of the subject. */
   private follower(): Lead {
     const open = this.leads.filter(({ endsSessions }) => !endsSessions)
-    const fitting = open.filter(({ collections }) =>
-      this.subject.some(({ collection }) => collections.includes(collection))
-    )
+    const fitting = open.filter(this.takesSubject)
     const isFitting = fitting.length > 0 && this.parts.random.chance(0.6)
     return this.rarest(isFitting ? fitting : open) ?? this.leads[0]!
   }
