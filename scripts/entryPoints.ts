@@ -3,7 +3,7 @@ import manifest from "../package.json" with { type: "json" }
 /** The entry points of `distri`: what users import, and the module of the workspace that is behind it. */
 export const entryPoints = Object.entries(manifest.exports).map(([subpath, target]) => {
   const file = typeof target === "string" ? target : target.node
-  const [, workspace, module] = /^\.\/dist\/(\w+)\/src\/(.*)\.js$/.exec(file)!
+  const [, workspace, module] = /^\.\/dist\/([\w-]+)\/src\/(.*)\.js$/.exec(file)!
   return {
     specifier: `distri${subpath.slice(1)}`,
     source: `packages/${workspace}/src/${module}.ts`,
