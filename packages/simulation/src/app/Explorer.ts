@@ -80,6 +80,20 @@ export class Explorer {
     for (let left = random.integer(2, 5); left > 0; left--) yield* this.attempt(this.follower())
   }
 
+  /** By now all may be colleagues. So a newcomer, and one of them, try each service on the documents of others. */
+  *intrude(): Steps {
+    const { caller, memory, nextId, random } = this.parts
+    yield* this.signUp(memory.signedIn.length + 1)
+    const isCurrent = ({ payload }: Call) =>
+      memory.documentsIn(payload).some(({ isDeleted }) => !isDeleted)
+    for (const { endsSessions, service, successes } of this.leads)
+      for (const intruder of [memory.signedIn.at(-1), random.pick(memory.signedIn)]) {
+        const call = random.pick(successes.filter(isCurrent)) ?? caller.draw(service)
+        if (intruder && call && !endsSessions && memory.makerOf({ call }))
+          yield { ...call, id: nextId(), user: { $user: intruder.person } }
+      }
+  }
+
   /** Signs somebody out, who then repeats a call of each service. */
   *signOut(): Steps {
     const { memory, nextId, random } = this.parts
@@ -98,9 +112,9 @@ export class Explorer {
   }
 
   /** Also replaces those whose sessions have ended. */
-  private *signUp(): Steps {
+  private *signUp(count = crowd): Steps {
     const { memory, nextId } = this.parts
-    while (memory.signedIn.length < crowd && this.newcomers.length > 0)
+    while (memory.signedIn.length < count && this.newcomers.length > 0)
       yield { id: nextId(), signUp: this.newcomers.shift()! }
   }
 

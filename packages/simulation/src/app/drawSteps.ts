@@ -96,7 +96,8 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield burst(5, true)
     if (explorer && turn % 2 === 1) yield* explorer.episode()
     if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
-      if (turn === count && accounts.signOut) yield* explorer.signOut()
+      if (turn < count) yield* explorer.intrude()
+      else if (accounts.signOut) yield* explorer.signOut()
       yield { id: ++id, wait: "jobs" }
       // A key is not remembered for ever.
       keyed.length = 0
