@@ -40,6 +40,14 @@ const invariants: Record<string, Sim.Invariant> = {
       if ((yield* db(Invitations).count({ email, orgId })) > 0) return "it is still there"
     }
   },
+  *"the inbox and a thread show what was asked for"({ recent }) {
+    for (const { before, payload, result } of recent(Api.Inbox)) {
+      const ids = result.documents.map(({ _id }) => _id)
+      const asked = { _id: { $in: ids }, orgId: payload.orgId, status: payload.status }
+      if ((yield* before(db(Tickets).count(asked))) !== ids.length) return false
+    }
+    return recent(Api.Thread).every(({ result: it }) => it.comments.length === it.ticket.comments)
+  },
   *"an organisation has an owner, and numbers its tickets from 1"() {
     for (const { _id: orgId } of yield* db(Orgs).find({})) {
       if ((yield* db(Members).count({ orgId, role: "owner" })) === 0) return "no owner"
