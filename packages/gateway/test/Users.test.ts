@@ -1,5 +1,5 @@
 /** Users, headers and middleware through a gateway: over HTTP, Server-Sent Events and the WebSocket. */
-import { Client, CloudNode, Query, Service, User } from "@distri/core"
+import { Client, CloudNode, Collection, db, Query, Service, User } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer, Schema, Stream } from "effect"
 import { RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
@@ -136,4 +136,32 @@ test("[FN12] middleware runs on the node, and its error has its status and is in
   const unaware = yield* startGateway(client, { ...byToken, services: Plain })
   for (const route of routes) yield* unaware.refuses(422, "Banned", route, undefined, bearer("eve"))
   assert.deepEqual(yield* overSocket(unaware, "eve"), ["NotAuthorized", "NotAuthorized", "Banned"])
+})
+
+test("[AC1] [AC8] an ended session is 401, a rule's no is 403, and no route skips the rules", function* () {
+  class Member extends User.make("Member", Me.schema) {}
+  class Count extends Query.make("Count", { success: Schema.Int, user: Member }) {}
+  const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) })
+  const services = RpcGroup.make(Count)
+  const node = CloudNode.layer(services, { listen: "127.0.0.1:0" }).pipe(
+    Layer.provide([
+      Count.toLayer(() => db(Notes).count()),
+      Member.toLayer(({ id }) => Effect.succeed(id !== "eve")),
+      Notes.rules(Member, {
+        *read({ id }) {
+          return id === "ada" ? {} : yield* new Banned()
+        }
+      })
+    ])
+  )
+  const { address } = Context.get(yield* Layer.build(node), CloudNode)
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds: [address] })), Client)
+  const { send } = yield* startGateway(client, { ...byToken, services })
+  for (const [id, status] of Object.entries({ ada: 200, bob: 403, eve: 401 }))
+    assert.equal((yield* send("POST /call/Count", undefined, bearer(id))).status, status)
+  const exit = yield* Effect.exit(startGateway(client, { ...byToken, collections: [Notes] }))
+  assert.include(
+    Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "",
+    "notes, since that would skip its rules"
+  )
 })

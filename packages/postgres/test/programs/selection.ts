@@ -14,7 +14,7 @@ export const files = [
     "core/test/functions",
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
-  ...inFolder("core/test/functions", "Copies OwnRun EmptyLists Paged MutationsOrder"),
+  ...inFolder("core/test/functions", "Copies OwnRun EmptyLists Paged MutationsOrder Lookups Rules"),
   "core/test/client/Persistence",
   ...inFolder("cluster/test", "Storage Move Queue QueueKeys Transact Withdrawal Idle")
 ]

@@ -1,0 +1,210 @@
+/** The rules of a collection: who is refused, what is shared, and the slips. `RulesModel.test.ts` has the results. */
+import { assert } from "@effect/vitest"
+import { Effect, Layer, Option, Stream } from "effect"
+import { asSystem, Client, Collection, db } from "../../src/index.ts"
+import { settle } from "./liveCloud.ts"
+import { once, tagOf } from "./mutations.ts"
+import {
+  Guarded,
+  ids,
+  inOrgs,
+  Look,
+  lookup,
+  Me,
+  OfNobody,
+  OfStaff,
+  Plain,
+  Public,
+  refusalOf,
+  Run,
+  Seats,
+  seats,
+  start,
+  test,
+  ticketOptions,
+  Tickets,
+  tickets
+} from "./tenants.ts"
+
+const [refused, failed] = ["NotAuthorized", "ServiceFailed"]
+const bump = (id: string) => tickets.update(id, { inc: { n: 1 } })
+const startWith = (...rules: ReadonlyArray<Layer.Layer<never>>) =>
+  start(Layer.mergeAll(lookup, ...rules))
+
+test("[AC7] code without the user is refused, unless it acts for the system", function* (takeLog) {
+  const { call, client, payloadOf } = yield* start()
+  const twin = db(Collection.make("tickets", ticketOptions))
+  for (const [service, step] of [
+    [OfNobody, ids],
+    [OfNobody, bump("ada")],
+    [OfStaff, ids],
+    [OfNobody, twin.count()],
+    [OfNobody, Me.as({ id: "ada" })(ids)]
+  ] as const) {
+    assert.equal(yield* call(service, step), failed)
+    assert.match(takeLog(), /uses tickets without a user.*asSystem/)
+  }
+  assert.equal(yield* tagOf(client.call(Public, payloadOf(ids)) as Effect.Effect<unknown>), refused)
+  const nested = Guarded.run(payloadOf(ids))
+  const all = asSystem(function* () {
+    return yield* nested
+  })
+  const steps = Effect.all([all, nested, Me.as({ id: "bob" })(nested), ids])
+  for (const service of [Look, Run])
+    assert.deepEqual(yield* call(service, steps), ["ada,amy,bob", "ada,amy", "bob", "ada,amy"])
+})
+
+test("[AC7] rules for an optional user also serve a guest, and without write nobody writes", function* () {
+  const { call, client, payloadOf } = yield* startWith(
+    Tickets.rules(Me.optional, {
+      read: (user) => Effect.succeed(Option.isSome(user) ? {} : { org: "b" })
+    })
+  )
+  assert.equal(yield* client.call(Public, payloadOf(ids)), "bob")
+  assert.equal(yield* call(Look, ids), "ada,amy,bob")
+  assert.equal(yield* call(Run, bump("ada")), refused)
+})
+
+test("[AC4] a denied write ends the mutation even if it is caught, also for a retry", function* (takeLog) {
+  const { call, store } = yield* start()
+  const both = Effect.andThen(bump("ada"), Effect.ignoreCause(bump("amy")))
+  const attempt = call(Run, both, "ada", { idempotencyKey: "k" })
+  assert.deepEqual([yield* attempt, yield* attempt], [refused, refused])
+  assert.equal(yield* store(tickets.count({ n: 0 })), 3)
+  assert.notInclude(takeLog(), "failed (")
+})
+
+test("[AC4] a taken key does not name a hidden document", function* () {
+  const { call } = yield* start()
+  const holderOf = (code: string) =>
+    call(
+      Run,
+      Effect.map(Effect.flip(tickets.add({ org: "a", n: 0, by: "ada", code })), ({ id }) => id)
+    )
+  assert.deepEqual([yield* holderOf("amy"), yield* holderOf("bob")], ["amy", "(hidden)"])
+})
+
+for (const [what, change] of [
+  ["its user has left", seats.update("ada", { set: { orgs: [] } })],
+  ["its document has moved", tickets.update("ada", { set: { org: "b" } })]
+] as const)
+  test(`[AC4] a write does not commit after ${what}`, function* () {
+    const { call, store } = yield* start()
+    const overtake = yield* once(store(change))
+    assert.equal(yield* call(Run, Effect.tap(tagOf(bump("ada")), overtake)), "DocumentNotFound")
+  })
+
+test("[AC5] a rule runs once for a run, and again after that has written what it reads", function* () {
+  let runs = 0
+  const read = (user: { id: string }) => (runs++, Effect.andThen(Effect.yieldNow, inOrgs(user)))
+  const { call } = yield* startWith(Tickets.rules(Me, { read, write: inOrgs }))
+  const crowd = call(Look, Effect.replicateEffect(ids, 20, { concurrency: 20 }))
+  yield* crowd
+  runs = 0
+  yield* crowd
+  assert.equal(runs, 1)
+  const join = seats.update("ada", { push: { orgs: "b" } })
+  const steps = [bump("ada"), join, bump("bob")].map((step) => Effect.andThen(step, ids))
+  assert.deepEqual(yield* call(Run, Effect.all(steps)), ["ada,amy", "ada,amy,bob", "ada,amy,bob"])
+  assert.equal(runs, 3)
+})
+
+test("[AC6] users with one filter share a run, and a write runs no query of another tenant", function* () {
+  let runs = 0
+  const drafts = Collection.make("drafts", ticketOptions).rules(Me, {
+    read: ({ id }) => Effect.succeed({ by: id })
+  })
+  const { live, store } = yield* startWith(drafts, Tickets.rules(Me, { read: inOrgs }))
+  const counted = Effect.suspend(() => (runs++, ids))
+  const views = yield* Effect.forEach(["ada", "amy", "bob"], (id) => live(Guarded, counted, id))
+  yield* Effect.andThen(live(Look, counted, "bob"), settle)
+  runs = 0
+  yield* Effect.andThen(store(tickets.delete("amy")), settle)
+  assert.equal(runs, 1)
+  // At no version may amy see the new ticket.
+  const move = Effect.andThen(
+    seats.update("amy", { set: { orgs: ["b"] } }),
+    tickets.add({ _id: "new", org: "a", n: 0 })
+  )
+  yield* Effect.andThen(store(move), settle)
+  yield* Effect.andThen(store(seats.delete("bob")), settle)
+  assert.deepEqual(views, [
+    ["ada,amy", "ada", "ada,new"],
+    ["ada,amy", "ada", "bob"],
+    ["bob", refused]
+  ])
+})
+
+test("[AC6] a shared handler may begin to use a collection with rules later", function* () {
+  const { live, store } = yield* start()
+  const later = Effect.flatMap(seats.count(), (count) =>
+    count > 3 ? Effect.ignoreCause(ids).pipe(Effect.andThen(ids)) : Effect.succeed("closed")
+  )
+  const views = [yield* live(Guarded, later), yield* live(Guarded, later, "bob")]
+  yield* Effect.all([settle, store(seats.add({ orgs: [] })), settle])
+  assert.deepEqual(views, [
+    ["closed", "ada,amy"],
+    ["closed", "bob"]
+  ])
+})
+
+test("[AC8] no client passes by the rules, unless it acts for the system", function* (takeLog) {
+  const { call, client } = yield* start()
+  assert.equal(yield* tagOf(client.collection(Tickets).count()), refused)
+  const uses: ReadonlyArray<(own: typeof client) => Effect.Effect<unknown, unknown>> = [
+    (own) => own.collection(Tickets).get("bob"),
+    (own) => own.collection(Tickets).read({}),
+    (own) => own.documents.count("tickets"),
+    (own) => Stream.runHead(own.collection(Tickets).live({})),
+    (own) => own.collection(Tickets).update("bob", { inc: { n: 1 } }),
+    (own) => own.collection(Tickets).addAll([{ org: "b", n: 1 }]),
+    (own) => own.transaction((tx) => tx.collection(Tickets).get("bob")),
+    (own) => own.transaction((tx) => tx.collection(Tickets).add({ org: "b", n: 1 }))
+  ]
+  for (const use of uses) {
+    const step = Effect.as(Client.use(use as never), "done")
+    assert.equal(yield* call(Plain, step), failed, `${use}`)
+    assert.include(takeLog(), "Plain has a user, and uses tickets through a client")
+    assert.equal(yield* call(Plain, asSystem(step)), "done")
+  }
+  assert.equal(
+    yield* call(
+      Plain,
+      Client.use((own) => own.collection(Seats).count())
+    ),
+    3
+  )
+})
+
+test("[AC9] a rule that returns no proper filter shows nothing, and the log has the cure", function* (takeLog) {
+  let value: any = false
+  const { call } = yield* startWith(Tickets.rules(Me, { read: () => Effect.succeed(value) }))
+  assert.equal(yield* call(Look, ids), "")
+  for (const [wrong, words] of [
+    [undefined, "undefined; return a filter"],
+    [true, "true; return a filter"],
+    [[], "an empty list"],
+    [Option.none(), "Option.none"],
+    [inOrgs({ id: "ada" }), "an Effect that was not yielded"],
+    [{ org: undefined }, 'a filter that is wrong at "org"'],
+    [{ org: { $in: seats.find() } }, "a filter that is wrong"],
+    [{ $or: [{ orgg: { $ne: "b" } }] }, 'a filter on "orgg"']
+  ]) {
+    value = wrong
+    assert.equal(yield* call(Look, tickets.getOrFail("bob")), failed)
+    assert.include(takeLog(), `the rule read of tickets returned ${words}`)
+  }
+})
+
+const read = inOrgs
+for (const [words, starting] of [
+  ["two sets of rules", startWith(Tickets.rules(Me, { read }), Tickets.rules(Me, { read }))],
+  ["write is for every kind", startWith(Tickets.rules(Me, { read, delete: read } as any))],
+  ["the rule read of tickets is a generator", startWith(Tickets.rules(Me, { write: read } as any))],
+  ["need a user", startWith((Tickets.rules as any)({ read }))],
+  ["tickets has rules, which this node lacks", startWith()],
+  ["skip the rules of tickets", start(undefined, { database: "clients" })]
+] as const)
+  test(`[AC9] a slip is refused by name: ${words}`, function* (takeLog) {
+    assert.include((yield* refusalOf(starting)) + takeLog(), words)
+  })
