@@ -9,11 +9,7 @@ const sso = { providerId: "sso", clientId, clientSecret, scopes: ["email", "prof
 const keys = apiKey({ rateLimit: { maxRequests: 600, timeWindow: 60_000 } })
 
 export const auth = BetterAuth.make(Me, {
-  emailAndPassword: {
-    enabled: true,
-    requireEmailVerification: true,
-    revokeSessionsOnPasswordReset: true
-  },
+  emailAndPassword: { enabled: true, requireEmailVerification: true },
   emailVerification: { autoSignInAfterVerification: true, sendOnSignIn: true },
   plugins: [keys, genericOAuth({ config: discoveryUrl ? [{ ...sso, discoveryUrl }] : [] })]
 })

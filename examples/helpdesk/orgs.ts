@@ -11,8 +11,9 @@ const join = (seat: Omit<typeof Api.Seat.Type, "_id">) =>
     asSystem(db(Members).add({ ...seat, userId: id, name, email }))
   )
 
+/** As the system, since the caller may just have left. */
 const keepOwner = Effect.fnUntraced(function* (orgId: string) {
-  if ((yield* db(Members).count({ orgId, role: "owner" })) === 0)
+  if ((yield* asSystem(db(Members).count({ orgId, role: "owner" }))) === 0)
     return yield* new Api.Refused({ message: "An organisation needs an owner." })
 })
 
