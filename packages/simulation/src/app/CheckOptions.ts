@@ -1,7 +1,7 @@
 /** The arguments of `Sim.check`. */
 import type { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import type { TestUser, TestUsers } from "@distri/core/cloud/TestUsers"
+import type { TestUser, TestUsers } from "@distri/core/client/TestUsers"
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { Steps } from "@distri/core/functions/Inspection"

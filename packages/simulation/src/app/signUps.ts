@@ -1,5 +1,5 @@
 /** Signs the people of a check up and out, as its options or a Layer of the node say (SIM47). */
-import { type Person, TestUsers } from "@distri/core/cloud/TestUsers"
+import { type Person, TestUsers } from "@distri/core/client/TestUsers"
 import * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"

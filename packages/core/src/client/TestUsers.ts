@@ -1,7 +1,7 @@
 /** Tells `Sim.check` how a person gets past the login. Nothing else uses it. */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import type { Client } from "../client/Client.ts"
+import type { Client } from "./Client.ts"
 import type { Database } from "../database/node/Database.ts"
 
 /** What a gateway's `authenticate` would return. @category models */
@@ -33,4 +33,4 @@ export class TestUsers extends Context.Service<
     /** Ends that session. From then on, no call of the user may succeed. */
     signOut?(user: TestUser): Effect.Effect<unknown, unknown, Client | Database>
   }
->()("@distri/core/cloud/TestUsers") {}
+>()("@distri/core/client/TestUsers") {}

@@ -1,0 +1,4 @@
+/** Starts what `pnpm conduit` does. */
+import { startExample } from "./startExample.ts"
+
+export const startConduit = () => startExample("conduit")
