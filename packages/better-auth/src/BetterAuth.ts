@@ -10,7 +10,7 @@
  * better-auth runs on the nodes, beside the database. A gateway passes its requests on, and asks a node who calls.
  */
 import type { Client } from "@distri/core/client/Client"
-import { TestUsers } from "@distri/core/client/TestUsers"
+import { TestUsers } from "@distri/core/cloud/TestUsers"
 import type { Database } from "@distri/core/database/node/Database"
 import type * as User from "@distri/core/rpc/User"
 import type { Accounts } from "@distri/gateway/Accounts"

@@ -1,6 +1,6 @@
 /** `Sim.check` with users who have signed up. */
 import { db } from "@distri/core"
-import { TestUsers } from "@distri/core/client/TestUsers"
+import { TestUsers } from "@distri/core/cloud/TestUsers"
 import { Sim } from "@distri/simulation"
 import { checkSeed } from "@distri/simulation/app/check"
 import { findShortfall } from "@distri/simulation/app/Coverage"

@@ -1,5 +1,5 @@
 /** Stores users for tests and checks: in one write, with ids that follow from the address, and without a hash (AC30). */
-import type { Person, TestUser } from "@distri/core/client/TestUsers"
+import type { Person, TestUser } from "@distri/core/cloud/TestUsers"
 import { Database } from "@distri/core/database/node/Database"
 import type { Fields } from "@distri/store/value/Value"
 import type { DBFieldAttribute } from "better-auth/db"

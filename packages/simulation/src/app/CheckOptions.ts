@@ -1,7 +1,7 @@
 /** The arguments of `Sim.check`. */
 import type { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import type { TestUser, TestUsers } from "@distri/core/client/TestUsers"
+import type { SignUps, TestUser } from "@distri/core/cloud/TestUsers"
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { Steps } from "@distri/core/functions/Inspection"
@@ -64,9 +64,9 @@ export interface CheckOptions {
     | ReadonlyArray<{ readonly id: string; readonly [field: string]: unknown }>
     | undefined
   /** Makes an account with a session, and returns its user. Default: that of the node's library of accounts. */
-  readonly signUp?: TestUsers["Service"]["signUp"] | undefined
+  readonly signUp?: SignUps<Client | Database>["signUp"] | undefined
   /** Ends the session of a user of `signUp`. From then on, none of their calls may succeed. */
-  readonly signOut?: TestUsers["Service"]["signOut"] | undefined
+  readonly signOut?: SignUps<Client | Database>["signOut"] | undefined
   /** From 0 to 1. The check fails if a smaller share of the services that it calls has ever succeeded. Default 0. */
   readonly coverageMin?: number | undefined
   /** The services that are not called. */

@@ -1,6 +1,6 @@
 /** Carries out the steps of a script, and checks after each what it was allowed to do. */
 import { Client } from "@distri/core/client/Client"
-import type { TestUser } from "@distri/core/client/TestUsers"
+import type { TestUser } from "@distri/core/cloud/TestUsers"
 import { Database } from "@distri/core/database/node/Database"
 import * as Service from "@distri/core/rpc/Service"
 import type { SecureRandom } from "effect/crypto/SecureRandom"

@@ -1,5 +1,7 @@
 /** Signs the people of a check up and out, as its options or a Layer of the node say (SIM47). */
-import { type Person, TestUsers } from "@distri/core/client/TestUsers"
+import type { Client } from "@distri/core/client/Client"
+import { type Person, type SignUps, TestUsers } from "@distri/core/cloud/TestUsers"
+import type { Database } from "@distri/core/database/node/Database"
 import * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -10,7 +12,7 @@ import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import { show } from "./Violation.ts"
 
-export type Accounts = TestUsers["Service"]
+export type Accounts = SignUps<Client | Database>
 
 export const names = ["ada", "bob", "cleo", "dan", "eve", "finn", "gus", "hana", "ida", "jon"]
 /** So many have a session at a time: enough for two tenants, and for several roles in one. */
