@@ -2,12 +2,23 @@
 import { db } from "distri"
 import type { Sim } from "distri/simulation"
 import { ConfigProvider, DateTime, Effect, Layer } from "effect"
+import { createHmac } from "node:crypto"
 import * as Api from "./api.ts"
 import { app as helpdesk } from "./app.ts"
-import { Comments, Invitations, Members, Orgs, Tickets } from "./model.ts"
+import { Comments, Invitations, Members, Orgs, Suggestions, Tickets } from "./model.ts"
 
 const config = ConfigProvider.layer(ConfigProvider.fromUnknown({ MODEL_URL: "https://model.test" }))
 export const app: typeof helpdesk = (node) => Layer.provide(helpdesk(node), config)
+
+/** The outside world: a model that echoes, and the receiver of webhooks. Each run starts anew. */
+const hooks: Array<Record<string, string> & { ticketId: string; raw: string }> = []
+const setup = Effect.sync(() => hooks.splice(0))
+const fetch = async (request: Request) => {
+  const [{ url, headers }, raw] = [request, await request.text()]
+  if (headers.has("x-delivery"))
+    hooks.push({ ...JSON.parse(raw), url, raw, signature: headers.get("x-signature") })
+  return new Response(`Re: ${raw}`)
+}
 
 type Target = { orgId: string } | { ticketId: string } | { memberId: string }
 const roleAt = Effect.fnUntraced(function* (it: Target, userId: string) {
@@ -17,6 +28,13 @@ const roleAt = Effect.fnUntraced(function* (it: Target, userId: string) {
 })
 const isEmpty = (it: unknown): boolean =>
   it instanceof Object ? Object.values(it).every(isEmpty) : !it
+/** Whether `it` has all the fields of `part`. Lists must match in length and order. */
+const has = (it: unknown, part: unknown): boolean =>
+  part instanceof Object && Object(it).length === Object(part).length
+    ? Object.entries(part).every(([key, value]) => has(Object(it)[key], value))
+    : it === part
+const ids = (all: ReadonlyArray<{ _id: string }>) => all.map(({ _id }) => _id).toSorted()
+const isSent = (part: object) => hooks.some((hook) => has(hook, part))
 
 const invariants: Record<string, Sim.Invariant> = {
   *"a stranger sees nothing of an organisation"({ recent }) {
@@ -40,13 +58,63 @@ const invariants: Record<string, Sim.Invariant> = {
       if ((yield* db(Invitations).count({ email, orgId })) > 0) return "it is still there"
     }
   },
-  *"the inbox and a thread show what was asked for"({ recent }) {
-    for (const { before, payload, result } of recent(Api.Inbox)) {
-      const ids = result.documents.map(({ _id }) => _id)
-      const asked = { _id: { $in: ids }, orgId: payload.orgId, status: payload.status }
-      if ((yield* before(db(Tickets).count(asked))) !== ids.length) return false
+  *"a change to an organisation is stored"({ recent }) {
+    for (const { payload, result } of recent(Api.CreateOrg))
+      if (!has(yield* db(Orgs).getOrFail(result), payload)) return "CreateOrg"
+    for (const { payload } of recent(Api.Invite)) {
+      const { orgId, email, role } = { ...payload, email: payload.email.toLowerCase() }
+      if (!(yield* db(Invitations).count({ orgId, email, role }))) return "Invite"
+      if (yield* db(Members).count({ orgId, email })) return "a member is invited"
     }
-    return recent(Api.Thread).every(({ result: it }) => it.comments.length === it.ticket.comments)
+    for (const { payload: it } of recent(Api.SetRole))
+      if ((yield* db(Members).getOrFail(it.memberId)).role !== it.role) return "SetRole"
+    for (const { payload: it } of recent(Api.Remove))
+      if (yield* db(Members).count({ _id: it.memberId })) return "Remove"
+    for (const { payload: it, result } of recent(Api.SetWebhook))
+      if (!has(yield* db(Orgs).getOrFail(it.orgId), { ...result, url: it.url })) return "SetWebhook"
+  },
+  *"a change to a ticket is stored"({ calls, recent }) {
+    for (const { payload, result } of recent(Api.OpenTicket)) {
+      const fresh = { ...payload, number: result.number, status: "open", assignee: null }
+      if (!has(yield* db(Tickets).getOrFail(result.ticketId), fresh)) return "OpenTicket"
+    }
+    for (const { payload: it } of recent(Api.SetStatus))
+      if ((yield* db(Tickets).getOrFail(it.ticketId)).status !== it.status) return "SetStatus"
+    for (const { payload: it } of recent(Api.Assign))
+      if ((yield* db(Tickets).getOrFail(it.ticketId)).assignee !== it.userId) return "Assign"
+    for (const { before, payload, user } of recent(Api.AddComment)) {
+      const { comments } = yield* before(db(Tickets).getOrFail(payload.ticketId))
+      const next = { ...payload, number: comments + 1, author: Object(user).name }
+      if ((yield* db(Comments).count(next)) !== 1) return "AddComment"
+    }
+    if (calls(Api.Inbound).length > 0) return "Inbound has accepted a drawn signature"
+  },
+  *"a member sees what is stored"({ recent }) {
+    for (const { before, result, user } of recent(Api.Home)) {
+      const seats = yield* before(db(Members).find({ filter: { userId: user!.id } }))
+      const mine = db(Invitations).find({ filter: { email: Object(user).email }, limit: 20 })
+      if (!has(ids(result.seats), ids(seats))) return "the seats"
+      if (!has(ids(result.invitations), ids(yield* before(mine)))) return "the invitations"
+    }
+    for (const { before, payload: filter, result, user } of recent(Api.Team))
+      if (yield* before(roleAt(filter, user!.id)))
+        if (!has(ids(result), ids(yield* before(db(Members).find({ filter }))))) return "Team"
+    for (const { before, payload, result, user } of recent(Api.Counts))
+      for (const status of (yield* before(roleAt(payload, user!.id))) ? Api.Status.literals : [])
+        if (result[status] !== (yield* before(db(Tickets).count({ ...payload, status }))))
+          return "Counts"
+    for (const { before, payload, result, user } of recent(Api.Inbox)) {
+      if (!(yield* before(roleAt(payload, user!.id)))) continue
+      const { cursor, ...filter } = payload
+      const all = yield* before(db(Tickets).find({ filter, sort: [["number", -1]] }))
+      const from = cursor ? all.findIndex(({ _id }) => _id === result.documents[0]?._id) : 0
+      const rows = from < 0 ? [] : all.slice(from, from + 10).map(({ _id }) => ({ _id }))
+      if (!has(result.documents, rows)) return "Inbox"
+    }
+    for (const { before, payload: filter, result } of recent(Api.Thread)) {
+      const all = yield* before(db(Comments).find({ filter, sort: [["number", 1]] }))
+      if (result.ticket._id !== filter.ticketId || !has(all, result.comments)) return "Thread"
+    }
   },
   *"an organisation has an owner, and numbers its tickets from 1"() {
     for (const { _id: orgId } of yield* db(Orgs).find({})) {
@@ -70,7 +138,37 @@ const invariants: Record<string, Sim.Invariant> = {
       const isWaiting = !first && status === "open" && !moved.includes(_id)
       if (escalated ? !isLate : isLate && isWaiting) return false
     }
+  },
+  *"a suggestion ends as the model's reply to its ticket"({ recent }) {
+    for (const { payload } of recent(Api.Suggest))
+      if (!(yield* db(Suggestions).getOrFail(payload.ticketId)).done) return "it does not end"
+    for (const { before, payload, result } of recent(Api.Suggestion)) {
+      const stored = yield* before(db(Suggestions).getOrFail(payload.ticketId))
+      if (stored.done && !has(stored, result)) return "another is shown"
+    }
+    for (const { _id, orgId, text } of yield* db(Suggestions).find({ filter: { done: true } })) {
+      const ticket = yield* db(Tickets).getOrFail(_id)
+      const body = new TextDecoder().decode(Buffer.from(ticket.body)) // As HTTP carries it.
+      if (orgId !== ticket.orgId || text !== `Re: ${body}`) return false
+    }
+  },
+  *"a webhook reports each event, signed"({ recent }) {
+    for (const event of [
+      ...recent(Api.OpenTicket).map(({ result }) => ({ ...result, event: "opened" })),
+      ...recent(Api.SetStatus).map(({ payload }) => ({ ...payload, event: "status" }))
+    ]) {
+      const { orgId } = yield* db(Tickets).getOrFail(event.ticketId)
+      const { url } = yield* db(Orgs).getOrFail(orgId)
+      if (url && !isSent({ ...event, url: new URL(url).href })) return `no ${event.event}`
+    }
+    for (const { event, raw, signature, status, ticketId } of hooks) {
+      const { orgId, escalated } = yield* db(Tickets).getOrFail(ticketId)
+      const { secret } = yield* db(Orgs).getOrFail(orgId)
+      if (signature !== createHmac("sha256", secret).update(raw).digest("hex")) return "unsigned"
+      if (event !== "status" && status !== "open") return `${event}, but ${status}`
+      if (event === "opened" && escalated !== isSent({ ticketId, event: "escalated" })) return false
+    }
   }
 }
 
-export const options = { invariants, coverageMin: 0.9, fetch: () => new Response("Restart it.") }
+export const options = { invariants, coverageMin: 0.9, setup, fetch }
