@@ -172,7 +172,7 @@ export const exchange = Effect.fnUntraced(
  *
  * If the caller is compatible, `rejectionFor` decides whether to reject it for another reason.
  */
-export const accept = Effect.fnUntraced(
+export const accept = /* @__PURE__ */ Effect.fnUntraced(
   function* (
     connection: Connection,
     fields: OwnHelloFields,

@@ -31,7 +31,7 @@ export interface BlobLike {
 /** A file, unless `P` has further fields. */
 export type OnlyFile<P> = keyof P extends keyof StreamedFile ? StreamedFile : never
 
-const checkOptions = Options.checker<{ readonly bytesMax?: number }>(
+const checkOptions = /* @__PURE__ */ Options.checker<{ readonly bytesMax?: number }>(
   "Service.file",
   { bytesMax: Options.positive },
   { strict: true, synonyms: { maxBytes: "bytesMax", maxSize: "bytesMax", limit: "bytesMax" } }
