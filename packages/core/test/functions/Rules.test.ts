@@ -1,6 +1,7 @@
 /** The rules of a collection: who is refused, what is shared, and the slips. `RulesModel.test.ts` has the results. */
-import { assert } from "@effect/vitest"
-import { Effect, Layer, Option, Stream } from "effect"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Option, Schema, Stream } from "effect"
+import { restrictionOf } from "../../src/functions/access/restriction.ts"
 import { asSystem, Client, Collection, db } from "../../src/index.ts"
 import { settle } from "./liveCloud.ts"
 import { once, tagOf } from "./mutations.ts"
@@ -14,6 +15,7 @@ import {
   OfNobody,
   OfStaff,
   Plain,
+  PlainOpen,
   Public,
   refusalOf,
   Run,
@@ -164,7 +166,9 @@ test("[AC8] no client passes by the rules, unless it acts for the system", funct
   for (const use of uses) {
     const step = Effect.as(Client.use(use as never), "done")
     assert.equal(yield* call(Plain, step), failed, `${use}`)
-    assert.include(takeLog(), "Plain has a user, and uses tickets through a client")
+    assert.include(takeLog(), "Plain uses tickets through a client")
+    assert.equal(yield* call(PlainOpen, step), failed, `${use}`)
+    assert.include(takeLog(), "PlainOpen uses tickets through a client")
     assert.equal(yield* call(Plain, asSystem(step)), "done")
   }
   assert.equal(
@@ -194,6 +198,14 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
     assert.equal(yield* call(Look, tickets.getOrFail("bob")), failed)
     assert.include(takeLog(), `the rule read of tickets returned ${words}`)
   }
+})
+
+it("[AC9] refuses a mistyped field inside another", () => {
+  const owner = Schema.Struct({ name: Schema.String })
+  const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String, owner }) })
+  const check = restrictionOf(Notes, "it")
+  assert.doesNotThrow(() => check({ "owner.name": "ada" }))
+  assert.throws(() => check({ "owner.nmae": { $ne: "eve" } }), "owner.nmae")
 })
 
 const read = inOrgs

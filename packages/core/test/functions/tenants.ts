@@ -56,6 +56,7 @@ export class Guarded extends Query.make("Guarded", mine) {}
 export class Quick extends Query.make("Quick", { ...mine, consistency: "session" }) {}
 export class Cached extends Query.make("Cached", { ...mine, middleware: [Cache] }) {}
 export class Plain extends Service.make("Plain", mine) {}
+export class PlainOpen extends Service.make("PlainOpen", open) {}
 export class Endless extends Service.make("Endless", { success: Int, stream: true, user: Me }) {}
 export class Public extends Query.make("Public", { ...open, user: Me.optional }) {}
 export class OfStaff extends Query.make("OfStaff", { ...open, user: Staff }) {}
@@ -76,7 +77,7 @@ export const start = Effect.fnUntraced(function* (
   const steps: Array<Step> = []
   const handler = (at: number) =>
     Effect.map(steps[at]!, (value) => value ?? null) as Effect.Effect<Schema.Json>
-  const services = [Run, Look, Quick, Cached, Plain, Public, OfStaff, OfNobody]
+  const services = [Run, Look, Quick, Cached, Plain, PlainOpen, Public, OfStaff, OfNobody]
   const handlers = yield* Layer.build(
     Layer.mergeAll(
       policy,

@@ -26,9 +26,13 @@ export class Permit {
 
   /** For the documents that a write has matched, and for what it has made of them. */
   check(documents: ReadonlyArray<Stored | undefined>): Error | undefined {
-    return documents.every((each) => !each || (this.#visible.has(each) && this.#writable.has(each)))
-      ? undefined
-      : denialOf(`its user may not write this document of ${this.#collection}`)
+    const refusal = (rule: string, restriction: Restriction) =>
+      documents.every((each) => !each || restriction.has(each))
+        ? undefined
+        : denialOf(
+            `its user may not write this document of ${this.#collection}, which has to match the rule ${rule} before and after`
+          )
+    return refusal("write", this.#writable) ?? refusal("read", this.#visible)
   }
 
   /** Applies `operation` as if only the visible documents existed, apart from their unique keys. */

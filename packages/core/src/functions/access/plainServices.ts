@@ -8,20 +8,22 @@ import { Acting } from "../../rpc/Policy.ts"
 import { Redirect, redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
-import { readAt } from "../internal/runQuery.ts"
+import { type Queries, readAt } from "../internal/runQuery.ts"
 import { actorOf } from "./actors.ts"
 import type { Policies } from "./policies.ts"
 
 const streamCheckMs = 1000
 
 export const userCheck =
-  (host: FunctionHost, policies: Policies): UserCheck =>
+  ({ host, offered, policies }: Queries["Service"]): UserCheck =>
   (service) => {
     const { kind, user } = Service.optionsOf(service)
+    // The built-in services have the option `database`.
+    if (user === undefined && !offered.has(service._tag)) return undefined
     // A middleware may answer in the place of a query. A mutation must first look for the outcome of its key.
     if (kind === "mutation" || (kind === "query" && service.middlewares.size === 0))
       return undefined
-    const hasLookup = Boolean(policies.get(user!.key)?.lookups.length)
+    const hasLookup = Boolean(user && policies.get(user.key)?.lookups.length)
     if (!hasLookup && host.ruled.size === 0) return undefined
     const direct = Effect.provideService(Acting, { refuse: refuser(service._tag, host.ruled) })
     return hasLookup ? (handler) => afterLookup(host, policies, service, direct(handler)) : direct
@@ -68,7 +70,7 @@ const refuser = (name: string, ruled: ReadonlySet<string>) => (subject: unknown)
   if (collection === undefined) return undefined
   return Effect.die(
     new Error(
-      `${name} has a user, and uses ${collection} through a client or a database, which would skip its rules; call a query or a mutation, or wrap the code in asSystem(...)`
+      `${name} uses ${collection} through a client or a database, which would skip its rules; call a query or a mutation, or wrap the code in asSystem(...)`
     )
   )
 }

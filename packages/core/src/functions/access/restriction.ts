@@ -7,7 +7,6 @@ import { copy } from "@distri/store/value/Copy"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { fieldsOf } from "../../database/collection/internal/replaceDocument.ts"
-import { namesIn } from "../../database/collection/internal/transaction/validators.ts"
 import * as Verdict from "../../Verdict.ts"
 
 export class Restriction {
@@ -38,10 +37,29 @@ export class Restriction {
 
 const nothing = new Restriction({ _id: { $in: [] } })
 
+/** A path of `filter` that the schema does not declare. */
+const findUnknown = (filter: unknown, fields: ReturnType<typeof fieldsOf>): string | undefined => {
+  for (const [path, operand] of Object.entries(Object(filter))) {
+    if (path === "_id" || fields?.has(path)) continue
+    if (/^\$(?:and|or|nor|not)$/.test(path)) {
+      const found = [operand]
+        .flat()
+        .map((each) => findUnknown(each, fields))
+        .find(Boolean)
+      if (found !== undefined) return found
+    }
+    let known = fields
+    for (const name of path.split(".")) {
+      if (known?.has(name) === false && !name.startsWith("$")) return path
+      known = known?.get(name)
+    }
+  }
+  return undefined
+}
+
 /** The result checks what the rule `who` has returned. A mistyped field under `$ne` would admit every document. */
 export const restrictionOf = (collection: Any, who: string) => {
   const fields = fieldsOf(collection)
-  const isUnknown = (name: string) => name !== "_id" && fields?.has(name) === false
   return (value: unknown): Restriction => {
     if (value === false) return nothing
     if (typeof value !== "object" || value === null || !isPlain(value))
@@ -49,7 +67,7 @@ export const restrictionOf = (collection: Any, who: string) => {
         what: Verdict.describe(value),
         cure: "return a filter, {} for all documents, or false for none"
       })
-    const unknown = namesIn(value).find(isUnknown)
+    const unknown = findUnknown(value, fields)
     if (unknown === undefined) return new Restriction(copy(value as Fields), who)
     throw new TypeError(
       `${who} returned a filter on "${unknown}"; the documents have ${[...fields!.keys()].join(", ")}`

@@ -129,7 +129,7 @@ export class Ruled {
 
 const lacksUser = (name: string, collection: string) =>
   new Error(
-    `${name} uses ${collection} without a user for whom that has rules; give it the option user, or wrap the code in asSystem(...) if it may use all documents`
+    `${name} uses ${collection} without a user for whom that has rules; give a service the option user, or wrap the code in asSystem(...) if it may use all documents`
   )
 
 /** A defect if the program has made rules for the collection, and has not given them to this node (AC9). */

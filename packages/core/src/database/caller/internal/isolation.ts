@@ -56,7 +56,7 @@ export const guardRead = <A, E, R>(read: Effect.Effect<A, E, R>, what = "a read"
       : refuse(`${what} through a client or a database`, kind, "use db(Collection)")
   })
 
-/** Keeps the plain handler of a user from the collections that have rules (AC8). */
+/** Keeps a plain handler from the collections that have rules (AC8). */
 export const guardRules = <A, E, R>(subject: unknown, use: Effect.Effect<A, E, R>) =>
   Effect.withFiber<A, E, R>((fiber) => fiber.getRef(Acting)?.refuse?.(subject) ?? use)
 
