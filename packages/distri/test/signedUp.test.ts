@@ -1,12 +1,13 @@
 /** `Sim.check` with users who have signed up. */
-import { db } from "@distri/core"
+import { CloudNode, type CloudNodeOptions, db, Query, User } from "@distri/core"
 import { TestUsers } from "@distri/core/cloud/TestUsers"
 import { Sim } from "@distri/simulation"
 import { checkSeed } from "@distri/simulation/app/check"
 import { findShortfall } from "@distri/simulation/app/Coverage"
 import type { Step } from "@distri/simulation/app/Script"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Option } from "effect"
+import { Effect, Layer, Option, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
 import { type Bug, Essays, login, press, Read } from "./press.ts"
 
 const failureOf = (bug: Bug | undefined, options: Sim.CheckOptions) =>
@@ -70,6 +71,23 @@ describe("Sim.check", { timeout: 120_000 }, () => {
       assert.strictEqual(finding?.rule, rule)
     )
   )
+
+  it.effect("[SIM48] draws a text that is longer than a line @long", () => {
+    const Echo = Query.make("Echo", {
+      user: User.make("Me", Schema.Struct({ id: Schema.String })),
+      payload: Schema.String,
+      success: Schema.String.check(Schema.isMaxLength(255))
+    })
+    const app = (node: CloudNodeOptions) =>
+      Layer.provide(
+        CloudNode.layer(RpcGroup.make(Echo), node),
+        Echo.toLayer((text) => Effect.succeed(text))
+      )
+    return Sim.check(app, { signUp: ({ name }) => Effect.succeed({ id: name }) }).pipe(
+      Effect.flip,
+      Effect.map(({ message }) => assert.include(message, "255"))
+    )
+  })
 
   it.effect("[SIM47] the users of a rehearsal sign up too @long", () =>
     Effect.map(

@@ -56,7 +56,7 @@ export class Caller {
     const focus = this.focusFor(shape.value, sources)
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
     const payload = this.fill(schema, shape.value, (name, leaf) => {
-      if (isOdd && random.chance(0.5)) return []
+      if (isOdd && random.chance(0.5)) return scene ? lengthened(leaf) : []
       if (scene && Json.literalsOf(schema).has(leaf)) return []
       if (scene) return [...scene.value(name, leaf, knownRatio), ...this.invent(name, leaf)]
       const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
@@ -208,6 +208,10 @@ export class Caller {
     return filled
   }
 }
+
+/** Effect draws no text that passes the usual limits of a line, such as 255 characters. */
+const lengthened = (leaf: unknown) =>
+  typeof leaf === "string" && leaf.length > 5 ? [leaf.padEnd(300, "x")] : []
 
 const hasUser = ({ call, values }: Source) =>
   call?.user !== undefined || values.some(({ value }) => strangers.includes(value as string))
