@@ -14,7 +14,7 @@ class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: S
 const auth = BetterAuth.make(Me, {
   mail: ({ to, subject, text }) => sendMail(to, subject, text),
   emailAndPassword: { enabled: true, requireEmailVerification: true },
-  plugins: [organization(), apiKey({ rateLimit: { maxRequests: 600, timeWindow: 60_000 } })]
+  plugins: [organization(), apiKey({ rateLimit: { enabled: false } })]
 })
 
 export const node = (options: CloudNodeOptions) =>

@@ -1,14 +1,16 @@
 import { apiKey } from "@better-auth/api-key"
 import { Client, Service, User } from "@distri/core"
 import { Gateway } from "@distri/gateway"
+import * as GatewayClient from "@distri/gateway/GatewayClient"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
-import { Effect, Layer, Schema, Stream } from "effect"
+import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { vi } from "vitest"
 import { BetterAuth } from "../src/index.ts"
 import * as Services from "../src/internal/services.ts"
+import * as Settings from "../src/internal/settings.ts"
 import { bearer, emailAndPassword, live, Me, start, test, visitorOf, Who } from "./program.ts"
 
 const ada = "ada@example.com"
@@ -46,6 +48,113 @@ test("[AC24] an API key is its user, within its limit, and never beyond its perm
     [ada, ada, 429, 401, 403]
   )
   assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
+})
+
+live("[AC24] the limit of an API key counts each call on a WebSocket", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 3 } })] })
+  const { onNode, url } = yield* start(auth)
+  const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+  const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+  const who = Client.use(({ call }) => call(Who, undefined)).pipe(
+    Effect.catch(({ _tag }) => Effect.succeed(_tag))
+  )
+  const client = GatewayClient.layer({ url, token: key })
+  assert.deepEqual(yield* Effect.provide(Effect.all([who, who, who]), client), [
+    ada,
+    ada,
+    "TooManyCalls"
+  ])
+})
+
+test("[AC24] calls renew the session of a token", function* () {
+  const session = { expiresIn: 6, updateAge: 1 }
+  const { signUp, who } = yield* start(BetterAuth.make(Me, { emailAndPassword, session }))
+  const token = bearer((yield* signUp("ada")).headers.get("set-auth-token"))
+  assert.deepEqual(
+    yield* Effect.forEach([4000, 4000, 9000], (ms) => Effect.delay(who(token), ms)),
+    [ada, ada, 401]
+  )
+})
+
+test("[AC25] a key works again after a ban, and goes with its user", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [apiKey(), admin()] })
+  const { documents, onNode, who } = yield* start(auth)
+  const ban = { banned: true, banExpires: new Date(Date.now() + 2000) }
+  const { id: userId } = yield* onNode(auth.addUser({ name: "ada", ...ban }))
+  const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+  assert.deepEqual(yield* Effect.forEach([0, 3000], (ms) => Effect.delay(who(bearer(key)), ms)), [
+    401,
+    ada
+  ])
+  yield* onNode(
+    auth.use(async ({ $context }) => (await $context).internalAdapter.deleteUser(userId))
+  )
+  assert.equal(yield* documents.count("auth-apikey"), 0)
+})
+
+test("[AC25] a session ends with its user, however that is deleted", function* () {
+  const auth = BetterAuth.make(Me, {})
+  const { client, documents, onNode } = yield* start(auth)
+  const user = yield* onNode(auth.addUser({ name: "ada" }))
+  yield* documents.execute({ _tag: "DeleteDocument", collection: "auth-user", id: user.id })
+  assert.equal(
+    (yield* Effect.flip(client.call(Who, undefined).pipe(Me.as(user))))._tag,
+    "NotAuthorized"
+  )
+})
+
+test("[AC21] a user who is older than a field has its default, also in a condition", function* () {
+  const auth = BetterAuth.make(Me, { plugins: [admin()] })
+  const { client, documents, onNode } = yield* start(auth, { database: "clients" })
+  const { id } = yield* onNode(auth.addUser({ name: "ada" }))
+  yield* documents.execute({
+    _tag: "UpdateDocument",
+    collection: "auth-user",
+    id,
+    unset: ["banned"]
+  })
+  assert.isFalse(
+    Option.getOrThrow(yield* client.collection(auth.collections.user).get(id)).document.banned
+  )
+  const conditions = [
+    { field: "banned", value: false },
+    { field: "banned", value: false, operator: "ne" },
+    { field: "createdAt", value: "2020-01-01", operator: "gt" }
+  ] as const
+  const counts = Effect.forEach(conditions, (each) =>
+    auth.use(async ({ $context }) =>
+      (await $context).adapter.count({ model: "user", where: [each] })
+    )
+  )
+  assert.deepEqual(yield* onNode(counts), [1, 0, 1])
+})
+
+it("[AC24] a field that a user lacks is missing or null, as its schema says", () => {
+  const login = { id: "a", sessionId: "s" }
+  const users = [Schema.optionalKey(Schema.String), Schema.NullOr(Schema.String)].map((image) => {
+    const user = User.make(
+      "Me",
+      Schema.Struct({ id: Schema.String, sessionId: Schema.String, image })
+    )
+    return Settings.make(user, {}).decodeUser(JSON.stringify({ ...login, image: null }))
+  })
+  assert.deepEqual<object>(users, [login, { ...login, image: null }])
+})
+
+test("[AC24] a user who does not fit the schema is told why", function* () {
+  const name = Schema.String.check(Schema.isMaxLength(2))
+  const Short = User.make(
+    "Me",
+    Schema.Struct({ id: Schema.String, sessionId: Schema.String, name })
+  )
+  const { send, signUp } = yield* start(BetterAuth.make(Short, { emailAndPassword }))
+  const { json } = yield* send("/call/Who", "", (yield* signUp("ada")).login)
+  assert.match(`${json.status} ${json.detail}`, /^403.*does not fit.*name/s)
+})
+
+test("[AC26] a gateway at which nobody can log in warns", function* () {
+  const { logs } = yield* start(BetterAuth.make(Me, {}), {}, { accounts: undefined })
+  assert.match(logs.join(), /Who needs a user.*option accounts/)
 })
 
 it("[AC24] only a key that may vouch for the user may pass requests on", () => {
@@ -112,6 +221,7 @@ it.each<[object, RegExp, Schema.Struct.Fields?]>([
   [{ advanced: { database: { generateId: "serial" } } }, /is a string/],
   [{ advanced: { ipAddress: { ipAddressHeaders: [] } } }, /trustProxy/],
   [{}, /needs its session/, {}],
+  [{}, /may have no "image"/, { sessionId: Schema.String, image: Schema.String }],
   [{}, /no field "mail"/, { sessionId: Schema.String, mail: Schema.String }]
 ])("[AC26] refuses %j: %s", (options, message, fields) => {
   const user = fields

@@ -107,6 +107,7 @@ export const start = Effect.fnUntraced(function* (
   return {
     ...visitorOf(Context.get(context, Gateway)),
     logs,
+    url: Context.get(context, Gateway).url,
     address: Context.get(context, CloudNode).address,
     client: Context.get(context, Client),
     documents: Context.get(context, Database).documents,

@@ -15,6 +15,8 @@ export interface Accounts<U extends User = User> {
   readonly authenticate: (
     credentials: Credentials
   ) => Effect.Effect<U | undefined, CloudError, Client>
+  /** Whether `authenticate` counts against a limit of this user, and so runs for each call on a WebSocket too. */
+  isCounted(user: U): boolean
   readonly respond: (request: AccountRequest) => Effect.Effect<AccountResponse, CloudError, Client>
 }
 

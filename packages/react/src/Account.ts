@@ -11,15 +11,21 @@ import { createElement, type ReactNode, useEffect, useState } from "react"
 import { useStore } from "./internal/context.ts"
 import { DistriProvider } from "./Provider.ts"
 
+interface Session {
+  readonly id: string
+  readonly updatedAt: Date
+  readonly expiresAt: Date
+}
+
 /** @category models */
 export interface AccountProviderProps {
   /** The result of `createAuthClient` from `better-auth/react`. */
   readonly auth: {
     readonly useSession: () => {
-      readonly data: { readonly session: { readonly id: string } } | null
+      readonly data: { readonly session: Session } | null
       readonly error: object | null
       readonly isPending: boolean
-      readonly refetch: () => unknown
+      readonly refetch: (request: { query: { disableCookieCache: boolean } }) => unknown
     }
   }
   /** Shown while nobody is logged in. Default: the children, which then call without a user. */
@@ -32,6 +38,7 @@ export interface AccountProviderProps {
 /** A new password replaces the session, and a request with the former cookie would delete the new one. */
 const cookieGraceMs = 500
 const retryMs = 3000
+const renewalMsMax = 3_600_000
 
 /**
  * A `DistriProvider` for `distri/better-auth`. Each session mounts the children anew, so none of their state reaches
@@ -41,11 +48,15 @@ const retryMs = 3000
  */
 export const AccountProvider = (props: AccountProviderProps): ReactNode => {
   const { children, login = children, url } = props
-  const { data, error, isPending, refetch } = authOf(props).useSession()
+  const { data, error, isPending, refetch: ask } = authOf(props).useSession()
+  const refetch = () => ask({ query: { disableCookieCache: true } })
+  if (data && !data.session)
+    throw new TypeError("AccountProvider needs the session; let customSession return it too")
   // Without a session, each new request is pending too, and must not clear the login form.
   const [hasAnswered, setHasAnswered] = useState(false)
   if (!isPending && !hasAnswered) setHasAnswered(true)
   useDelayed(error, retryMs, refetch)
+  useRenewal(data?.session, refetch)
   if (!hasAnswered) return null
   const watcher = createElement(Watcher, { refetch })
   const key = data?.session.id
@@ -66,6 +77,16 @@ const Watcher = ({ refetch }: { readonly refetch: () => unknown }) => {
     refetch()
   })
   return null
+}
+
+/** Calls go over a WebSocket, which cannot renew a cookie. better-auth asks only when a page gets the focus. */
+const useRenewal = (session: Session | undefined, refetch: () => unknown) => {
+  const everyMs = session && Math.min((+session.expiresAt - +session.updatedAt) / 4, renewalMsMax)
+  useEffect(() => {
+    if (!everyMs) return undefined
+    const timer = setInterval(() => Object(globalThis).document?.hidden || refetch(), everyMs)
+    return () => clearInterval(timer)
+  }, [everyMs])
 }
 
 const useDelayed = (cause: object | boolean | null, delayMs: number, run: () => unknown) =>

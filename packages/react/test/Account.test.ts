@@ -46,9 +46,18 @@ it.live(
   30_000
 )
 
+it.live("[AC40] renews the session of a page that stays open", () =>
+  Effect.gen(function* () {
+    const { asked, render } = yield* start
+    render({ data: { session: { id: "a", updatedAt: new Date(0), expiresAt: new Date(20) } } }, {})
+    yield* Effect.andThen(asked, asked)
+  }).pipe(Effect.scoped, Effect.provide(Platform))
+)
+
 it("names the cure for a wrong client or prop", () => {
   for (const [props, cure] of [
     [{ auth: { useSession: {} } }, "better-auth/react"],
+    [{ auth: { useSession: () => ({ data: {} }) } }, "customSession"],
     [{ fallback: 1 }, "login"]
   ] as const)
     assert.throws(() => renderToString(h(AccountProvider, props as never)), cure)
@@ -69,7 +78,8 @@ const start = Effect.gen(function* () {
   yield* Effect.addFinalizer(() =>
     Effect.callback<void>((resume) => root.render(h(Last, { done: () => resume(Effect.yieldNow) })))
   )
-  const refetch = () => Queue.offerUnsafe(requests, undefined)
+  const refetch = ({ query }: any) =>
+    query.disableCookieCache && Queue.offerUnsafe(requests, undefined)
   const render = (state: object, props: object) => {
     const useSession = () => ({ data: null, error: null, isPending: false, refetch, ...state })
     flushSync(() => root.render(h(AccountProvider, { auth: { useSession }, url, ...props })))

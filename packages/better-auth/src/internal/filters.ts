@@ -1,9 +1,13 @@
 /** Turns better-auth's conditions into a filter. `contains` ignores case and accents, as it does on MySQL. */
 import { DbRead } from "@distri/core/functions/DbRead"
+import { compile } from "@distri/store/filter/compile"
+import * as Filter from "@distri/store/filter/Filter"
 import type { Fields } from "@distri/store/value/Value"
 import type { CleanedWhere } from "better-auth/adapters"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import { keyOf, type Model } from "./models.ts"
+import * as Option from "effect/Option"
+import { fallbackOf, keyOf, type Model } from "./models.ts"
 
 type Query = Omit<Parameters<DbRead["Service"]["find"]>[1], "collection">
 
@@ -29,6 +33,21 @@ export const filterOf = Effect.fnUntraced(function* (
 
 const renamed: Readonly<Record<string, string>> = { not_in: "$nin", starts_with: "$prefix" }
 
+/** As in SQL, a date may be given as text, and a document that is older than a field has its default. */
+const comparison = ({ fields }: Model, key: string, operator: string, value: unknown): Fields => {
+  const field = fields[key]
+  const time =
+    field?.type === "date" && typeof value === "string" ? DateTime.make(value) : Option.none()
+  const operand = Option.isSome(time) ? DateTime.toDateUtc(time.value) : value
+  const clause = { [key]: { [operator]: operand } } as Fields
+  const fallback = field ? fallbackOf(field) : null
+  const parsed = fallback === null ? undefined : Filter.parse(clause)
+  if (parsed?._tag !== "Filter") return clause
+  return compile(parsed.node)({ [key]: fallback } as never)
+    ? { $or: [clause, { [key]: { $exists: false } }] }
+    : { $and: [clause, { [key]: { $exists: true } }] }
+}
+
 const clauseOf = Effect.fnUntraced(function* (model: Model, condition: CleanedWhere) {
   const { field, mode, operator = "eq", value } = condition
   const key = keyOf(model, field)
@@ -36,7 +55,7 @@ const clauseOf = Effect.fnUntraced(function* (model: Model, condition: CleanedWh
   const ignoresCase = mode === "insensitive" && texts.length > 0
   if (ignoresCase && operator === "starts_with") return { [key]: { $startsWith: value } } as Fields
   if (operator !== "ends_with" && !(ignoresCase && ["eq", "ne", "in", "not_in"].includes(operator)))
-    return { [key]: { [renamed[operator] ?? `$${operator}`]: value } } as Fields
+    return comparison(model, key, renamed[operator] ?? `$${operator}`, value)
 
   // No filter says these exactly, and `é` must not pass for `e` in a login. So they become a list of ids.
   const normal = (text: unknown) => (ignoresCase ? String(text).toLowerCase() : String(text))

@@ -25,6 +25,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
         )
       if (sendsMail && !isLoopback) throw new TypeError(forgedLinks)
     },
+    isCounted: ({ sessionId }) => sessionId.startsWith(keyPrefix),
     respond: (request) =>
       lacksOrigin && sendsMail && !loopback.test(request.headers["host"] ?? "")
         ? Effect.fail({ _tag: "NotAuthorized", message: forgedLinks })
@@ -38,7 +39,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
       if (!token && !cookie) return undefined
       const json = yield* withCure((yield* Client).call(services.Identify, { token, cookie }))
       if (json === null) return undefined
-      const user = decodeUser(json)
+      const user = yield* Effect.try({ try: () => decodeUser(json), catch: misfit })
       if (
         JSON.parse(json).permissions &&
         user.sessionId.startsWith(keyPrefix) &&
@@ -49,6 +50,11 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
     })
   }
 }
+
+const misfit = (error: unknown) => ({
+  _tag: "NotAuthorized",
+  message: `this account does not fit the schema of the user: ${Object(error).message}`
+})
 
 const permissionsIgnored =
   "this API key has permissions, which no handler could see; add the field permissions to the schema of the user"

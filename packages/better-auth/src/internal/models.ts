@@ -35,6 +35,12 @@ export const make = (options: BetterAuthOptions): Models => {
   const core = getAuthTables({})
   return Record.map(getAuthTables(options), (table, name) => {
     const { id: _, ...fields } = table.fields
+    // The plugin declares no reference, so a key would outlive its user.
+    if (name === "apikey")
+      fields["referenceId"] = {
+        ...fields["referenceId"]!,
+        references: { model: "user", field: "id" }
+      }
     // Users and sessions are older than the plugin that adds a field to them.
     const schemas = Record.map(fields, (field, key) =>
       schemaOf(field, core[name] !== undefined && !(key in core[name].fields))
@@ -58,15 +64,16 @@ const schemaByType: Readonly<Record<string, Schema.Codec<unknown>>> = {
 
 const schemaOf = (field: DBFieldAttribute, mayBeMissing: boolean) => {
   const type = (typeof field.type === "string" && schemaByType[field.type]) || Schema.String
-  if (mayBeMissing || field.required === false) return Schema.optional(Schema.NullOr(type))
+  const schema =
+    mayBeMissing || field.required === false ? Schema.optional(Schema.NullOr(type)) : type
   const fallback = fallbackOf(field)
   return fallback === null
-    ? type
-    : type.pipe(Schema.withDecodingDefaultKey(Effect.succeed(fallback)))
+    ? schema
+    : schema.pipe(Schema.withDecodingDefaultKey(Effect.succeed(fallback)))
 }
 
 /** The value of a field in a document that is older than it. */
-const fallbackOf = ({ defaultValue = null, type }: DBFieldAttribute) =>
+export const fallbackOf = ({ defaultValue = null, type }: DBFieldAttribute) =>
   typeof defaultValue === "function" || type === "json" ? null : defaultValue
 
 const indexesOf = (fields: Table["fields"], declared: NonNullable<Table["indexes"]>) => {

@@ -2,6 +2,7 @@
 import * as Checked from "@distri/core/Options"
 import * as User from "@distri/core/rpc/User"
 import * as DistriNode from "@distri/node/DistriNode"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { createHmac } from "node:crypto"
@@ -17,15 +18,13 @@ export const make = (user: User.Any, options: Options) => {
   checkOptions(options)
   Checked.throwIfIssue(issueOf(options))
   const models = Models.make(options)
-  checkFields(user, ["id", "sessionId", "permissions", ...Object.keys(models["user"]!.fields)])
   const { BETTER_AUTH_URL, DISTRI_UNDER_DEV, NODE_ENV } = process.env
   const url = (!DISTRI_UNDER_DEV && options.baseURL) || BETTER_AUTH_URL
-  const schema = Schema.fromJsonString(Schema.toCodecJson(user.schema))
   return {
     options,
     models,
     services: Services.make(user.trust),
-    decodeUser: Schema.decodeSync(schema) as (json: string) => Login,
+    decodeUser: decoderOf(user, models["user"]!),
     isDev: Boolean(DISTRI_UNDER_DEV),
     isTest: NODE_ENV === "test",
     origin: url ? originOf(url) : undefined,
@@ -89,16 +88,31 @@ const issueOf = ({ advanced, plugins, rateLimit }: Options) => {
     : undefined
 }
 
-const checkFields = ({ schema }: User.Any, known: ReadonlyArray<string>) => {
+/** Refuses a schema that some user would not fit. better-auth has `null` for what is missing. */
+const decoderOf = ({ schema }: User.Any, { fields }: Models.Model) => {
   const ast = SchemaAST.toEncoded(schema.ast)
-  const names = ast._tag === "Objects" ? ast.propertySignatures.map(({ name }) => String(name)) : []
-  if (!names.includes("sessionId"))
+  const properties = ast._tag === "Objects" ? ast.propertySignatures : []
+  const types = new Map(properties.map(({ name, type }) => [String(name), type]))
+  if (!types.has("sessionId"))
     throw new TypeError(
       "the user of BetterAuth.make needs its session: Schema.Struct({ id: Schema.String, sessionId: Schema.String })"
     )
-  const unknown = names.find((name) => !known.includes(name))
-  if (unknown !== undefined)
-    throw new TypeError(`better-auth's user has no field "${unknown}"; it has ${known.join(", ")}`)
+  const known = ["id", "sessionId", "permissions", ...Object.keys(fields)]
+  const nullable = new Set<string>()
+  for (const [name, type] of types) {
+    if (!known.includes(name))
+      throw new TypeError(`better-auth's user has no field "${name}"; it has ${known.join(", ")}`)
+    const { defaultValue, required = name !== "permissions" } = fields[name] ?? {}
+    if (Schema.is(Schema.make(type))(null)) nullable.add(name)
+    else if (!required && defaultValue === undefined && !SchemaAST.isOptional(type))
+      throw new TypeError(
+        `a user of better-auth may have no "${name}"; wrap its schema in Schema.optional`
+      )
+  }
+  const decode = Schema.decodeSync(Schema.toCodecJson(schema))
+  const isKept = (value: unknown, name: string) => value !== null || nullable.has(name)
+  return (json: string) =>
+    decode(Record.filter({ permissions: null, ...JSON.parse(json) }, isKept) as never) as Login
 }
 
 const originOf = (text: string) => {

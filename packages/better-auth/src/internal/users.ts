@@ -2,6 +2,7 @@
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
 import { constantTimeEqual, makeSignature } from "better-auth/crypto"
+import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { parseHeader } from "effect/http/Cookies"
 import { unescape } from "node:querystring"
@@ -16,15 +17,21 @@ export const keyPrefix = "key:"
  * one that signs a JWT, and `customSession` replaces its result.
  */
 export const identify = async (auth: Auth, { cookie, token }: typeof Credentials.Type) => {
-  const { authCookies, internalAdapter, secret } = await auth.$context
+  const { authCookies, internalAdapter, secret, sessionConfig } = await auth.$context
   const signed = unescape(token) || parseHeader(cookie)[authCookies.sessionToken.name]
   const [value = "", signature = ""] = signed?.split(".") ?? []
   if (!constantTimeEqual(signature, await makeSignature(value, secret)))
     return token ? identifyKey(auth, token) : null
   // The collection has no session that has expired.
   const found = await internalAdapter.findSession(value)
-  return found && JSON.stringify({ ...found.user, sessionId: found.session.id })
+  if (found === null) return null
+  // Only better-auth's own response can renew a cookie, and it does so only together with the session.
+  if (token && isPast(+found.session.updatedAt + sessionConfig.updateAge * 1000))
+    await auth.api.getSession({ headers: new Headers({ authorization: `Bearer ${token}` }) })
+  return JSON.stringify({ ...found.user, sessionId: found.session.id })
 }
+
+const isPast = (time: Date | number) => DateTime.isPastUnsafe(DateTime.makeUnsafe(time))
 
 /** What is used of `@better-auth/api-key`, which a program need not have. */
 interface KeyApi {
@@ -41,8 +48,17 @@ const identifyKey = async ({ $context, api }: Auth, token: string) => {
       message: "this API key is beyond the rateLimit or the quota that the plugin apiKey gave it",
       retryAfterMs: error.details?.tryAgainIn ?? 0
     })
-  const user = key && (await (await $context).internalAdapter.findUserById(key.referenceId))
-  if (!user || Object(user).banned === true) return null
+  const { internalAdapter } = await $context
+  let user = key && (await internalAdapter.findUserById(key.referenceId))
+  const { banExpires, banned, id } = Object(user)
+  // better-auth lifts a ban only at a login.
+  if (banned && banExpires && isPast(banExpires))
+    user = await internalAdapter.updateUser(id, {
+      banned: false,
+      banReason: null,
+      banExpires: null
+    })
+  if (!key || !user || Object(user).banned === true) return null
   return JSON.stringify({
     ...user,
     sessionId: keyPrefix + key.id,
@@ -57,12 +73,11 @@ export const lookup = (models: Models) => {
       models[model] ? read.get(models[model].definition, id) : Effect.undefined
     )
   return function* ({ id, sessionId }: Login) {
+    const user = yield* get("user", id)
+    if (user === undefined || user.document["banned"] === true) return false
     if (!sessionId.startsWith(keyPrefix))
       return (yield* get("session", sessionId))?.document["userId"] === id
     const key = (yield* get("apikey", sessionId.slice(keyPrefix.length)))?.document
-    if (key?.["referenceId"] !== id || key["enabled"] === false) return false
-    // better-auth deletes the sessions of a user who is banned or deleted, but not the keys.
-    const user = yield* get("user", id)
-    return user !== undefined && user.document["banned"] !== true
+    return key?.["referenceId"] === id && key["enabled"] !== false
   }
 }

@@ -1,4 +1,5 @@
 /** The options that fit a gateway to the proxy or load balancer in front of it. */
+import * as Service from "@distri/core/rpc/Service"
 import * as Address from "@distri/core/transport/Address"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,11 @@ export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
     throw new TypeError(`the option basePath is a path like "/api", not "${basePath}"`)
   const hasProxy = settings.hosts.size > 0 || basePath !== ""
   if (exposesData && hasProxy && options.authenticate === undefined) yield* warnOfNoLogin
+  const closed = settings.services.find(needsUser)
+  if (closed && options.authenticate === undefined)
+    yield* Effect.logWarning(
+      `${closed._tag} needs a user, but nobody can log in at this gateway; give it the option accounts or authenticate`
+    )
   const isBalanced = exposesData && (hasProxy || !Address.isLoopback(settings.address))
   return {
     ...settings,
@@ -26,6 +32,11 @@ export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
     keepAliveTimeout: durationOf("keepAliveTimeout", keepAliveTimeout ?? "620 seconds")
   }
 })
+
+const needsUser = (service: Service.Any) => {
+  const { isUserOptional, user } = Service.optionsOf(service)
+  return user !== undefined && !isUserOptional
+}
 
 const socketOptions = ["listen", "tls", "keepAliveTimeout", "stopDelay"] as const
 

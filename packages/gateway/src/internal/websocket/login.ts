@@ -60,9 +60,11 @@ export class Login {
   /** An invalid token and that of another user get the same answer, so that a page cannot try tokens here. */
   owns({ token, user = this.#tag }: Wire.Claim) {
     if (user !== this.#tag) return Effect.succeed(false)
-    return token === undefined || token === (Wire.tokenIn(this.#protocols) ?? "")
-      ? Effect.succeed(true)
-      : Effect.map(this.#sameUser(Wire.protocolsFor(token).join()), Boolean)
+    if (token !== undefined && token !== (Wire.tokenIn(this.#protocols) ?? ""))
+      return Effect.map(this.#sameUser(Wire.protocolsFor(token).join()), Boolean)
+    return this.#auth.isCounted(this.user)
+      ? Effect.map(this.#sameUser(this.#protocols), Boolean)
+      : Effect.succeed(true)
   }
 
   /** Another user must not inherit the open streams, and neither must a guest. */
