@@ -200,6 +200,14 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
   }
 })
 
+test("[AC4] a write cannot move a document out of its user's sight", function* () {
+  const { call } = yield* startWith(
+    Tickets.rules(Me, { read: inOrgs, write: () => Effect.succeed({}) })
+  )
+  assert.equal(yield* call(Run, tickets.update("ada", { set: { org: "b" } })), refused)
+  assert.isNull(yield* call(Run, bump("ada")))
+})
+
 it("[AC9] refuses a mistyped field inside another", () => {
   const owner = Schema.Struct({ name: Schema.String })
   const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String, owner }) })
