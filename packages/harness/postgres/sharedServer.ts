@@ -10,7 +10,8 @@ import * as Postgres from "./Postgres.ts"
 export const withSharedServer = (settings?: Postgres.Settings) => {
   const scope = Scope.makeUnsafe()
   const server = Effect.runSync(Effect.cached(Scope.provide(Postgres.start(settings), scope)))
-  afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
+  // This deletes the files of hundreds of schemas.
+  afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)), 60_000)
   return (
     name: string,
     test: (postgres: Postgres.Postgres) => Effect.fn.Return<void, unknown, Scope.Scope>,
