@@ -1,6 +1,7 @@
-import { Unavailable } from "@distri/core"
+import { Database, Unavailable } from "@distri/core"
 import { assert, describe } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -46,6 +47,19 @@ const startLease = (server: Server.Server, node: string) =>
   })
 
 const as = (url: string, login: string) => url.replace("distri@", `${login}@`)
+
+test("[WR10] a node that starts while the leader is lost waits to meet the others @long", function* ({
+  postgres,
+  schema,
+  url
+}) {
+  yield* startNode({ url, schema }, { language: 3 })
+  const lost = `node = 'lost', address = '127.0.0.1:0', until = clock_timestamp() + interval '2 s'`
+  yield* postgres.sql(`update ${schema}.leader set ${lost}`)
+  const { host } = Context.get((yield* startNode({ url, schema })).context, Database)
+  const outdated = yield* Effect.retry(host!.enableLanguage(4), { times: 1 })
+  assert.include(outdated.join(), "language: 3")
+})
 
 test("[PG11] a wrong password, database or privilege fails at once, with the cure", function* ({
   logged,

@@ -78,7 +78,7 @@ export const startNode = Effect.fnUntraced(function* (
   const node = Context.get(context, CloudNode)
   const Caller = Layer.provide(Client.layer({ seeds: [node.address] }), DistriNode.layer)
   const client = Context.get(yield* Layer.build(Caller), Client)
-  return { ...node, client, notes: client.collection(Notes) }
+  return { ...node, client, notes: client.collection(Notes), context }
 })
 
 export const until = <E, R>(condition: Effect.Effect<boolean, E, R>) =>

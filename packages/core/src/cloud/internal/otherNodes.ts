@@ -3,6 +3,7 @@
  * reservations to the leader. A reservation queues a transaction that had a conflict, so that its retry does
  * not collide with the others again.
  */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
@@ -20,13 +21,14 @@ import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { callNode } from "../NodeCall.ts"
 
 /** `ownLanguage`: the highest language that this node lets the cloud enable. */
-export const layer = (self: NodeId, ownLanguage: number) =>
+export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
   Layer.effect(
     OtherNodes,
     Effect.gen(function* () {
       const { status: logStatus } = yield* LogMember
       const { nodes } = yield* NodeTable
       const pool = yield* ConnectionPool
+      const isUnsure = hasEngine ? yield* makeIsUnsure(self) : () => false
 
       /**
        * The other nodes that are not known to support `language`. A member of the log counts even while it is
@@ -55,7 +57,11 @@ export const layer = (self: NodeId, ownLanguage: number) =>
 
       const own = { language: ownLanguage, reason: describeOutdated(self, ownLanguage) }
       const outdatedFor = (language: number) =>
-        awaitServiceLists(language).pipe(
+        Effect.repeat(nodesWithout(language), {
+          schedule: Schedule.spaced("50 millis"),
+          while: ({ length }) => length === 0 && language <= ownLanguage && isUnsure()
+        }).pipe(
+          Effect.andThen(awaitServiceLists(language)),
           Effect.andThen(nodesWithout(language)),
           Effect.map((others) => [
             ...(ownLanguage < language ? [own] : []),
@@ -83,6 +89,27 @@ export const layer = (self: NodeId, ownLanguage: number) =>
       }
     })
   )
+
+/** Longer than the lease of a lost leader, or the backoff of a dial, and then a look for the leader. */
+const meetingMs = 7000
+
+/**
+ * An engine lists no members, and nodes meet at its leader. So one that starts without a leader, or as the leader,
+ * may not know the others yet (WR10). It does if the log was new, or once it or a node that it knows has run a while.
+ */
+const makeIsUnsure = Effect.fnUntraced(function* (self: NodeId) {
+  const [clock, { nodes }] = [yield* Clock.Clock, yield* NodeTable]
+  const { commit } = yield* (yield* LogMember).status
+  const startedNs = clock.monotonicTimeNanosUnsafe()
+  const knowsAll = ({ info, status }: NodeView) =>
+    info.node !== self &&
+    status === "up" &&
+    clock.currentTimeMillisUnsafe() - info.incarnation > meetingMs
+  return () =>
+    commit > 0 &&
+    Number(clock.monotonicTimeNanosUnsafe() - startedNs) < meetingMs * 1e6 &&
+    !Array.from(SubscriptionRef.getUnsafe(nodes).values()).some(knowsAll)
+})
 
 const languageOf = (view: NodeView | undefined) =>
   view === undefined ? 1 : languageOfNode(view.info)
