@@ -7,6 +7,9 @@ import type * as ReactDomClient from "react-dom/client"
 import { replace, replaceValue } from "../../../simulation/src/kernel/platform/replace.ts"
 import { StoreContext } from "../../src/internal/context.ts"
 
+// The shared copy comes first. Node.js may give an empty module for one that was evicted, and is imported later.
+await import("react-dom/client")
+
 let renderer: (typeof ReactDom & typeof ReactDomClient) | undefined
 
 const loadCopy = (): NonNullable<typeof renderer> => {
