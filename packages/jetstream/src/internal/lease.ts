@@ -72,7 +72,8 @@ export const start = Effect.fnUntraced(function* (
     // A new holder takes over what its predecessor found, until a snapshot of its own fits.
     state.snapshotLacksRoom ||= !isHolder() && state.isShortOfRoom
     const faultTolerance = yield* monitor.inspect
-    const term = lease.term + (isHolder() ? 0 : 1)
+    // A leader that has restarted begins a new term.
+    const term = lease.term + (isHolder() && renewedAtMs > -Infinity ? 0 : 1)
     const { commitIndex: commit, isShortOfRoom } = state
     const next = { holder: { node, address }, term, commit, faultTolerance, isShortOfRoom }
     const beforeSwapMs = yield* nowMs

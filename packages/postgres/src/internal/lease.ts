@@ -10,11 +10,12 @@ const renewMs = 1000
 
 /**
  * Takes, renews or gives up the lease, and returns it. One that ends too late is from before the clock was set back.
+ * A leader that has restarted begins a new term.
  * The commit waits for no standby, so that a cloud whose writes wait for one still has a leader to say so.
  */
 const renewSql = (schema: string) => `with taken as (
     update ${schema}.leader set node = $1, address = $2,
-      term = term + ((node, address) is distinct from ($1, $2) or until < clock_timestamp())::int,
+      term = term + ((node, address) is distinct from ($1, $2) or until < clock_timestamp() or $4)::int,
       until = clock_timestamp() + case when $3 then interval '0' else interval '${leaseMs} ms' end
     where case when until between clock_timestamp() and clock_timestamp() + interval '${2 * leaseMs} ms'
       then (node, address) = ($1, $2) else not $3 end
@@ -37,7 +38,7 @@ export const start = Effect.fnUntraced(function* (
   const renew = Effect.gen(function* () {
     // Counted from before the request, the lease ends here no later than on the server (PG17).
     const askedMs = nowMs()
-    const [row] = yield* query({ sql, params: [node, address, hasResigned] })
+    const [row] = yield* query({ sql, params: [node, address, hasResigned, lease.term === 0] })
     const { left_ms, term, ...holder } = row as never as Row
     lease = { holder, term, endMs: askedMs + left_ms }
   }).pipe(Semaphore.makeUnsafe(1).withPermit, Effect.ignore)

@@ -61,6 +61,15 @@ test("[WR10] a node that starts while the leader is lost waits to meet the other
   assert.include(outdated.join(), "language: 3")
 })
 
+test("[WR10] a leader that restarts within its lease begins a new term", function* ({
+  schema,
+  url
+}) {
+  const server = yield* open(url, { schema })
+  const term = Effect.scoped(Effect.map(startLease(server, "a"), ({ current }) => current().term))
+  assert.deepEqual([yield* term, yield* term], [1, 2])
+})
+
 test("[PG11] a wrong password, database or privilege fails at once, with the cure", function* ({
   logged,
   postgres,

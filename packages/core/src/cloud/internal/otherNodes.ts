@@ -95,18 +95,18 @@ const meetingMs = 7000
 
 /**
  * An engine lists no members, and nodes meet at its leader. So one that starts without a leader, or as the leader,
- * may not know the others yet (WR10). It does if the log was new, or once it or a node that it knows has run a while.
+ * may not know the others yet (WR10). It does if it is the first leader, once it has met the leader that it found,
+ * and once it or a node that it knows has run for a while.
  */
 const makeIsUnsure = Effect.fnUntraced(function* (self: NodeId) {
   const [clock, { nodes }] = [yield* Clock.Clock, yield* NodeTable]
-  const { commit } = yield* (yield* LogMember).status
+  const { leader, term } = yield* (yield* LogMember).status
+  const isFirst = term === 0 || (term === 1 && leader === self)
   const startedNs = clock.monotonicTimeNanosUnsafe()
-  const knowsAll = ({ info, status }: NodeView) =>
-    info.node !== self &&
-    status === "up" &&
-    clock.currentTimeMillisUnsafe() - info.incarnation > meetingMs
+  const knowsAll = ({ info: { incarnation, node } }: NodeView) =>
+    node !== self && (node === leader || clock.currentTimeMillisUnsafe() - incarnation > meetingMs)
   return () =>
-    commit > 0 &&
+    !isFirst &&
     Number(clock.monotonicTimeNanosUnsafe() - startedNs) < meetingMs * 1e6 &&
     !Array.from(SubscriptionRef.getUnsafe(nodes).values()).some(knowsAll)
 })
