@@ -61,8 +61,7 @@ export const selectionOf = (update: SingleOperation): Read => {
 export const testedFieldsOf = (operation: SingleOperation): ReadonlyArray<string> =>
   namesIn(Object.values(pickDefined(operation, ["filter", "if"]))).filter((name) => name !== "_id")
 
-/** The top-level fields that a filter tests. */
-export const namesIn = (filter: unknown): ReadonlyArray<string> =>
+const namesIn = (filter: unknown): ReadonlyArray<string> =>
   Array.isArray(filter)
     ? filter.flatMap(namesIn)
     : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) =>
