@@ -20,6 +20,8 @@ import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
+import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
+import { StandIn } from "@distri/core/storage/Storage"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"
 import * as Clock from "effect/Clock"
 import * as Console from "effect/Console"
@@ -66,6 +68,7 @@ export const layer: {
   return client.pipe(
     Layer.provideMerge(node),
     Layer.provide(platform),
+    Layer.provideMerge(Layer.sync(StandIn, () => new MemoryBucket())),
     Layer.provideMerge(Layer.succeed(Clock.Clock, Clock.Clock.defaultValue())),
     Layer.fresh
   ) as never

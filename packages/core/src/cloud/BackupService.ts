@@ -5,8 +5,21 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Database } from "../database/node/Database.ts"
 import { Unavailable } from "../log/ReplicatedLog.ts"
+import type { Callers } from "../rpc/Access.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+
+/** When a cloud puts a backup into its storage. The first is taken at once. @category models */
+export interface BackupSchedule {
+  /** Minute, hour, day, month and weekday: `"0 3 * * *"`. A time that the cloud has missed is made up. */
+  readonly cron: string
+  /** The time zone of `cron`: `"UTC"` or `"Europe/Berlin"`. */
+  readonly zone: string
+  /** How many verified backups stay. The bytes of a deleted file stay as long as a backup has it. Default 7. */
+  readonly keep?: number | undefined
+  /** Who may take a backup with `distri backup`. Default: holders of the cloud key. */
+  readonly callers?: Callers | undefined
+}
 
 /**
  * Streams the whole database at one version, which includes every write acknowledged before the call. With

@@ -1,6 +1,8 @@
 /** A simulated machine that starts, pauses, crashes and restarts the process of one node or client. */
 import { Load } from "@distri/core/rpc/Load"
 import { Simulator } from "@distri/core/cloud/Simulator"
+import type { MemoryBucket } from "@distri/core/storage/MemoryBucket"
+import { StandIn } from "@distri/core/storage/Storage"
 import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -26,6 +28,7 @@ interface Options {
   readonly seed: number
   readonly net: SimNet
   readonly journal: Journal
+  readonly bucket: MemoryBucket
   readonly host: Host
   /** Unique among the machines of a run. */
   readonly id: number
@@ -209,6 +212,7 @@ export class Machine {
       simRandom(new Random(seed, `${randomStreamName}/random`))
     ).pipe(
       Context.add(Simulator, this.cloud),
+      Context.add(StandIn, this.options.bucket),
       Context.add(Logger.CurrentLoggers, new Set([journal.logger(this.name)]))
     )
     exposeProcess(process, {

@@ -2,6 +2,7 @@
  * Builds and holds the parts of one run: kernel (the event loop), network, machines, journal (the last
  * events, as text) and the recorder of the clients' calls.
  */
+import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { withDefaults } from "@distri/core/withDefaults"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -28,6 +29,8 @@ export class World {
   readonly net: SimNet
   /** Answers `fetch`. */
   readonly internet: Internet
+  /** The storage of all nodes. */
+  readonly bucket = Object.assign(new MemoryBucket(), { delayMaxMs: 20 })
   readonly journal: Journal
   readonly recorder: HistoryRecorder<any, any>
   readonly nodes: ReadonlyArray<Machine>
@@ -135,6 +138,7 @@ export class World {
       seed,
       net,
       journal,
+      bucket: this.bucket,
       host: net.addHost(name, ipOf(name)),
       id: machineIndex + 1,
       // The first random stream is this machine's own. The second yields the same numbers on every machine.

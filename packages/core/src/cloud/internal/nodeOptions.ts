@@ -32,6 +32,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     drainTimeout: true,
     database: true,
     backup: true,
+    storage: true,
     databaseLimits: {
       maxBytes: true,
       maxDocuments: true,
@@ -58,7 +59,6 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       dataPath: "data",
       directory: "data",
       folder: "data",
-      storage: "data",
       dbLimits: "databaseLimits",
       shutdownTimeout: "drainTimeout",
       callers: "give callers to each service, and database and backup to the node",

@@ -13,6 +13,7 @@ import { optionsOf } from "../../rpc/Service.ts"
 import { reportMaxBytes, NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import * as Address from "../../transport/Address.ts"
 import { findInNodeOptions } from "./nodeOptions.ts"
+import { backupCallers, storageIssue } from "./storage/options.ts"
 
 /** Service names are kept short, because every request includes one. */
 const serviceNameMaxLength = 128
@@ -142,10 +143,11 @@ const decodeOptions = Schema.decodeUnknownResult(CheckedOptions)
 export const optionsIssue = (options: unknown): string | undefined => {
   if (options === undefined)
     return `a node has to know where to listen: CloudNode.layer(services, { listen: "127.0.0.1:7400" })`
-  const issue = findInNodeOptions(options)
+  const issue = findInNodeOptions(options) ?? storageIssue(Object(options))
   if (issue !== undefined) return issue
   const { engine, [dataIsOffered]: isOffered } = Object(options)
-  const result = decodeOptions(engine && isOffered ? { ...options, data: undefined } : options)
+  const given = { ...options, backup: backupCallers(Object(options)) }
+  const result = decodeOptions(engine && isOffered ? { ...given, data: undefined } : given)
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`
     : undefined

@@ -1,0 +1,19 @@
+/** Defines the service that reports on storage and backups. It is apart, because `Stats` cannot gain fields. */
+import * as Schema from "effect/Schema"
+import * as Service from "../rpc/Service.ts"
+
+/**
+ * What a node has seen within the last minute. Only nodes that have files or a schedule of backups offer it.
+ *
+ * @category services
+ */
+export class StorageStats extends Service.make("distri/StorageStats", {
+  success: Schema.Struct({
+    /** The age of the newest verified backup. Null if the node knows none, and absent without a schedule. */
+    backupAgeMs: Schema.optional(Schema.NullOr(Schema.Number)),
+    /** Why the storage cannot be used, or that a backup has failed or is overdue. */
+    problem: Schema.optional(Schema.String)
+  }),
+  repeat: "read",
+  always: true
+}) {}

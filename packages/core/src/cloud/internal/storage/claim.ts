@@ -1,0 +1,98 @@
+/**
+ * Finds out what this node may do in its storage.
+ *
+ * A cloud puts an empty object with a random name there, its mark, and keeps the name in its database. So a node
+ * that does not find the mark has another storage than the rest (SO5), and a cloud without one has no right to what it
+ * finds (SO6). A backup has the name too; `Ownership` decides among the clouds that share it.
+ */
+import * as Clock from "effect/Clock"
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { Database } from "../../../database/node/Database.ts"
+import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { hex } from "../../../log/storage/pure/SnapshotLayout.ts"
+import * as Sha256 from "../../../sha256.ts"
+import * as Ownership from "../../../storage/pure/Ownership.ts"
+import { StandIn, Storage } from "../../../storage/Storage.ts"
+import { isNotFound, refused, StorageError } from "../../../storage/StorageError.ts"
+
+export interface Claim {
+  /** A short form of the log's id. */
+  readonly cloud: string
+  readonly isOwner: boolean
+}
+
+const collection = `${systemPrefix}storage`
+const ownerKey = "owner.json"
+
+export const claim = Effect.gen(function* () {
+  const storage = yield* Storage
+  yield* requireMark((yield* readMark) ?? (yield* makeMark))
+  const hash = Sha256.make()
+  hash.update(new TextEncoder().encode(yield* (yield* ReplicatedLog).identity))
+  const cloud = hex(hash.digest()).slice(0, 12)
+  const [role, changed] = Ownership.step(yield* readOwner, cloud, yield* Clock.currentTimeMillis)
+  if (changed !== undefined)
+    yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
+  if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
+  return yield* refused(
+    `another cloud owns this storage; give this one a copy of it without ${ownerKey}. If the other is gone for good, delete ${ownerKey}`
+  )
+}).pipe(
+  Effect.mapError((error) =>
+    error instanceof StorageError
+      ? error
+      : new StorageError({
+          reason: "Unavailable",
+          issue: `the storage waits for the database: ${error.message}`
+        })
+  )
+)
+
+const readMark = Database.use(({ documents }) => documents.get(collection, "mark")).pipe(
+  Effect.map((found) => Option.getOrUndefined(found)?.document["key"] as string | undefined),
+  Effect.catchTag("CollectionNotFound", () => Effect.undefined)
+)
+
+/** All nodes may do this at once. The first write to the database wins. */
+const makeMark = Effect.gen(function* () {
+  const storage = yield* Storage
+  const { execute } = (yield* Database).documents
+  const used = yield* Stream.runHead(Stream.concat(storage.list("backups"), storage.list("files")))
+  if (Option.isSome(used))
+    return (
+      (yield* readMark) ??
+      (yield* refused(
+        `the storage has files or backups of another cloud, or of this one before it lost its data; bring that back with "distri restore", or give this cloud another folder or prefix`
+      ))
+    )
+  const key = `marks/${yield* (yield* SecureRandom.SecureRandom).ulid}`
+  yield* storage.put(key, Stream.empty)
+  yield* execute({ _tag: "CreateCollection", collection }).pipe(
+    Effect.catchTag("CollectionExists", () => Effect.void),
+    Effect.andThen(execute({ _tag: "AddDocument", collection, document: { _id: "mark", key } })),
+    Effect.catchTag("DuplicateKey", () => storage.delete(key))
+  )
+  return (yield* readMark)!
+})
+
+const requireMark = Effect.fnUntraced(function* (key: string) {
+  const storage = yield* Storage
+  // A rehearsal starts from the backup of a real cloud, with an empty storage.
+  if (storage === (yield* StandIn)?.storage) return
+  yield* Effect.catchIf(Stream.runDrain(storage.get(key)), isNotFound, () =>
+    refused(
+      `this node's storage is not the one that its cloud has used; give all nodes the same, which on several machines is a bucket. To move a storage, copy all of it; to go on without its contents, create the empty file ${key} in the new one`
+    )
+  )
+})
+
+const readOwner = Storage.use(({ get }) => Stream.mkString(Stream.decodeText(get(ownerKey)))).pipe(
+  Effect.flatMap(Schema.decodeEffect(Schema.fromJsonString(Ownership.Ownership))),
+  Effect.catchTag("SchemaError", () => refused(`${ownerKey} in the storage is damaged; delete it`)),
+  Effect.catchIf(isNotFound, () => Effect.undefined)
+)

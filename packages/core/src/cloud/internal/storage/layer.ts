@@ -1,0 +1,119 @@
+/** Gives a node its storage, and runs what belongs to that in the background, so that no start waits for it (SO8). */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import { Database } from "../../../database/node/Database.ts"
+import { Halt } from "../../../Halt.ts"
+import * as Instruments from "../../../rpc/Instruments.ts"
+import type { NodeId } from "../../../rpc/UpdateInfo.ts"
+import { NodeStorage } from "../../../storage/NodeStorage.ts"
+import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
+import { Storage, unlessSimulated } from "../../../storage/Storage.ts"
+import { isNotFound, refused } from "../../../storage/StorageError.ts"
+import type { BackupSchedule } from "../../BackupService.ts"
+import type { CloudNodeOptions } from "../../CloudNode.ts"
+import { StorageStats } from "../../StorageStats.ts"
+import * as Backups from "./backups.ts"
+import { type Claim, claim } from "./claim.ts"
+import { isSchedule } from "./options.ts"
+
+const renewalMs = 60_000
+const dayMs = 24 * 3_600_000
+
+/** Provides `NodeStorage`, and the handler of `StorageStats`. */
+export const layer = (node: NodeId, { backup, storage }: CloudNodeOptions) =>
+  Layer.provide(
+    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined)),
+    Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
+  )
+
+const missing = Effect.suspend(() =>
+  Effect.die(
+    new Error(
+      `files and scheduled backups need a storage; set DISTRI_STORAGE to a folder or to s3://BUCKET, or give the node storage: S3.layer({ bucket })`
+    )
+  )
+)
+
+const start = Effect.fnUntraced(function* (node: NodeId, schedule: BackupSchedule | undefined) {
+  const clock = yield* Clock.Clock
+  const raw = yield* Storage
+  const { claimed, problem, renew } = yield* keepClaim
+  const owned = Effect.filterOrFail(
+    claimed,
+    ({ isOwner }) => isOwner,
+    () => refused("nothing is deleted from the storage for ten minutes after a restore")
+  )
+  const storage = NodeStorage.of({
+    put: (key, bytes) => Effect.andThen(claimed, raw.put(key, bytes)),
+    // In the wrong storage nothing is found, and the claim says why.
+    get: (key, range) =>
+      Stream.tapError(raw.get(key, range), (error) => (isNotFound(error) ? claimed : Effect.void)),
+    delete: (key) => Effect.andThen(owned, raw.delete(key)),
+    list: (folder) => raw.list(folder),
+    retainedSinceMs: Effect.zipWith(claimed, Backups.list(raw), ({ cloud }, all) =>
+      StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
+    )
+  })
+  const backups = schedule && (yield* Backups.make(schedule, storage, claimed))
+  const tidy = Effect.flatMap(owned, () =>
+    Effect.catch(
+      raw.removeAbandoned?.(clock.currentTimeMillisUnsafe() - dayMs) ?? Effect.void,
+      ({ issue }) => Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
+    )
+  )
+  const loops = [
+    Effect.forever(Effect.delay(Effect.ignore(renew), renewalMs)),
+    Effect.repeat(Effect.ignore(tidy), Schedule.spaced("6 hours")),
+    backups?.run ?? Effect.void
+  ]
+  yield* Effect.retry((yield* Database).barrier, Schedule.spaced("100 millis")).pipe(
+    Effect.andThen(Effect.ignore(claimed)),
+    Effect.andThen(Effect.all(loops, { concurrency: "unbounded" })),
+    (yield* Halt).guard,
+    Effect.forkScoped
+  )
+
+  const status = () => {
+    const ofBackups = backups?.status(clock.currentTimeMillisUnsafe())
+    return { ...ofBackups, problem: problem() ?? ofBackups?.problem }
+  }
+  const { gauge } = yield* Instruments.make(node)
+  gauge(
+    "distri.storage.ok",
+    "1 if the storage works, and no backup has failed or is overdue.",
+    () => Number(status().problem === undefined)
+  )
+  const ageSeconds = () => (status().backupAgeMs ?? NaN) / 1000
+  if (backups !== undefined)
+    gauge("distri.backup.age", "Of the newest verified backup.", ageSeconds, { unit: "s" })
+  const stats = StorageStats.toLayer(() => Effect.sync(status))
+  return Layer.merge(Layer.succeed(NodeStorage, storage), stats)
+})
+
+/** `claimed` is the last claim while that is recent. A failure is not kept, so a cure takes effect at once. */
+const keepClaim = Effect.gen(function* () {
+  const context = yield* Effect.context<Effect.Services<typeof claim>>()
+  let last: (Claim & { readonly atMs: number }) | undefined
+  let problem: string | undefined
+  const renew = Effect.gen(function* () {
+    const atMs = yield* Clock.currentTimeMillis
+    last = { ...(yield* claim), atMs }
+    problem = undefined
+    return last
+  }).pipe(
+    Effect.tapError(({ issue }) => {
+      const isNew = problem !== issue
+      last = undefined
+      problem = issue
+      return isNew ? Effect.logWarning(`files and backups cannot be stored: ${issue}`) : Effect.void
+    }),
+    Effect.setContext(context)
+  )
+  const claimed = Effect.flatMap(Clock.currentTimeMillis, (nowMs) =>
+    last !== undefined && nowMs - last.atMs < 2 * renewalMs ? Effect.succeed(last) : renew
+  )
+  return { claimed, renew, problem: () => problem }
+})
