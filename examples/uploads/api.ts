@@ -1,28 +1,27 @@
-import { Service } from "distri"
+import { DocumentNotFound, Mutation, Query, StoredFile, Upload } from "distri"
 import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
-export class NoPicture extends Schema.TaggedError<NoPicture>()(
-  "NoPicture",
-  {},
-  { httpApiStatus: 404 }
-) {}
+export class NoPicture extends Schema.TaggedError<NoPicture>()("NoPicture", {}) {}
+const ById = Schema.Struct({ id: Schema.String })
+const error = DocumentNotFound.annotate({ httpApiStatus: 404 })
 
-export class AddPicture extends Service.make("AddPicture", {
+export class SendFile extends Upload.make("SendFile", { http: "POST /files", error: NoPicture }) {}
+export class AddPicture extends Mutation.make("AddPicture", {
   http: "POST /pictures",
-  payload: Schema.Struct({
-    caption: Schema.optional(Schema.String),
-    picture: Service.file({ bytesMax: 1_000_000_000 })
-  }),
-  success: Schema.Struct({ id: Schema.String })
+  payload: Schema.Struct({ file: StoredFile }),
+  success: ById
 }) {}
-
-export class GetPicture extends Service.make("GetPicture", {
+export class GetPicture extends Query.make("GetPicture", {
   http: "GET /pictures/:id",
-  payload: Schema.Struct({ id: Schema.String }),
-  success: Service.FilePart,
-  error: NoPicture,
-  stream: true
+  payload: ById,
+  success: StoredFile,
+  error
+}) {}
+export class DeletePicture extends Mutation.make("DeletePicture", {
+  http: "DELETE /pictures/:id",
+  payload: ById,
+  error
 }) {}
 
-export const Api = RpcGroup.make(AddPicture, GetPicture)
+export const Api = RpcGroup.make(SendFile, AddPicture, GetPicture, DeletePicture)

@@ -1,42 +1,24 @@
 /** The database has a document for each picture, and the storage has its bytes. */
-import { Client, CloudNode, type CloudNodeOptions, Collection } from "distri"
+import { CloudNode, type CloudNodeOptions, Collection, db, StoredFile } from "distri"
 import { Gateway } from "distri/gateway"
-import { Effect, Layer, Option, Schema, Stream } from "effect"
-import { randomUUID } from "node:crypto"
-import { AddPicture, Api, GetPicture, NoPicture } from "./api.ts"
-import { Storage } from "./Storage.ts"
+import { Effect, Layer, Schema } from "effect"
+import { AddPicture, Api, DeletePicture, GetPicture, NoPicture, SendFile } from "./api.ts"
 
 class Pictures extends Collection.make("pictures", {
-  document: Schema.Struct({
-    _id: Schema.String,
-    name: Schema.String,
-    type: Schema.String,
-    caption: Schema.String
-  })
+  document: Schema.Struct({ _id: Schema.String, file: StoredFile })
 }) {}
 
-const addPicture = AddPicture.toLayer(
-  Effect.fn(function* ({ caption = "", picture: { bytes, name, type } }) {
-    const id = randomUUID()
-    yield* (yield* Storage).write(id, bytes)
-    yield* (yield* Client).collection(Pictures).add({ _id: id, name, type, caption })
-    return { id }
-  }, Effect.orDie)
-)
-
-const getPicture = GetPicture.toLayer(
-  Effect.fn(function* ({ id }) {
-    const found = yield* Effect.orDie((yield* Client).collection(Pictures).get(id))
-    if (Option.isNone(found)) return yield* new NoPicture()
-    const { name, type } = found.value.document
-    return Stream.prepend((yield* Storage).read(id), [{ type, name }])
-  }, Stream.unwrap)
+const handlers = Layer.mergeAll(
+  SendFile.toLayer(function* ({ file }) {
+    if (!file.type.startsWith("image/")) return yield* new NoPicture()
+  }),
+  AddPicture.toLayer(({ file }) => Effect.map(db(Pictures).add({ file }), (id) => ({ id }))),
+  GetPicture.toLayer(({ id }) => Effect.map(db(Pictures).getOrFail(id), ({ file }) => file)),
+  DeletePicture.toLayer(({ id }) => db(Pictures).delete(id))
 )
 
 export const app = (options: CloudNodeOptions) =>
-  CloudNode.layer(Api, { collections: [Pictures], ...options }).pipe(
-    Layer.provide([addPicture, getPicture])
-  )
+  Layer.provide(CloudNode.layer(Api, { collections: [Pictures], ...options }), handlers)
 
 export const gateway = (options: { readonly listen: string }) =>
   Gateway.layer({ ...options, services: Api })

@@ -1,5 +1,5 @@
 /** The hooks in React's own renderer, with a real gateway. The components render nothing, and so need no DOM. */
-import { CloudNode, NotAuthorized, Query } from "@distri/core"
+import { CloudNode, NotAuthorized, Query, Storage, Upload } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { assert, it, vi } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
@@ -14,7 +14,8 @@ import {
   useConnection,
   useLive,
   useMutation,
-  usePages
+  usePages,
+  useUpload
 } from "../src/index.ts"
 import * as Board from "./board/api.ts"
 import { handlers as board } from "./board/handlers.ts"
@@ -25,6 +26,8 @@ class Double extends Query.make("Double", {
   payload: Schema.Struct({ n: Schema.Int }),
   success: Schema.Int
 }) {}
+
+class Send extends Upload.make("Send", { user: Me }) {}
 
 const useCounter = () => ({
   live: useLive(Mine),
@@ -145,6 +148,27 @@ test("[UI22] warns of a payload that changes at each render, and not of typing",
   assert.match(warnings.join(), /useLive\(Double\) changes at each render/)
 })
 
+test("[FI9] an upload shows its progress and its error, and can be cancelled", async ({
+  render
+}) => {
+  const { renders, until } = render("ada", () => useUpload(Send))
+  const { cancel, upload } = await until(() => true)
+  const file = new File([new Uint8Array(10_000_000)], "a.bin")
+  assert.deepInclude(await upload({ file }), { name: "a.bin", size: file.size })
+  await until(({ progress }) => progress === undefined)
+  const shares = changes(renders.flatMap(({ progress }) => progress ?? []))
+  assert.deepStrictEqual(shares, shares.toSorted())
+  assert.isAbove(shares.length, 2)
+
+  void upload({ file: new File([file, file], "large") })
+  assert.propertyVal((await until(({ error }) => !!error)).error, "_tag", "BodyTooLarge")
+  const cancelled = upload({ file })
+  await until(({ progress = 0 }) => progress > 0)
+  cancel()
+  assert.strictEqual(await cancelled.catch(({ name }) => name), "AbortError")
+  assert.isUndefined((await until(({ progress }) => progress === undefined)).error)
+})
+
 const Counter = () => {
   const { connection, live, pending } = useCounter()
   return `${connection} ${live.status} ${pending}`
@@ -160,7 +184,7 @@ type Page = Effect.Success<typeof start>
 const start = Effect.gen(function* () {
   const asked: Array<unknown> = []
   const listen = "127.0.0.1:0"
-  const services = Api.add(Double, Board.Post, Board.Posts)
+  const services = Api.add(Double, Send, Board.Post, Board.Posts)
   const servers = Gateway.layer({
     listen,
     services,
@@ -168,7 +192,8 @@ const start = Effect.gen(function* () {
     authenticate: ({ token }) => Effect.succeed(token ? { id: token } : undefined),
     authorize: (_, request) => (request.action === "call" && asked.push(request.payload), true)
   }).pipe(
-    Layer.provide(CloudNode.layer(services, { listen })),
+    Layer.provide(CloudNode.layer(services, { listen, storage: Storage.layerMemory })),
+    Layer.provide(Send.toLayer(() => Effect.void)),
     Layer.provide([board, makeHandlers().layer, Double.toLayer(({ n }) => Effect.succeed(2 * n))])
   )
   const { url } = yield* Effect.provide(Gateway, yield* Layer.build(servers))

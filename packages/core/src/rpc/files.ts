@@ -113,7 +113,7 @@ export const split = (
 /** Well below the limit of an item, and that of a WebSocket's frame. */
 const sliceBytes = 256 * 1024
 
-function* slices(chunk: Uint8Array): Generator<Uint8Array, void, void> {
+export function* slices(chunk: Uint8Array): Generator<Uint8Array, void, void> {
   // The codec reports a chunk of another type.
   if (!(chunk?.length > sliceBytes)) return yield chunk
   for (let at = 0; at < chunk.length; at += sliceBytes) yield chunk.subarray(at, at + sliceBytes)

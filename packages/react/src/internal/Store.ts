@@ -125,6 +125,17 @@ export class Store {
     this.#advance()
   }
 
+  /** For a call that changes no live result. Returns the function that interrupts it. */
+  send(
+    service: Service.Any,
+    payload: unknown,
+    options: CallOptions | undefined,
+    onExit: (exit: Exit.Exit<unknown, unknown>) => void
+  ): () => void {
+    const asCaller = this.#pin()
+    return this.#run((client) => asCaller(client.call(service, payload, options)), onExit)
+  }
+
   /** A success is reported once the results contain it (UI7), or else at the timeout. */
   call(
     service: Service.Any,
@@ -135,10 +146,10 @@ export class Store {
   ): void {
     // The call may wait, while the page goes on to change its object, or its user.
     const payload = copy(given)
-    const asCaller = this.#pin()
     const { kind, repeat } = Service.optionsOf(service)
     if (updates.length === 0 && (repeat === "read" || repeat === "pure"))
-      return void this.#run((client) => asCaller(client.call(service, payload, options)), onExit)
+      return void this.send(service, payload, options, onExit)
+    const asCaller = this.#pin()
     const [turn, shown] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
     const write = { updates, isMutation: kind === "mutation", turn, shown }
     let isSettled = false

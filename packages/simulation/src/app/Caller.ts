@@ -12,6 +12,7 @@ import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { Random } from "../random/Random.ts"
+import { fileTypes, withUploads } from "./files.ts"
 import * as Json from "./json.ts"
 import { type Memory, named, nameOf, type Source, type Value } from "./Memory.ts"
 import { Scene } from "./Scene.ts"
@@ -57,18 +58,20 @@ export class Caller {
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
     const payload = this.fill(schema, shape.value, (name, leaf) => {
       if (isOdd && random.chance(0.5)) return scene ? lengthened(leaf) : []
+      if (name === "type" && Parts.of(service).file) return [random.pick(fileTypes)]
       if (scene && Json.literalsOf(schema).has(leaf)) return []
       if (scene) return [...scene.value(name, leaf, knownRatio), ...this.invent(name, leaf)]
       const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
       return [...known, ...this.invent(name, leaf)]
     })
     if (Json.countIssues(schema, this.memory.resolve(payload)) > 0) return undefined
-    return this.withUser(
+    const call = this.withUser(
       service,
       { call: service._tag, ...(payload !== null && { payload }) },
       focus,
       scene
     )
+    return call && withUploads(call, this.memory, random)
   }
 
   /** `call` for a newly drawn user, which is likely that of `focus`. */

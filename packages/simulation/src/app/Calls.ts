@@ -12,6 +12,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Invariant, SuccessfulCall } from "./CheckOptions.ts"
+import { isUpload, withBytes } from "./files.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import type { Call } from "./Script.ts"
@@ -38,7 +39,9 @@ const pollSeconds = 1
 /** Why `Sim.check` cannot call a service, if it cannot. */
 export const obstacleOf = (service: Service.Any): string | undefined => {
   if (Service.callersOf(Service.optionsOf(service)) === "nodes") return "only nodes may call it"
-  return Parts.of(service).input === undefined ? undefined : "it takes a stream or a file"
+  return Parts.of(service).input === undefined || isUpload(service)
+    ? undefined
+    : "it takes a stream or a file"
 }
 
 export const writes = (service: Service.Any): boolean =>
@@ -149,7 +152,7 @@ export class Calls {
     const options = { timeout, ...(isKeyed && { idempotencyKey: `call-${call.id}` }) } as const
     const sending =
       Parts.of(service).output === undefined
-        ? this.client.call(service, payload, options)
+        ? this.client.call(service, withBytes(service, payload), options)
         : this.client
             .stream(service as never, payload as never, options)
             .pipe(Stream.take(5), Stream.interruptWhen(Effect.sleep(500)), Stream.runCollect)

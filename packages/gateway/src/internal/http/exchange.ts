@@ -105,8 +105,8 @@ export abstract class Exchange {
     return this.send(200, jsonType, json, headers)
   }
 
-  sendEmpty(headers?: Headers): Effect.Effect<void> {
-    return Effect.sync(() => void this.#writeHead(204, [], headers).end())
+  sendEmpty(headers?: Headers, status = 204): Effect.Effect<void> {
+    return Effect.sync(() => void this.#writeHead(status, [], headers).end())
   }
 
   send(
@@ -160,7 +160,8 @@ export abstract class Exchange {
   sendStream<E>(
     type: string,
     items: Stream.Stream<string | Uint8Array, E>,
-    headers: () => Headers = () => ({ "content-type": type })
+    headers: () => Headers = () => ({ "content-type": type }),
+    status = 200
   ): Effect.Effect<void, E | Problem> {
     const { response } = this
     this.#streamType = type
@@ -168,7 +169,7 @@ export abstract class Exchange {
       response.headersSent
         ? response
         : // This header tells nginx not to buffer the stream.
-          this.#writeHead(200, ["x-accel-buffering", "no"], headers())
+          this.#writeHead(status, ["x-accel-buffering", "no"], headers())
     // A response to HEAD has no body, but the first item still decides its status.
     const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
     const sendAll = Stream.runForEachArray(source, (batch) => {

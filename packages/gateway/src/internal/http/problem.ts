@@ -74,7 +74,7 @@ const tagsByStatus = {
     "SortTooLarge"
   ],
   403: ["NotAuthorized"],
-  404: ["CollectionNotFound", "DocumentNotFound"],
+  404: ["CollectionNotFound", "DocumentNotFound", "FileNotFound"],
   410: ["CollectionDropped", "CursorExpired", "ResumeExpired", "SlowConsumer"],
   412: ["RevisionMismatch"],
   413: ["BodyTooLarge", "DocumentTooLarge", "TooLarge"],
@@ -88,6 +88,7 @@ const tagsByStatus = {
     "NotReady",
     "Overloaded",
     "SessionExpired",
+    "StorageUnavailable",
     "TooManyUnacknowledged",
     "Unavailable"
   ],

@@ -37,7 +37,8 @@ export const declaredRoutes = (
     const issue = findIssue(service, http, fields, basePath)
     if (issue !== undefined) throw new TypeError(`${titleOf(service._tag, http)} ${issue}`)
     for (const schema of user ? [payload, user.schema] : [payload]) compiledJson(schema)
-    const call = serviceRoute(client, service, forwardHeaders, statusOf((output ?? success).ast))
+    const status = statusOf((output ?? success).ast)
+    const call = serviceRoute(client, service, forwardHeaders, status, http.method === "GET")
     const isForeign = crossSiteForms.lists(http)
     return {
       ...call,

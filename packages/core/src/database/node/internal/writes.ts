@@ -26,6 +26,7 @@ import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import { withEmptyLists } from "./emptyListGate.ts"
+import { withFiles } from "./fileGate.ts"
 import * as GroupedCommits from "./groupedCommits.ts"
 import { withLanguageGate } from "./languageGate.ts"
 import type { Limits } from "./limits.ts"
@@ -66,7 +67,9 @@ export const make = Effect.fnUntraced(function* (
   const pacer = yield* Pacer.make
   const unlimited = yield* Propose.make(replica, limits, pacer)
   const limited = yield* withScanLimit(unlimited, replica, pacer, maxScanned)
-  const propose = yield* withEmptyLists(yield* withLanguageGate(limited, replica), replica, pacer)
+  const gate = yield* withEmptyLists(yield* withLanguageGate(limited, replica), replica, pacer)
+  const commit = yield* GroupedCommits.make(replica, gate, pacer)
+  const propose = withFiles(gate, commit, random.ulid)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
   const openSession = Effect.fnUntraced(function* (
@@ -118,8 +121,8 @@ export const make = Effect.fnUntraced(function* (
     execute: executeFor("local"),
     executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
-    commit: yield* GroupedCommits.make(replica, propose, pacer),
-    enableLanguage: propose.enable,
+    commit,
+    enableLanguage: gate.enable,
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
       openSession(id, timeout, "remote")
   }

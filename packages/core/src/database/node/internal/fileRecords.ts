@@ -1,0 +1,111 @@
+/**
+ * What the database knows of files (FI1). Both collections are a stored format.
+ *
+ * A file has a *record* from before its first byte until after its last. Each document that refers to it has a *hold*,
+ * which is written with the document or before it. Nothing removes a hold but the sweeper, so no way of deleting a
+ * document needs to know of files.
+ *
+ * ```
+ *   uploading --> stored --free for a day--> condemned --> the bytes are deleted, then the record
+ * ```
+ */
+import * as Context from "effect/Context"
+import * as Schema from "effect/Schema"
+import type { Operation, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
+import { keyDigest } from "../../../keyDigest.ts"
+import * as Collection from "../../collection/Collection.ts"
+import { pickDefined } from "../../protocol/internal/pickDefined.ts"
+import { idLength, idPattern, type StoredFile } from "../../protocol/StoredFile.ts"
+import { systemPrefix } from "./systemCollections.ts"
+
+/** How long a file stays without a hold. The other times of files are shares of it. Only tests change it. */
+export const KeepFreeMs = Context.Reference("@distri/core/KeepFreeMs", {
+  defaultValue: () => 24 * 60 * 60_000
+})
+
+export class FileRecords extends Collection.make(`${systemPrefix}files-v1`, {
+  document: Schema.Struct({
+    _id: Schema.String,
+    state: Schema.Literals(["uploading", "stored", "condemned"]),
+    type: Schema.String,
+    size: Schema.optionalKey(Schema.Natural),
+    /** The id of the user who has uploaded it, or else first sent it to a mutation. Empty for a guest. */
+    owner: Schema.optionalKey(Schema.String),
+    /** Set exactly if the file has no hold: since when, in log time. */
+    freeAt: Schema.optionalKey(Schema.Date),
+    /** Grows with each write of a hold, so that the record's revision guards its holds. */
+    changes: Schema.optionalKey(Schema.Natural)
+  }),
+  indexes: [{ name: "free", keys: ["freeAt"] }]
+}) {}
+
+export class Holds extends Collection.make(`${systemPrefix}file-holds-v1`, {
+  document: Schema.Struct({
+    /** The id of the file, `/`, and a digest of the next two fields. */
+    _id: Schema.String,
+    collection: Schema.String,
+    id: Schema.String,
+    at: Schema.Date
+  })
+}) {}
+
+export type FileRecord = Collection.Type<typeof FileRecords>
+export type Hold = Collection.Type<typeof Holds>
+export type Reference = Pick<StoredFile, "fileId"> & Partial<Pick<StoredFile, "size" | "type">>
+
+type Update = typeof UpdateDocument.Type
+
+export const updateRecord = (id: string, changes: Partial<Update>): Update => ({
+  _tag: "UpdateDocument",
+  collection: FileRecords.collection,
+  id,
+  ...changes
+})
+
+/** The writes by which a document holds a file. The first fails unless that is stored, and is as the reference says. */
+export const hold = ({ fileId, ...facts }: Reference, collection: string, id: string) => [
+  updateRecord(fileId, {
+    if: { ...facts, state: "stored" },
+    unset: ["freeAt"],
+    inc: { changes: 1 }
+  }),
+  {
+    _tag: "UpdateDocument",
+    collection: Holds.collection,
+    id: `${fileId}/${keyDigest(collection, id)}`,
+    upsert: true,
+    set: { collection, id },
+    currentDate: { at: true }
+  } satisfies Update
+]
+
+export const unknownFile =
+  "a file does not exist, or has another size or type; upload it again, and store the result unchanged within a day"
+
+/** Each object with a `fileId`, also as an update spells it: `{ "photo.fileId": ... }`. `value` has been validated. */
+export const referencesIn = (value: unknown, found: Array<Reference> = []): Array<Reference> => {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return found
+  if (Array.isArray(value)) for (const item of value) referencesIn(item, found)
+  else
+    for (const name in value) {
+      const fields = value as Record<string, unknown>
+      const fileId = fields[name]
+      if (typeof fileId === "object") referencesIn(fileId, found)
+      if (typeof fileId !== "string" || fileId.length !== idLength) continue
+      if (!idPattern.test(fileId) || !`.${name}`.endsWith(".fileId")) continue
+      const path = name.slice(0, -"fileId".length)
+      const [size, type] = [fields[`${path}size`], fields[`${path}type`]]
+      found.push(pickDefined(size === undefined ? { fileId } : { fileId, size, type }) as Reference)
+    }
+  return found
+}
+
+/** The references that an operation may put into a document. */
+export const writtenBy = (operation: Operation | SingleOperation): ReadonlyArray<Reference> => {
+  if (operation._tag === "AddDocument") return referencesIn(operation.document)
+  if (operation._tag === "Batch") return operation.operations.flatMap(writtenBy)
+  if (operation._tag !== "UpdateDocument" && operation._tag !== "UpdateDocuments") return []
+  const { addToSet, max, min, push, replace, set, setOnInsert, upsert } = operation
+  const seed = upsert && "filter" in operation && operation.filter
+  return referencesIn([replace, set, setOnInsert, push, addToSet, min, max, seed])
+}

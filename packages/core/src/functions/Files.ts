@@ -1,0 +1,23 @@
+/** The bytes of files, for plain handlers, jobs and steps. A page sends them to an `Upload`. */
+import type * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { Database } from "../database/node/Database.ts"
+import type {
+  FileNotFound,
+  StorageUnavailable,
+  StoredFile
+} from "../database/protocol/StoredFile.ts"
+import type { StreamedFile } from "../rpc/files.ts"
+import { FileHost } from "./files/FileHost.ts"
+
+/** Streams a file into the storage. It is deleted unless a document has the result within a day. @category constructors */
+export const put = <E = never, R = never>(
+  file: StreamedFile<E, R>
+): Effect.Effect<StoredFile, E | StorageUnavailable, R | Database> =>
+  FileHost.use((host) => host.put(file)) as never
+
+/** It checks no user, so take `file` from a document, and not from a caller. @category getters */
+export const read = (
+  file: StoredFile
+): Stream.Stream<Uint8Array, FileNotFound | StorageUnavailable, Database> =>
+  Stream.unwrap(FileHost.useSync((host) => host.read(file.fileId))) as never

@@ -1,0 +1,141 @@
+/**
+ * A service that streams a file into the node's storage, and returns its `StoredFile`.
+ *
+ * ```ts
+ * class AddPhoto extends Upload.make("AddPhoto", { user: Me, payload: Schema.Struct({ albumId: Schema.String }) }) {}
+ *
+ * const addPhoto = AddPhoto.toLayer(({ albumId }) => db(Albums).getOrFail(albumId))
+ * ```
+ *
+ * A page may import this file, so it has only the definition. The node supplies the rest (`files/node.ts`).
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import * as Schema from "effect/Schema"
+import { StorageUnavailable, StoredFile } from "../database/protocol/StoredFile.ts"
+import * as Checked from "../Options.ts"
+import * as Parts from "../rpc/codec/Parts.ts"
+import * as Service from "../rpc/Service.ts"
+import type * as User from "../rpc/User.ts"
+import { FileHost } from "./files/FileHost.ts"
+import {
+  type Definition,
+  type Options,
+  Runner,
+  type Steps,
+  type WithoutSlip
+} from "./internal/definition.ts"
+import * as Query from "./Query.ts"
+
+/** @category models */
+export interface Upload<
+  Tag extends string,
+  Fields extends Schema.Struct.Fields,
+  Error extends Schema.Top,
+  U = never,
+  M extends RpcMiddleware.AnyService = never
+> extends Rpc.Rpc<
+  Tag,
+  Schema.Struct<Fields & { readonly file: Schema.Codec<Service.StreamedFile> }>,
+  typeof StoredFile,
+  Schema.Union<readonly [Error, typeof StorageUnavailable]>,
+  Service.Declared<M>
+> {
+  /** `guard` is like that of a query: it reads with `db`, and refuses by failing. It runs before the first byte. */
+  readonly toLayer: <
+    G extends Effect.Effect<any, Error["Type"] | Query.DbReadError, any> = never,
+    const A = unknown
+  >(
+    guard: ((
+      payload: Schema.Struct<Fields>["Type"] & { readonly file: Pick<StoredFile, "name" | "type"> }
+    ) => Steps<G, A>) &
+      NoInfer<WithoutSlip<A> & Query.WithYes<A>>
+  ) => Query.LayerOf<Tag, G, U>
+}
+
+const checkOptions = Checked.checker<{}>(
+  "Upload.make",
+  {
+    payload: (value: unknown) => {
+      const { ast, fields } = Object(value)
+      const isPlain = ast?._tag === "Objects" && !ast.checks && fields && !("file" in fields)
+      return isPlain || "a Schema.Struct without checks, of the fields beside file"
+    },
+    bytesMax: Checked.positive,
+    error: true,
+    user: true,
+    http: true,
+    limit: true,
+    middleware: true,
+    callers: true,
+    concurrency: true
+  },
+  {
+    strict: true,
+    synonyms: { maxBytes: "bytesMax", maxSize: "bytesMax", guard: "pass it to toLayer" }
+  }
+)
+
+/**
+ * Makes an upload. A call has the fields of `payload`, and `file`. The options are those of `Service.make`, and:
+ *
+ * - `bytesMax`: a larger file fails with `BodyTooLarge`. Default 10 MiB.
+ * - `concurrency`: default 32 on each node, since each upload to a bucket buffers some parts.
+ *
+ * @category constructors
+ */
+export const make = <
+  const Tag extends string,
+  Fields extends Schema.Struct.Fields = {},
+  Error extends Schema.Top = typeof Schema.Never,
+  U extends User.Any = never,
+  M extends RpcMiddleware.AnyService = never
+>(
+  tag: Tag,
+  options: Omit<Options<Schema.Struct<Fields>, never, Error, U, M>, "success"> & {
+    readonly bytesMax?: number
+  } = {}
+): Upload<Tag, Fields, Error, NoInfer<U>, NoInfer<M>> => {
+  checkOptions(options)
+  const { bytesMax = 10 * 1024 * 1024, concurrency = 32, error, payload, ...rest } = options
+  const service = Service.make(tag, {
+    ...(rest as {}),
+    concurrency,
+    payload: Schema.Struct({ ...payload?.fields, file: Service.file({ bytesMax }) }),
+    success: StoredFile,
+    error: error ? Schema.Union([error, StorageUnavailable]) : StorageUnavailable
+  })
+  const serve = service.toLayer
+  const toLayer = (guard: () => Effect.Effect<void>, second?: unknown) => {
+    if (typeof guard !== "function" || second !== undefined)
+      throw new TypeError(
+        `toLayer of ${tag} takes only a guard; to admit all, write () => Effect.void`
+      )
+    const guarded = Query.make(`${tag}/guard`, {
+      payload: Parts.of(service).payload,
+      error: service.errorSchema,
+      user: rest.user as never
+    })
+    return Layer.merge(
+      guarded.toLayer(guard, () => Effect.void),
+      serve(receive(guarded) as never)
+    )
+  }
+  return Service.withMethods(service, () => ({ toLayer })) as never
+}
+
+const receive =
+  (guarded: Service.Any) =>
+  ({ file, ...fields }: { readonly file: Service.StreamedFile }) =>
+    Effect.withFiber((fiber) => {
+      const { user } = Service.optionsOf(guarded)
+      const owner = user && Context.getOrUndefined(fiber.context, user)?.id
+      const payload = { ...fields, file: { name: file.name, type: file.type } }
+      return Effect.andThen(
+        Runner.use(({ query }) => query({ service: guarded } as Definition, payload, fiber)),
+        FileHost.use((host) => host.put(file, owner))
+      )
+    })

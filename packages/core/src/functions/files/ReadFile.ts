@@ -1,0 +1,17 @@
+/** The service from which a gateway gets the bytes of a file, once a query has returned its secret id. */
+import * as Schema from "effect/Schema"
+import { FileNotFound, StorageUnavailable, StoredFile } from "../../database/protocol/StoredFile.ts"
+import * as Service from "../../rpc/Service.ts"
+
+export class ReadFile extends Service.make("distri/ReadFile", {
+  /** `end` is exclusive. */
+  payload: Schema.Struct({
+    fileId: StoredFile.fields.fileId,
+    start: Schema.Natural,
+    end: Schema.Natural
+  }),
+  success: Schema.Uint8Array,
+  error: Schema.Union([FileNotFound, StorageUnavailable]),
+  stream: true,
+  repeat: "read"
+}) {}

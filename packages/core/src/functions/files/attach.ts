@@ -1,0 +1,69 @@
+/** Checks the files that a write of a mutation has put into documents, and holds them in its commit (FI1, FI4). */
+import * as Effect from "effect/Effect"
+import type { Draft } from "@distri/store/apply/Draft"
+import type { UpdateDocument } from "@distri/store/command/Command"
+import type { Stored } from "@distri/store/state/State"
+import type { Change } from "@distri/store/watch/Change"
+import {
+  type FileRecord,
+  hold,
+  KeepFreeMs,
+  referencesIn,
+  unknownFile,
+  updateRecord
+} from "../../database/node/internal/fileRecords.ts"
+import { denialOf } from "../../rpc/denial.ts"
+import { Acting } from "../../rpc/Policy.ts"
+import { shownToCaller } from "../../rpc/RequestContext.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { snapshotOf } from "../internal/fresh.ts"
+import { system } from "../System.ts"
+
+/** The id of the user whose payload names this file: empty for a guest, and undefined if no payload does. */
+export type SenderOf = (fileId: string) => string | undefined
+
+/** As text, a payload shows its files whatever classes and maps it has. */
+export const senderIn = (service: Service.Any, payload: () => unknown, userId = ""): SenderOf => {
+  let sent: ReturnType<typeof snapshotOf> | undefined
+  return (fileId) => {
+    sent ??= snapshotOf(service.payloadSchema, payload())
+    return sent._tag === "Failure" || sent.success.key.includes(fileId) ? userId : undefined
+  }
+}
+
+interface Steps {
+  readonly senderOf: SenderOf | undefined
+  readonly getRecord: (fileId: string) => Effect.Effect<Stored | undefined>
+  readonly apply: (operation: typeof UpdateDocument.Type) => Effect.Effect<unknown, unknown>
+}
+
+/** `draft` has the changes of that write. */
+export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
+  const isSystem = (yield* Acting) === system
+  // A restore may bring back an older record without its bytes.
+  const oldestMs = draft.state.time - (yield* KeepFreeMs)
+  for (const { after, before, collection, id } of draft.changes as ReadonlyArray<Change>) {
+    const held = new Set(referencesIn(before?.document).map((file) => JSON.stringify(file)))
+    for (const file of referencesIn(after?.document)) {
+      if (held.has(JSON.stringify(file))) continue
+      const record = (yield* steps.getRecord(file.fileId))?.document as FileRecord | undefined
+      if (record === undefined || Number(record.freeAt) < oldestMs)
+        return yield* Effect.fail(unknown())
+      const writes = hold(file, collection, id)
+      const sender = isSystem ? undefined : steps.senderOf?.(file.fileId)
+      if (sender !== undefined && sender !== record.owner) {
+        if (record.owner !== undefined || !record.freeAt) return yield* Effect.fail(foreign())
+        writes.push(updateRecord(file.fileId, { set: { owner: sender } }))
+      }
+      yield* Effect.mapError(Effect.forEach(writes, steps.apply), unknown)
+    }
+  }
+})
+
+const unknown = () =>
+  Object.assign(new Error(unknownFile), { [shownToCaller]: `InvalidDocument: ${unknownFile}` })
+
+const foreign = () =>
+  denialOf(
+    "its payload has a file that somebody else has uploaded; to share a file, let the handler read it from its document"
+  )

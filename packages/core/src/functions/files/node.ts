@@ -1,0 +1,147 @@
+/** Gives a node with a storage its `FileHost`. Until the cloud has a file, that starts no fiber. */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Any } from "../../database/collection/Collection.ts"
+import { create } from "../../database/collection/internal/createCollection.ts"
+import { Database } from "../../database/node/Database.ts"
+import {
+  type FileRecord,
+  FileRecords,
+  Holds,
+  KeepFreeMs,
+  updateRecord
+} from "../../database/node/internal/fileRecords.ts"
+import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
+import {
+  FileNotFound,
+  isStoredFile,
+  StorageUnavailable
+} from "../../database/protocol/StoredFile.ts"
+import { Halt } from "../../Halt.ts"
+import { baseName, slices, type StreamedFile } from "../../rpc/files.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { NodeStorage } from "../../storage/NodeStorage.ts"
+import { StorageError } from "../../storage/StorageError.ts"
+import { declaresFiles } from "./declaresFiles.ts"
+import { FileHost } from "./FileHost.ts"
+import { ReadFile } from "./ReadFile.ts"
+import { keyOf, sweep } from "./sweep.ts"
+
+export const areUsedBy = (
+  services: Iterable<Service.Any>,
+  collections: ReadonlyArray<Any> = []
+): boolean =>
+  [collections]
+    .flat()
+    .map((each) => declaresFiles(Object(each)))
+    .includes(true) ||
+  Array.from(services).some(({ successSchema }) => isStoredFile(successSchema.ast))
+
+const make = Effect.gen(function* () {
+  const { guard } = yield* Halt
+  const fork = yield* FiberSet.makeRuntime<Effect.Services<typeof sweep>>()
+  let isInUse = false
+  const { host } = yield* Database
+  host!.onState(({ collections }) => {
+    if (isInUse || Tree.get(collections, Holds.collection) === undefined) return
+    isInUse = true
+    fork(guard(sweep))
+  })
+  return FileHost.of({ put: yield* makePut, read: yield* makeRead })
+})
+
+export const layer = Layer.provideMerge(
+  ReadFile.toLayer(({ fileId, ...range }) =>
+    Stream.unwrap(FileHost.useSync(({ read }) => read(fileId, range))).pipe(
+      Stream.map(slices),
+      Stream.flattenIterable
+    )
+  ),
+  Layer.effect(FileHost, make)
+)
+
+/** Of a name or a type. The end of a name has its extension. */
+const lengthMax = 255
+
+const makePut = Effect.gen(function* () {
+  const [database, storage] = [yield* Database, yield* NodeStorage]
+  const random = yield* SecureRandom.SecureRandom
+  // A put has long ended when the sweeper takes its record.
+  const duration = (yield* KeepFreeMs) / 2
+  const write = (id: string, changes: Parameters<typeof updateRecord>[1]) =>
+    database.documents.execute(updateRecord(id, { ...changes, currentDate: { freeAt: true } }))
+
+  return Effect.fnUntraced(function* <E, R>(file: StreamedFile<E, R>, owner?: string) {
+    const fileId = `distri-${yield* random.uuidV4()}`
+    const name = baseName(file.name.slice(-lengthMax))
+    const type = file.type.slice(0, lengthMax).replaceAll(/[^ -~]/g, "")
+    const set = pickDefined({ state: "uploading", type, owner })
+    yield* Effect.mapError(
+      Effect.andThen(prepare(database), write(fileId, { upsert: true, set })),
+      ofDatabase
+    )
+    let size = 0
+    const counted = Stream.map(file.bytes, (chunk) => ((size += chunk.length), chunk))
+    yield* storage.put(keyOf(fileId), counted).pipe(
+      Effect.catchIf((error) => error instanceof StorageError, ofStorage),
+      Effect.timeoutOrElse({ duration, orElse: tooSlow })
+    )
+    yield* write(fileId, { if: { state: "uploading" }, set: { state: "stored", size } }).pipe(
+      // This process was paused for so long that the sweeper came before the bytes.
+      Effect.catchTag(["ConditionFailed", "DocumentNotFound"], () =>
+        Effect.andThen(write(fileId, { upsert: true, set: { state: "condemned", type } }), tooSlow)
+      ),
+      Effect.mapError(ofDatabase)
+    )
+    return { fileId, name, type, size }
+  })
+})
+
+/** A node of release 0.1.0 would store references without their holds. */
+const prepare = Effect.fnUntraced(function* ({ documents, host }: Database["Service"]) {
+  const { collections, language } = host!.current()
+  const outdated = language < 4 ? yield* host!.enableLanguage(4) : []
+  if (outdated.length > 0)
+    return yield* new StorageUnavailable({
+      message: `files need language 4 on every node, but ${outdated.join(", ")}; upgrade these nodes, or remove their option`
+    })
+  for (const each of [FileRecords, Holds])
+    if (Tree.get(collections, each.collection) === undefined) yield* create(documents, each)
+})
+
+const makeRead = Effect.gen(function* () {
+  const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
+  const read: FileHost["Service"]["read"] = Effect.fnUntraced(function* (fileId, range) {
+    const found = yield* documents.get(FileRecords.collection, fileId).pipe(
+      Effect.catchTag("CollectionNotFound", () => Effect.succeedNone),
+      Effect.mapError(ofDatabase)
+    )
+    const { size = 0, state } = (Option.getOrUndefined(found)?.document ?? {}) as FileRecord
+    const { end = size, start = 0 } = range ?? {}
+    if (state !== "stored" || end > size) return yield* new FileNotFound()
+    if (start >= end) return Stream.empty
+    return Stream.catch(storage.get(keyOf(fileId), range), (error) =>
+      Stream.fromEffect(ofStorage(error))
+    )
+  }, Stream.unwrap)
+  return read
+})
+
+const tooSlow = () => new StorageUnavailable({ message: "the upload has taken over 12 hours" })
+
+const ofDatabase = ({ message }: { readonly message: string }) =>
+  new StorageUnavailable({ message })
+
+/** The cause names a bucket or a path, which a caller must not learn. */
+const ofStorage = ({ message }: StorageError) =>
+  Effect.andThen(
+    Effect.logWarning(`a file cannot be stored or read: ${message}`),
+    new StorageUnavailable({
+      message: "the storage of files is unavailable; try again later. The node's log has the cause"
+    })
+  )

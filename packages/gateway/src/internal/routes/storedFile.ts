@@ -1,0 +1,55 @@
+/** Answers the `GET` route of a query that returns a `StoredFile` with its bytes (FI7; RFC 9110, 13 and 14). */
+import type { Client } from "@distri/core/client/Client"
+import type { StoredFile } from "@distri/core/database/protocol/StoredFile"
+import { ReadFile } from "@distri/core/functions/files/ReadFile"
+import * as Effect from "effect/Effect"
+import { bytesType, type Exchange } from "../http/exchange.ts"
+import { type Failure, Problem } from "../http/problem.ts"
+import { headersOf } from "./download.ts"
+
+export const sendStoredFile = (
+  client: Client["Service"],
+  exchange: Exchange,
+  file: StoredFile
+): Effect.Effect<void, Failure> => {
+  const { fileId, size } = file
+  // The bytes of an id never change. The whole id would let a client read them without the query.
+  const etag = `"${fileId.slice(-12)}"`
+  const tagsOf = (name: string) =>
+    exchange
+      .header(name)
+      ?.split(",")
+      .map((tag) => tag.trim())
+  if (tagsOf("if-match")?.some((tag) => tag === "*" || tag === etag) === false)
+    return Effect.fail(new Problem(412, "this is another file by now"))
+  if (tagsOf("if-none-match")?.some((tag) => ["*", etag, `W/${etag}`].includes(tag)))
+    return exchange.sendEmpty({ etag }, 304)
+
+  const isGet = exchange.request.method === "GET"
+  const isCurrent = (exchange.header("if-range") ?? etag) === etag
+  const range = isGet && isCurrent ? rangeOf(exchange.header("range") ?? "", size) : undefined
+  const { end, start } = range ?? { start: 0, end: size }
+  if (range && start >= end)
+    return Effect.fail(
+      new Problem(416, `the file has ${size} bytes`, {
+        headers: { "content-range": `bytes */${size}` }
+      })
+    )
+  const headers = {
+    ...headersOf(file),
+    etag,
+    "accept-ranges": "bytes",
+    "content-length": String(end - start),
+    ...(range && { "content-range": `bytes ${start}-${end - 1}/${size}` })
+  }
+  const bytes = client.stream(ReadFile, { fileId, start, end: isGet ? end : 0 })
+  return exchange.sendStream(bytesType, bytes, () => headers, range ? 206 : 200)
+}
+
+/** Undefined for several ranges or a malformed one, which get the whole file. `end` is exclusive. */
+const rangeOf = (header: string, size: number) => {
+  const [, first, last] = /^bytes=(\d*)-(\d*)$/i.exec(header) ?? []
+  if (!first) return last ? { start: Math.max(0, size - Number(last)), end: size } : undefined
+  const [start, end] = [Number(first), last ? Number(last) + 1 : Infinity]
+  return start < end ? { start, end: Math.min(end, size) } : undefined
+}

@@ -1,0 +1,105 @@
+import { Client, CloudNode } from "@distri/core"
+import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
+import { StandIn } from "@distri/core/storage/Storage"
+import { assert } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { Api, handlers } from "../../harness/albums.ts"
+import { byToken, startGateway, test, testBoth } from "./support.ts"
+
+const ada = { cookie: "user=ada" }
+
+testBoth("[FI7] a download answers ranges, conditions and HEAD", function* (how) {
+  const { refuses, send, store } = yield* start(how)
+  yield* store("0123456789", "video/mp4")
+  const { headers } = yield* send("HEAD /covers/a", "", { ...ada, range: "bytes=1-2" })
+  assert.deepInclude(headers, {
+    "content-length": "10",
+    "accept-ranges": "bytes",
+    "content-type": "video/mp4"
+  })
+  const etag = headers.etag!
+  const whole = "200 0123456789"
+  for (const [given, expected] of [
+    [{}, whole],
+    [{ range: "bytes=2-4" }, "206 234 bytes 2-4/10"],
+    [{ range: "bytes=8-" }, "206 89 bytes 8-9/10"],
+    [{ range: `bytes=9-${"9".repeat(400)}` }, "206 9 bytes 9-9/10"],
+    [{ range: "bytes=-3" }, "206 789 bytes 7-9/10"],
+    [{ range: "bytes=-30" }, "206 0123456789 bytes 0-9/10"],
+    [{ range: "bytes=10-" }, "416 bytes */10"],
+    [{ range: "bytes=-0" }, "416 bytes */10"],
+    [{ range: "bytes=4-2" }, whole],
+    [{ range: "bytes=0-1,4-5" }, whole],
+    [{ range: "bytes=0-0", "if-range": etag }, "206 0 bytes 0-0/10"],
+    [{ range: "bytes=0-0", "if-range": `W/${etag}` }, whole],
+    [{ "if-none-match": `"x", W/${etag}` }, "304"],
+    [{ "if-match": etag }, whole],
+    [{ "if-match": `"x"` }, "412"]
+  ] as const) {
+    const got = yield* send("GET /covers/a", "", { ...ada, ...given })
+    const parts = [got.status, !got.json && got.text, got.headers["content-range"]]
+    assert.strictEqual(parts.filter(Boolean).join(" "), expected)
+  }
+  yield* refuses(401, "", "GET /covers/a", "", { "if-none-match": etag })
+  yield* refuses(404, "DocumentNotFound", "GET /covers/b", "", ada)
+  yield* store("", "video/mp4")
+  assert.deepInclude(yield* send("GET /covers/a", "", { ...ada, "if-none-match": etag }), {
+    status: 200,
+    text: ""
+  })
+})
+
+test("[FI7] a stored page does not run, whatever its name", function* () {
+  const { send, store } = yield* start({})
+  for (const type of ["text/html", "image/svg+xml"]) {
+    yield* store("<p>", type, '../"猫"\r\n.html')
+    assert.deepInclude((yield* send("GET /covers/a", "", { ...ada, range: "bytes=0-" })).headers, {
+      "content-disposition": "attachment; filename*=UTF-8''%22%E7%8C%AB%22.html",
+      "content-security-policy": "sandbox",
+      "x-content-type-options": "nosniff"
+    })
+  }
+})
+
+test("[FI8] with the storage down, files fail clearly, and all else goes on", function* () {
+  const { bucket, refuses, send, store } = yield* start({})
+  const cover = yield* store("x", "text/plain")
+  bucket.failureRatio = 1
+  yield* refuses(503, "the storage of files is unavailable", "POST /files", "x", ada)
+  yield* refuses(503, "the storage of files is unavailable", "GET /covers/a", "", ada)
+  assert.strictEqual(
+    (yield* send("POST /call/Save", { _id: "b", cover, photos: [] }, ada)).status,
+    204
+  )
+  yield* refuses(
+    400,
+    "upload it again",
+    "POST /call/Push",
+    { id: "a", file: { ...cover, size: 2 } },
+    ada
+  )
+  bucket.failureRatio = 0
+  assert.strictEqual((yield* send("GET /covers/b", "", ada)).text, "x")
+})
+
+const start = Effect.fnUntraced(function* (how: { isMounted?: boolean }) {
+  const bucket = new MemoryBucket()
+  const node = Layer.provide(CloudNode.layer(Api, { listen: "127.0.0.1:0" }), [
+    handlers,
+    Layer.succeed(StandIn, bucket)
+  ])
+  const seeds = [Context.get(yield* Layer.build(node), CloudNode).address]
+  const client = Context.get(yield* Layer.build(Client.layer({ seeds })), Client)
+  const http = yield* startGateway(client, { services: Api, collections: [], ...byToken, ...how })
+  const store = Effect.fnUntraced(function* (text: string, type: string, name = "a") {
+    const { json } = yield* http.send("POST /files", text, { ...ada, "content-type": type })
+    const saved = yield* http.send(
+      "POST /call/Save",
+      { _id: "a", cover: { ...json, name }, photos: [] },
+      ada
+    )
+    assert.strictEqual(saved.text, "")
+    return json
+  })
+  return { ...http, bucket, store }
+})

@@ -1,0 +1,68 @@
+/** An application with files, which neither keeps nor deletes one. */
+import { Effect, Layer, Schema, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import {
+  Collection,
+  db,
+  DocumentNotFound,
+  Mutation,
+  Query,
+  StoredFile,
+  Upload,
+  User
+} from "../core/src/index.ts"
+
+const { Array, optionalKey, String, Struct } = Schema
+export class Me extends User.make("Me", Struct({ id: String })) {}
+const Album = Struct({ _id: String, cover: optionalKey(StoredFile), photos: Array(StoredFile) })
+export class Albums extends Collection.make("albums", {
+  document: Struct({ ...Album.fields, until: optionalKey(Schema.Date) }),
+  expires: "until"
+}) {}
+
+const error = DocumentNotFound.annotate({ httpApiStatus: 404 })
+const takes = <F extends Schema.Struct.Fields>(fields: F) => ({
+  user: Me,
+  payload: Struct(fields),
+  error
+})
+export class Send extends Upload.make("Send", {
+  http: "POST /files",
+  user: Me,
+  error: String,
+  bytesMax: 500_000
+}) {}
+export class Save extends Mutation.make("Save", takes(Album.fields)) {}
+export class Push extends Mutation.make("Push", takes({ id: String, file: StoredFile })) {}
+export class Copy extends Mutation.make("Copy", takes({ id: String, to: String })) {}
+export class Clear extends Mutation.make("Clear", takes({ ids: Array(String) })) {}
+export class Cover extends Query.make("Cover", {
+  http: "GET /covers/:id",
+  ...takes({ id: String }),
+  success: StoredFile
+}) {}
+export const Api = RpcGroup.make(Send, Save, Push, Copy, Clear, Cover)
+
+export const handlers = Layer.mergeAll(
+  Send.toLayer(function* ({ file }) {
+    const bans = yield* db(Albums).count({ _id: `ban ${(yield* Me).id.slice(0, 9)}` })
+    if (bans > 0 || file.type === "text/csv") yield* Effect.fail("refused")
+  }),
+  Save.toLayer((album) => db(Albums).replace(album, { upsert: true })),
+  Push.toLayer(({ file, id }) => db(Albums).update(id, { push: { photos: file } })),
+  Copy.toLayer(function* ({ id, to }) {
+    const { photos } = yield* db(Albums).getOrFail(id)
+    yield* db(Albums).updateAll({ _id: to }, { set: { photos } }, { upsert: true })
+  }),
+  Clear.toLayer(({ ids }) => Effect.asVoid(db(Albums).deleteAll({ _id: { $in: ids } }))),
+  Cover.toLayer(function* ({ id }) {
+    const { cover } = yield* db(Albums).getOrFail(id)
+    return cover ?? (yield* new DocumentNotFound({ collection: "albums", id }))
+  })
+)
+
+export const fileOf = (text: string, type = "text/plain") => ({
+  name: text,
+  type,
+  bytes: Stream.make(new TextEncoder().encode(text))
+})

@@ -1,0 +1,46 @@
+/** Lets a check call uploads, and pass their results on (FI10). */
+import { isStoredFile, StoredFile } from "@distri/core/database/protocol/StoredFile"
+import * as Parts from "@distri/core/rpc/codec/Parts"
+import { join } from "@distri/core/rpc/files"
+import type * as Service from "@distri/core/rpc/Service"
+import { equals } from "effect/Equal"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Random } from "../random/Random.ts"
+import type { Memory } from "./Memory.ts"
+import { type Call, mapLeaves, type Path } from "./Script.ts"
+
+export const fileTypes = ["image/png", "image/jpeg", "application/pdf", "text/csv", "video/mp4"]
+
+export const isUpload = (service: Service.Any): boolean =>
+  Parts.of(service).file !== undefined && isStoredFile(service.successSchema.ast)
+
+/** A script has only the name and the type of a file. */
+export const withBytes = (service: Service.Any, payload: unknown): unknown => {
+  const { file } = Parts.of(service)
+  return file ? join(file, payload, Stream.make(Uint8Array.of(1, 2, 3))) : payload
+}
+
+const isFile = Schema.is(StoredFile)
+
+/** Replaces each file of the payload by the result of an earlier call: of the same user, if there is one. */
+export const withUploads = (call: Call, memory: Memory, random: Random): Call => {
+  const resolved = memory.resolve(call.payload)
+  const valueAt = (path: Path) => path.reduce((part, key) => Object(part)[key], resolved)
+  const pick = () => {
+    const all = memory.sources.flatMap(({ call: each }) =>
+      each && isFile(memory.resolve({ $result: each.id, path: [] })) ? [each] : []
+    )
+    return (random.pick(all.filter(({ user }) => equals(user, call.user))) ?? random.pick(all))?.id
+  }
+  const picked = new Map<unknown, number | undefined>()
+  const payload = mapLeaves(call.payload, (leaf, path) => {
+    const file = valueAt(path.slice(0, -1))
+    if (!isFile(file) || !(path.at(-1)! in StoredFile.fields)) return leaf
+    if (!picked.has(file)) picked.set(file, pick())
+    return picked.get(file) === undefined
+      ? leaf
+      : { $result: picked.get(file), path: path.slice(-1) }
+  })
+  return picked.size === 0 ? call : { ...call, payload }
+}
