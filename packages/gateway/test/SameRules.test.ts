@@ -114,6 +114,8 @@ test("[GW14] the same queries and updates have the same outcome over HTTP and We
   assert.deepEqual(yield* storedNow(), stored)
 })
 
+const searchIn = (field: string) => ({ $search: { text: "a", fields: [field] } })
+
 test("[GW14] no request of a page names a hidden field, and no reply has one", function* () {
   const { page, storedNow } = yield* start
   const { call, documents } = page
@@ -122,6 +124,8 @@ test("[GW14] no request of a page names a hidden field, and no reply has one", f
   const constraints = [{ filter, path: "", issue: "" }]
   const refused: ReadonlyArray<Effect.Effect<unknown, { readonly message: string }>> = [
     documents.count(collection, filter),
+    documents.count(collection, searchIn("role")),
+    documents.read({ collection, sort: [["role.$folded", 1]] }),
     documents.explain({ collection, filter }),
     documents.read({ collection, projection: { include: ["role"] } }),
     documents.distinct(collection, "role"),
@@ -147,6 +151,8 @@ test("[GW14] no request of a page names a hidden field, and no reply has one", f
   ]
   for (const request of refused)
     assert.match((yield* Effect.flip(request)).message, /no such field/)
+  for (const path of ["$score", "name.$folded"])
+    yield* documents.read({ collection, filter: searchIn("name"), sort: [[path, -1]] })
 
   const { token: after } = yield* call(Watch, { collection })
   const update = { _tag: "UpdateDocument", collection, id, set, returning: "before" } as const

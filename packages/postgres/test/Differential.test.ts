@@ -18,6 +18,7 @@ import { roundOfFunctions } from "./differential/functions.ts"
 import { explanationOf, pageOf, type Reading } from "./differential/reads.ts"
 import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
+import { drawer, index as wordIndex } from "../../store/test/text/drawnTexts.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const test = withSharedServer()
@@ -230,4 +231,27 @@ test("[PG4] a page ends by the size of its text, in which a number may have 309 
     Work.fn(() => Base.wait(source.scan(KeyRange.all, {})))
   )
   assert.lengthOf(page!, 1)
+})
+
+test("[TX1] [TX6] [TX7] searches, folded sorts and sparse keys end as in the embedded store", function* ({
+  url
+}) {
+  const { node, read, write } = yield* start(url)
+  const draw = drawer(3)
+  const sorted = { name: "sorted", keys: ["org", "subject.$folded.$sparse"], unique: true }
+  const tickets = (from: number) => range(60).map((n) => add(from + n, draw.ticket(from + n)))
+  yield* write({ _tag: "SetLanguage", language: 4 })
+  yield* write(create({ indexes: [wordIndex, sorted] }), ...tickets(0))
+  yield* write(
+    add("long", { org: 0, body: `打印机 ${range(5000).join()}` }),
+    add("bare", { org: 0 })
+  )
+  const earlier = node.states.at(-1)!
+  yield* write(...tickets(60), ...range(4).map(() => remove(draw.query().filter)))
+  assert.isAbove(node.states.at(-1)!.documents, 30)
+  const byName = { collection, filter: { org: 0 }, sort: [["subject.$folded", -1]] } as const
+  for (const query of [byName, ...range(25).map(draw.query)]) {
+    yield* read(pageOf(query, { limit: 20 }))
+    yield* read(explanationOf(query), earlier)
+  }
 })

@@ -137,9 +137,13 @@ simulated("[QA14] a page brings the total of its version, by type and by name", 
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated(
-  "[QA10] [QA15] a total, and each read with 10,000 ids, go to a node that knows them",
-  () =>
+const others = Array.from({ length: 9998 }, (_, n) => `${n}`.padStart(36, "0"))
+
+for (const [what, suffix, filter] of [
+  ["[QA15] a total, and each read with 10,000 ids,", 2, { _id: { $in: ["a", "c", ...others] } }],
+  ["searches and folded sorts", 3, { $nor: [{ $search: { text: "B", fields: ["_id"] } }] }]
+] as const)
+  simulated(`[QA10] ${what} go to a node that knows them`, () =>
     Effect.gen(function* () {
       const client = yield* oneNode
       const used = new Set<string>()
@@ -150,9 +154,9 @@ simulated(
       const { aggregate, count, distinct, explain, read } = yield* RemoteDocuments.make(call, () =>
         Effect.succeed(true)
       )
-      const others = Array.from({ length: 9998 }, (_, n) => `${n}`.padStart(36, "0"))
-      const query = { collection, filter: { _id: { $in: ["a", "c", ...others] } } }
-      assert.strictEqual((yield* read({ collection }, { total: true })).total, 3)
+      const query = { collection, filter }
+      const all = { collection, sort: [[suffix === 3 ? "_id.$folded" : "_id", 1]] } as const
+      assert.strictEqual((yield* read(all, { total: true })).total, 3)
       assert.lengthOf((yield* read(query)).found, 2)
       assert.strictEqual(yield* count(collection, query.filter), 2)
       assert.strictEqual((yield* explain(query)).matched, 2)
@@ -162,11 +166,11 @@ simulated(
       const names = ["Find", "Aggregate", "Explain", "Distinct", "Watch"]
       assert.deepStrictEqual(
         [...used],
-        names.map((name) => `distri/${name}2`)
+        names.map((name) => `distri/${name}${suffix}`)
       )
       assert.lengthOf((yield* client.send("LiveQuery", { filter: query.filter })).documents, 2)
     }).pipe(Effect.scoped, Effect.provide(Base))
-)
+  )
 
 const fill = (client: Client["Service"]) => {
   const operations = [

@@ -4,6 +4,7 @@
  */
 import type * as Base from "@distri/store/state/Base"
 import * as Builds from "@distri/store/state/Builds"
+import { columnOf } from "@distri/store/state/IndexKeys"
 import * as State from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { type Edition, type Node, Table } from "./table.ts"
@@ -16,7 +17,7 @@ export interface Placed {
 
 export interface DescribedCollection
   extends Placed, Pick<State.Collection, "uid" | "version" | "options" | "bytes" | "sum"> {
-  readonly indexes: ReadonlyArray<Omit<State.Index, "entries" | "base"> & Placed>
+  readonly indexes: ReadonlyArray<Omit<State.Index, "columns" | "entries" | "base"> & Placed>
 }
 
 export interface Described extends DescribedCollection {
@@ -85,6 +86,7 @@ const toCollection = (
   indexes: described.indexes.map((index) => ({
     name: index.name,
     keys: index.keys,
+    columns: index.keys.map(columnOf),
     unique: index.unique,
     multi: index.multi,
     shapes: index.shapes,

@@ -44,6 +44,8 @@ export const formatPath = (path: string): string => (/^\w+$/.test(path) ? path :
 
 /** One condition of a filter, as in `age: { $ne: ? }`. @category getters */
 export const formatCondition = (node: Expression): string => {
+  if (node._tag === "Search")
+    return `$search: { text: ?, fields: [${node.paths.map(({ text }) => quote(text)).join(", ")}] }`
   if (node._tag !== "Field")
     return `$${node._tag.toLowerCase()}: [${sortedSet(node.nodes.map(formatFilter)).join(", ")}]`
   const { path, test } = node

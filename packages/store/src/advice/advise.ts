@@ -14,10 +14,11 @@ import { indexesMax, indexPathsMax } from "../command/Limits.ts"
 import { conjuncts } from "../filter/conjuncts.ts"
 import type { Expression } from "../filter/Filter.ts"
 import * as Clauses from "../query/Clauses.ts"
+import { wordIndexOf } from "../query/plan.ts"
 import { userIndexes } from "../state/Collections.ts"
 import { keysOf } from "../state/IndexKeys.ts"
 import type { Collection } from "../state/State.ts"
-import { fieldOf, kindOf } from "../text/TextIndex.ts"
+import { fieldOf, hasWords, kindOf } from "../text/TextIndex.ts"
 import * as Tree from "../tree/Tree.ts"
 import type { Document } from "../value/Value.ts"
 import { formatCondition, formatPath, quote, type Scan } from "./Shape.ts"
@@ -38,7 +39,8 @@ type Paths = ReadonlyArray<string>
 export const advise = (scan: Scan, collection: Collection): Advice => {
   const sample = sampleOf(collection)
   const needs = needsOf(scan, sample)
-  const chosen = needs.isLookup ? undefined : chooseKeys(scan, needs, collection, sample)
+  const choose = needs.words.length > 0 ? chooseWords : chooseKeys
+  const chosen = needs.isLookup ? undefined : choose(scan, needs, collection, sample)
   const keys = chosen && [...chosen.first, ...chosen.last]
   const isFull = keys !== undefined && userIndexes(collection).length >= indexesMax
   return {
@@ -64,6 +66,8 @@ interface Needs {
   readonly equal: Paths
   /** The paths with a range or a text search, the most promising first. */
   readonly ranges: Paths
+  /** The `$words` paths of its `$search`, if it has one. */
+  readonly words: Paths
   /** The paths by which an index would have to be ordered. Undefined if no index can have that order. */
   readonly order: Paths | undefined
   /** The paths of the filter that no index can hold, each because of a document of the sample. */
@@ -80,9 +84,12 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
     .filter((path) => valueCount(path) !== undefined)
     .toSorted((a, b) => valueCount(a)! - valueCount(b)!)
   const { groupBy = [], sort } = scan
-  const sorted = sort.keys.map(({ path }) => path.text)
+  const words = clauses.search?.paths.map(({ text }) => `${text}.$words`) ?? []
+  // The matches of a search are sorted in memory.
+  const sortKeys = words.length > 0 ? [] : sort.keys
+  const sorted = sortKeys.map(({ path }) => path.text)
   const isSortable =
-    sort.keys.every(({ sign }) => sign === sort.idSign) && !sorted.some(isArrayIn(sample))
+    sortKeys.every(({ sign }) => sign === sort.idSign) && !sorted.some(isArrayIn(sample))
   const order = [...sorted, ...(scan.action === "aggregate" ? [] : groupBy)].filter(
     (path) => valueCount(path) !== 1
   )
@@ -97,12 +104,13 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
     isLookup: valueCount("_id") !== undefined,
     conditions: conjuncts(scan.filter).map(decidingPathOf),
     equal,
+    words,
     ranges: usable
       .filter((path) => valueCount(path) === undefined)
       .toSorted((a, b) => promise(b) - promise(a)),
     order: isSortable && order.length <= indexPathsMax ? order : undefined,
     refused: filtered.filter((path) => !usable.includes(path)),
-    paths: [...filtered, ...sorted, ...groupBy]
+    paths: [...filtered, ...words, ...sorted, ...groupBy]
   }
 }
 
@@ -151,6 +159,9 @@ const chooseKeys = (
   return (isOrderBest ? ordering : undefined) ?? (narrows ? narrowing : undefined)
 }
 
+const chooseWords: typeof chooseKeys = ({ filter }, { equal, words }, collection, sample) =>
+  wordIndexOf(collection, Clauses.of(filter)) ? undefined : endingIn(words, equal, sample)
+
 /** `last`, after as many of the paths `equal` as fit. */
 const endingIn = (last: Paths, equal: Paths, sample: Sample): Keys | undefined => {
   if (!accepts(last, sample)) return undefined
@@ -163,7 +174,8 @@ const endingIn = (last: Paths, equal: Paths, sample: Sample): Keys | undefined =
 /** Every index ends in `_id`, and the primary index has no other path. */
 const exists = ({ first, last }: Keys, { indexes }: Collection, mayBeLonger: boolean) => {
   const wanted = mayBeLonger || last.includes("_id") ? last : [...last, "_id"]
-  return [["_id"], ...indexes.map(({ keys }) => [...keys, "_id"])].some(
+  const plain = indexes.filter(({ keys }) => !hasWords(keys))
+  return [["_id"], ...plain.map(({ columns }) => [...columns, "_id"])].some(
     (keys) =>
       first.every((path) => keys.slice(0, first.length).includes(path)) &&
       wanted.every((path, at) => keys[first.length + at] === path)
@@ -175,14 +187,14 @@ const keepsAll = (a: Keys | undefined, b: Keys) => b.first.every((path) => a?.fi
 /** A part of the query that no index serves. */
 const obstacleOf = ({ filter, sort }: Scan, { order, refused }: Needs): string | undefined => {
   const unserved = conjuncts(filter).find(
-    (node) => node._tag !== "Field" || Clauses.of(node).size === 0
+    (node) => node._tag !== "Search" && (node._tag !== "Field" || Clauses.of(node).size === 0)
   )
   if (unserved?._tag === "Or")
     return "No index serves $or. Use $in, or make one query for each alternative."
   if (unserved !== undefined)
     return `No index serves { ${formatCondition(unserved)} }. Ask for the wanted values instead, or store the answer in a field.`
   if (refused.length > 0)
-    return `No index can hold ${formatPath(fieldOf(refused[0]!))}, whose values are too long. Search a shorter field, or an array of words.`
+    return `No index can hold ${formatPath(fieldOf(refused[0]!))}, whose values are too long. Search a shorter field, or use $search.`
   if (order !== undefined) return undefined
   return sort.keys.some(({ sign }) => sign !== sort.idSign)
     ? "No index serves a sort in two directions. Use one, or store a negated value."
@@ -193,6 +205,8 @@ const obstacleOf = ({ filter, sort }: Scan, { order, refused }: Needs): string |
 const remedyOf = ({ action, examined, skip = 0 }: Scan, needs: Needs): string => {
   const { isLookup, order = [], ranges } = needs
   if (isLookup) return "It reads every document whose id it names. Name fewer."
+  if (needs.words.length > 0)
+    return "A search reads every document that has its words. Search for a longer text, or begin its index with an equality."
   if (action === "aggregate")
     return "No index holds sums, averages or extremes, so every match is read. Narrow the filter, or keep the result in a document."
   if (action === "find" && 2 * skip > examined)

@@ -43,6 +43,14 @@ export const newFeatureOf = (operation: Operation, language = 1): string | undef
 export const newNameOf = (operation: Operation, language: number): string | undefined =>
   findInOperation(operation, language, "features")
 
+/** Whether a read, which may be malformed, has a keyword that came after `language`. @category predicates */
+export const isNewRead = (
+  { filter, sort }: { readonly filter?: unknown; readonly sort?: unknown },
+  language: number
+): boolean =>
+  (findKeyword(filter, "filter", language, 0) ?? findKeyword(sort, "sort", language, 0)) !==
+  undefined
+
 /** Takes an operation or a read, which may be malformed. */
 const hasLongLists = (part: unknown): boolean => {
   if (!isObject(part)) return false
@@ -88,7 +96,7 @@ const plainFields = new Set(
 const keywordKindOf = (field: string): KeywordKind | undefined => {
   if (plainFields.has(field)) return undefined
   if (field === "keys") return "index"
-  return field === "push" || field === "addToSet" ? field : "filter"
+  return field === "push" || field === "addToSet" || field === "sort" ? field : "filter"
 }
 
 const makeEntry = (name: string, since: number): Entry => ({
@@ -106,7 +114,8 @@ const keywordsSince: Record<KeywordKind, Map<string, number>> = {
   $type: new Map(),
   push: new Map(),
   addToSet: new Map(),
-  index: new Map()
+  index: new Map(),
+  sort: new Map()
 }
 
 for (const [at, { fields = {}, keywords = {} }] of rows.entries()) {
@@ -168,6 +177,8 @@ const findInValue = (
 ): string | undefined => {
   if (Array.isArray(value))
     return findMap(value, (item) => findInValue(item, entry, language, search))
+  if (typeof value === "string" && entry.keywords === "sort" && search === "features")
+    return findKeyword(value, "sort", language, 0)
   if (typeof value !== "object" || value === null)
     return (entry.inside.get(String(value))?.since ?? 1) > language ? String(value) : undefined
   const operation = value as Operation
@@ -184,7 +195,8 @@ const findKeyword = (
   depth: number
 ): string | undefined => {
   if (typeof value === "string") {
-    if (kind === "index") return ifNewer(kind, value.slice(value.lastIndexOf(".") + 1), language)
+    if (kind === "index" || kind === "sort")
+      return ifNewer(kind, value.slice(value.lastIndexOf(".") + 1), language)
     return kind === "$type" ? ifNewer(kind, value, language) : undefined
   }
   if (typeof value !== "object" || depth >= depthMax) return undefined

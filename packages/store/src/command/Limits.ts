@@ -50,6 +50,10 @@ export const indexKeyMax = 4 * 1024
 export const indexEntriesMax = 1000
 /** Bytes of one document's keys in one index. @category configuration */
 export const indexEntriesMaxBytes = 256 * 1024
+/** In place of those two limits, a `$words` index has these. Beyond them a text has one entry. @category configuration */
+export const wordEntriesMax = 4096
+/** Characters of the other paths and the id, which each of those entries repeats. @category configuration */
+export const wordEntriesMaxLength = 512 * 1024
 /**
  * Documents in a collection at a `CreateIndex` without `background`, which blocks all other commands.
  *
@@ -106,6 +110,8 @@ export const longFilterMaxBytes = 512 * 1024
  * @category configuration
  */
 export const containsMax = 250
+/** `$search` uses so many words, from the first `containsMax` code units of its text. @category configuration */
+export const searchWordsMax = 32
 /** Segments of a dotted path. @category configuration */
 export const pathMax = 16
 /** Documents on a page. @category configuration */

@@ -17,11 +17,12 @@ export interface Row {
 }
 
 /**
- * Filter operators, the operands of `$type`, the modifiers of two update operators, and the kinds of index.
+ * Filter operators, the operands of `$type`, the modifiers of two update operators, the kinds of index, and the
+ * computed paths of a sort.
  *
  * @category models
  */
-export type KeywordKind = "filter" | "$type" | "push" | "addToSet" | "index"
+export type KeywordKind = "filter" | "$type" | "push" | "addToSet" | "index" | "sort"
 
 const words = (text: string) => text.split(" ")
 
@@ -122,6 +123,11 @@ const language4: Row = {
   fields: {
     "CommitMutations.mutations": words("large"),
     "CommitMutations.mutations.large": words("true")
+  },
+  keywords: {
+    filter: words("$search"),
+    index: words("$words $sparse"),
+    sort: words("$folded $score")
   }
 }
 

@@ -1,4 +1,5 @@
 /** The syntax tree of filters. */
+import type { Search } from "../text/Search.ts"
 import type { TypeName } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
 import type { Path } from "./Path.ts"
@@ -11,6 +12,7 @@ import type { Path } from "./Path.ts"
 export type Expression =
   | { readonly _tag: "And" | "Or" | "Nor"; readonly nodes: ReadonlyArray<Expression> }
   | Field
+  | Search
 
 /** @category models */
 export interface Field {

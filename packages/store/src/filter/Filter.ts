@@ -19,6 +19,7 @@ import {
   longListMax
 } from "../command/Limits.ts"
 import type { FilterError } from "../command/Refusal.ts"
+import * as Search from "../text/Search.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -136,12 +137,16 @@ const logicalOperatorTags = new Map<string, "And" | "Or" | "Nor">([
   ["$nor", "Nor"]
 ])
 
+const allowsSearch = ({ language = 4 }: Context) => language >= 4
+
 const readLogicalOperator = (
   name: string,
   filters: unknown,
   depth: number,
   context: Context
 ): Expression | Issue.Issue => {
+  if (name === "$search" && allowsSearch(context))
+    return countClause(context) ?? Search.parse(filters)
   const tag = logicalOperatorTags.get(name)
   if (tag === undefined) return Issue.make("it is not an operator on filters")
   if (!Array.isArray(filters) || filters.length === 0)
@@ -203,6 +208,8 @@ const readTest = (
 ): Test | Issue.Issue => {
   if (!name.startsWith("$")) return Issue.make("a plain field stands beside operators")
   if (context.language === 1 && textOperators.includes(name)) return Operand.unknownOperator
+  if (name === "$search" && allowsSearch(context))
+    return Issue.make(`it stands beside the fields: { $search: { text, fields: ["title"] } }`)
   switch (name) {
     case "$not":
       return readNot(operand, depth, context)

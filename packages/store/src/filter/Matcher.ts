@@ -66,6 +66,7 @@ export const test = (matcher: Matcher, stored: SizedDocument): Work.Work<boolean
  */
 const walksOf = (part: Expression | Test): number => {
   if ("test" in part) return walksOf(part.test)
+  if ("words" in part) return 1 + part.words.length
   if ("node" in part) return 1 + walksOf(part.node)
   const parts = "nodes" in part ? part.nodes : "tests" in part ? part.tests : []
   let walks = 1
@@ -80,6 +81,10 @@ type Select = (values: Values, bytes: number) => Work.Work<Values>
 
 const compileSelect = (node: Expression): Select => {
   if (node._tag === "Field") return compileFieldSelect(node.path.segments, node.test)
+  if (node._tag === "Search") {
+    const select = where(compile(node) as (value: Value) => boolean)
+    return (values, bytes) => select(values, walksOf(node) * bytes)
+  }
   const parts = node.nodes.map(compileSelect)
   if (node._tag === "And") return all(parts)
   const none = all(parts.map(not))

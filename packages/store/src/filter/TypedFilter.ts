@@ -29,7 +29,22 @@ export type FilterOf<Doc> = {
   readonly $and?: ReadonlyArray<FilterOf<Doc>>
   readonly $or?: ReadonlyArray<FilterOf<Doc>>
   readonly $nor?: ReadonlyArray<FilterOf<Doc>>
+  /** Matches if each word of `text`, the last as a prefix, is in one of the `fields`. Without words, matches nothing. */
+  readonly $search?: { readonly text: string; readonly fields: ReadonlyArray<TextPathOf<Doc>> }
 }
+
+/**
+ * What a query sorts by: a path, its text without case and accents, or how well a document matches `$search`.
+ *
+ * @category models
+ */
+export type SortPathOf<Doc> = PathOf<Doc> | `${TextPathOf<Doc>}.$folded` | "$score"
+
+type TextPathOf<Doc, Path = PathOf<Doc>> = Path extends string
+  ? [TextOperand<ValueAt<Doc, Path>>] extends [never]
+    ? never
+    : Path
+  : never
 
 /**
  * A condition on a field of type `V`: an object of operators, or a value that the field must equal. An

@@ -7,6 +7,7 @@
  *
  * A `Test` is an operator in the syntax tree (`Expression.ts`). A `Check` is its compiled form for one value.
  */
+import { score } from "../text/Search.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
 import type { Expression, Test } from "./Expression.ts"
@@ -26,6 +27,8 @@ const compileNode = (node: Expression): Check.Predicate => {
       return not(any(node.nodes.map(compileNode)))
     case "Field":
       return ofTests(node.path.segments, [node.test])
+    case "Search":
+      return (document) => score(node, document as Fields) > 0
   }
 }
 

@@ -17,6 +17,7 @@ export const conjuncts = (node: Expression): ReadonlyArray<Expression> => {
     case "Or":
       return ofAlternatives(node, node.nodes.map(conjuncts))
     case "Nor":
+    case "Search":
       return [node]
   }
 }

@@ -35,6 +35,12 @@ export interface AccessPath {
    * then `merged`.
    */
   readonly repeats: "never" | "adjacent" | "anywhere"
+  /** For `$search`, whose rarest word these ranges have (`wordAccess.ts`). */
+  readonly words?: {
+    /** The other words, the rarer first. */
+    readonly others: ReadonlyArray<{ readonly access: AccessPath; readonly cost: number }>
+    readonly overflow: AccessPath
+  }
 }
 
 /** The cost of one descent of a tree (see `Work.ts`). @category configuration */
@@ -116,12 +122,24 @@ export function* countEntries(
   return entries
 }
 
+const sampledRangesMax = 4
+
+/** The number of ranges plus their entries. A plan cannot pause, so this counts only a few of the ranges. */
+export const estimateCost = (collection: Collection, access: AccessPath, max: number): number => {
+  const ranges = rangeCount(access)
+  const sampled = Math.min(ranges, sampledRangesMax)
+  let entries = 0
+  for (let at = 0; at < sampled; at += 1)
+    entries += countRange(collection, access, Math.floor((at * ranges) / sampled), max)
+  return ranges + (entries * ranges) / sampled
+}
+
 /** Formats an access path as the `Plan` that `explain` reports. @category getters */
 export const describe = (access: AccessPath): Plan => {
   const { bounds, index, ordered: sorted, points } = access
   const count = rangeCount(access)
   if (count === 0) return { _tag: "Nothing", bounds: [], sorted }
-  const paths = index === undefined ? ["_id"] : index.keys
+  const paths = index === undefined ? ["_id"] : index.columns
   if (index === undefined && points.length + bounds.length === 0)
     return { _tag: "Scan", bounds: [], sorted }
   const boundTexts = bounds.map((bound) => Clauses.describe(paths[points.length]!, bound))

@@ -13,6 +13,7 @@
 import { conjuncts } from "../filter/conjuncts.ts"
 import type { Expression, RangeOperator, RangeValue, Test } from "../filter/Filter.ts"
 import * as KeyText from "../state/KeyText.ts"
+import type { Search } from "../text/Search.ts"
 import { suffixAt } from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
@@ -44,6 +45,8 @@ export interface PathConditions {
 export interface Clauses extends ReadonlyMap<string, PathConditions> {
   /** How many conditions the filter has, whether an index can serve them or not. */
   readonly conditions: number
+  /** The first `$search` among them. */
+  readonly search?: Search
 }
 
 /** The clauses of the empty filter. @category constructors */
@@ -72,13 +75,21 @@ export const of = (filter: Expression): Clauses => {
     if (test.folded !== "")
       add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
   }
-  return clauses
+  const search = all.find((conjunct) => conjunct._tag === "Search")
+  return search === undefined ? clauses : Object.assign(clauses, { search })
 }
 
 /** Builds the interval for `$gt`, `$gte`, `$lt` or `$lte`. @category constructors */
 export const range = (op: RangeOperator, operand: RangeValue): Interval => ({
   test: { _tag: "Range", op, value: operand },
   order: orderOf(op, operand)
+})
+
+/** Builds the interval for `$prefix`. @category constructors */
+export const prefix = (text: string): Interval => ({
+  test: { _tag: "Prefix", prefix: text },
+  order: (value) =>
+    compare(value, text) < 0 ? -1 : typeof value === "string" && value.startsWith(text) ? 0 : 1
 })
 
 /** Formats an interval for `explain`. @category getters */
@@ -111,7 +122,7 @@ const addTest = (conditions: PathConditions, test: Test): PathConditions | undef
     case "Prefix":
       // A prefix goes first because it is bounded at both ends, and an index over arrays uses only the first
       // bound (see `plan.ts`).
-      return { ...conditions, bounds: [{ test, order: prefixOrder(test.prefix) }, ...bounds] }
+      return { ...conditions, bounds: [prefix(test.prefix), ...bounds] }
     default:
       return undefined
   }
@@ -155,11 +166,6 @@ const orderOf = (op: RangeOperator, operand: RangeValue): Interval["order"] => {
       return (value) => (compare(value, operand) > 0 ? 1 : rank(value) < operandRank ? -1 : 0)
   }
 }
-
-const prefixOrder =
-  (prefix: string): Interval["order"] =>
-  (value) =>
-    compare(value, prefix) < 0 ? -1 : typeof value === "string" && value.startsWith(prefix) ? 0 : 1
 
 const symbols: Record<RangeOperator, string> = { $gt: ">", $gte: ">=", $lt: "<", $lte: "<=" }
 

@@ -30,7 +30,7 @@ export interface Prepared {
 export const prepare = (query: Query): Prepared | ReadRefused => {
   const filter = query.filter === undefined ? undefined : Filter.parse(query.filter)
   if (filter?._tag === "FilterError") return filter
-  const sort = query.sort === undefined ? Sort.byId : Sort.parse(query.sort)
+  const sort = query.sort === undefined ? Sort.byId : Sort.parse(query.sort, filter?.node)
   if (sort._tag !== "Sort") return sort
   const projection = query.projection === undefined ? undefined : Projection.parse(query.projection)
   if (projection?._tag === "InvalidQuery") return projection

@@ -41,7 +41,7 @@ export interface Selection {
 export const parse = (input: Input, language?: number): Selection | OperationRefused => {
   const filter = parseFilter(input.filter, language)
   if (filter._tag !== "Filter") return filter
-  const sort = parseSort(input.sort)
+  const sort = parseSort(input.sort, filter.node, language)
   if (sort._tag !== "Sort") return sort
   const due = input.due === undefined ? undefined : parsePath(input.due)
   if (due?._tag === "Issue") return { _tag: "InvalidCommand", path: "due", issue: due.issue }

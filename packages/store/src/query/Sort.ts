@@ -4,16 +4,21 @@
  * A document's sort values are its values at the sort's paths. `_id` breaks ties in the direction of the last
  * path (ascending if there is none), so that an index read backwards gives a descending sort.
  *
+ * Two paths are computed: `name.$folded`, as in an index, and `$score` (`text/Search.ts`).
+ *
  * **Gotchas**
  *
  * If a path resolves to several values or to an array, an ascending sort uses the smallest value or
  * element, and a descending sort the largest. An index has an entry for each element, so it cannot
  * provide the order of such a path.
  */
+import type { Expression } from "../filter/Expression.ts"
 import { parsePath, values as valuesAt, type Path } from "../filter/Path.ts"
 import { singleValueAt, multiValued } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
 import type { Stored } from "../state/State.ts"
+import { score, type Search } from "../text/Search.ts"
+import { fieldOf, foldValue, kindOf } from "../text/TextIndex.ts"
 import { compare as compareValues, isDate, isObject } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
@@ -25,8 +30,12 @@ export type Direction = 1 | -1
 
 /** @category models */
 export interface SortKey {
+  /** Its `text` is as it was written. Its segments lead to the field. */
   readonly path: Path
   readonly sign: Direction
+  readonly isFolded?: boolean
+  /** For `$score`: the first `$search` of the filter. */
+  readonly search?: Search
 }
 
 /** @category models */
@@ -44,20 +53,44 @@ const keysMax = 8
 /** The default sort: ascending by `_id`. @category constructors */
 export const byId: Sort = { _tag: "Sort", keys: [], idSign: 1 }
 
-/** @category constructors */
-export const parse = (sort: ReadonlyArray<readonly [string, Direction]>): Sort | QueryRefused => {
+/** `filter` is that of the same query. `language` defaults to the latest. @category constructors */
+export const parse = (
+  sort: ReadonlyArray<readonly [string, Direction]>,
+  filter?: Expression,
+  language = Infinity
+): Sort | QueryRefused => {
   if (sort.length > keysMax) return invalidQuery("sort", `a sort has at most ${keysMax} paths`)
   const keys: Array<SortKey> = []
   let idSign: Direction | undefined
   for (const [at, [text, sign]] of sort.entries()) {
-    const path = parsePath(text)
-    if (path._tag === "Issue") return invalidQuery(`sort[${at}]`, path.issue)
-    if (keys.some((key) => key.path.text === text))
+    const key = language >= 4 ? parseKey(text, sign, filter) : parsePlainKey(text, sign)
+    if (typeof key === "string") return invalidQuery(`sort[${at}]`, key)
+    if (keys.some(({ path }) => path.text === text))
       return invalidQuery(`sort[${at}]`, "the path is given twice")
     if (text === "_id") idSign ??= sign
-    else if (idSign === undefined) keys.push({ path, sign })
+    else if (idSign === undefined) keys.push(key)
   }
   return { _tag: "Sort", keys, idSign: idSign ?? keys.at(-1)?.sign ?? 1 }
+}
+
+/** Returns the key, or the issue. */
+const parsePlainKey = (text: string, sign: Direction): SortKey | string => {
+  const path = parsePath(text)
+  return path._tag === "Issue" ? path.issue : { path, sign }
+}
+
+const parseKey = (text: string, sign: Direction, filter?: Expression): SortKey | string => {
+  if (text === "$score") {
+    // A rule's filter stands under `$or`, so it plays no part.
+    const nodes = filter?._tag === "And" ? filter.nodes : [filter]
+    const search = nodes.find((node) => node?._tag === "Search")
+    return search === undefined
+      ? "$score needs a $search in the filter, outside $or and $nor"
+      : { path: { _tag: "Path", text, segments: [] }, sign, search }
+  }
+  if (!text.includes("$") || kindOf(text) !== "$folded") return parsePlainKey(text, sign)
+  const key = parsePlainKey(fieldOf(text), sign)
+  return typeof key === "string" ? key : { path: { ...key.path, text }, sign, isFolded: true }
 }
 
 /** Computes a document's position in the sort order. @category getters */
@@ -82,7 +115,11 @@ export const positionOf = (
  */
 export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
   const { _id: id } = document
-  const sortValues = keys.map(({ path }) => singleValueAt(document, path) ?? null)
+  const sortValues = keys.map((key) =>
+    key.isFolded || key.search
+      ? sortValueOf(document, key)
+      : (singleValueAt(document, key.path) ?? null)
+  )
   return sortValues.every(isShort) ? { values: sortValues, id } : undefined
 }
 
@@ -122,14 +159,16 @@ export const compareInSteps = (
 }
 
 /** The smallest value at `path` if the key is ascending, else the largest. A missing value counts as null. */
-const sortValueOf = (document: Document, { path, sign }: SortKey): Value => {
+const sortValueOf = (document: Document, { isFolded, path, search, sign }: SortKey): Value => {
+  if (search !== undefined) return score(search, document)
   let best: Value | undefined
   /**
    * Objects and arrays are compared by their `KeyText` encoding, so that a large `best` is traversed only
    * once.
    */
   let bestText: string | undefined
-  const consider = (value: Value = null) => {
+  const consider = (stored: Value = null) => {
+    const value = isFolded ? foldValue(stored) : stored
     const text = isNested(best) && isNested(value) ? KeyText.of(value) : undefined
     const order =
       text === undefined

@@ -94,7 +94,7 @@ interface Job extends Runs {
 
 const chooseRuns = (search: Search, scanAccess: AccessPath, { by, isDistinct }: Grouping) => {
   const serving = search.collection.indexes.flatMap((index): ReadonlyArray<Runs> => {
-    const columns = [by!].flat().map((path) => index.keys.indexOf(path))
+    const columns = [by!].flat().map((path) => index.columns.indexOf(path))
     if (columns.includes(-1)) return []
     const access = secondaryAccess(index, search.clauses)
     const fixed = access.points.length

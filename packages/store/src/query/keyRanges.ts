@@ -48,14 +48,14 @@ export const afterPosition = (
   /** What the keys begin with that equal the position so far. */
   let equal = prefix
   for (const [at, { path, sign }] of sort.keys.entries()) {
-    const column = index.keys.indexOf(path.text)
+    const column = index.columns.indexOf(path.text)
     const value = values[at] ?? null
     const order = column < points.length ? compare(fixed[column], value) * sign : 0
     if (order !== 0)
       return (order < 0 ? KeyRange.after : KeyRange.onwards)(KeyRange.startingWith(equal), reverse)
     if (column >= points.length) equal += KeyText.of(value)
   }
-  const ofId = index.keys.includes("_id")
+  const ofId = index.columns.includes("_id")
     ? KeyRange.startingWith(equal + KeyText.of(id))
     : KeyRange.only(equal + id)
   return KeyRange.after(ofId, reverse)

@@ -22,8 +22,10 @@ export const parseFilter = (
 
 /** Parses the sort of a command. An invalid sort is refused as `InvalidCommand`. @category constructors */
 export const parseSort = (
-  sort: ReadonlyArray<readonly [string, Sort.Direction]> = []
+  sort: ReadonlyArray<readonly [string, Sort.Direction]> = [],
+  filter?: Filter.Expression,
+  language?: number
 ): Sort.Sort | OperationRefused => {
-  const parsed = Sort.parse(sort)
+  const parsed = Sort.parse(sort, filter, language)
   return parsed._tag === "Sort" ? parsed : { ...parsed, _tag: "InvalidCommand" }
 }

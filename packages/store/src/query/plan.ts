@@ -1,8 +1,9 @@
 /**
  * The query planner: chooses an `AccessPath` from the filter, the sort and the indexes.
  *
- * A lookup by id is best. Next is the index with the most leading field paths that have points (equality
- * conditions). Ties go to an index with a range on the next path, then to one that provides the sort order,
+ * A lookup by id is best. Next is an index on `$words` that serves a `$search`. Otherwise it is the index with
+ * the most leading field paths that have points (equality conditions).
+ * Ties go to an index with a range on the next path, then to one that provides the sort order,
  * then to one that repeats no document, then to the primary index (by id), then to the first by name. If the
  * winner does not decide the whole filter, an index with far fewer entries in its ranges replaces it.
  *
@@ -20,9 +21,11 @@ import { longListMax, pageDefault } from "../command/Limits.ts"
 import { nullTag } from "../state/KeyText.ts"
 import * as Shapes from "../state/Shapes.ts"
 import type { Collection, Index } from "../state/State.ts"
-import { countRange, isLookupById, rangeCount, type AccessPath } from "./AccessPath.ts"
+import { hasWords } from "../text/TextIndex.ts"
+import { estimateCost, isLookupById, type AccessPath } from "./AccessPath.ts"
 import type * as Clauses from "./Clauses.ts"
 import type { Sort } from "./Sort.ts"
+import * as WordAccess from "./wordAccess.ts"
 
 /** @category models */
 export interface AccessPlan {
@@ -41,13 +44,16 @@ export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: So
   // nothing.
   for (const { points } of clauses.values())
     if (points?.length === 0) return { access: emptyAccess, fallback: undefined }
+  if (clauses.search?.words.length === 0) return { access: emptyAccess, fallback: undefined }
   const primary = primaryAccess(clauses, sort)
   if (isLookupById(primary)) return { access: primary, fallback: undefined }
   const candidates = [primary]
   for (const index of collection.indexes)
     if (mayServe(index, clauses, sort)) candidates.push(secondaryAccess(index, clauses, sort))
   const best = bestOf(candidates)!
-  const access = best.exact ? best : narrowest(collection, best, candidates)
+  const access = best.exact
+    ? best
+    : (searchAccess(collection, clauses, candidates) ?? narrowest(collection, best, candidates))
   if (sort === undefined)
     return { access, fallback: access.repeats === "anywhere" ? primary : undefined }
   const fallback = access.ordered ? undefined : bestOf(candidates.filter(({ ordered }) => ordered))
@@ -55,8 +61,36 @@ export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: So
 }
 
 /** Without a condition on its first path, an index can beat the primary one only by its order. */
-const mayServe = ({ keys }: Index, clauses: Clauses.Clauses, sort: Sort | undefined) =>
-  clauses.has(keys[0]!) || sort?.keys[0]?.path.text === keys[0]
+const mayServe = ({ columns }: Index, clauses: Clauses.Clauses, sort: Sort | undefined) =>
+  (clauses.has(columns[0]!) || sort?.keys[0]?.path.text === columns[0]) && !hasWords(columns)
+
+/** The index that serves the filter's `$search` with the most points, if any does. @category getters */
+export const wordIndexOf = (
+  { indexes }: Collection,
+  clauses: Clauses.Clauses
+): AccessPath | undefined =>
+  clauses.search &&
+  bestOf(
+    indexes
+      .map((index) => ({ ...unordered, index, points: pointsOf(index, clauses) }))
+      .filter(({ index, points }) => WordAccess.serves(index, points.length, clauses.search!))
+  )
+
+/** Only a candidate that uses a further condition competes with the words. */
+const searchAccess = (
+  collection: Collection,
+  clauses: Clauses.Clauses,
+  candidates: ReadonlyArray<AccessPath>
+): AccessPath | undefined => {
+  const leading = wordIndexOf(collection, clauses)
+  if (leading === undefined) return undefined
+  const rivals = candidates.filter(
+    ({ bounds, index, points }) =>
+      bounds.length > 0 ||
+      points.some((_, at) => !leading.index!.columns.includes(index!.columns[at]!))
+  )
+  return narrowest(collection, WordAccess.make(collection, leading, clauses.search!), rivals)
+}
 
 /** Whether the access path leaves out a part of its index. @category predicates */
 export const restricts = ({ bounds, points }: AccessPath): boolean =>
@@ -69,12 +103,12 @@ export const secondaryAccess = (
   sort?: Sort
 ): AccessPath => {
   const points = pointsOf(index, clauses)
-  const nextPath = index.keys[points.length]
+  const nextPath = index.columns[points.length]
   const allBounds = nextPath === undefined ? noBounds : (clauses.get(nextPath)?.bounds ?? noBounds)
   const isBoundsOnArray = hasArrays(index, points.length)
   let decided = isBoundsOnArray ? 0 : allBounds.length
   let repeats: AccessPath["repeats"] = "never"
-  for (const [at, path] of index.keys.entries()) {
+  for (const [at, path] of index.columns.entries()) {
     const keys = points[at]
     const isArray = hasArrays(index, at)
     if (isArray && keys?.length !== 1) repeats = keys === undefined ? "anywhere" : "adjacent"
@@ -105,6 +139,8 @@ const emptyAccess: AccessPath = {
   exact: true,
   repeats: "never"
 }
+
+const unordered: AccessPath = { ...emptyAccess, ordered: false, exact: false }
 
 const noBounds: ReadonlyArray<Clauses.Interval> = []
 
@@ -138,7 +174,7 @@ const pointsOf = (index: Index, clauses: Clauses.Clauses): AccessPath["points"] 
   const points: Array<ReadonlyArray<string>> = []
   let ranges = 1
   let prefixesLength = 0
-  for (const path of index.keys) {
+  for (const path of index.columns) {
     const conditions = clauses.get(path)
     if (conditions?.points === undefined) break
     const keys = conditions.pointKeys
@@ -157,7 +193,7 @@ const orderOf = (
   points: AccessPath["points"],
   { idSign, keys }: Sort
 ): "sequential" | "merged" | undefined => {
-  const { keys: paths } = index
+  const { columns: paths } = index
   if (keys.some(({ path }) => hasArrays(index, paths.indexOf(path.text)))) return undefined
   const sortKeys = keys.filter(({ path }) => points[paths.indexOf(path.text)]?.length !== 1)
   const isOrderOf = (varyingPaths: ReadonlyArray<string>) => {
@@ -212,20 +248,9 @@ const narrowest = (
 /** An engine visits the entries that it counts. So it counts few, and many only if that decides nothing. */
 const fewEntries = 256
 const manyEntries = 20_000
-const sampledRangesMax = 4
 
 /** Whether exact costs would choose the same: the first with few entries is chosen, whatever those before it have. */
 const decides = (costs: ReadonlyArray<number>): boolean => {
   const first = costs.findIndex((cost) => cost < fewEntries)
   return first === 0 || (first > 0 && costs[first]! <= pageDefault)
-}
-
-/** The number of ranges plus their entries. A plan cannot pause, so this counts only a few of the ranges. */
-const estimateCost = (collection: Collection, access: AccessPath, max: number): number => {
-  const ranges = rangeCount(access)
-  const sampled = Math.min(ranges, sampledRangesMax)
-  let entries = 0
-  for (let at = 0; at < sampled; at += 1)
-    entries += countRange(collection, access, Math.floor((at * ranges) / sampled), max)
-  return ranges + (entries * ranges) / sampled
 }

@@ -6,7 +6,10 @@
  * paths is refused, because it would need a key for every combination.
  *
  * For text search, a path may end in `$folded`, which indexes the text without case and accents, or in
- * `$suffixes`, which adds a key for each suffix of that text (see `TextIndex.ts`).
+ * `$suffixes`, which adds a key for each suffix of that text (see `TextIndex.ts`). The first path that ends in
+ * `$words` has a key for each word of all such paths, and the others have null.
+ *
+ * A last segment `$sparse` changes no key. A unique index then exempts the documents that lack that path.
  *
  * A key is the encoded values at the indexed paths (`KeyText.ts`), then the document's id. The field `keys`
  * of an index definition is something else: as in MongoDB, it lists the paths.
@@ -15,7 +18,9 @@ import * as Limits from "../command/Limits.ts"
 import type { OperationRefused } from "../command/Refusal.ts"
 import { parsePath, step, values, type Path } from "../filter/Path.ts"
 import { invariant } from "../invariant.ts"
+import { textAt } from "../text/Search.ts"
 import * as TextIndex from "../text/TextIndex.ts"
+import * as Words from "../text/Words.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { equals } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
@@ -41,19 +46,23 @@ export interface Keys {
  */
 export const checkDefinition = (
   { keys: paths, name, unique }: IndexDefinition,
-  language?: number
+  language = Infinity
 ): OperationRefused | undefined => {
   if (!Canonical.isName(name)) return invalid("name", "the name of an index is not right")
   if (paths.length === 0 || paths.length > Limits.indexPathsMax)
     return invalid("keys", `an index has one to ${Limits.indexPathsMax} paths`)
+  const columns = paths.map(columnOf)
   for (let at = 0; at < paths.length; at += 1) {
     const text = paths[at]!
-    // Language 1 has no text indexes, so it rejects a path that ends in `$folded` or `$suffixes`.
-    const path = parsePath(language === 1 ? text : TextIndex.fieldOf(text))
+    // An earlier language takes the last segment for the name of a field, and rejects it.
+    const since = isSparse(text) || TextIndex.kindOf(text) === "$words" ? 4 : 2
+    const path = parsePath(language < since ? text : TextIndex.fieldOf(columns[at]!))
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
-    if (paths.indexOf(text) < at) return invalid(`keys[${at}]`, "the index has this path twice")
+    if (columns.indexOf(columns[at]!) < at)
+      return invalid(`keys[${at}]`, "the index has this path twice")
   }
-  const suffixPathCount = paths.filter((text) => TextIndex.kindOf(text) === "$suffixes").length
+  const kinds = columns.map(TextIndex.kindOf)
+  const suffixPathCount = kinds.filter((kind) => kind === "$suffixes").length
   if (suffixPathCount > 1)
     return invalid(
       "keys",
@@ -61,8 +70,21 @@ export const checkDefinition = (
     )
   if (suffixPathCount > 0 && unique)
     return invalid("unique", "an index on $suffixes cannot be unique; use $folded")
-  return undefined
+  if (!unique && paths.some(isSparse))
+    return invalid("unique", "$sparse exempts documents from a unique index; add unique: true")
+  const wordsAt = kinds.indexOf("$words")
+  if (wordsAt < 0) return undefined
+  if (kinds.some((kind, at) => kind !== (at < wordsAt ? undefined : "$words")))
+    return invalid("keys", "the $words paths of an index come last, after plain paths")
+  return unique ? invalid("unique", "an index on $words cannot be unique; use $folded") : undefined
 }
+
+/** @category predicates */
+export const isSparse = (path: string): boolean => path.endsWith(".$sparse")
+
+/** The path of an index without `$sparse`. @category getters */
+export const columnOf = (path: string): string =>
+  isSparse(path) ? path.slice(0, path.lastIndexOf(".")) : path
 
 /** Returns a refusal if another index already has the same paths. @category predicates */
 export const checkDuplicatePaths = (
@@ -100,16 +122,17 @@ export const keysOf = (
       ? refuseKeyLength(definition, document, /* longest */ "")
       : { _tag: "Keys", keys: [joinFlat(keyStart, keyEnd)], multi: false, mask }
   const multiPath = paths[multiAt]!
-  const reached = expandPath(document, multiPath)
+  const reached = expandPath(document, multiPath, keyStart.length + keyEnd.length)
   if (reached === undefined) return refuseLongText(definition.name, multiPath)
   const elements = encodeElements(reached)
-  if (elements.length > Limits.indexEntriesMax)
+  const isLimited = multiPath.kind !== "$words"
+  if (isLimited && elements.length > Limits.indexEntriesMax)
     return refuseKeyCount(definition.name, multiPath, elements.length)
   // Every key repeats the values of the other paths, so check all sizes before building any key.
   const { bytes, longest } = measure(keyStart, keyEnd, elements)
   if (keyStart.length + longest.length + keyEnd.length > Limits.indexKeyMax)
     return refuseKeyLength(definition, document, longest)
-  if (bytes > Limits.indexEntriesMaxBytes)
+  if (isLimited && bytes > Limits.indexEntriesMaxBytes)
     return refuseTotalBytes(definition.name, multiPath, bytes)
   const keys = elements.map((each) => joinFlat(keyStart + each, keyEnd))
   return { _tag: "Keys", keys, multi: true, mask: mask | Shapes.maskOfSeveral(multiAt, reached) }
@@ -149,15 +172,23 @@ export const multiValued: unique symbol = Symbol("multiValued")
 /** The path of a field, and how the index transforms its text, if at all. */
 interface IndexPath extends Path {
   readonly kind: TextIndex.Kind | undefined
+  /** At the first `$words` path: all of them. */
+  readonly words?: ReadonlyArray<Path>
 }
 
 const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof singleValueAt> => {
+  if (path.kind === "$words") return path.words && multiValued
   const value = path.kind === "$suffixes" ? multiValued : singleValueAt(document, path)
   return path.kind === "$folded" && value !== multiValued ? TextIndex.foldValue(value) : value
 }
 
 /** The values to index for a `multiValued` path. Undefined if the text is too long for `$suffixes`. */
-const expandPath = (document: Document, path: IndexPath) => {
+const expandPath = (document: Document, path: IndexPath, sharedLength: number) => {
+  if (path.words !== undefined)
+    return Words.keysOfAll(
+      path.words.map((each) => textAt(document, each)),
+      Math.min(Limits.wordEntriesMax, Limits.wordEntriesMaxLength / sharedLength)
+    )
   const reached = values(document, path)
   if (path.kind === undefined) return reached
   // A text index has keys for the elements of an array, but not for the array as a whole.
@@ -169,11 +200,13 @@ const expandPath = (document: Document, path: IndexPath) => {
 const pathsOf = (texts: ReadonlyArray<string>): ReadonlyArray<IndexPath> => {
   const known = pathCache.get(texts)
   if (known !== undefined) return known
-  const paths = texts.map((text) => {
+  const paths = texts.map(columnOf).map((text): IndexPath => {
     const path = parsePath(TextIndex.fieldOf(text))
     invariant(path._tag === "Path", "ST2: the definition of an index was checked")
     return { ...path, kind: TextIndex.kindOf(text) }
   })
+  const wordsAt = paths.findIndex(({ kind }) => kind === "$words")
+  if (wordsAt >= 0) paths[wordsAt] = { ...paths[wordsAt]!, words: paths.slice(wordsAt) }
   pathCache.set(texts, paths)
   return paths
 }
@@ -209,6 +242,8 @@ const measure = (keyStart: string, keyEnd: string, elements: ReadonlyArray<strin
 }
 
 const refuseTwoArrays = (indexName: string, one: IndexPath, other: IndexPath): OperationRefused => {
+  if (other.kind === "$words")
+    return invalidDocument(one.text, `the index "${indexName}" cannot combine an array with $words`)
   if (one.kind === "$suffixes" || other.kind === "$suffixes") {
     const { text } = one.kind === "$suffixes" ? other : one
     return invalidDocument(text, `the index "${indexName}" cannot combine an array with $suffixes`)

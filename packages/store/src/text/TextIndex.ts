@@ -4,6 +4,7 @@
  * - `name.$folded` holds the text without case and accents (`fold.ts`). `$startsWith` is a range scan on it.
  * - `name.$suffixes` holds the first characters of each suffix of the folded text, like a suffix array. Every
  *   substring is a prefix of some suffix, so `$contains` is a range scan on it.
+ * - `name.$words` holds its words (`Words.ts`), for `$search`. Several such paths make one set of words.
  *
  * No field name begins with `$`, so the path alone identifies a text index. Commands and snapshots store it
  * like any other index path.
@@ -13,12 +14,12 @@ import type { Value } from "../value/Value.ts"
 import { fold } from "./fold.ts"
 
 /** @category models */
-export type Kind = "$folded" | "$suffixes"
+export type Kind = "$folded" | "$suffixes" | "$words"
 
-const kinds: ReadonlyArray<Kind> = ["$folded", "$suffixes"]
+const kinds: ReadonlyArray<Kind> = ["$folded", "$suffixes", "$words"]
 
 /**
- * How many UTF-16 code units of a suffix are indexed. A longer search text is looked up by its start, and the
+ * How many UTF-16 code units of a suffix or a word are indexed. A longer search text is looked up by its start, and the
  * filter checks the rest.
  */
 const suffixLengthMax = 16
@@ -26,6 +27,10 @@ const suffixLengthMax = 16
 /** Undefined for an ordinary path. @category getters */
 export const kindOf = (path: string): Kind | undefined =>
   kinds.find((kind) => path.endsWith(`.${kind}`))
+
+/** An index has its `$words` paths last. @category predicates */
+export const hasWords = (paths: ReadonlyArray<string>): boolean =>
+  paths[paths.length - 1]!.endsWith(".$words")
 
 /** The path of the indexed field. @category getters */
 export const fieldOf = (path: string): string =>

@@ -60,6 +60,10 @@ describe("advise", () => {
     [{ filter: { rank: { $gt: 30 } }, sort: [["at", 1]] }, "at"],
     [{ filter: { name: { $startsWith: "n239" } } }, "name.$folded"],
     [{ filter: { name: { $contains: "239" }, open: false } }, "open name.$suffixes"],
+    [
+      { filter: { kind: 1, $search: { text: "n239", fields: ["name", "body"] } } },
+      "kind name.$words body.$words"
+    ],
     [{ filter: { tags: 3, readers: 3 } }, "readers"],
     [{ action: "count", filter: { open: true, at: { $gt: 5 } } }, "open at"],
     [{ action: "distinct", by: "tags" }, "tags"],

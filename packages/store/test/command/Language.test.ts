@@ -8,6 +8,8 @@ import * as CommandCodec from "../../src/command/CommandCodec.ts"
 import * as Language from "../../src/command/Language.ts"
 import { envelope, type Row, rows } from "../../src/command/languageTable.ts"
 import * as Filter from "../../src/filter/Filter.ts"
+import * as Sort from "../../src/query/Sort.ts"
+import { isSparse } from "../../src/state/IndexKeys.ts"
 import * as State from "../../src/state/State.ts"
 import * as TextIndex from "../../src/text/TextIndex.ts"
 import { addToSet, push } from "../../src/update/arrayOperators.ts"
@@ -33,7 +35,8 @@ describe("the table", () => {
       $type: typeNames,
       push: modifiersOf(push),
       addToSet: modifiersOf(addToSet),
-      index: candidates.filter((name) => TextIndex.kindOf(`a.${name}`) !== undefined)
+      index: candidates.filter((name) => TextIndex.kindOf(`a.${name}`) ?? isSparse(`a.${name}`)),
+      sort: candidates.filter(isSortKeyword)
     })
     assertSame(
       actual,
@@ -171,6 +174,9 @@ const dollarWordsInSource = () => {
 }
 
 const issueOf = (parsed: object) => ("issue" in parsed ? String(parsed.issue) : "")
+
+const isSortKeyword = (name: string) =>
+  [name, `a.${name}`].some((path) => !issueOf(Sort.parse([[path, 1]])).startsWith("no field"))
 
 const isFilterOperator = (name: string) =>
   [{ [name]: 1 }, { a: { [name]: 1 } }].some(

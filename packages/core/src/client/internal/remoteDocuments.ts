@@ -1,6 +1,7 @@
 /** The reads of `Documents` for clients: each is a call of a database service on some node. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import { isNewRead } from "@distri/store/command/Language"
 import { pageMax } from "@distri/store/command/Limits"
 import { FilterError, InvalidQuery } from "@distri/store/command/Refusal"
 import { parse as parseFilter, searchesText } from "@distri/store/filter/Filter"
@@ -17,12 +18,16 @@ import {
 import {
   Aggregate,
   Aggregate2,
+  Aggregate3,
   Distinct,
   Distinct2,
+  Distinct3,
   Explain,
   Explain2,
+  Explain3,
   Find,
-  Find2
+  Find2,
+  Find3
 } from "../../database/protocol/QueryServices.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
@@ -52,6 +57,10 @@ export type CallDetailed = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<DetailedReply<S>, Service.Error<S> | CallError>
 
+const aggregates = [Aggregate, Aggregate2, Aggregate3] as const
+const distincts = [Distinct, Distinct2, Distinct3] as const
+const explains = [Explain, Explain2, Explain3] as const
+
 export const make = Effect.fnUntraced(function* (
   call: Call,
   isKnownAddress: (address: string) => Effect.Effect<boolean>
@@ -59,7 +68,7 @@ export const make = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   // Reads prefer the services that earlier releases offer too. `skip` and text search need the newer
-  // `Find`, `Aggregate` and `Explain`, and `total` and long lists their second names (QA10).
+  // `Find`, `Aggregate` and `Explain`, `total` and long lists their second names, and `$search` their third (QA10).
   const documents: Omit<Documents<CallError> & Queries<CallError>, "execute" | "watch" | "live"> = {
     read: makeRead(call, isKnownAddress, nowMs),
     get: ReadBatcher.make(call, nowMs),
@@ -67,11 +76,11 @@ export const make = Effect.fnUntraced(function* (
     count: (collection, filter, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const payload = { collection, ...consistency, ...pickDefined({ filter }) }
-      return withValidFilter(filter, (hasLongLists) =>
-        hasLongLists || searchesText(filter)
+      return withValidFilter({ filter }, (level) =>
+        level > 0 || searchesText(filter)
           ? Effect.map(
               call(
-                hasLongLists ? Aggregate2 : Aggregate,
+                aggregates[level],
                 { ...payload, fields: { count: { $count: {} } } },
                 callOptions(timeout)
               ),
@@ -92,13 +101,9 @@ export const make = Effect.fnUntraced(function* (
     explain: (given, { timeout, ...readOptions } = {}) => {
       const consistency = ReadBatcher.encodeConsistency(readOptions)
       const query = { ...pickDefined(given), collection: given.collection }
-      return withValidFilter(query.filter, (hasLongLists) =>
-        hasLongLists || searchesText(query.filter)
-          ? call(
-              hasLongLists ? Explain2 : Explain,
-              { ...query, ...consistency },
-              callOptions(timeout)
-            )
+      return withValidFilter(query, (level) =>
+        level > 0 || searchesText(query.filter)
+          ? call(explains[level], { ...query, ...consistency }, callOptions(timeout))
           : call(ExplainQuery, { query, ...consistency }, callOptions(timeout))
       )
     }
@@ -109,15 +114,15 @@ export const make = Effect.fnUntraced(function* (
 const makeAggregations = (call: Call): Omit<Queries<CallError>, "live"> => ({
   aggregate: ({ collection, ...rest }, options = {}) => {
     const payload = { collection, ...pickDefined(rest), ...ReadBatcher.encodeConsistency(options) }
-    return withValidFilter(payload.filter, (hasLongLists) =>
-      call(hasLongLists ? Aggregate2 : Aggregate, payload, callOptions(options.timeout))
+    return withValidFilter(payload, (level) =>
+      call(aggregates[level], payload, callOptions(options.timeout))
     )
   },
   distinct: (collection, path, filter, { limit, skip, ...options } = {}) => {
     const optional = pickDefined({ filter, limit, skip })
     const payload = { collection, path, ...optional, ...ReadBatcher.encodeConsistency(options) }
-    return withValidFilter(payload.filter, (hasLongLists) =>
-      call(hasLongLists ? Distinct2 : Distinct, payload, callOptions(options.timeout))
+    return withValidFilter(payload, (level) =>
+      call(distincts[level], payload, callOptions(options.timeout))
     ).pipe(Effect.map(({ values }) => values))
   }
 })
@@ -163,10 +168,14 @@ const makeRead = (
       ...pickDefined({ cursor, limit: limit && Math.min(limit, pageMax), mode })
     }
     const queryFields = { ...pickDefined(query), collection: query.collection }
-    return withValidFilter(query.filter, (hasLongLists) =>
+    return withValidFilter(query, (level) =>
       followingCursor(timeout, (options) => {
-        if (total || hasLongLists)
-          return call(Find2, { ...queryFields, ...pageOptions, skip, total }, options)
+        if (total || level > 0)
+          return call(
+            level === 2 ? Find3 : Find2,
+            { ...queryFields, ...pageOptions, skip, total },
+            options
+          )
         return skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
           : call(Find, { ...queryFields, ...pageOptions, skip }, options)
@@ -177,14 +186,16 @@ const makeRead = (
 
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
+ * `level` selects the first, second or third name of a service.
  */
 const withValidFilter = <A, E>(
-  filter: unknown,
-  read: (hasLongLists: boolean) => Effect.Effect<A, E>
+  query: { readonly filter?: unknown; readonly sort?: unknown },
+  read: (level: 0 | 1 | 2) => Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
+  const { filter } = query
   const parsed = filter === undefined ? undefined : parseFilter(filter)
   return parsed === undefined || parsed._tag === "Filter"
-    ? read(parsed?.hasLongLists === true)
+    ? read(isNewRead(query, 3) ? 2 : parsed?.hasLongLists ? 1 : 0)
     : Effect.fail(new FilterError(parsed))
 }
 

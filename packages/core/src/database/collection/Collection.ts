@@ -70,9 +70,11 @@ export type DocumentSchema = Schema.Codec<
 
 /**
  * An index on one to four paths of the encoded document. With `unique`, no two documents may have the same
- * values at these paths; documents that lack all of the paths are exempt.
+ * values at these paths; documents that lack all of the paths are exempt, and so are those that lack a path
+ * which is written `<path>.$sparse`.
  *
- * For text search, the key `<path>.$folded` speeds up `$startsWith`, and `<path>.$suffixes` also `$contains`.
+ * For text search, the key `<path>.$folded` speeds up `$startsWith` and a sort by that key, and `<path>.$suffixes`
+ * `$contains`. Keys `<path>.$words`, which come last, speed up `$search`.
  *
  * @category models
  * @since 0.1.0
@@ -83,7 +85,9 @@ export interface IndexOf<Encoded> {
   readonly unique?: boolean
 }
 
-type KeyOf<Encoded> = PathOf<Encoded> | `${PathOf<Encoded>}.${TextIndex.Kind}`
+type KeyOf<Encoded> =
+  | PathOf<Encoded>
+  | `${PathOf<Encoded>}.${TextIndex.Kind | "$sparse" | "$folded.$sparse"}`
 
 /**
  * @category models
@@ -193,6 +197,7 @@ const checkIndex = Checked.checker<IndexOf<{}>>("an index", indexFields, {
   synonyms: {
     fields: "keys",
     isUnique: "unique",
+    sparse: `mark the path that may be missing, as in keys: ["orgId", "code.$sparse"]`,
     expireAfter: "use the option expires of the collection"
   }
 })

@@ -11,7 +11,7 @@ import type {
 } from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
-import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
+import type { FilterOf, SortPathOf } from "@distri/store/filter/TypedFilter"
 import type { Explained } from "@distri/store/query/Query"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { DocumentSchema } from "./Collection.ts"
@@ -68,7 +68,7 @@ export type DocumentInput<S extends DocumentSchema> = S["~type.make.in"] & {
  */
 export interface QueryOf<Encoded> {
   readonly filter?: FilterOf<Encoded>
-  readonly sort?: ReadonlyArray<readonly [path: PathOf<Encoded>, direction: 1 | -1]>
+  readonly sort?: ReadonlyArray<readonly [path: SortPathOf<Encoded>, direction: 1 | -1]>
 }
 
 /**

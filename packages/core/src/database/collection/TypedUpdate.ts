@@ -5,7 +5,7 @@
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type { Written } from "@distri/store/command/Result"
-import type { FilterOf, OperatorsOf, PathOf } from "@distri/store/filter/TypedFilter"
+import type { FilterOf, OperatorsOf, PathOf, SortPathOf } from "@distri/store/filter/TypedFilter"
 import type { DocumentDecodeError } from "./CollectionError.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { Found } from "../protocol/Documents.ts"
@@ -100,7 +100,7 @@ export interface Upsert {
 /** Selects and orders the matches of a write by filter. @category models */
 export interface SelectOptions<Encoded> {
   /** Default: by `_id`. */
-  readonly sort?: SortOf<Encoded> | undefined
+  readonly sort?: ReadonlyArray<readonly [path: SortPathOf<Encoded>, direction: 1 | -1]> | undefined
   /** The path of a date. Selects only documents in which that date is at or before the log's time. */
   readonly due?: PathTo<Encoded, Date | null> | undefined
 }

@@ -7,7 +7,7 @@
  *
  * A node of an earlier release does not offer these services, so a client routes around that node (QA10). For
  * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
- * offer it.
+ * offer it. A name that ends in 3 is for `$search`, and for sorts by `$score` or `$folded`.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
@@ -25,7 +25,7 @@ import {
   readServiceOptions
 } from "./internal/readSchemas.ts"
 import { packed } from "./Packed.ts"
-import { Watch2, WatchText } from "./WatchService.ts"
+import { Watch2, Watch3, WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
 
@@ -47,6 +47,8 @@ const findOptions = {
 export class Find extends Service.make("distri/Find", findOptions) {}
 /** @category protocols */
 export class Find2 extends Service.make("distri/Find2", findOptions) {}
+/** @category protocols */
+export class Find3 extends Service.make("distri/Find3", findOptions) {}
 
 const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
 
@@ -61,6 +63,8 @@ const explainOptions = {
 export class Explain extends Service.make("distri/Explain", explainOptions) {}
 /** @category protocols */
 export class Explain2 extends Service.make("distri/Explain2", explainOptions) {}
+/** @category protocols */
+export class Explain3 extends Service.make("distri/Explain3", explainOptions) {}
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
@@ -75,6 +79,8 @@ const aggregateOptions = {
 export class Aggregate extends Service.make("distri/Aggregate", aggregateOptions) {}
 /** @category protocols */
 export class Aggregate2 extends Service.make("distri/Aggregate2", aggregateOptions) {}
+/** @category protocols */
+export class Aggregate3 extends Service.make("distri/Aggregate3", aggregateOptions) {}
 
 const DistinctRequest = Schema.Struct({
   collection,
@@ -96,6 +102,8 @@ const distinctOptions = {
 export class Distinct extends Service.make("distri/Distinct", distinctOptions) {}
 /** @category protocols */
 export class Distinct2 extends Service.make("distri/Distinct2", distinctOptions) {}
+/** @category protocols */
+export class Distinct3 extends Service.make("distri/Distinct3", distinctOptions) {}
 
 const LiveRequest = Schema.Struct({
   ...Query.fields,
@@ -142,5 +150,10 @@ export class QueryServices extends RpcGroup.make(
   Explain2,
   Aggregate2,
   Distinct2,
-  Watch2
+  Watch2,
+  Find3,
+  Explain3,
+  Aggregate3,
+  Distinct3,
+  Watch3
 ) {}

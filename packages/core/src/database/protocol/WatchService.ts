@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { isNewRead } from "@distri/store/command/Language"
 import { needsLongLists, searchesText } from "@distri/store/filter/Filter"
 import * as Json from "@distri/store/value/Json"
 import { WatchError } from "./DatabaseError.ts"
@@ -73,9 +74,14 @@ export class WatchText extends Service.make("distri/Watch", options) {}
 /** `Watch` under a name that only nodes with long `$in` lists offer (QA10). @category protocols */
 export class Watch2 extends Service.make("distri/Watch2", options) {}
 
+/** `Watch` under a name that only nodes with `$search` offer (QA10). @category protocols */
+export class Watch3 extends Service.make("distri/Watch3", options) {}
+
 /** @category protocols */
-export const watchServices = [Watch, WatchText, Watch2] as const
+export const watchServices = [Watch, WatchText, Watch2, Watch3] as const
 
 /** Picks the service for a poll, so that it reaches a node that supports its filter. @category getters */
-export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) =>
-  needsLongLists(filter) ? Watch2 : searchesText(filter) ? WatchText : Watch
+export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) => {
+  if (isNewRead({ filter }, 3)) return Watch3
+  return needsLongLists(filter) ? Watch2 : searchesText(filter) ? WatchText : Watch
+}

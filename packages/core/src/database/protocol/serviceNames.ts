@@ -32,10 +32,11 @@ const names: Record<Kind, ReadonlyArray<string>> = {
     "distri/ListBuilds",
     ...["Find", "Explain", "Aggregate", "Distinct"].flatMap((name) => [
       `distri/${name}`,
-      `distri/${name}2`
+      `distri/${name}2`,
+      `distri/${name}3`
     ])
   ],
-  poll: ["Watch", "distri/Watch", "distri/Watch2", "distri/LiveQuery"]
+  poll: ["Watch", "distri/Watch", "distri/Watch2", "distri/Watch3", "distri/LiveQuery"]
 }
 
 const kinds = new Map(

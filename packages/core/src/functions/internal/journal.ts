@@ -11,6 +11,7 @@ import { batchMax, readsMax } from "@distri/store/command/Limits"
 import { isSearch } from "@distri/store/query/Selection"
 import { keysOf } from "@distri/store/state/IndexKeys"
 import type { Stored } from "@distri/store/state/State"
+import { hasWords } from "@distri/store/text/TextIndex"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import * as Limits from "./limits.ts"
 import type { Meter } from "./meter.ts"
@@ -72,7 +73,8 @@ export class Journal {
     const { collection } = draft.changes[0]!
     this.meter.note(Limits.documentBytes, largest.bytes, collection)
     for (const index of getCollection(draft, collection)!.indexes) {
-      const found = index.multi ? keysOf(index, largest.document) : undefined
+      const found =
+        index.multi && !hasWords(index.keys) ? keysOf(index, largest.document) : undefined
       if (found?._tag === "Keys")
         this.meter.note(Limits.indexEntries, found.keys.length, collection)
     }

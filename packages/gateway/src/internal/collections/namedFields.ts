@@ -2,6 +2,7 @@
 import type { Read, Update } from "@distri/store/command/Command"
 import type { Aggregation } from "@distri/store/query/Aggregation"
 import type { Query } from "@distri/store/query/Query"
+import { fieldOf } from "@distri/store/text/TextIndex"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { malformedDateText, misplacedText, type Types, typesAt } from "../storedTypes.ts"
@@ -31,7 +32,9 @@ const paths = (list: ReadonlyArray<unknown>, types: Types) =>
 
 const sort = (keys: ReadonlyArray<unknown>, types: Types) =>
   paths(
-    keys.map((key) => (Array.isArray(key) ? key[0] : undefined)),
+    keys.map((key) =>
+      Array.isArray(key) && key[0] !== "$score" ? fieldOf(String(key[0])) : undefined
+    ),
     types
   )
 
@@ -42,6 +45,8 @@ const undeclaredIn = (value: Value, types: Types): string | undefined => {
   return firstOf(Object.keys(value), (name) => {
     const member = value[name]!
     if (name === "$sort" && Array.isArray(member)) return sort(member, types)?.path
+    if (name === "$search")
+      return isObject(member) ? paths([member["fields"]].flat(), types)?.path : undefined
     // An operator, such as `$in`, applies to the same value.
     const memberTypes = name.startsWith("$") ? types : typesAt(types, name)
     if (memberTypes.length === 0) return name

@@ -178,9 +178,10 @@ const parse = (
   returned: number
 ): Shape.Scan | undefined => {
   const filter = Filter.parse(due === undefined ? given : { $and: [given, { [due]: { $lte: 0 } }] })
+  if (filter._tag !== "Filter") return undefined
   // The total of a page is counted with the query of that page.
-  const sort = action === "count" ? Sort.byId : Sort.parse(givenSort)
-  if (filter._tag !== "Filter" || sort._tag !== "Sort") return undefined
+  const sort = action === "count" ? Sort.byId : Sort.parse(givenSort, filter.node)
+  if (sort._tag !== "Sort") return undefined
   return {
     ...tally,
     action,

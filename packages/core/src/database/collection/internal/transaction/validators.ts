@@ -64,9 +64,11 @@ export const testedFieldsOf = (operation: SingleOperation): ReadonlyArray<string
 const namesIn = (filter: unknown): ReadonlyArray<string> =>
   Array.isArray(filter)
     ? filter.flatMap(namesIn)
-    : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) =>
-        path.startsWith("$") ? namesIn(operand) : path.split(".", 1)
-      )
+    : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) => {
+        if (path === "$search" && isObject(operand))
+          return [operand["fields"] ?? []].flat().flatMap((field) => String(field).split(".", 1))
+        return path.startsWith("$") ? namesIn(operand) : path.split(".", 1)
+      })
 
 /**
  * Finds the documents that `operation` would write and that are stored under an earlier schema. Returns the

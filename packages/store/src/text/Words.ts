@@ -1,0 +1,92 @@
+/**
+ * Splits folded text (`fold.ts`) into words, and words into the keys of a `$words` index.
+ *
+ * A word is a run of letters and digits. In scripts such as Chinese, only a dictionary could tell where words end.
+ * There a run is *unspaced*: it has a key for each pair of characters, and a search finds any part of it.
+ *
+ * **Gotchas**
+ *
+ * This is a stored format, and part of language 4 (TX2). So it asks the runtime nothing: whatever the ranges here
+ * do not list is a letter, also what a later Unicode adds.
+ */
+import { suffixAt } from "./TextIndex.ts"
+
+const letter = 0
+const separator = 1
+const unspaced = 2
+/** Belongs to the character before it. */
+const continuation = 3
+
+/** UTF-16 code units in hexadecimal. A later range overrides an earlier one. */
+const ranges = [
+  // Thai, Lao, Myanmar, Hangul, Khmer, kana and Han. Korean has spaces, but joins its particles to words.
+  [unspaced, "e00-eff 1000-109f 1100-115f 1780-17ff 2e80-9fff f900-faff d840-d8bf"],
+  [separator, "0-2f 3a-40 5b-60 7b-bf d7 f7 2b9-2ff"],
+  // The punctuation of Armenian, Hebrew, Arabic, Indic scripts, Thai, Tibetan, Myanmar, Ethiopic and Khmer.
+  [separator, "55a-55f 589-58a 5be 5c0 5c3 5f3-5f4 60c-60d 61b-61f 66a-66d 6d4 964-965"],
+  [separator, "e3f e5a-e5b f04-f14 104a-104b 1360-1368 17d4-17db"],
+  // General and East Asian punctuation, symbols and emoji.
+  [separator, "2000-2bff 2e00-2e7f 3000-3004 3008-3020 3030 30a0 30fb"],
+  [separator, "fd3e-fd3f fe10-fe6f ffe0-ffff d83c-d83e"],
+  // The vowel and the final consonant of a Hangul syllable, and the second half of a surrogate pair.
+  [continuation, "1160-11ff dc00-dfff"]
+] as const
+
+let classes: Uint8Array | undefined
+
+const classOf = (text: string, at: number) =>
+  at < 0 || at >= text.length ? separator : (classes ??= loadClasses())[text.charCodeAt(at)]
+
+/** Whether the code unit at `at`, if any, is part of a word in a script with spaces. @category predicates */
+export const isLetterAt = (folded: string, at: number): boolean => {
+  let first = at
+  while (classOf(folded, first) === continuation) first -= 1
+  return classOf(folded, first) === letter
+}
+
+/** @category predicates */
+export const isUnspaced = (word: string): boolean => classOf(word, 0) === unspaced
+
+/** The words and the unspaced runs, in order. @category getters */
+export function* split(folded: string): Generator<string> {
+  for (let at = 0, start = 0, current = separator; at <= folded.length; at += 1) {
+    const next = classOf(folded, at)!
+    if (next === current || next === continuation) continue
+    if (current !== separator) yield folded.slice(start, at)
+    start = at
+    current = next
+  }
+}
+
+/** The start of a word. In an unspaced run, each character with the next, and the last one alone. @category getters */
+export const keysOf = (word: string): ReadonlyArray<string> => {
+  if (!isUnspaced(word)) return [suffixAt(word, 0)]
+  const starts: Array<number> = []
+  for (let at = 0; at < word.length; at += 1) if (classOf(word, at) === unspaced) starts.push(at)
+  return starts.map((start, at) => suffixAt(word.slice(start, starts[at + 2]), 0))
+}
+
+/** The only key of a text that has too many. Every search examines such a text (TX4). @category models */
+export const overflow = true
+
+/** The distinct keys of `texts`, or `overflow` if they are more than `max`. @category getters */
+export const keysOfAll = (
+  texts: ReadonlyArray<string>,
+  max: number
+): ReadonlyArray<string | typeof overflow> => {
+  const keys = new Set<string>()
+  for (const folded of texts)
+    for (const word of split(folded))
+      for (const key of keysOf(word)) if (keys.add(key).size > max) return [overflow]
+  return [...keys]
+}
+
+const loadClasses = () => {
+  const loaded = new Uint8Array(0x10000)
+  for (const [value, list] of ranges)
+    for (const range of list.split(" ")) {
+      const [first = 0, last = first] = range.split("-").map((hex) => Number.parseInt(hex, 16))
+      loaded.fill(value, first, last + 1)
+    }
+  return loaded
+}
