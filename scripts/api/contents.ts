@@ -14,6 +14,7 @@ export const purposes: Readonly<Record<string, string>> = {
   "distri/simulation": "A cloud for tests, the simulator, and the linearizability checker.",
   "distri/dashboard": "The dashboard, served by your own process.",
   "distri/better-auth": "Accounts, sessions and API keys, by better-auth.",
+  "distri/s3": "Files and backups in a bucket.",
   "distri/postgres": "The engine that keeps the documents in PostgreSQL.",
   "distri/jetstream": "The engine that keeps the log on NATS JetStream.",
   "distri/image": "Services that hide encrypted content in pictures.",

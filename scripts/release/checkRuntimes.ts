@@ -23,6 +23,7 @@ const bundles = {
 const withoutPeers = [
   "sharp",
   "better-auth",
+  "@aws-sdk/client-s3",
   "@effect/sql-pg",
   "@nats-io/jetstream",
   "@nats-io/transport-node",

@@ -1,5 +1,6 @@
 /** The public API of `@distri/node`: runs Distri's nodes, clients and peers on Node.js. */
 export * as DistriNode from "./DistriNode.ts"
+export * as FolderStorage from "./FolderStorage.ts"
 export * as Invite from "./Invite.ts"
 export * as KeyFile from "./KeyFile.ts"
 export * as NodeDisk from "./NodeDisk.ts"

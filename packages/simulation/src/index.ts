@@ -5,6 +5,7 @@
 
 export * from "./checker/index.ts"
 export * as ReplicatedLogContract from "./contract/ReplicatedLogContract.ts"
+export * as StorageContract from "./contract/StorageContract.ts"
 export * as TransportContract from "./contract/TransportContract.ts"
 export type { DiskHooks, DiskOperation } from "./disk/DiskHooks.ts"
 export { DiskImage } from "./disk/DiskImage.ts"

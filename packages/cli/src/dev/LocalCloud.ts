@@ -92,6 +92,7 @@ export class LocalCloud {
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,
       DISTRI_DATA: join(dataFolder, node.name),
+      DISTRI_STORAGE: process.env.DISTRI_STORAGE || join(dataFolder, "storage"),
       // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
       DASHBOARD_TOKEN: undefined
     }

@@ -4,12 +4,16 @@
  */
 import { dataIsOffered } from "@distri/core/log/LogEngine"
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
+import type { Storage } from "@distri/core/storage/Storage"
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
 import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { randomBytes } from "node:crypto"
 import * as net from "node:net"
+import { resolve, sep } from "node:path"
+import * as StorageLocation from "../StorageLocation.ts"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
@@ -46,6 +50,8 @@ export interface Settings {
   readonly data: string | undefined
   /** The path of the backup that a new cloud starts from. Absent if `DISTRI_RESTORE` is unset or empty. */
   readonly restore?: string
+  /** Absent if `DISTRI_STORAGE` is unset or empty. */
+  readonly storage?: Layer.Layer<Storage>
 }
 
 const defaultNodes = "127.0.0.1:7400"
@@ -83,10 +89,27 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
+    ...(yield* readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })
+
+const readStorage = Effect.fnUntraced(
+  function* (data: string | undefined) {
+    yield* warnOfMisspelt("DISTRI_STORAGE")
+    const location = (yield* Environment).DISTRI_STORAGE?.trim()
+    if (!location) return {}
+    if (
+      data &&
+      !location.startsWith("s3:") &&
+      (resolve(location) + sep).startsWith(resolve(data) + sep)
+    )
+      return yield* Effect.fail("it would be lost with the data; name a folder outside DISTRI_DATA")
+    return { storage: yield* StorageLocation.open(location) }
+  },
+  Effect.mapError((issue) => settingError("DISTRI_STORAGE", issue))
+)
 
 /** The settings of a client: all nodes are seeds, the addresses that it dials first. */
 export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.map(

@@ -1,0 +1,72 @@
+/** Sends requests to a bucket. The AWS client repeats those that fail; this adds a timeout, and advice (SO3). */
+import type { S3 } from "@aws-sdk/client-s3"
+import { millisOf } from "@distri/core/millisOf"
+import { notFound, StorageError } from "@distri/core/storage/StorageError"
+import * as Effect from "effect/Effect"
+import type { S3Options } from "../../S3.ts"
+
+export type Requests = Effect.Success<ReturnType<typeof make>>
+
+export const make = Effect.fnUntraced(function* (Client: typeof S3, options: S3Options) {
+  const client = yield* Effect.acquireRelease(
+    Effect.sync(() => new Client(configOf(options))),
+    (each) => Effect.sync(() => each.destroy())
+  )
+  const timeoutMs = millisOf(options.timeout ?? "10 seconds")
+  const silence = errorOf(options.bucket, { message: "no answer in time" })
+  /** One try. `weight` multiplies the timeout. */
+  const wait = <A>(run: (abort: { abortSignal: AbortSignal }) => Promise<A>, weight = 1) =>
+    Effect.tryPromise({
+      try: (abortSignal) => run({ abortSignal }),
+      catch: (error) => errorOf(options.bucket, error)
+    }).pipe(Effect.timeoutOrElse({ duration: timeoutMs * weight, orElse: () => silence }))
+  const send: typeof wait = (run, weight) =>
+    Effect.retry(wait(run, weight), { times: 1, while: (error) => error === silence })
+  return { client, send, wait }
+})
+
+const configOf = ({ credentials, forcePathStyle, ...given }: S3Options) => {
+  const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_S3, AWS_REGION } = process.env
+  const endpoint = given.endpoint || AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL
+  const region = given.region || AWS_REGION || (endpoint && "us-east-1")
+  // With the default of 50, slow downloads would block all other requests.
+  const agent = { maxSockets: Infinity }
+  return {
+    ...(endpoint && { endpoint }),
+    ...(region && { region }),
+    ...(credentials && { credentials: { ...credentials } }),
+    forcePathStyle: forcePathStyle ?? Boolean(endpoint),
+    followRegionRedirects: true,
+    requestHandler: { httpAgent: agent, httpsAgent: agent },
+    // Many servers refuse the newer checksums. The signature has the hash of each body anyway.
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED"
+  } as const
+}
+
+const cures: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^NoSuchBucket/, "create it, or correct its name"],
+  [
+    /^(Credentials|InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken)/,
+    "check the credentials (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY)"
+  ],
+  [
+    /^AccessDenied/,
+    "allow s3:GetObject, PutObject, DeleteObject, ListBucket, AbortMultipartUpload and ListBucketMultipartUploads"
+  ],
+  [/^RequestTimeTooSkewed/, "set the clock of this machine"],
+  [/^PreconditionFailed/, "the object was replaced, so read it again"],
+  [/^AuthorizationHeaderMalformed|Region is missing/, "set its region (AWS_REGION)"]
+]
+
+const errorOf = (bucket: string, error: unknown) => {
+  const { code, Key = "such object", message, name = "Error" } = Object(error)
+  if (name === "NoSuchKey") return notFound(Key, `the bucket ${bucket}`)
+  // A host that refuses at several addresses gives no message.
+  const cause = `${name}: ${message || code}`.replace(/^Error: /, "")
+  const cure = cures.find(([pattern]) => pattern.test(cause))?.[1]
+  return new StorageError({
+    reason: cure === undefined ? "Unavailable" : "Refused",
+    issue: `the bucket ${bucket} cannot be used (${cause}); ${cure ?? "check its server, and the endpoint (AWS_ENDPOINT_URL)"}`
+  })
+}
