@@ -8,13 +8,23 @@ import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
+import * as BackupSource from "./backupSource.ts"
 import { atNode, clientLayer, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
-import { argument, booleanFlag, force, listFlag, onConflict, textFlag } from "./Flags.ts"
+import {
+  argument,
+  booleanFlag,
+  force,
+  listFlag,
+  onConflict,
+  repeatableFlag,
+  textFlag
+} from "./Flags.ts"
 import {
   describe,
   noteIgnored,
   notFound,
+  formatBytes,
   formatNumber,
   plural,
   report,
@@ -91,9 +101,12 @@ export const backup = Command.make(
 export const restore = Command.make(
   "restore",
   {
-    file: argument("FILE", "A file from distri backup, or - for standard input"),
+    location: argument(
+      "FILE",
+      "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its newest backup"
+    ),
     check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
-    data: textFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
+    data: repeatableFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
     all: booleanFlag("all", "Running cloud: restores all collections"),
     names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
     newName: textFlag("as", "NAME", "Restores one collection under another name"),
@@ -103,15 +116,17 @@ export const restore = Command.make(
       "Deletes each collection first, including documents that the backup lacks"
     )
   },
-  Effect.fnUntraced(function* ({ all, check, data, file, names, newName, ...options }) {
-    const modes = [check, data !== undefined, all, names.length > 0]
+  Effect.fnUntraced(function* ({ all, check, data, location, names, newName, ...options }) {
+    const modes = [check, data.length > 0, all, names.length > 0]
+    if (!modes.includes(true) && BackupSource.isStorage(location))
+      return yield* listBackups(location)
     if (modes.filter(Boolean).length !== 1)
       return yield* failCommand(
         "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
       )
     if (newName !== undefined && names.length !== 1)
       return yield* failCommand("--as needs exactly one --collection")
-    if (data !== undefined && (options.drop || options.onConflict))
+    if (data.length > 0 && (options.drop || options.onConflict))
       return yield* failCommand(
         "--drop and --on-conflict are for a running cloud; leave them out with --data"
       )
@@ -124,15 +139,9 @@ export const restore = Command.make(
         { drop: options.drop, "on-conflict": !!options.onConflict },
         "with --check"
       )
-    const bytes = Progress.ofBytes(Files.read(file), "verifying", yield* Files.sizeOf(file))
-    if (data !== undefined) {
-      const { json, text } = summarize(file, yield* prepareFolder(data, bytes, file))
-      return yield* report(
-        { ...json, data },
-        `prepared ${data} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
-      )
-    }
-
+    const { bytes: source, file, size } = yield* BackupSource.open(location)
+    const bytes = Progress.ofBytes(source, "verifying", size)
+    if (data.length > 0) return yield* prepareFolders(data, bytes, file)
     if (check) {
       const contents = yield* verifyWithKeys(bytes, file)
       const { json, text } = summarize(file, contents)
@@ -142,7 +151,7 @@ export const restore = Command.make(
       })
       return yield* report(json, `verified ${text}\n\n${list}`)
     }
-    const collections = yield* openCollections(file)
+    const collections = yield* openCollections(file, source)
     const known = collections.map(({ name }) => name)
     for (const name of names)
       if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
@@ -154,7 +163,8 @@ export const restore = Command.make(
   }, Effect.scoped)
 ).pipe(
   describe(
-    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead",
+    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead. A storage without a flag lists its backups",
+    "distri restore s3://shop/production",
     "distri restore shop.backup --data /var/lib/shop",
     "distri restore shop.backup --collection orders --on-conflict keep",
     "distri restore shop.backup --collection orders --as orders-old",
@@ -162,12 +172,37 @@ export const restore = Command.make(
   )
 )
 
-/** Verifies a backup, and puts it into an empty data folder. */
-export const prepareFolder = Effect.fnUntraced(function* <E, R>(
-  folder: string,
+const listBackups = Effect.fnUntraced(function* (location: string) {
+  const all = yield* BackupSource.list(location)
+  yield* reportAll(
+    all.map(({ atMs, file, size }) => ({ file, time: new Date(atMs).toISOString(), bytes: size })),
+    {
+      TIME: ({ time }) => time,
+      SIZE: ({ bytes }) => formatBytes(bytes),
+      BACKUP: ({ file }) => file
+    }
+  )
+})
+
+const prepareFolders = Effect.fnUntraced(function* <E, R>(
+  folders: ReadonlyArray<string>,
   bytes: Stream.Stream<Uint8Array, E, R>,
-  sourceFile: string
+  file: string
 ) {
+  const [data = "", ...others] = folders
+  yield* Effect.forEach(others, requireEmptyFolder)
+  const { json, text } = summarize(file, yield* prepareFolder(data, bytes, file))
+  for (const other of others)
+    yield* Files.writeTo(path.join(other, backupName), false, (write) =>
+      Stream.runForEach(Files.read(path.join(data, backupName)), write)
+    )
+  yield* report(
+    { ...json, data },
+    `prepared ${folders.join(", ")} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
+  )
+})
+
+const requireEmptyFolder = Effect.fnUntraced(function* (folder: string) {
   const fs = yield* FileSystem.FileSystem
   const entries = yield* Effect.andThen(
     fs.makeDirectory(folder, { recursive: true, mode: 0o700 }),
@@ -180,6 +215,15 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
     return yield* failCommand(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )
+})
+
+/** Verifies a backup, and puts it into an empty data folder. */
+export const prepareFolder = Effect.fnUntraced(function* <E, R>(
+  folder: string,
+  bytes: Stream.Stream<Uint8Array, E, R>,
+  sourceFile: string
+) {
+  yield* requireEmptyFolder(folder)
   const mayOverwrite = false
   return yield* Files.writeTo(path.join(folder, backupName), mayOverwrite, (write) =>
     load(Stream.tap(bytes, write), sourceFile)

@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { load } from "./backupFile.ts"
 import { prepareFolder, summarize } from "./Backups.ts"
+import * as BackupSource from "./backupSource.ts"
 import { clientLayer, hasReplied, discoverStats, discoverViews } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
@@ -21,7 +22,7 @@ const flags = {
   from: textFlag(
     "from",
     "URL|FILE",
-    "A PostgreSQL schema, a NATS stream, or a file from distri backup or recover. Default: the running cloud"
+    "A PostgreSQL schema, a NATS stream, a storage with backups, or a file from distri backup or recover. Default: the running cloud"
   ),
   to: Flag.String("to").pipe(
     Flag.withMetavar("URL|DIR"),
@@ -144,7 +145,10 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
 const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
   const { from } = args
   if (from === undefined) return yield* copyRunningCloud(args)
-  if (kindOf(from) === "path") return yield* restoreToDestination(Files.read(from), from, args)
+  if (kindOf(from) === "path" || BackupSource.isInBucket(from)) {
+    const source = yield* BackupSource.open(from)
+    return yield* restoreToDestination(source.bytes, source.file, args)
+  }
   const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
     kindOf(from) === "postgres"
       ? (yield* loadPostgres).take({ url: from })

@@ -1,10 +1,12 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
-import { Address, Client, type EngineServers, Stats } from "@distri/core"
+import { Address, Client, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { sumAll } from "effect/Number"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
 import {
   atNode,
   currentStats,
@@ -126,6 +128,21 @@ export const nodes = Command.make(
   withClient
 )
 
+const reportStats = Effect.fnUntraced(function* (one: Stats.Stats) {
+  const at = { node: Address.Address.make(one.address), timeout: "2 seconds" } as const
+  // A call of a service that the node lacks would count as a refusal.
+  const views = yield* Stream.runHead((yield* Client).nodes)
+  const { services = [] } = Option.getOrUndefined(views)?.get(one.node)?.info ?? {}
+  if (!services.some(({ name }) => name === StorageStats._tag))
+    return yield* report(one, Stats.render(one))
+  const storage = yield* (yield* Client).call(StorageStats, undefined, at)
+  const { backupAgeMs: ageMs, problem = "ok" } = storage
+  const lines = [Stats.render(one), "  Storage:".padEnd(28) + problem]
+  if (ageMs !== undefined)
+    lines.push("  Backup Age:".padEnd(28) + (ageMs === null ? "no backup" : formatDuration(ageMs)))
+  yield* report(Object.assign({ storage }, one), lines.join("\n"))
+})
+
 export const stats = Command.make(
   "stats",
   { name: optionalArgument("NODE", "The name or address of one node. Default: all") },
@@ -133,7 +150,7 @@ export const stats = Command.make(
     const { node: address } = yield* atNode(name)
     for (const one of yield* discoverStats)
       if (address === undefined || one.address === address)
-        yield* report(one, hasReplied(one) ? Stats.render(one) : `${one.node} (${one.error})`)
+        yield* hasReplied(one) ? reportStats(one) : report(one, `${one.node} (${one.error})`)
   })
 ).pipe(
   describe(

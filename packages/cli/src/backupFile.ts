@@ -79,9 +79,12 @@ export const verifyWithKeys = Effect.fnUntraced(
 )
 
 /** Verifies a backup. Its collections read their documents from the file again, within the scope. */
-export const openCollections = Effect.fnUntraced(function* (file: string) {
+export const openCollections = Effect.fnUntraced(function* (
+  file: string,
+  source = Files.read(file)
+) {
   const isRegular = file !== "-" && (yield* Files.sizeOf(file)) !== undefined
-  const path = isRegular ? file : yield* Files.toTemporary(Files.read(file))
+  const path = isRegular ? file : yield* Files.toTemporary(Progress.ofBytes(source, "reading"))
   const offsets = new Map<string, number>()
   const verifier: Snapshot.Decoder<Snapshot.Verified> = Snapshot.makeVerifier(Sha256.make, {
     collection: ({ name }) => void offsets.set(name, verifier.offset())

@@ -7,7 +7,11 @@ import { summaryOf } from "./runner.ts"
 
 /** How the nodes a, b and c differ from a healthy cloud that a leads. `null` is no reply. */
 type Poll = Readonly<Record<string, Partial<Stats.Stats & Extras> | null>>
-type Extras = { servers: EngineServers; replica: Partial<Reply["replica"]> }
+type Extras = {
+  servers: EngineServers
+  replica: Partial<Reply["replica"]>
+  storage: Reply["storage"]
+}
 
 const voters = ["a", "b", "c"]
 const load = { inFlight: 0, queued: 0, eventLoopP99Ms: 1, heapRatio: 0.1 }
@@ -51,7 +55,13 @@ const withWork = (work: Work | undefined, polls: ReadonlyArray<Poll>) =>
         digests: [],
         ...poll[node]?.replica
       }
-      const reply = { stats, overloaded, servers: poll[node]?.servers, replica }
+      const reply = {
+        stats,
+        overloaded,
+        servers: poll[node]?.servers,
+        replica,
+        storage: poll[node]?.storage
+      }
       return {
         info: { node: NodeId.make(node), address: node, services: [] },
         reply: poll[node] === null ? undefined : reply
@@ -95,6 +105,13 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
   ]
 ])("[DA3] the verdict on %s", (_, polls, expected) => {
   assert.match(Object.values(after(...polls).verdict).join(" "), expected)
+})
+
+it("[BK13] the verdict has the age of the last backup, and a problem of any node's storage", () => {
+  const a = { storage: { backupAgeMs: 7_200_000 } }
+  const b = { storage: { backupAgeMs: null, problem: "it is down" } }
+  assert.match(Object.values(after({ a }).verdict).join(" "), /^ok .*last backup is 2/)
+  assert.match(Object.values(after({ a, b }).verdict).join(" "), /^warning .*b reports: it is down/)
 })
 
 const damaged = { state: "catchingUp", digest: "damaged", replica: { state: "damaged" } } as const

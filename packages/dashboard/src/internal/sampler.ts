@@ -3,6 +3,7 @@ import type { Client } from "@distri/core/client/Client"
 import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { DetailedStats, DashboardStats, StatsService } from "@distri/core/cloud/PublicServices"
 import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
+import { StorageStats } from "@distri/core/cloud/StorageStats"
 import { fetchKinds } from "@distri/core/cloud/ServiceKinds"
 import { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import { MissingIndexes } from "@distri/core/database/protocol/MissingIndexes"
@@ -92,6 +93,9 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       replica: offers(ReplicaStats._tag)
         ? call(ReplicaStats, undefined, options)
         : Effect.undefined,
+      storage: offers(StorageStats._tag)
+        ? call(StorageStats, undefined, options)
+        : Effect.undefined,
       missingIndexes: offers(MissingIndexes._tag)
         ? call(MissingIndexes, {}, options)
         : Effect.undefined,
@@ -99,14 +103,11 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
     }
     return Effect.map(
       Effect.all(calls, { concurrency: "unbounded" }),
-      ({ detailed, extras, indexes, kinds, missingIndexes, replica, servers }) => ({
+      ({ detailed, extras, indexes, ...rest }) => ({
         ...detailed,
         ...extras,
         ...indexes,
-        kinds,
-        replica,
-        missingIndexes,
-        servers
+        ...rest
       })
     )
   }

@@ -1,6 +1,7 @@
 /** Tracks one node from poll to poll: its rates, its history, and whether it is healthy. */
 import type { DashboardStats } from "@distri/core/cloud/PublicServices"
 import type { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
+import type { StorageStats } from "@distri/core/cloud/StorageStats"
 import type { ServiceKind } from "@distri/core/cloud/ServiceKinds"
 import * as Stats from "@distri/core/cloud/Stats"
 import type { IndexStats } from "@distri/core/database/protocol/IndexStats"
@@ -19,6 +20,7 @@ export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly stats: Stats.Stats
   readonly servers?: EngineServers | null | undefined
   readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
+  readonly storage?: typeof StorageStats.successSchema.Type | undefined
   readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }

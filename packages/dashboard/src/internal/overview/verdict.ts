@@ -36,13 +36,17 @@ const verdict = (level: Level, summary: string, detail: string): Verdict => ({
   detail
 })
 
-/** While writes go on, a problem of workflows or indexes makes the verdict yellow. One of the nodes comes first. */
+/** While writes go on, a problem of workflows, storage or indexes makes the verdict yellow. One of the nodes comes first. */
 export const verdictOf = (facts: Facts): Verdict => {
   const cloud = cloudVerdict(facts)
   const problems = facts.leader
-    ? [...(facts.work ? workProblems(facts.work) : []), ...indexProblems(facts)]
+    ? [
+        ...(facts.work ? workProblems(facts.work) : []),
+        ...storageProblems(facts),
+        ...indexProblems(facts)
+      ]
     : []
-  if (problems.length === 0) return cloud
+  if (problems.length === 0) return { ...cloud, detail: cloud.detail + backupAge(facts) }
   const isCloudHealthy = cloud.level === "ok"
   const details = [
     isCloudHealthy ? nodeProblem(facts) : cloud.detail,
@@ -51,8 +55,22 @@ export const verdictOf = (facts: Facts): Verdict => {
   return verdict(
     isCloudHealthy ? "warning" : cloud.level,
     isCloudHealthy ? `Writes go on. ${problems[0]!.summary}` : cloud.summary,
-    details.filter(Boolean).join(" ")
+    details.filter(Boolean).join(" ") + backupAge(facts)
   )
+}
+
+const backupAge = ({ nodes }: Facts) => {
+  const ages = nodes.flatMap(({ reply }) => reply?.storage?.backupAgeMs ?? [])
+  return ages.length === 0 ? "" : ` The last backup is ${duration(Math.min(...ages))} old.`
+}
+
+function* storageProblems({ nodes }: Facts) {
+  const node = nodes.find(({ reply }) => reply?.storage?.problem !== undefined)
+  if (node !== undefined)
+    yield {
+      summary: "Files or backups are not stored.",
+      detail: `${node.row.name} reports: ${node.reply!.storage!.problem}.`
+    }
 }
 
 const namedIndexesMax = 5

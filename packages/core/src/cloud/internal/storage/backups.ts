@@ -54,7 +54,9 @@ export const make = Effect.fnUntraced(function* (
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
-    const all = yield* list(storage)
+    const all = yield* Effect.tapError(list(storage), ({ issue }) =>
+      Effect.logWarning(`the backups cannot be listed: ${issue}`)
+    )
     const nowMs = yield* Clock.currentTimeMillis
     // A backup from a clock that was far ahead must not stop the schedule.
     const seenMs = all.find(({ atMs, isVerified }) => isVerified && atMs < nowMs + hourMs)?.atMs

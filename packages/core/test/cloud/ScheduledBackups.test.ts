@@ -1,0 +1,169 @@
+import { assert } from "@effect/vitest"
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
+import { Extension } from "../../src/cloud/Extension.ts"
+import { type CloudNodeOptions, Disk, Storage, StorageStats, TakeBackup } from "../../src/index.ts"
+import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { NodeStorage } from "../../src/storage/NodeStorage.ts"
+import * as StoredBackups from "../../src/storage/pure/StoredBackups.ts"
+
+const test = (name: string, body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>) =>
+  simulated(
+    name,
+    () =>
+      Effect.gen(() => body(new MemoryBucket())).pipe(
+        Effect.scoped,
+        Effect.provide(Base),
+        Effect.provideService(Disk, SimDisk.make(new DiskImage()))
+      ) as never
+  )
+
+test("[BK11] [BK13] [BK14] backups follow the schedule, and a missed one is made up", function* (bucket) {
+  const options = { data: "/a", log: { segmentBytes: 65_536 } }
+  const node = yield* start(7401, bucket, options)
+  assert.lengthOf(yield* backupsIn(bucket), 1)
+  yield* Effect.sleep("31 seconds")
+  const [newest, oldest, ...others] = yield* backupsIn(bucket)
+  assert.deepStrictEqual([newest!.atMs - oldest!.atMs, others], [10_000, []])
+  assert.strictEqual(yield* node.storage.retainedSinceMs, oldest!.atMs)
+  const ageMs = (yield* Clock.currentTimeMillis) - newest!.atMs
+  assert.closeTo((yield* node.stats).backupAgeMs!, ageMs, 100)
+
+  yield* node.stop
+  yield* Effect.sleep("4 minutes")
+  yield* start(7401, bucket, { ...options, backup: { cron: "* * * * *", zone: "UTC" } })
+  assert.lengthOf(yield* backupsIn(bucket), 3)
+})
+
+test("[BK12] a backup that reads back damaged removes no good one, and is tried again", function* (bucket) {
+  let isDamaging = false
+  const put: Storage["Service"]["put"] = (key, bytes) =>
+    bucket.storage.put(key, isDamaging ? Stream.dropRight(bytes, 1) : bytes)
+  const damaging = { storage: { ...bucket.storage, put } }
+  const node = yield* start(7401, damaging, { backup: { ...backup, keep: 1 } })
+  const good = yield* backupsIn(bucket)
+  isDamaging = true
+  yield* Effect.sleep("11 seconds")
+  assert.deepStrictEqual(yield* backupsIn(bucket), good)
+  assert.include((yield* node.stats).problem, "not a readable backup")
+  isDamaging = false
+  yield* Effect.sleep("70 seconds")
+  assert.isUndefined((yield* node.stats).problem)
+})
+
+test("[SO8] a node starts and writes while its storage is down", function* (bucket) {
+  bucket.failureRatio = 1
+  const node = yield* start(7401, bucket)
+  yield* node.client.documents.execute({ _tag: "CreateCollection", collection: "a" })
+  assert.include((yield* node.stats).problem, "is down")
+  bucket.failureRatio = 0
+  assert.strictEqual(yield* node.storage.retainedSinceMs, 0)
+  yield* Effect.sleep("10 seconds")
+  assert.lengthOf(yield* backupsIn(bucket), 1)
+})
+
+test("[SO5] of nodes that each have their own storage, only one may use it", function* () {
+  const seeds = ["127.0.0.1:7401", "127.0.0.1:7402"]
+  const put = (port: number) =>
+    Effect.flatMap(start(port, new MemoryBucket(), { seeds }), (node) => node.put)
+  const results = yield* Effect.forEach([7401, 7402], put, { concurrency: 2 })
+  assert.match(results.toSorted().join(), /give all nodes the same.*,done$/)
+})
+
+test("[SO6] a cloud that has lost its data changes nothing in the storage", function* (bucket) {
+  yield* (yield* start(7401, bucket)).stop
+  const before = [...bucket.objects]
+  const empty = yield* start(7401, bucket)
+  yield* Effect.sleep("21 seconds")
+  assert.include(yield* empty.put, "distri restore")
+  assert.deepStrictEqual([...bucket.objects], before)
+})
+
+test("[SO7] a restored copy leaves the storage to an original that runs", function* (bucket) {
+  const original = yield* start(7401, bucket)
+  const copy = yield* restore(bucket)
+  assert.include(yield* copy.delete, "ten minutes")
+  yield* Effect.sleep("61 seconds")
+  assert.include(yield* copy.put, "another cloud owns")
+  assert.strictEqual(yield* original.delete, "done")
+})
+
+test("[SO7] [BK14] a restored cloud uploads at once, and takes the storage over later", function* (bucket) {
+  yield* (yield* start(7401, bucket)).stop
+  const heir = yield* restore(bucket)
+  assert.deepStrictEqual([yield* heir.put, yield* heir.storage.retainedSinceMs], ["done", 0])
+  const record = JSON.parse(new TextDecoder().decode(bucket.objects.get("owner.json")!.bytes))
+  record.heir.sinceMs -= 9.5 * 60_000
+  yield* bucket.storage.put("owner.json", Stream.encodeText(Stream.make(JSON.stringify(record))))
+  yield* Effect.sleep("81 seconds")
+  assert.strictEqual(yield* heir.delete, "done")
+  assert.isAbove(yield* heir.storage.retainedSinceMs, 0)
+})
+
+test("[BK6] [BK11] a schedule that cannot work stops the start, and its callers count", function* (bucket) {
+  const wrong = {
+    DISTRI_STORAGE: { backup },
+    "must be a layer": { backup, storage: "s3://shop" },
+    "needs cron and zone": { backup: { cron: "0 3 * * *" } },
+    "Mars/Base": { backup: { ...backup, zone: "Mars/Base" } },
+    "0 0 30 2 *": { backup: { ...backup, cron: "0 0 30 2 *" } },
+    "from 1": { backup: { ...backup, keep: 0 } }
+  }
+  for (const [text, options] of Object.entries(wrong)) {
+    const started = Effect.scoped(startNode(7401, [], options as never))
+    assert.include(Cause.pretty(yield* Effect.flip(Effect.sandbox(started))), text)
+  }
+  const { client } = yield* start(7401, bucket, { backup: { ...backup, callers: "nodes" } })
+  const { _tag } = yield* Effect.flip(Stream.runDrain(client.stream(TakeBackup, {})))
+  assert.strictEqual(_tag, "NotAuthorized")
+})
+
+const backup = { cron: "*/10 * * * * *", zone: "UTC", keep: 2 }
+
+const backupsIn = ({ storage }: MemoryBucket) =>
+  Effect.map(Stream.runCollect(storage.list("backups")), StoredBackups.among)
+
+/** Returns once the node has had the time for its first backup. */
+const start = Effect.fnUntraced(function* (
+  port: number,
+  bucket: Pick<MemoryBucket, "storage">,
+  options: Partial<CloudNodeOptions> = {}
+) {
+  let storage!: NodeStorage["Service"]
+  const expose = Layer.effectDiscard(NodeStorage.useSync((own) => (storage = own)))
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const given = { storage: Layer.succeed(Storage, bucket.storage), backup, leaveOnStop: false }
+  const client = yield* startNode(port, [], { ...given, ...options }).pipe(
+    Effect.provideService(Extension, expose as never),
+    Effect.andThen(startClient([port])),
+    Scope.provide(scope)
+  )
+  yield* Effect.sleep("1 second")
+  const outcome = Effect.match({ onFailure: String, onSuccess: () => "done" })
+  return {
+    client,
+    storage,
+    stats: client.call(StorageStats, undefined),
+    put: outcome(storage.put("files/a", Stream.empty)),
+    delete: outcome(storage.delete("files/a")),
+    stop: Scope.close(scope, Exit.void)
+  }
+})
+
+const restore = Effect.fnUntraced(function* (bucket: MemoryBucket) {
+  const disk = yield* Disk
+  const key = StoredBackups.keysOf((yield* backupsIn(bucket))[0]!.name).bytes
+  yield* disk.makeDirectory("/saved")
+  yield* replaceFile({ disk, directory: "/saved" }, "backup", bucket.objects.get(key)!.bytes)
+  return yield* start(7411, bucket, { restore: "/saved/backup" })
+})
