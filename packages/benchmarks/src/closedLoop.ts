@@ -73,7 +73,7 @@ const startStopwatch = ({ durationMs, operations = Infinity }: Load) => {
   }
 }
 
-const summarize = (
+export const summarize = (
   latenciesMs: ReadonlyArray<number>,
   operations: number,
   startMs: number

@@ -47,18 +47,18 @@ export class Store {
   /** Hears of each failure of a query or call. */
   declare onError?: (error: unknown) => void
   #isOver = false
-  readonly #run: Run
+  readonly run: Run
   readonly #entries = new Map<string, Entry>()
   readonly #overlay = new Overlay<Write>()
   readonly #pin: Session["pin"]
 
   constructor(layer: () => Layer.Layer<LightClient>, pin: Session["pin"] = () => (call) => call) {
     this.#pin = pin
-    this.#run = makeRun(layer)
+    this.run = makeRun(layer)
   }
 
   /** Keeps the client open. */
-  readonly hold: Listen = whileListened(new Set(), () => this.#run(() => Effect.never))
+  readonly hold: Listen = whileListened(new Set(), () => this.run(() => Effect.never))
 
   readonly #watchers = new Set<() => void>()
   readonly watchConnection: Listen = whileListened(this.#watchers, () => {
@@ -67,7 +67,7 @@ export class Store {
       this.connection = state
       for (const listener of this.#watchers) listener()
     }
-    return this.#run(
+    return this.run(
       (client) => watchConnection(client, show),
       () => show("connecting")
     )
@@ -104,7 +104,7 @@ export class Store {
       )
     const listeners = new Set<() => void>()
     const listen = whileListened(listeners, () => {
-      const interrupt = this.#run(
+      const interrupt = this.run(
         (client) => Effect.andThen(subscribe(client), Effect.never),
         (exit) => Exit.hasDies(exit) && receive({ status: "failure", error: errorOf(exit) })
       )
@@ -133,7 +133,7 @@ export class Store {
     onExit: (exit: Exit.Exit<unknown, unknown>) => void
   ): () => void {
     const asCaller = this.#pin()
-    return this.#run((client) => asCaller(client.call(service, payload, options)), onExit)
+    return this.run((client) => asCaller(client.call(service, payload, options)), onExit)
   }
 
   /** A success is reported once the results contain it (UI7), or else at the timeout. */
@@ -171,7 +171,7 @@ export class Store {
     })
     this.#overlay.add(write)
     this.#advance()
-    this.#run(send, (exit) => {
+    this.run(send, (exit) => {
       settle(exit)
       onExit(exit)
     })
@@ -181,7 +181,7 @@ export class Store {
     this.#overlay.settle(write, mayBeWritten)
     this.#advance()
     if (!mayBeWritten) return
-    this.#run(
+    this.run(
       (client) => client.synced,
       () => {
         this.#overlay.synced(write)

@@ -7,7 +7,10 @@ import * as ManagedRuntime from "effect/ManagedRuntime"
 import type * as Scope from "effect/Scope"
 
 /** What the hooks need of a client. */
-export type PageClient = Pick<LightClient["Service"], "call" | "subscribe" | "synced" | "nodes">
+export type PageClient = Pick<
+  LightClient["Service"],
+  "call" | "stream" | "subscribe" | "synced" | "nodes"
+>
 
 /** Returns the function that interrupts the effect. */
 export type Run = <A>(

@@ -13,9 +13,9 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import * as SubscriptionRef from "effect/SubscriptionRef"
-import * as Fingerprint from "@distri/store/value/Fingerprint"
-import { NodeTable } from "../../nodes/NodeTable.ts"
+import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeRequests } from "../NodeRequests.ts"
+import { ranked } from "../pure/Rank.ts"
 import * as Tallies from "./tallies.ts"
 
 const topic = "limits"
@@ -38,11 +38,7 @@ export const makeDecide = Effect.fnUntraced(function* (self: string) {
 
   /** The nodes that come before this one, in the order of `key`. */
   const countersOf = (key: string) => {
-    const ranked: Array<{ readonly node: string; readonly rank: number }> = []
-    for (const { info, status } of SubscriptionRef.getUnsafe(nodes).values())
-      if (status === "up" && info.state === "ready")
-        ranked.push({ node: info.node, rank: Fingerprint.of(`${info.node} ${key}`) })
-    const order = ranked.toSorted((one, other) => other.rank - one.rank).map(({ node }) => node)
+    const order = ranked(readyNodes(SubscriptionRef.getUnsafe(nodes)), key)
     return order.includes(self) ? order.slice(0, order.indexOf(self)) : order
   }
 
@@ -58,6 +54,15 @@ export const makeDecide = Effect.fnUntraced(function* (self: string) {
   }
   return decide
 })
+
+/** With `service`, only those that offer it. */
+export const readyNodes = (nodes: ReadonlyMap<string, NodeView>, service?: string) =>
+  Array.from(nodes.values())
+    .filter(({ info, status }) => status === "up" && info.state === "ready")
+    .filter(
+      ({ info }) => service === undefined || info.services.some(({ name }) => name === service)
+    )
+    .map(({ info }) => info.node)
 
 interface Batch {
   readonly questions: Array<Question>
