@@ -15,11 +15,8 @@ export const missingMinio = PATH.split(delimiter).some((each) => existsSync(`${e
 
 export const credentials = { accessKeyId: "distri", secretAccessKey: "only-for-tests" }
 
-/** It has the empty bucket `test`. `options` are for `S3.layer`, and `env` is for a process. */
-export const startMinio = Effect.gen(function* () {
-  const folder = yield* newFolder
-  const address = `127.0.0.1:${yield* Effect.promise(freePort)}`
-  const endpoint = `http://${address}`
+/** Prepares `folder`. */
+export const minioCommand = (folder: string, address: string) => {
   mkdirSync(`${folder}/data/test`, { recursive: true })
   const env = {
     PATH,
@@ -30,12 +27,21 @@ export const startMinio = Effect.gen(function* () {
     MINIO_CALLHOME_ENABLE: "off",
     MINIO_BROWSER: "off"
   }
+  const args = ["server", "--quiet", "--address", address, `${folder}/data`]
+  return { args, env }
+}
+
+/** It has the empty bucket `test`. `options` are for `S3.layer`, and `env` is for a process. */
+export const startMinio = Effect.gen(function* () {
+  const folder = yield* newFolder
+  const address = `127.0.0.1:${yield* Effect.promise(freePort)}`
+  const endpoint = `http://${address}`
+  const { args, env } = minioCommand(folder, address)
   const ready = Effect.tryPromise(() => fetch(`${endpoint}/minio/health/cluster`)).pipe(
     Effect.filterOrFail(({ ok }) => ok),
     Effect.retry({ schedule: Schedule.spaced(100), times: 600 }),
     Effect.orDie
   )
-  const args = ["server", "--quiet", "--address", address, `${folder}/data`]
   const start = Effect.tap(startCommand("minio", args, { env }), ready)
   let server = yield* start
   return {
