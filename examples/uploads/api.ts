@@ -3,7 +3,7 @@ import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
 export class NoPicture extends Schema.TaggedError<NoPicture>()("NoPicture", {}) {}
-const ById = Schema.Struct({ id: Schema.String })
+const ById = Schema.Struct({ id: Schema.String.check(Schema.isPattern(/^\w{26}$/)) })
 const error = DocumentNotFound.annotate({ httpApiStatus: 404 })
 
 export class SendFile extends Upload.make("SendFile", { http: "POST /files", error: NoPicture }) {}

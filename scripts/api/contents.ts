@@ -31,6 +31,7 @@ export const firstNames: Readonly<Record<string, ReadonlyArray<string>>> = {
     "Service.make",
     "User.make",
     "Topic.make",
+    "Upload.make",
     "Queue.make"
   ],
   "Store data": ["Collection.make", "db", "CollectionClient", "Transaction", "Database"],
@@ -53,6 +54,7 @@ export const firstNames: Readonly<Record<string, ReadonlyArray<string>>> = {
     "useLive",
     "useMutation",
     "usePages",
+    "useUpload",
     "useConnection"
   ],
   Test: ["TestCloud.layer", "Sim.check", "Sim.passes", "Sim.faults"]

@@ -72,7 +72,7 @@ test("[FI8] with the storage down, files fail clearly, and all else goes on", fu
     204
   )
   yield* refuses(
-    400,
+    403,
     "upload it again",
     "POST /call/Push",
     { id: "a", file: { ...cover, size: 2 } },

@@ -15,6 +15,7 @@ export const files = [
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
   ...inFolder("core/test/functions", "Copies OwnRun EmptyLists Paged MutationsOrder Lookups Rules"),
+  "core/test/functions/Files",
   "core/test/client/Persistence",
   ...inFolder("cluster/test", "Storage Move Queue QueueKeys Transact Withdrawal Idle")
 ]
@@ -42,6 +43,7 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
   ],
   "assumes an old language": [
     "in language 2",
+    "while a node may not track files",
     "name the older nodes",
     "with `language: 2`",
     "only an index that one command refuses enables language 3",
@@ -49,6 +51,7 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
   ],
   "waits for too long in real time": [
     "@long",
+    "a file stays while a backup has it",
     "that can read the result of its block",
     "asked for in an outage",
     "a quiet stream stays open",

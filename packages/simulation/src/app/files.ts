@@ -36,7 +36,7 @@ export const withUploads = (call: Call, memory: Memory, random: Random): Call =>
   const picked = new Map<unknown, number | undefined>()
   const payload = mapLeaves(call.payload, (leaf, path) => {
     const file = valueAt(path.slice(0, -1))
-    if (!isFile(file) || !(path.at(-1)! in StoredFile.fields)) return leaf
+    if (!isFile(file) || !Object.hasOwn(StoredFile.fields, path.at(-1)!)) return leaf
     if (!picked.has(file)) picked.set(file, pick())
     return picked.get(file) === undefined
       ? leaf

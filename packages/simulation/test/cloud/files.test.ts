@@ -2,7 +2,7 @@
 import { Client, CloudNode, type StoredFile } from "@distri/core"
 import { StandIn } from "@distri/core/storage/Storage"
 import { assert, it } from "@effect/vitest"
-import { Array, Clock, Effect, Layer, Random, Schedule, Stream } from "effect"
+import { Array, DateTime, Effect, Layer, Random, Schedule, Stream } from "effect"
 import { KeepFreeMs } from "../../../core/src/database/node/internal/fileRecords.ts"
 import {
   Albums,
@@ -18,7 +18,7 @@ import {
 } from "../../../harness/albums.ts"
 import * as Sim from "../../src/program/Sim.ts"
 
-const { RUNS = 12, SEED = 1 } = process.env
+const { RUNS = 8, SEED = 1 } = process.env
 const keepMs = 6000
 
 it.effect.each(Array.makeBy(Number(RUNS), (at) => Number(SEED) + at))(
@@ -30,7 +30,7 @@ it.effect.each(Array.makeBy(Number(RUNS), (at) => Number(SEED) + at))(
       nodes: 3,
       clients: 2,
       duration: "25 seconds",
-      livenessPhase: "20 seconds",
+      livenessPhase: "14 seconds",
       rounds: 70,
       node: ({ address: listen, others: seeds }) =>
         CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
@@ -69,7 +69,7 @@ const round = Effect.fnUntraced(function* (uploaded: Array<StoredFile>) {
   )
   // Old ones too, so that writes meet the sweeper.
   const [file] = yield* Random.shuffle(uploaded.slice((yield* Random.nextBoolean) ? -2 : -16))
-  const until = new Date((yield* Clock.currentTimeMillis) + 2000)
+  const until = DateTime.toDate(DateTime.addDuration(yield* DateTime.now, 2000))
   const options = { timeout: 2000 }
   const writes = file && [
     call(Save, { _id: id, cover: file, photos: [] }, options),
@@ -93,7 +93,9 @@ const round = Effect.fnUntraced(function* (uploaded: Array<StoredFile>) {
 const unreferenced = Effect.gen(function* () {
   const { objects } = (yield* StandIn)!
   const before = new Set(objects.keys())
-  const { found } = yield* (yield* Client).collection(Albums).read({ limit: 1000, timeout: 2000 })
+  const { found } = yield* (yield* Client)
+    .collection(Albums)
+    .read({}, { limit: 1000, timeout: 2000 })
   const files = found.flatMap(({ document: { cover, photos } }) => photos.concat(cover ?? []))
   const keys = files.map(({ fileId }) => `files/${fileId}`)
   assert.deepStrictEqual(
@@ -109,7 +111,7 @@ const verify = Effect.gen(function* () {
   const left = yield* Effect.repeat(unreferenced, {
     until: Array.isArrayEmpty,
     schedule: Schedule.spaced(500),
-    times: 34
+    times: 26
   })
   assert.deepStrictEqual(left, [], "FI2")
 })

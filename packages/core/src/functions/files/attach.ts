@@ -14,7 +14,6 @@ import {
 } from "../../database/node/internal/fileRecords.ts"
 import { denialOf } from "../../rpc/denial.ts"
 import { Acting } from "../../rpc/Policy.ts"
-import { shownToCaller } from "../../rpc/RequestContext.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { snapshotOf } from "../internal/fresh.ts"
 import { system } from "../System.ts"
@@ -46,11 +45,12 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
     const held = new Set(referencesIn(before?.document).map((file) => JSON.stringify(file)))
     for (const file of referencesIn(after?.document)) {
       if (held.has(JSON.stringify(file))) continue
+      const sender = isSystem ? undefined : steps.senderOf?.(file.fileId)
+      const unknown = () => (sender === undefined ? new Error(unknownFile) : denialOf(unknownFile))
       const record = (yield* steps.getRecord(file.fileId))?.document as FileRecord | undefined
       if (record === undefined || Number(record.freeAt) < oldestMs)
         return yield* Effect.fail(unknown())
       const writes = hold(file, collection, id)
-      const sender = isSystem ? undefined : steps.senderOf?.(file.fileId)
       if (sender !== undefined && sender !== record.owner) {
         if (record.owner !== undefined || !record.freeAt) return yield* Effect.fail(foreign())
         writes.push(updateRecord(file.fileId, { set: { owner: sender } }))
@@ -59,9 +59,6 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
     }
   }
 })
-
-const unknown = () =>
-  Object.assign(new Error(unknownFile), { [shownToCaller]: `InvalidDocument: ${unknownFile}` })
 
 const foreign = () =>
   denialOf(

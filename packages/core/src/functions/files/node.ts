@@ -12,6 +12,7 @@ import { Database } from "../../database/node/Database.ts"
 import {
   type FileRecord,
   FileRecords,
+  freeNow,
   Holds,
   KeepFreeMs,
   updateRecord
@@ -74,17 +75,13 @@ const makePut = Effect.gen(function* () {
   // A put has long ended when the sweeper takes its record.
   const duration = (yield* KeepFreeMs) / 2
   const write = (id: string, changes: Parameters<typeof updateRecord>[1]) =>
-    database.documents.execute(updateRecord(id, { ...changes, currentDate: { freeAt: true } }))
+    database.documents.execute(updateRecord(id, { ...changes, ...freeNow }))
 
   return Effect.fnUntraced(function* <E, R>(file: StreamedFile<E, R>, owner?: string) {
     const fileId = `distri-${yield* random.uuidV4()}`
     const name = baseName(file.name.slice(-lengthMax))
     const type = file.type.slice(0, lengthMax).replaceAll(/[^ -~]/g, "")
-    const set = pickDefined({ state: "uploading", type, owner })
-    yield* Effect.mapError(
-      Effect.andThen(prepare(database), write(fileId, { upsert: true, set })),
-      ofDatabase
-    )
+    yield* Effect.mapError(begin(database, fileId, pickDefined({ type, owner })), ofDatabase)
     let size = 0
     const counted = Stream.map(file.bytes, (chunk) => ((size += chunk.length), chunk))
     yield* storage.put(keyOf(fileId), counted).pipe(
@@ -102,9 +99,13 @@ const makePut = Effect.gen(function* () {
   })
 })
 
-/** A node of release 0.1.0 would store references without their holds. */
-const prepare = Effect.fnUntraced(function* ({ documents, host }: Database["Service"]) {
+const begin = Effect.fnUntraced(function* (
+  { documents, host }: Database["Service"],
+  id: string,
+  fields: {}
+) {
   const { collections, language } = host!.current()
+  // A node of release 0.1.0 would store references without their holds.
   const outdated = language < 4 ? yield* host!.enableLanguage(4) : []
   if (outdated.length > 0)
     return yield* new StorageUnavailable({
@@ -112,6 +113,10 @@ const prepare = Effect.fnUntraced(function* ({ documents, host }: Database["Serv
     })
   for (const each of [FileRecords, Holds])
     if (Tree.get(collections, each.collection) === undefined) yield* create(documents, each)
+  // No upsert, which a full database would accept.
+  const document = { ...fields, _id: id, state: "uploading" }
+  const add = { _tag: "AddDocument", collection: FileRecords.collection, document } as const
+  yield* documents.execute({ _tag: "Batch", operations: [add, updateRecord(id, freeNow)] })
 })
 
 const makeRead = Effect.gen(function* () {
@@ -125,9 +130,9 @@ const makeRead = Effect.gen(function* () {
     const { end = size, start = 0 } = range ?? {}
     if (state !== "stored" || end > size) return yield* new FileNotFound()
     if (start >= end) return Stream.empty
-    return Stream.catch(storage.get(keyOf(fileId), range), (error) =>
-      Stream.fromEffect(ofStorage(error))
-    )
+    return storage
+      .get(keyOf(fileId), range)
+      .pipe(Stream.catch((error) => Stream.fromEffect(ofStorage(error))))
   }, Stream.unwrap)
   return read
 })

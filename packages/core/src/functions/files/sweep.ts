@@ -12,6 +12,7 @@ import { Database } from "../../database/node/Database.ts"
 import {
   FileRecords,
   type Hold,
+  freeNow,
   Holds,
   KeepFreeMs,
   referencesIn,
@@ -26,7 +27,6 @@ export const keyOf = (fileId: string) => `files/${fileId}`
 
 /** A round takes this many holds and files, whatever their number: up to five million of each in a day. */
 const limit = 500
-const roundsInKeep = { busy: 10_000, idle: 24 }
 const concurrency = 16
 
 /** This document among the holds sorts first. Its `id` is the last hold that was checked, so a new leader goes on. */
@@ -36,7 +36,7 @@ const cursor = { collection: Holds.collection, id: "cursor" }
 export const sweep = Effect.gen(function* () {
   const [{ leads }, keepMs] = [yield* ReplicatedLog, yield* KeepFreeMs]
   for (let hasMore = true; ;) {
-    yield* Effect.sleep(keepMs / (hasMore ? roundsInKeep.busy : roundsInKeep.idle))
+    yield* Effect.sleep(hasMore ? Math.min(8000, keepMs / 24) : keepMs / 24)
     hasMore = !(yield* leads) || (yield* orLater(round(keepMs)))
   }
 })
@@ -96,7 +96,7 @@ const release = Effect.fnUntraced(
         updateRecord(fileId, {
           ifRev: record.value.rev,
           inc: { changes: 1 },
-          ...(holds.length === 1 && { currentDate: { freeAt: true } })
+          ...(holds.length === 1 && freeNow)
         })
       ]
     })

@@ -62,6 +62,8 @@ export const updateRecord = (id: string, changes: Partial<Update>): Update => ({
   ...changes
 })
 
+export const freeNow = { currentDate: { freeAt: true } }
+
 /** The writes by which a document holds a file. The first fails unless that is stored, and is as the reference says. */
 export const hold = ({ fileId, ...facts }: Reference, collection: string, id: string) => [
   updateRecord(fileId, {

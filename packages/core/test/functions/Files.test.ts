@@ -1,0 +1,240 @@
+/** What programs and callers may do wrong with files. `simulation/test/cloud/files.test.ts` has the crashes. */
+import { assert, it } from "@effect/vitest"
+import { DateTime, Context, Effect, Layer, Schedule, Schema, type Scope, Stream } from "effect"
+import {
+  Albums,
+  Api,
+  Clear,
+  Copy,
+  fileOf,
+  handlers,
+  Me,
+  Push,
+  Save,
+  Send
+} from "../../../harness/albums.ts"
+import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
+import {
+  CloudNode,
+  type CloudNodeOptions,
+  Collection,
+  Database,
+  db,
+  Files,
+  StoredFile,
+  Upload
+} from "../../src/index.ts"
+import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { StandIn } from "../../src/storage/Storage.ts"
+
+const keepMs = 4000
+const asBob = Me.as({ id: "bob" })
+type Body = Effect.fn.Return<void, unknown, Scope.Scope | Layer.Success<typeof Base>>
+const test = (name: string, body: () => Body) =>
+  simulated(name, () =>
+    Effect.gen(body).pipe(
+      Effect.scoped,
+      Me.as({ id: "ada" }),
+      Effect.provideService(StandIn, new MemoryBucket()),
+      Effect.provide(Base)
+    )
+  )
+
+test("[FI1] [FI2] a file stays exactly while a document has it", function* () {
+  const { albums, call, documents, send, stay } = yield* start()
+  yield* send("forgotten")
+  yield* call(Save, { _id: "a", cover: yield* send("replaced"), photos: [] })
+  yield* call(Save, { _id: "a", cover: yield* send("cover"), photos: [] })
+  yield* call(Push, { id: "a", file: yield* send("shared") })
+  yield* call(Copy, { id: "a", to: "b" })
+  const until = DateTime.toDate(DateTime.addDuration(yield* DateTime.now, 500))
+  yield* albums.add({ photos: [yield* send("expired")], until })
+  yield* stay("cover", "shared")
+  yield* call(Clear, { ids: ["a"] })
+  yield* stay("shared")
+  yield* albums.drop
+  yield* stay()
+  const [records, holds] = [
+    documents.count(FileRecords.collection),
+    documents.count(Holds.collection)
+  ]
+  assert.deepStrictEqual([yield* records, yield* holds], [0, /* the cursor */ 1])
+})
+
+test("[FI2] the sweeper gets past a page of holds", function* () {
+  const { albums, send, stay } = yield* start()
+  const [first, last] = [yield* send("a"), yield* send("b")].toSorted((a, b) =>
+    a.fileId < b.fileId ? -1 : 1
+  )
+  yield* albums.add({ _id: "last", photos: [last!] })
+  yield* albums.addAll(Array.from({ length: 501 }, () => ({ photos: [first!] })))
+  yield* albums.delete("last")
+  yield* stay(first!.name)
+})
+
+test("[FI1] a file that is altered, unknown or gone is refused", function* () {
+  const { albums, call, send, stay } = yield* start()
+  const gone = yield* send("gone")
+  const file = yield* send("kept")
+  yield* call(Save, { _id: "a", cover: file, photos: [] })
+  yield* stay("kept")
+  for (const cover of [gone, { ...file, size: 1 }, { ...file, type: "image/png" }]) {
+    yield* fails(call(Save, { _id: "a", cover, photos: [] }), "upload it again")
+    yield* fails(albums.add({ cover, photos: [] }), "upload it again")
+  }
+  assert.strictEqual(yield* albums.count({ "cover.size": 4, "cover.type": "text/plain" }), 1)
+})
+
+test("[FI3] the writes of clients and migrations hold their files", function* () {
+  const { albums, client, documents, send, stay } = yield* start()
+  const cover = yield* send("added")
+  yield* albums.add({ _id: "a", cover, photos: [] })
+  const photos = [yield* send("in a transaction")]
+  yield* client.transaction((tx) => tx.collection(Albums).update("a", { set: { photos } }))
+  const document = { photos: [], undeclared: { any: [yield* send("untyped")] } }
+  yield* documents.execute({ _tag: "AddDocument", collection: "albums", document })
+  yield* fails(
+    albums.updateAll({}, { set: { cover } }),
+    "only a mutation can store a file by a filter"
+  )
+  const Later = Collection.make("albums", {
+    document: Schema.Struct({ _id: Schema.String, all: Schema.Array(StoredFile) }),
+    upgrades: [
+      Collection.upgrade(Albums.document, (old) => ({ all: old.photos.concat(old.cover ?? []) }))
+    ]
+  })
+  assert.propertyVal(
+    (yield* Stream.runCollect(client.collection(Later).migrate)).at(-1),
+    "rewritten",
+    2
+  )
+  yield* stay("added", "in a transaction", "untyped")
+})
+
+it("[FI3] a schema that hides a file is refused", () => {
+  class Post extends Schema.Class<Post>("Post")({
+    _id: Schema.String,
+    file: Schema.OptionFromNullOr(StoredFile)
+  }) {}
+  db(Collection.make("posts", { document: Post }))
+  for (const file of [
+    Schema.fromJsonString(Schema.Array(StoredFile)),
+    StoredFile.pipe(Schema.encodeKeys({ fileId: "id" }))
+  ]) {
+    const document = Schema.Struct({ _id: Schema.String, file })
+    assert.throws(() => db(Collection.make("posts", { document })), "encodes a StoredFile")
+  }
+})
+
+test("[FI4] a caller cannot take the file of another", function* () {
+  const { call, node, send } = yield* start()
+  const album = { _id: "a", photos: [yield* send("of ada")] }
+  yield* fails(asBob(call(Save, album)), "somebody else has uploaded")
+  yield* call(Save, album)
+  yield* fails(asBob(call(Save, { ...album, _id: "b" })), "somebody else has uploaded")
+  yield* asBob(call(Save, album))
+  yield* asBob(call(Copy, { id: "a", to: "b" }))
+
+  const file = yield* Effect.provide(Files.put(fileOf("of a job")), node)
+  yield* asBob(Effect.andThen(call(Push, { id: "a", file }), call(Push, { id: "b", file })))
+  yield* fails(call(Save, { _id: "c", photos: [file] }), "somebody else has uploaded")
+  assert.strictEqual(
+    yield* Effect.provide(Stream.mkString(Stream.decodeText(Files.read(file))), node),
+    "of a job"
+  )
+})
+
+test("[FI8] an upload passes its guard and its limit first", function* () {
+  const { albums, client, send, texts } = yield* start()
+  yield* albums.add({ _id: "ban bob", photos: [] })
+  yield* fails(asBob(send("banned")), "refused")
+  yield* fails(client.upload(Send, { file: fileOf("a", "text/csv") }), "refused")
+  yield* fails(send("x".repeat(500_001)), "BodyTooLarge")
+  assert.deepStrictEqual(texts(), [])
+  assert.throws(() => Send.toLayer(undefined as never), "takes only a guard")
+  assert.throws(() => Upload.make("A", { maxSize: 1 } as never), "bytesMax")
+})
+
+test("[FI2] bytes that arrive after their record is gone are deleted", function* () {
+  const { documents, node, stay } = yield* start()
+  const sweep = documents.execute({
+    _tag: "DeleteDocuments",
+    collection: FileRecords.collection,
+    filter: {}
+  })
+  const file = fileOf("late")
+  yield* fails(
+    Effect.provide(Files.put({ ...file, bytes: Stream.onEnd(file.bytes, sweep) }), node),
+    "has taken over"
+  )
+  yield* stay()
+})
+
+test("[FI1] an upload is refused while a node may not track files", function* () {
+  yield* fails((yield* start({ language: 3 })).send("a"), "need language 4")
+})
+
+test("[FI5] a cloud that starts empty deletes nothing", function* () {
+  yield* Effect.scoped(
+    Effect.flatMap(start({ leaveOnStop: false }), ({ send }) => send("of the first"))
+  )
+  const { send, stay } = yield* start({ cluster: "second" })
+  yield* Effect.ignore(send("of the second"))
+  yield* stay("of the first")
+})
+
+test("[FI6] a file stays while a backup has it, and can be restored", function* () {
+  const { albums, call, send, stay } = yield* start({
+    backup: { cron: "* * * * *", zone: "UTC", keep: 2 }
+  })
+  const album = { _id: "a", photos: [yield* send("saved")] }
+  yield* albums.add(album)
+  yield* Effect.sleep("70 seconds")
+  yield* albums.delete("a")
+  yield* Effect.sleep("60 seconds")
+  yield* stay("saved")
+  yield* fails(call(Save, album), "upload it again")
+  yield* Effect.andThen(albums.add(album), albums.delete("a"))
+  yield* Effect.sleep("130 seconds")
+  yield* stay()
+})
+
+const fails = <R>(effect: Effect.Effect<unknown, unknown, R>, words: string) =>
+  Effect.map(Effect.flip(effect), (error) => assert.include(String(error), words))
+
+const start = Effect.fnUntraced(function* (options: Partial<CloudNodeOptions> = {}) {
+  const node = yield* CloudNode.layer(Api, {
+    listen: address(1),
+    collections: [Albums],
+    ...options
+  }).pipe(
+    Layer.provide([handlers, Layer.succeed(KeepFreeMs, options.backup ? 5 * keepMs : keepMs)]),
+    Layer.build
+  )
+  const client = yield* startClient([1], 1, options.cluster)
+  const { objects } = (yield* StandIn)!
+  const texts = () =>
+    [...objects].flatMap(([key, { bytes }]) =>
+      key.startsWith("files/") ? new TextDecoder().decode(bytes) : []
+    )
+  const stay = Effect.fnUntraced(function* (...expected: Array<string>) {
+    yield* Effect.sleep(2 * keepMs)
+    const until = () => texts().length <= expected.length
+    yield* Effect.repeat(Effect.void, { until, schedule: Schedule.spaced(1000), times: 60 })
+    assert.sameMembers(texts(), expected)
+  })
+  const send = (text: string) => client.upload(Send, { file: fileOf(text) })
+  const { documents } = Context.get(node, Database)
+  return {
+    albums: client.collection(Albums),
+    call: client.call,
+    client,
+    documents,
+    node,
+    send,
+    stay,
+    texts
+  }
+})
