@@ -1,4 +1,4 @@
-import { assert } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -126,6 +126,17 @@ test("[BK6] [BK11] a schedule that cannot work stops the start, and its callers 
   const { client } = yield* start(7401, bucket, { backup: { ...backup, callers: "nodes" } })
   const { _tag } = yield* Effect.flip(Stream.runDrain(client.stream(TakeBackup, {})))
   assert.strictEqual(_tag, "NotAuthorized")
+})
+
+it("[BK12] rotation counts only verified backups, and leaves later ones and other objects", () => {
+  const names = ["1Z-a.backup", "1Z-a.verified", "1Z-mine.zip", "2Z-a.backup", "4Z-a.backup"]
+  const all = StoredBackups.among(
+    names.map((name) => ({ key: `backups/19700101T00000${name}`, size: 0, modifiedMs: 0 }))
+  )
+  assert.deepStrictEqual(
+    StoredBackups.outdated(all, 3000, 2).map(({ atMs }) => atMs),
+    [2000]
+  )
 })
 
 const backup = { cron: "*/10 * * * * *", zone: "UTC", keep: 2 }

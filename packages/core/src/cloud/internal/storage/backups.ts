@@ -30,7 +30,7 @@ export const make = Effect.fnUntraced(function* (
   claimed: Effect.Effect<Claim, StorageError>
 ) {
   const cron = Cron.parseUnsafe(schedule.cron, schedule.zone)
-  const member = yield* LogMember
+  const leads = Effect.map((yield* LogMember).status, ({ role }) => role === "leader")
   const startedMs = yield* Clock.currentTimeMillis
   let newestMs: number | undefined
   let failure: { problem: string; count: number; retryAtMs: number } | undefined
@@ -63,15 +63,20 @@ export const make = Effect.fnUntraced(function* (
     if (seenMs !== newestMs) failure = undefined
     newestMs = seenMs
     const isDue = nowMs >= Math.max(dueMs(), failure?.retryAtMs ?? 0)
-    if (isDue && isOwner && (yield* member.status).role === "leader") yield* attempt(cloud)
+    if (isDue && isOwner && (yield* leads)) yield* attempt(cloud)
   })
-  const pause = Effect.flatMap(Clock.currentTimeMillis, (nowMs) =>
-    Effect.sleep(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
-  )
+  const round = Effect.gen(function* () {
+    const led = yield* leads
+    // The renewal of the claim reports a storage that cannot be used.
+    yield* Effect.ignore(look)
+    const nowMs = yield* Clock.currentTimeMillis
+    yield* Effect.repeat(Effect.delay(leads, "1 second"), { until: (now) => now !== led }).pipe(
+      Effect.timeoutOption(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
+    )
+  })
   const overdue = "a backup is overdue by more than an hour; see the log of the leader"
   return {
-    // The renewal of the claim reports a storage that cannot be used.
-    run: Effect.forever(Effect.andThen(Effect.ignore(look), pause)),
+    run: Effect.forever(round),
     status: (nowMs: number) => ({
       backupAgeMs: newestMs === undefined ? null : Math.max(0, nowMs - newestMs),
       problem: failure?.problem ?? (nowMs > dueMs() + hourMs ? overdue : undefined)
