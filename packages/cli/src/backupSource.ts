@@ -16,7 +16,7 @@ export const isStorage = (location: string) =>
 /** The verified backups at `location`, the newest first. Fails if there is none. */
 export const list = Effect.fnUntraced(function* (location: string) {
   const [, root = "", wanted] = /^(.+?)\/*(?:\/(backups\/[^/]+\.backup))?$/s.exec(location)!
-  const layer = yield* Effect.catch(StorageLocation.open(root), failCommand)
+  const layer = yield* StorageLocation.open(root).pipe(Effect.catch(failCommand))
   const using = <A>(read: (storage: Storage["Service"]) => Stream.Stream<A, Error>) =>
     Stream.unwrap(Storage.useSync(read)).pipe(
       Stream.provide(layer),

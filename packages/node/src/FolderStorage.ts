@@ -23,7 +23,6 @@ const partial = ".partial"
 
 const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
   const pathOf = (key: string) => Effect.map(checkKey(key), () => `${root}/${key}`)
-  const remove = (file: string) => attempt(() => fs.rm(file, { force: true }))
   return {
     put: Effect.fnUntraced(function* (key, bytes) {
       const target = yield* pathOf(key)
@@ -76,7 +75,7 @@ const filesIn = (root: string, folder: string) =>
   )
 
 const orNothing = <A>(stream: Stream.Stream<A, StorageError>) =>
-  Stream.catch(stream, (error) => (isNotFound(error) ? Stream.empty : Stream.fail(error)))
+  Stream.catchIf(stream, isNotFound, () => Stream.empty)
 
 const errorOf = (error: unknown) => {
   const { code, message } = Object(error instanceof DiskFailed ? error.cause : error)
@@ -86,5 +85,7 @@ const errorOf = (error: unknown) => {
 }
 
 const attempt = <A>(run: () => Promise<A>) => Effect.tryPromise({ try: run, catch: errorOf })
+
+const remove = (file: string) => attempt(() => fs.rm(file, { force: true }))
 
 const onDisk = <A, R>(effect: Effect.Effect<A, DiskFailed, R>) => Effect.mapError(effect, errorOf)

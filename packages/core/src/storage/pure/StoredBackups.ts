@@ -2,6 +2,7 @@
  * Names the backups in a storage, and decides which of them stay. The names are a stored format:
  * `backups/20270131T030000Z-CLOUD.backup`, and beside it an empty `.verified` once it has been read back.
  */
+import * as Schema from "effect/Schema"
 import type { StoredObject } from "../Storage.ts"
 
 export const folder = "backups"
@@ -25,15 +26,18 @@ export const keysOf = (name: string) => ({
 })
 
 const pattern = /^backups\/((\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)-(\w+))\.backup$/
+const parseTime = Schema.decodeOption(Schema.DateFromString)
 
 /** The newest first. Objects with other names are not ours. */
 export const among = (objects: ReadonlyArray<StoredObject>): ReadonlyArray<StoredBackup> => {
   const keys = new Set(objects.map(({ key }) => key))
   return objects
     .filter(({ key }) => pattern.test(key))
-    .map(({ key, size }) => {
+    .flatMap(({ key, size }) => {
+      const time = parseTime(key.replace(pattern, "$2-$3-$4:$5:$6"))
+      if (time._tag === "None") return []
       const name = key.replace(pattern, "$1")
-      const atMs = Date.parse(key.replace(pattern, "$2-$3-$4:$5:$6"))
+      const atMs = time.value.getTime()
       const cloud = key.replace(pattern, "$7")
       return { name, atMs, cloud, size, isVerified: keys.has(keysOf(name).verified) }
     })

@@ -124,7 +124,7 @@ const download = (
         return Effect.succeed(value)
       }
     )
-    return Stream.catch(Stream.fromEffectRepeat(next), (error) =>
+    return Stream.catchTag(Stream.fromEffectRepeat(next), "StorageError", (error) =>
       first < rest.start && rest.start < rest.end
         ? download(requests, { ...target, IfMatch: ETag }, rest)
         : Stream.fail(error)

@@ -59,8 +59,9 @@ const start = Effect.fnUntraced(function* (node: NodeId, schedule: BackupSchedul
   })
   const backups = schedule && (yield* Backups.make(schedule, storage, claimed))
   const tidy = Effect.flatMap(owned, () =>
-    Effect.catch(
+    Effect.catchTag(
       raw.removeAbandoned?.(clock.currentTimeMillisUnsafe() - dayMs) ?? Effect.void,
+      "StorageError",
       ({ issue }) => Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
     )
   )
