@@ -79,10 +79,7 @@ export const verifyWithKeys = Effect.fnUntraced(
 )
 
 /** Verifies a backup. Its collections read their documents from the file again, within the scope. */
-export const openCollections = Effect.fnUntraced(function* (
-  file: string,
-  source = Files.read(file)
-) {
+export const openCollections = Effect.fnUntraced(function* (file: string, source: Files.Bytes) {
   const isRegular = file !== "-" && (yield* Files.sizeOf(file)) !== undefined
   const path = isRegular ? file : yield* Files.toTemporary(Progress.ofBytes(source, "reading"))
   const offsets = new Map<string, number>()
