@@ -6,6 +6,7 @@ import * as GatewayTransport from "@distri/gateway/GatewayTransport"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Result from "effect/Result"
@@ -41,12 +42,14 @@ export const connect: Contender["connect"] = (port) => {
       const layer = GatewayTransport.connect(LightClient.layer, { url, token })
       const client = await ManagedRuntime.make(layer).runPromise(LightClient)
       const last = new Map<string, number>()
+      const hasJoined = Latch.makeUnsafe(false)
       return joinRoom(client, Here, room, 0, (others) => {
+        hasJoined.openUnsafe()
         for (const { key, state } of Result.getOrThrow(others)) {
           if (state > (last.get(key) ?? 0)) onSeen(state)
           last.set(key, state)
         }
-      }).pipe(Scope.provide(Scope.makeUnsafe()), Effect.runPromise)
+      }).pipe(Effect.tap(hasJoined.await), Scope.provide(Scope.makeUnsafe()), Effect.runPromise)
     },
     async () => Number(await (await fetch(`${url}/version`)).text())
   )

@@ -8,11 +8,11 @@ const [pages, rooms] = [1000, 100]
 
 export const presence: Benchmark = {
   name: "presence",
-  title: `From a change to the others' pages, in ${rooms} rooms; each page changes once a second`,
+  title: `From a change to the others' pages, with ${pages} pages in ${rooms} rooms`,
   metrics: [p99, p50, perSecond("seen/s"), extraMetric("entries", "log entries"), ...cpuByProcess],
-  loads: [pages],
-  loadLabel: "pages",
-  durationMs: 8000,
+  loads: [pages / 4, pages / 2, pages],
+  loadLabel: "changes a second",
+  durationMs: 5000,
   rounds: 3,
   contenders: [
     ["Distri", contenderUrl(import.meta.url, "distri")],
@@ -38,11 +38,11 @@ export const drive = async (open: Open, version = async () => 0) => {
     )
     setters.push(...(await Promise.all(batch)))
   }
-  return async ({ durationMs }: Load) => {
+  return async ({ durationMs, inFlight: rate }: Load) => {
     const [before, startMs] = [await version(), performance.now()]
     latenciesMs = []
-    for (let n = 0; n < (pages * durationMs) / 1000; n++) {
-      const dueMs = startMs + (n * 1000) / pages
+    for (let n = 0; n < (rate * durationMs) / 1000; n++) {
+      const dueMs = startMs + (n * 1000) / rate
       while (performance.now() < dueMs) await sleep(1)
       setters[n % pages]!(dueMs)
     }

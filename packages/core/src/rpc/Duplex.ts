@@ -116,13 +116,15 @@ export class Duplex<E = never> {
 
   /**
    * The incoming items. An item is acknowledged only after the reader pulls again, so with a `chunkSize` of 1
-   * the writer learns exactly which items were processed. `withTimeout` wraps each wait for a frame.
+   * the writer learns exactly which items were processed. With `Infinity`, small items share one credit, which halves
+   * the frames of a stream that trickles. `withTimeout` wraps each wait for a frame.
    */
   read(
     decoder: Decoder<E>,
     chunkSize: number,
     withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
   ): Stream.Stream<unknown, E> {
+    const isExact = chunkSize < Infinity
     let receivedAtLastCredit = 0
     let lastRefillNanos = 0n
     const decodeBatches = this.#decodeBatches(decoder)
@@ -130,8 +132,10 @@ export class Duplex<E = never> {
     const refill = Effect.gen({ self: this }, function* () {
       lastRefillNanos = yield* Clock.monotonicTimeNanos
       const items = this.received - receivedAtLastCredit
-      receivedAtLastCredit = this.received
-      if (items > 0) yield* this.#acknowledge(items)
+      if (items > 0 && (isExact || Window.isFullBatch({ items, bytes: this.#decodedBytes }))) {
+        receivedAtLastCredit = this.received
+        yield* this.#acknowledge(items)
+      }
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
           this.#readerWakeup.closeUnsafe()

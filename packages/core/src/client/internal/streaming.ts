@@ -107,10 +107,10 @@ const openStream = Effect.fnUntraced(function* ({
     }),
     Effect.forkScoped
   )
-  const withIdleTimeout = Effect.timeoutOrElse({
-    duration: idleMs,
-    orElse: () => failBroken("Idle")
-  })
+  const withIdleTimeout =
+    idleMs === Infinity
+      ? undefined
+      : Effect.timeoutOrElse({ duration: idleMs, orElse: () => failBroken("Idle") })
   const chunkSize = Infinity
   return { output: duplex.read(codecs.output ?? noItems, chunkSize, withIdleTimeout), outcome }
 })

@@ -18,7 +18,7 @@ import { readyNodes } from "../counters.ts"
 import { type Host, serveSeat } from "./seat.ts"
 
 /** The pauses in which changes gather: for another node, and for the callers. */
-const [sendMs, showMs] = [5, 20]
+const [sendMs, showMs] = [15, 20]
 const tickMs = 200
 /** With one more full room, and three bytes for a character, a request stays below 2 MiB. */
 const bodyMaxLength = 200_000
