@@ -1,5 +1,6 @@
 /** What the nodes and the page share: who calls, and what they can call. */
 import { CursorInvalid, DocumentNotFound, Mutation, Query, User } from "distri"
+import { Presence, StoredFile, Upload } from "distri"
 import { Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
@@ -14,13 +15,15 @@ export const Status = Literals(["open", "pending", "closed"])
 export const Draft = Struct({ subject: Line, body: Body, requester: Line })
 export const Seat = Struct({ _id: Id, orgId: Id, orgName: Line, role: Role })
 export const Member = Struct({ ...Seat.fields, userId: Id, name: String, email: String })
-export const Comment = Struct({ author: String, text: Body })
-const Row = Struct({ _id: Id, number: Int, subject: Line, escalated: Boolean, comments: Int })
-const state = { status: Status, assignee: NullOr(Id), createdAt: Schema.Date }
-export const Ticket = Struct({ ...Row.fields, ...Draft.fields, ...state, orgId: Id })
+const Reply = Struct({ text: Body, file: optionalKey(StoredFile) })
+export const Comment = Struct({ _id: Id, author: String, ...Reply.fields })
+const state = { status: Status, assignee: NullOr(Id), escalated: Boolean, comments: Int }
+const origin = { _id: Id, orgId: Id, number: Int, createdAt: Schema.Date }
+export const Row = Struct({ ...origin, ...state, subject: Line, requester: Line })
+export const Ticket = Struct({ ...Row.fields, body: Body })
 
 const Login = Struct({ id: Id, sessionId: Id, name: String, email: String, emailVerified: Boolean })
-export class Me extends User.make("Me", Login) {}
+export class Me extends User.make("Me", Login, { trust: ["gateway"] }) {}
 export class Refused extends Schema.TaggedError<Refused>()("Refused", { message: String }) {}
 const error = Union([DocumentNotFound.annotate({ httpApiStatus: 404 }), CursorInvalid, Refused])
 /** The options of a service that needs a login, and takes these fields. */
@@ -58,7 +61,27 @@ export class SetStatus extends Mutation.make("SetStatus", takes({ ticketId, stat
 export class Assign extends Mutation.make("Assign", takes({ ticketId, userId: NullOr(Id) })) {}
 export class AddComment extends Mutation.make("AddComment", {
   http: "POST /api/tickets/:ticketId/comments",
-  ...takes({ ticketId, text: Body })
+  ...takes({ ticketId, ...Reply.fields })
+}) {}
+export class SendFile extends Upload.make("SendFile", {
+  http: "POST /api/tickets/:ticketId/files",
+  ...takes({ ticketId })
+}) {}
+export class Download extends Query.make("Download", {
+  http: "GET /api/files/:commentId",
+  ...takes({ commentId: Id }),
+  success: StoredFile
+}) {}
+export class Search extends Query.make("Search", {
+  http: "GET /api/orgs/:orgId/search",
+  ...takes({ orgId, text: Line }),
+  success: Array(Row)
+}) {}
+export class Viewers extends Presence.make("Viewers", {
+  user: Me,
+  show: ["name"],
+  room: ticketId,
+  state: Literals(["looking", "typing"])
 }) {}
 export class Inbox extends Query.make("Inbox", {
   http: "GET /api/orgs/:orgId/tickets",
@@ -86,5 +109,6 @@ export class Inbound extends Mutation.make("Inbound", {
 }) {}
 
 const ofOrgs = [Home, CreateOrg, Invite, Accept, SetRole, Remove, Team, SetWebhook]
-const ofTickets = [OpenTicket, SetStatus, Assign, AddComment, Inbox, Counts, Thread]
-export const Api = RpcGroup.make(...ofOrgs, ...ofTickets, Suggest, Suggestion)
+const ofTickets = [OpenTicket, SetStatus, Assign, Inbox, Counts, Search]
+const ofThreads = [SendFile, AddComment, Download, Thread, Viewers, Suggest, Suggestion]
+export const Api = RpcGroup.make(...ofOrgs, ...ofTickets, ...ofThreads)

@@ -13,7 +13,8 @@ import { completion, suggestions } from "./suggestions.ts"
 import { escalation, tickets } from "./tickets.ts"
 import { delivery, inbound } from "./webhooks.ts"
 
-const own = { cluster: "helpdesk", collections: Object.values(Model) }
+const backup = { cron: process.env["BACKUP_CRON"] ?? "0 3 * * *", zone: "UTC", keep: 7 }
+const own = { cluster: "helpdesk", collections: Object.values(Model), backup }
 export const app = <E = never>(options: CloudNodeOptions<E>) =>
   Layer.mergeAll(escalation, delivery, completion).pipe(
     Layer.provide([ClusterDistri.layer({ keepFinished: "1 day" }), FetchHttpClient.layer]),

@@ -20,8 +20,13 @@ const fetch = async (request: Request) => {
   return new Response(`Re: ${raw}`)
 }
 
-type Target = { orgId: string } | { ticketId: string } | { memberId: string }
+type Target =
+  | { orgId: string }
+  | { ticketId: string }
+  | { memberId: string }
+  | { commentId: string }
 const roleAt = Effect.fnUntraced(function* (it: Target, userId: string) {
+  if ("commentId" in it) it = yield* db(Comments).getOrFail(it.commentId)
   if ("ticketId" in it) it = yield* db(Tickets).getOrFail(it.ticketId)
   if ("memberId" in it) it = yield* db(Members).getOrFail(it.memberId)
   return (yield* db(Members).find({ filter: { orgId: it.orgId, userId } }))[0]?.role
@@ -38,7 +43,15 @@ const isSent = (part: object) => hooks.some((hook) => has(hook, part))
 
 const invariants: Record<string, Sim.Invariant> = {
   *"a stranger sees nothing of an organisation"({ recent }) {
-    for (const query of [Api.Team, Api.Inbox, Api.Counts, Api.Thread, Api.Suggestion])
+    for (const query of [
+      Api.Team,
+      Api.Inbox,
+      Api.Counts,
+      Api.Thread,
+      Api.Suggestion,
+      Api.Search,
+      Api.Download
+    ])
       for (const { before, payload, result, user } of recent(query))
         if (!isEmpty(result) && !(yield* before(roleAt(payload, user!.id)))) return query._tag
   },
@@ -46,7 +59,14 @@ const invariants: Record<string, Sim.Invariant> = {
     for (const call of [Api.Invite, Api.SetRole, Api.Remove, Api.SetWebhook])
       for (const { before, payload, user } of recent(call))
         if ((yield* before(roleAt(payload, user!.id))) !== "owner") return call._tag
-    for (const call of [Api.OpenTicket, Api.SetStatus, Api.Assign, Api.AddComment, Api.Suggest])
+    for (const call of [
+      Api.OpenTicket,
+      Api.SetStatus,
+      Api.Assign,
+      Api.AddComment,
+      Api.Suggest,
+      Api.SendFile
+    ])
       for (const { before, payload, user } of recent(call))
         if (((yield* before(roleAt(payload, user!.id))) ?? "viewer") === "viewer") return call._tag
   },

@@ -22,15 +22,17 @@ export class Invitations extends Collection.make("invitations", {
   expires: "until"
 }) {}
 export class Tickets extends Collection.make("tickets", {
-  document: Ticket,
+  // For the search, `replies` has the end of the conversation.
+  document: Struct({ ...Ticket.fields, replies: optionalKey(String) }),
   indexes: [
     { name: "number", keys: ["orgId", "number"] },
     { name: "inbox", keys: ["orgId", "status", "number"] },
-    { name: "assignee", keys: ["orgId", "assignee"] }
+    { name: "assignee", keys: ["orgId", "assignee"] },
+    { name: "search", keys: ["orgId", "subject.$words", "body.$words", "replies.$words"] }
   ]
 }) {}
 export class Comments extends Collection.make("comments", {
-  document: Struct({ ...Comment.fields, _id, orgId, ticketId: String, number: Int, at: Date }),
+  document: Struct({ ...Comment.fields, orgId, ticketId: String, number: Int, at: Date }),
   indexes: [{ name: "ticket", keys: ["ticketId", "number"] }]
 }) {}
 /** `_id` is that of the ticket. */

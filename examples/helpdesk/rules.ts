@@ -9,7 +9,7 @@ const withRole = (...roles: Array<typeof Role.Type>) =>
     const seats = yield* db(Members).find({ filter: { userId: id, role: { $in: roles } } })
     return { orgId: { $in: seats.map(({ orgId }) => orgId) } }
   })
-const [owner, agent] = [withRole("owner"), withRole("owner", "agent")]
+export const [owner, agent] = [withRole("owner"), withRole("owner", "agent")]
 const member = withRole("owner", "agent", "viewer")
 
 export const rules = Layer.mergeAll(

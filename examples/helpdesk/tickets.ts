@@ -4,6 +4,7 @@ import { Queue, transact } from "distri/cluster"
 import { DateTime, Effect, Layer, Schema } from "effect"
 import * as Api from "./api.ts"
 import { Comments, Members, Orgs, Tickets } from "./model.ts"
+import { agent } from "./rules.ts"
 import { notify, verified } from "./webhooks.ts"
 
 class Deadlines extends Queue.make("deadlines", Schema.String) {}
@@ -41,11 +42,25 @@ export const tickets = Layer.mergeAll(
       return yield* new Api.Refused({ message: "The assignee is no member." })
     yield* db(Tickets).update(ticketId, { set: { assignee: userId } })
   }),
-  Api.AddComment.toLayer(function* ({ ticketId, text }) {
-    yield* db(Tickets).update(ticketId, { inc: { comments: 1 } })
-    const { orgId, comments: number } = yield* db(Tickets).getOrFail(ticketId)
+  Api.AddComment.toLayer(function* (comment) {
+    const { _id, orgId, comments, replies = "" } = yield* db(Tickets).getOrFail(comment.ticketId)
+    const set = { comments: comments + 1, replies: `${replies} ${comment.text}`.slice(-30_000) }
+    yield* db(Tickets).update(_id, { set })
     const [{ name: author }, at] = [yield* Api.Me, yield* DateTime.nowAsDate]
-    yield* db(Comments).add({ orgId, ticketId, number, text, author, at })
+    yield* db(Comments).add({ ...comment, orgId, number: set.comments, author, at })
+  }),
+  Api.SendFile.toLayer(function* ({ ticketId }) {
+    if ((yield* db(Tickets).count({ _id: ticketId, ...(yield* agent(yield* Api.Me)) })) === 0)
+      return yield* new Api.Refused({ message: "Only an agent of this ticket may attach a file." })
+  }),
+  Api.Download.toLayer(function* ({ commentId }) {
+    const { file } = yield* db(Comments).getOrFail(commentId)
+    return file ?? (yield* new Api.Refused({ message: "This comment has no file." }))
+  }),
+  Api.Viewers.toLayer((ticketId) => db(Tickets).get(ticketId)),
+  Api.Search.toLayer(({ orgId, text }) => {
+    const $search = { text, fields: ["subject", "body", "replies"] } as const
+    return db(Tickets).find({ filter: { orgId, $search }, sort: [["$score", -1]], limit: 20 })
   }),
   Api.Inbox.toLayer(({ orgId, status, cursor }) =>
     db(Tickets).page({ filter: { orgId, status }, sort: [["number", -1]], limit: 10, cursor })

@@ -1,14 +1,44 @@
 /** The inbox of an organisation, and one ticket. */
-import { useLive, useMutation, usePages } from "distri/react"
+import { skip, useLive, useMutation, usePages } from "distri/react"
 import { useState } from "react"
 import * as Api from "../api.ts"
+import { Comment, Reply } from "./Comments.tsx"
 import { Form, Menu } from "./controls.tsx"
 
+type Row = typeof Api.Row.Type
 const statuses = Api.Status.literals
 
-export const Inbox = ({ orgId, ticketId }: { orgId: string; ticketId: string }) => {
-  const [status, show] = useState<typeof Api.Status.Type>("open")
+const useMove = (row?: Row) => {
+  const { mutate, error } = useMutation(Api.SetStatus, {
+    optimistic: ({ ticketId, status }, update) => {
+      const from = row!.status
+      const isOther = ({ _id }: Row) => _id !== ticketId
+      update(Api.Inbox, (it) => ({ ...it, documents: it.documents.filter(isOther) }))
+      update(Api.Counts, (n) => ({ ...n, [from]: n[from] - 1, [status]: n[status] + 1 }))
+      update(Api.Thread, (it) =>
+        isOther(it.ticket) ? it : { ...it, ticket: { ...it.ticket, status } }
+      )
+    }
+  })
+  return { error, move: (status: Row["status"]) => mutate({ ticketId: row!._id, status }) }
+}
+
+const Line = (row: Row) => {
+  const { move } = useMove(row)
+  return (
+    <nav aria-current={location.hash.endsWith(row._id)}>
+      <a href={`#${row.orgId}/${row._id}`}>{`#${row.number} ${row.subject}`}</a>
+      {row.escalated && <mark>escalated</mark>} <small>{row.comments} ↩</small>
+      {row.status !== "closed" && <button onClick={() => move("closed")}>Close</button>}
+    </nav>
+  )
+}
+
+export const Inbox = ({ orgId }: { orgId: string }) => {
+  const [status, show] = useState<Row["status"]>("open")
   const { value, hasMore, loadMore } = usePages(Api.Inbox, { orgId, status })
+  const [text, search] = useState("")
+  const found = useLive(Api.Search, text ? { orgId, text } : skip).value
   const counts = useLive(Api.Counts, { orgId }).value
   const { mutate } = useMutation(Api.OpenTicket)
   const open = (draft: typeof Api.Draft.Type) => mutate({ orgId, ...draft })
@@ -16,12 +46,11 @@ export const Inbox = ({ orgId, ticketId }: { orgId: string; ticketId: string }) 
   return (
     <section>
       <Menu label={<h2>Inbox</h2>} value={status} of={statuses} names={names} pick={show} />
-      {value?.documents.map(({ _id, number, subject, escalated, comments }) => (
-        <a key={_id} href={`#${orgId}/${_id}`} aria-current={_id === ticketId}>
-          #{number} {subject} {escalated && <mark>escalated</mark>} <small>{comments} ↩</small>
-        </a>
+      <input placeholder="search" maxLength={200} onChange={({ target }) => search(target.value)} />
+      {(text ? found : value?.documents)?.map((row) => (
+        <Line key={row._id} {...row} />
       ))}
-      {hasMore && <button onClick={loadMore}>Older</button>}
+      {hasMore && !text && <button onClick={loadMore}>Older</button>}
       <Form label="Open ticket" ask={["subject", "body", "requester"]} run={open} />
     </section>
   )
@@ -32,34 +61,21 @@ export const Ticket = ({ orgId, ticketId }: { orgId: string; ticketId: string })
   const team = [{ userId: null, name: "nobody" }, ...(useLive(Api.Team, { orgId }).value ?? [])]
   const suggestion = useLive(Api.Suggestion, { ticketId }).value
   const [assign, suggest] = [useMutation(Api.Assign), useMutation(Api.Suggest)]
-  const setStatus = useMutation(Api.SetStatus, {
-    optimistic: ({ status }, update) =>
-      update(Api.Thread, (it, of) =>
-        of.ticketId === ticketId ? { ...it, ticket: { ...it.ticket, status } } : it
-      )
-  })
-  const reply = useMutation(Api.AddComment, {
-    optimistic: ({ text }, update) =>
-      update(Api.Thread, (it, of) =>
-        of.ticketId === ticketId ? { ...it, comments: [...it.comments, { author: "…", text }] } : it
-      )
-  })
+  const { move, error } = useMove(ticket)
   if (ticket === undefined) return null
-  const move = (status: typeof Api.Status.Type) => setStatus.mutate({ ticketId, status })
   const give = (userId: string | null) => assign.mutate({ ticketId, userId })
   const [ids, names] = [team.map(({ userId }) => userId), team.map(({ name }) => name)]
   return (
     <section>
-      <h2>{ticket.subject}</h2>
+      <h2>{`#${ticket.number} ${ticket.subject}`}</h2>
       <Menu label="Status" value={ticket.status} of={statuses} pick={move} />
       <Menu label="Assignee" value={ticket.assignee} of={ids} names={names} pick={give} />
-      <p role="alert">{(setStatus.error ?? assign.error)?.message}</p>
-      {[{ author: ticket.requester, text: ticket.body }, ...comments].map((comment, at) => (
-        <blockquote key={at}>
-          <b>{comment.author}</b>: {comment.text}
-        </blockquote>
+      <p role="alert">{(error ?? assign.error)?.message}</p>
+      <Comment author={ticket.requester} text={ticket.body} />
+      {comments.map((comment, at) => (
+        <Comment key={at} {...comment} />
       ))}
-      <Form label="Reply" ask={["text"]} run={({ text }) => reply.mutate({ ticketId, text })} />
+      <Reply ticketId={ticketId} />
       <Form label="Suggest a reply" run={() => suggest.mutate({ ticketId })} />
       {suggestion && <output>{suggestion.done ? suggestion.text : `${suggestion.text}▌`}</output>}
     </section>

@@ -1,21 +1,26 @@
 /** A form, which shows the error of its call or a result that is a text, and a menu. */
 import { type ReactNode, useActionState } from "react"
 
+type Values<Field extends string> = { [F in Field]: F extends "file" ? File : string }
+const typeOf = (field: string) => /password|email|file/.exec(field)?.[0]
+
 export const Form = <Field extends string = never>(props: {
   label: string
   ask?: Array<Field>
-  run: (values: Record<NoInfer<Field>, string>) => Promise<unknown>
+  run: (values: Values<NoInfer<Field>>) => Promise<unknown>
+  edit?: (text: string) => void
 }) => {
   const submit = (_: ReactNode, form: FormData): Promise<ReactNode> =>
-    props.run(Object.fromEntries(form) as Record<Field, string>).then(
+    props.run(Object.fromEntries(form) as Values<Field>).then(
       (result) => typeof result === "string" && <output>{result}</output>,
       (failure) => <p role="alert">{(failure.error ?? failure).message}</p>
     )
   const [outcome, action] = useActionState(submit, null)
+  const edit = ({ target }: { target: object }) => props.edit?.(Object(target).value ?? "")
   return (
-    <form action={action} aria-label={props.label}>
+    <form action={action} onInput={edit} onSubmit={edit} aria-label={props.label}>
       {props.ask?.map((id) => (
-        <input key={id} name={id} placeholder={id} type={/password|email/.exec(id)?.[0]} required />
+        <input key={id} name={id} placeholder={id} type={typeOf(id)} required />
       ))}
       <button>{props.label}</button>
       {outcome}

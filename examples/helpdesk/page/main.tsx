@@ -51,7 +51,7 @@ const Desk = () => {
         <Account />
         <small>{useConnection()}</small>
       </aside>
-      {orgId && <Inbox key={orgId} orgId={orgId} ticketId={ticketId} />}
+      {orgId && <Inbox key={orgId} orgId={orgId} />}
       {orgId && ticketId && <Ticket key={ticketId} orgId={orgId} ticketId={ticketId} />}
     </>
   )

@@ -10,7 +10,7 @@ import { startExample } from "../../../packages/harness/startExample.ts"
 const [email, password, subject] = ["ada@example.test", "correct horse", "The printer is on fire"]
 
 it.live(
-  "[AC40] [AC41] users sign up and work together, until a removal, a logout or a reset @long",
+  "[AC40] [AC41] [RM5] users sign up and work together, until a removal, a logout or a reset @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
@@ -32,8 +32,7 @@ it.live(
         const ends = async (cause: string, page: Page, act: () => Promise<unknown>) => {
           await sees(page, subject)
           const start = process.uptime()
-          const isGone = `!document.body.textContent.includes("${subject}")`
-          await Promise.all([act(), page.waitForFunction(isGone, null, { polling: 10 })])
+          await Promise.all([act(), loses(page, subject)])
           await context.annotate(`${cause}: ${Math.round(1000 * (process.uptime() - start))} ms`)
         }
 
@@ -48,9 +47,14 @@ it.live(
         await bob.goto(url)
         await submit(bob, "Single sign-on")
         await workTogether(ada, bob, outside.finishReply)
+        await search(ada)
+        await playVideo(ada, bob)
+        const closed = await watchTabs(ada, bob, desk.killLeader)
+        await context.annotate(`a closed tab, and one after a kill: ${closed.join(" and ")} ms`)
         await useKey(ada, url)
 
         await ends("a removal", bob, () => choose(ada, "Bob", "remove"))
+        await loses(ada, "Bob is")
         await shoot(bob, "4-removed")
         await tab.goto(url)
         await ends("a logout", tab, () => submit(ada, "Log out"))
@@ -101,6 +105,54 @@ const workTogether = async (ada: Page, bob: Page, finishReply: () => void) => {
   await shoot(ada, "3-ticket")
 }
 
+const search = async (page: Page) => {
+  await submit(page, "Open ticket", { subject: "No coffee", body: "Since lunch.", requester: "Di" })
+  await sees(page, "No coffee")
+  // One word is in the subject, and the other begins a word of a comment.
+  await page.getByPlaceholder("search").fill("PRINTER plug")
+  await loses(page, "No coffee")
+  await page.getByRole("link", { name: subject }).waitFor()
+  await shoot(page, "3-search")
+  await page.getByPlaceholder("search").clear()
+  await page.locator("nav", { hasText: "No coffee" }).getByText("Close").click()
+  await loses(page, "No coffee")
+}
+
+/** `clock.webm` shows the seconds of one minute. Without `Range`, Chromium would play it from the start. */
+const playVideo = async (ada: Page, bob: Page) => {
+  await bob.getByPlaceholder("file").setInputFiles(join(import.meta.dirname, "clock.webm"))
+  const [response] = await Promise.all([ada.waitForResponse(/api.files/), submit(bob, "Attach")])
+  assert.strictEqual(response.status(), 206)
+  const video = `document.querySelector("video")`
+  await ada.waitForFunction(`${video}.duration > 0`)
+  await ada.evaluate(`${video}.currentTime = 30; ${video}.play()`)
+  await ada.waitForFunction(`${video}.currentTime > 30.2`)
+  assert.closeTo(await ada.evaluate<number>(`${video}.played.start(0)`), 30, 0.1)
+  await shoot(ada, "3-video")
+}
+
+/** Returns for how many milliseconds Bob still sees a closed tab of Ada: as usual, and just after `kill`. */
+const watchTabs = async (ada: Page, bob: Page, kill: () => void) => {
+  const times: Array<number> = []
+  for (const [name, before] of Object.entries({ calm: () => {}, kill })) {
+    const tab = await ada.context().newPage()
+    await tab.goto(ada.url())
+    await tab.getByPlaceholder("text").fill("One moment")
+    await sees(bob, "Ada is typing")
+    await shoot(bob, `3-${name}-typing`)
+    before()
+    const start = process.uptime()
+    await Promise.all([tab.close(), loses(bob, "Ada is typing")])
+    times.push(Math.round(1000 * (process.uptime() - start)))
+    await bob.getByPlaceholder("text").fill("Still here")
+    await Promise.all([sees(ada, "Bob is typing"), sees(bob, "Ada is looking")])
+    await shoot(bob, `3-${name}-closed`)
+    await submit(bob, "Reply")
+    await sees(ada, "Bob is looking")
+  }
+  return times
+}
+
 const useKey = async (page: Page, url: string) => {
   await click(page, email)
   const key = await (await submit(page, "Create API key", { name: "script" })).textContent()
@@ -121,16 +173,18 @@ const submit = async (page: Page, name: string, values: Record<string, string> =
   const form = page.getByRole("form", { name, exact: true })
   for (const [field, value] of Object.entries(values))
     await form.getByPlaceholder(field, { exact: true }).fill(value)
-  await form.getByRole("button").click()
+  await form.locator("button").click()
   return form.locator("output")
 }
 const sees = (page: Page, text: string) => page.getByText(text).first().waitFor()
+const loses = (page: Page, text: string) =>
+  page.waitForFunction(`!document.body.textContent.includes("${text}")`, null, { polling: 10 })
 const click = (page: Page, text: string) => page.getByText(text).click()
 const choose = (page: Page, menu: string, label: string) =>
   page.getByLabel(menu).selectOption({ label })
 const { SCREENSHOTS } = process.env
 const shoot = async (page: Page, name: string) =>
-  SCREENSHOTS && page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) })
+  SCREENSHOTS && page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true })
 
 /** An OAuth provider at which Bob is logged in, and a model that stops in the middle of its reply. */
 const startOutside = Effect.gen(function* () {
