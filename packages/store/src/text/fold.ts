@@ -5,6 +5,7 @@
  * So folding uses a fixed table (QA8). It maps each code point regardless of its neighbours, so a substring
  * folds to a substring of the folded text.
  */
+import { unitsOf } from "../value/Ascii.ts"
 import { isAscii } from "../value/Text.ts"
 import * as Work from "../Work.ts"
 import { foldTable } from "./foldTable.ts"
@@ -16,7 +17,7 @@ export const fold = (text: string): string => {
   // Reports the cost, so that a long scan can pause (see `Work.ts`).
   Work.spend(text.length)
   // ASCII case mapping is the same in every version of Unicode.
-  if (isAscii(text)) return text.toLowerCase()
+  if (unitsOf(text) !== undefined || isAscii(text)) return text.toLowerCase()
   replacements ??= loadReplacements()
   let folded = ""
   let copiedTo = 0
@@ -34,9 +35,12 @@ export const fold = (text: string): string => {
 /** Parses `foldTable`, whose header describes the format, and adds the Hangul syllables. */
 const loadReplacements = () => {
   const loaded = new Map<number, string>()
+  let last = 0
   for (const entry of foldTable.trim().replaceAll("\n", " ").split(" ")) {
     const [range = "", target = ""] = entry.split(":")
-    const [first = 0, last = first] = range.split("-").map(parseHex)
+    const [distance = 0, further = 0] = range.split("+").map(parseHex)
+    const first = last + distance
+    last = first + further
     const codePoints = target === "" ? [] : target.split(",").map(parseHex)
     for (let offset = 0; first + offset <= last; offset += 1)
       loaded.set(first + offset, String.fromCodePoint(...codePoints.map((base) => base + offset)))
