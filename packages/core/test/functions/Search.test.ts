@@ -2,6 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { Collection, db } from "../../src/index.ts"
+import { startClient } from "../../../harness/cloud.ts"
+import { makeNetwork } from "../../../harness/network.ts"
 import { settle } from "./liveCloud.ts"
 import { once } from "./mutations.ts"
 import { inOrgs, Look, lookup, Me, Run, start, test, Tickets, tickets } from "./tenants.ts"
@@ -20,9 +22,13 @@ const filter = { $search: { text: "paper jam", fields: ["subject", "body"] } } a
 const query = { filter, sort: [["$score", -1]], limit: 2 } as const
 const idsOf = (all: ReadonlyArray<{ _id: string }>) => all.map(({ _id }) => _id).join()
 
+const own = { read: inOrgs, write: inOrgs }
+
 /** A scan would exceed `maxScanned`. */
 const startFilled = Effect.tap(
-  start(Layer.merge(lookup, Notes.rules(Me, { read: inOrgs, write: inOrgs })), { databaseLimits: { maxScanned: 20 } }),
+  start(Layer.mergeAll(lookup, Notes.rules(Me, own), Tickets.rules(Me, own)), {
+    databaseLimits: { maxScanned: 20 }
+  }),
   ({ store }) => {
     const others = Array.from({ length: 50 }, (_, n) => add(`x${n}`, "tray"))
     const matches = [add("1", "jam jam"), add("2", "jam"), add("3", "jams"), add("4", "jam", "b")]
@@ -69,18 +75,33 @@ test("[TX1] a mutation finds its own writes, and runs again after a new match", 
   assert.equal(yield* call(Run, step), 5)
 })
 
-test("[TX8] before language 4, a query searches, and a mutation names the node", function* (takeLog) {
-  const { call } = yield* start(undefined, { language: 3 })
+test("[TX8] before language 4, a query searches, and a mutation names the node", function* () {
+  const { call, client, payloadOf } = yield* start(undefined, { language: 3 })
   const byAda = { $search: { text: "ADA", fields: ["by"] } } as const
   assert.equal(yield* call(Look, tickets.count(byAda)), 1)
-  const outcome = yield* call(Run, tickets.deleteAll(byAda))
-  assert.match(`${outcome} ${takeLog()}`, /"\$search" needs language 4 .*7401/)
+  const deleting = client.call(Run, payloadOf(Effect.asVoid(tickets.deleteAll(byAda))))
+  assert.match(
+    String(yield* Effect.flip(Me.as({ id: "ada" })(deleting))),
+    /"\$search" needs language 4 .*7401/
+  )
+})
+
+test("[TX9] a declared index is created when the last older node has left", function* (takeLog) {
+  const network = yield* makeNetwork
+  const older = yield* network.start(7401, [], { language: 3 })
+  const { documents } = yield* startClient([7401])
+  yield* documents.execute({ _tag: "CreateCollection", collection: "notes" })
+  yield* network.start(7402, [7401], { collections: [Notes] })
+  yield* Effect.sleep("6 seconds")
+  assert.match(takeLog(), /"\$words" needs language 4 .*7401/)
+  yield* Effect.andThen(older.stop, Effect.sleep("15 seconds"))
+  assert.lengthOf((yield* documents.describe!("notes"))!.indexes, 1)
 })
 
 test("a rule's search names fields of the schema", function* (takeLog) {
-  const read = () => Effect.succeed({ $search: { text: "a", fields: ["bye"] } } as const)
+  const mistyped = Effect.succeed({ $search: { text: "a", fields: ["bye"] } } as const)
   // @ts-expect-error: no such field
-  const { call } = yield* start(Layer.merge(lookup, Tickets.rules(Me, { read })))
+  const { call } = yield* start(Layer.merge(lookup, Tickets.rules(Me, { read: () => mistyped })))
   yield* call(Look, tickets.count())
   assert.include(takeLog(), `a filter on "bye"`)
 })

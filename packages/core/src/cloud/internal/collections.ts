@@ -4,6 +4,8 @@ import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/collection/Collection.ts"
 import { Database } from "../../database/node/Database.ts"
+import type { Documents } from "../../database/protocol/Documents.ts"
+import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 import * as NodePart from "../NodePart.ts"
@@ -42,18 +44,9 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
   return yield* Effect.forEach(
     collections,
     (collection) =>
-      // `over` throws for an invalid declaration; `suspend` turns that into a defect, which is logged below.
-      Effect.suspend(() => Collection.over(documents, collection).create).pipe(
-        Effect.retry({
-          while: ({ _tag }) =>
-            _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
-          schedule: Schedule.spaced("100 millis")
-        }),
-        Effect.catch(({ message }) =>
-          Effect.logError(
-            `the collection "${collection.collection}" could not be created as this node declares it: ${message}`
-          )
-        ),
+      create(documents, collection).pipe(
+        Effect.catchIf(isLanguageTooOld, (error) => createLater(documents, collection, error)),
+        Effect.catch(logFailure(collection)),
         // From now on, also if an operator drops an index.
         Effect.map(() => missingIndexes?.onUse(collection)),
         Effect.catchDefect((defect) =>
@@ -64,3 +57,34 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
     { concurrency: "unbounded", discard: true }
   ).pipe(Effect.forkScoped)
 })
+
+/** `over` throws for an invalid declaration, which `suspend` turns into a defect. */
+const create = (documents: Documents, collection: Collection.Any) =>
+  Effect.suspend(() => Collection.over(documents, collection).create).pipe(
+    Effect.retry({
+      while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
+      schedule: Schedule.spaced("100 millis")
+    })
+  )
+
+/** In a rolling deploy, the last old node may leave after the last new one has started (TX9). */
+const createLater = (documents: Documents, collection: Collection.Any, { message }: Error) =>
+  Effect.logWarning(
+    `"${collection.collection}" is created as declared once it can be: ${message}`
+  ).pipe(
+    Effect.andThen(
+      Effect.retry(create(documents, collection), {
+        while: isLanguageTooOld,
+        schedule: Schedule.spaced("5 seconds")
+      })
+    ),
+    Effect.catch(logFailure(collection)),
+    Effect.forkScoped
+  )
+
+const logFailure =
+  ({ collection }: Collection.Any) =>
+  ({ message }: Error) =>
+    Effect.logError(
+      `the collection "${collection}" could not be created as this node declares it: ${message}`
+    )
