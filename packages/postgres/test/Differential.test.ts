@@ -18,7 +18,7 @@ import { roundOfFunctions } from "./differential/functions.ts"
 import { explanationOf, pageOf, type Reading } from "./differential/reads.ts"
 import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
-import { drawer, index as wordIndex } from "../../store/test/text/drawnTexts.ts"
+import { drawer, index as wordIndex } from "../../harness/drawnTexts.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 
 const test = withSharedServer()

@@ -7,7 +7,7 @@
  *
  * A `Test` is an operator in the syntax tree (`Expression.ts`). A `Check` is its compiled form for one value.
  */
-import { score } from "../text/Search.ts"
+import { matches } from "../text/Search.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import * as Check from "./Check.ts"
 import type { Expression, Test } from "./Expression.ts"
@@ -28,7 +28,7 @@ const compileNode = (node: Expression): Check.Predicate => {
     case "Field":
       return ofTests(node.path.segments, [node.test])
     case "Search":
-      return (document) => score(node, document as Fields) > 0
+      return (document) => matches(node, document as Fields)
   }
 }
 

@@ -15,7 +15,8 @@ import type { Collection, State, StoredResult } from "./State.ts"
 
 const pointerBytes = 8
 const bytesPerDocument = 128
-const bytesPerIndexEntry = 72
+/** Without its key. @category configuration */
+export const bytesPerIndexEntry = 72
 const bytesPerIdempotencyKeyOrSession = 400
 
 /**

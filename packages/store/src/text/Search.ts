@@ -36,8 +36,8 @@ export const parse = (operand: unknown): Search | Issue.Issue => {
     paths.push(path)
   }
   // A user may paste a paragraph. Its start finds it, also if that ends inside a word.
-  const words = [...Words.split(fold(text).slice(0, containsMax))].slice(0, searchWordsMax)
-  return { _tag: "Search", paths, words }
+  const words = Array.from(Words.split(fold(text).slice(0, containsMax))).slice(0, searchWordsMax)
+  return { _tag: "Search", paths, words: [...new Set(words.slice(0, -1)), ...words.slice(-1)] }
 }
 
 const isPathList = (fields: unknown): fields is ReadonlyArray<string> =>
@@ -57,8 +57,24 @@ export const textAt = (document: Fields, { segments }: Path): string => {
   return fold(text)
 }
 
+/** A sort asks for the score of the document that its filter has just tested. */
+const tested = { search: {}, document: {}, score: 0 }
+
+/** @category predicates */
+export const matches = (search: Search, document: Fields): boolean => {
+  tested.score = computeScore(search, document)
+  tested.search = search
+  tested.document = document
+  return tested.score > 0
+}
+
 /** Above 0 if, and only if, the document matches. @category getters */
-export const score = ({ paths, words }: Search, document: Fields): number => {
+export const score = (search: Search, document: Fields): number =>
+  tested.search === search && tested.document === document
+    ? tested.score
+    : computeScore(search, document)
+
+const computeScore = ({ paths, words }: Search, document: Fields): number => {
   const texts = paths.map((path) => textAt(document, path))
   let total = 0
   for (let at = 0; at < words.length; at += 1) {

@@ -85,7 +85,7 @@ it("[TX7] a unique index exempts what lacks a $sparse path, also after a snapsho
     { code: 0 }
   ]
   const addAll = (node: Node, id: string) =>
-    all.map((fields, at) => node.run(add(id + at, fields))?._tag === "Written")
+    all.map((fields, at) => runLatest(node, add(id + at, fields))?._tag === "Written")
   assert.notInclude(addAll(first, "a"), false)
   for (const node of [restored(first), first])
     assert.deepStrictEqual(addAll(node, "b"), [true, true, true, false, false])

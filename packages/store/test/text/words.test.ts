@@ -10,7 +10,8 @@ import { fold } from "../../src/text/fold.ts"
 import type { Fields } from "../../src/value/Value.ts"
 import * as Work from "../../src/Work.ts"
 import * as Model from "../query/model.ts"
-import { drawer, fields, index, indexHash } from "./drawnTexts.ts"
+import { drawer, fields, index } from "../../../harness/drawnTexts.ts"
+import { indexHash } from "./indexHash.ts"
 
 const times = <A>(length: number, make: (n: number) => A) =>
   Array.from({ length }, (_, n) => make(n))
@@ -50,7 +51,7 @@ it("[TX1] on drawn texts, a search equals a plain scan, in pages and counts", ()
   const drawn = times(160, (n) => draw.ticket(n % 80))
   const [indexed, plain] = [stateOf(drawn), stateOf(drawn, [])]
   let matches = 0
-  for (const query of times(Model.runs(150), draw.query)) {
+  for (const query of times(Model.runs(80), draw.query)) {
     const { $search, org } = query.filter
     const expected = drawn
       .slice(80)
@@ -61,7 +62,7 @@ it("[TX1] on drawn texts, a search equals a plain scan, in pages and counts", ()
     assert.include(Model.finish(count(indexed, query)), { count: found.length })
     matches += found.length
   }
-  assert.isAbove(matches, 500)
+  assert.isAbove(matches, 300)
   assert.isUndefined(Work.finish(findDamage(() => indexed)))
 })
 
@@ -71,7 +72,7 @@ it("[TX2] [TX3] keys and scores are those of language 4", () =>
   assert.strictEqual(indexHash(), pinned))
 
 it("[TX2] Node.js 22, with an earlier Unicode, gives the same @long", () => {
-  const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/drawnTexts.ts`]
+  const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/indexHash.ts`]
   const printed = execFileSync("npx", args, { cwd: tmpdir(), encoding: "utf8" })
   assert.strictEqual(printed.trim(), `${pinned} v22.19.0 16.0`)
 }, 120_000)

@@ -1,8 +1,4 @@
-/** Draws tickets and searches in several scripts. As a program, prints `indexHash` and the runtime's version. */
-import { createHash } from "node:crypto"
-import type { Query } from "../../src/query/Query.ts"
-import { keysOf } from "../../src/state/IndexKeys.ts"
-import { parse, score, type Search } from "../../src/text/Search.ts"
+/** Draws tickets and searches in several scripts. */
 
 export const fields = ["subject", "body"]
 export const index = {
@@ -32,26 +28,8 @@ export const drawer = (seed: number) => {
     const typed = [...text(pick([1, 1, 2, 2, 3]))].slice(below(2), 1 + below(20)).join("")
     const $search = { text: typed, fields: pick([fields, fields, ["body"]]) }
     const filter = { org: { $in: pick([[0], [0, 1, 2]]) }, $search }
-    const sort = pick<NonNullable<Query["sort"]>>([[], [["$score", -1]], [["subject.$folded", 1]]])
+    const sort = pick<Array<[string, 1 | -1]>>([[], [["$score", -1]], [["subject.$folded", 1]]])
     return { collection: "things", filter, sort }
   }
   return { query, ticket }
 }
-
-/** Hashes the keys and scores of drawn tickets, and the keys of every code point of the planes in use. */
-export const indexHash = (): string => {
-  const hash = createHash("sha256")
-  const draw = drawer(1)
-  for (let n = 0; n < 300; n += 1) {
-    const ticket = draw.ticket(n)
-    const search = parse(draw.query().filter.$search) as Search
-    hash.update(JSON.stringify([keysOf(index, ticket), score(search, ticket)]))
-  }
-  for (let first = 0; first < 0x40000; first += 0x100) {
-    const points = Array.from({ length: 0x100 }, (_, at) => String.fromCodePoint(first + at))
-    hash.update(JSON.stringify(keysOf(index, { _id: "1", body: points.join("x ") })))
-  }
-  return hash.digest("hex").slice(0, 16)
-}
-
-if (import.meta.main) console.log(indexHash(), process.version, process.versions["unicode"])
