@@ -18,6 +18,7 @@ import * as Schema from "effect/Schema"
 import { StorageUnavailable, StoredFile } from "../database/protocol/StoredFile.ts"
 import * as Checked from "../Options.ts"
 import * as Parts from "../rpc/codec/Parts.ts"
+import { fileOf } from "../rpc/files.ts"
 import * as Service from "../rpc/Service.ts"
 import type * as User from "../rpc/User.ts"
 import { FileHost } from "./files/FileHost.ts"
@@ -104,7 +105,10 @@ export const make = <
   const service = Service.make(tag, {
     ...(rest as {}),
     concurrency,
-    payload: Schema.Struct({ ...payload?.fields, file: Service.file({ bytesMax }) }),
+    payload: Schema.Struct({
+      ...payload?.fields,
+      file: fileOf(Schema.Uint8Array.annotate({ zeroCopy: true }), bytesMax)
+    }),
     success: StoredFile,
     error: error ? Schema.Union([error, StorageUnavailable]) : StorageUnavailable
   })

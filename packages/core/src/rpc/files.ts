@@ -48,10 +48,15 @@ const checkOptions = /* @__PURE__ */ Options.checker<{ readonly bytesMax?: numbe
  */
 export const file = (options?: { readonly bytesMax?: number }): Schema.Codec<StreamedFile> => {
   checkOptions(options)
-  const bytes = RpcSchema.Stream(Schema.Uint8Array, Schema.Never)
-  return Schema.Struct({ ...fileHead, bytes }).annotate({
-    [fileAnnotation]: options?.bytesMax ?? 100 * 1024 * 1024
-  })
+  return fileOf(Schema.Uint8Array, options?.bytesMax ?? 100 * 1024 * 1024)
+}
+
+export const fileOf = (
+  chunk: typeof Schema.Uint8Array,
+  bytesMax: number
+): Schema.Codec<StreamedFile> => {
+  const bytes = RpcSchema.Stream(chunk, Schema.Never)
+  return Schema.Struct({ ...fileHead, bytes }).annotate({ [fileAnnotation]: bytesMax })
 }
 
 /**

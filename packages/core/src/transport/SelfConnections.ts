@@ -79,10 +79,11 @@ class Pipe {
   /** Copies the bytes, so that a caller and a handler never share memory. */
   write(buffers: ReadonlyArray<Uint8Array>): boolean {
     if (this.#last !== undefined) return true
-    for (const buffer of buffers) {
-      this.#chunks.push(new Uint8Array(buffer))
-      this.#unreadBytes += buffer.length
-    }
+    // As one chunk, or the reader would copy each large frame again.
+    const chunk = new Uint8Array(buffers.reduce((sum, { length }) => sum + length, 0))
+    buffers.reduce((at, buffer) => (chunk.set(buffer, at), at + buffer.length), 0)
+    this.#chunks.push(chunk)
+    this.#unreadBytes += chunk.length
     this.schedule()
     return this.#unreadBytes <= unreadMaxBytes
   }

@@ -2,12 +2,14 @@
 import { Client } from "@distri/core/client/Client"
 import * as OwnClient from "@distri/core/client/OwnClient"
 import type { CloudNode } from "@distri/core/cloud/CloudNode"
+import { FileHost } from "@distri/core/functions/files/FileHost"
 import { isDeclared } from "@distri/core/rpc/Policy"
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type { GatewayOptions } from "../GatewayOptions.ts"
+import { OwnFiles } from "./routes/storedFile.ts"
 import { servicesOf } from "./settings.ts"
 
 /** A requirement that a `Client` meets, and a `CloudNode` too, because it is a subtype of both. */
@@ -49,5 +51,6 @@ const clientLayer = Effect.fnUntraced(function* (options: GatewayOptions) {
     throw new TypeError(
       `the gateway cannot serve the collection ${collection.collection}, since its node has database: "nodes"; expose a query or a mutation instead`
     )
-  return own.layer
+  const files = Option.getOrUndefined(yield* Effect.serviceOption(FileHost))
+  return files ? Layer.merge(own.layer, Layer.succeed(OwnFiles, files)) : own.layer
 })

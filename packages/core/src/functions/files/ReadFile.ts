@@ -10,7 +10,7 @@ export class ReadFile extends Service.make("distri/ReadFile", {
     start: Schema.Natural,
     end: Schema.Natural
   }),
-  success: Schema.Uint8Array,
+  success: Schema.Uint8Array.annotate({ zeroCopy: true }),
   error: Schema.Union([FileNotFound, StorageUnavailable]),
   stream: true,
   repeat: "read"

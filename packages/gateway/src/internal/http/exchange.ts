@@ -1,4 +1,5 @@
 /** One HTTP request and its response: writes the reply, within the gateway's limits. */
+import { countPassing } from "@distri/node/passingBytes"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingHttpHeaders } from "node:http"
@@ -174,6 +175,8 @@ export abstract class Exchange {
     const source = this.request.method === "HEAD" ? Stream.take(items, 1) : items
     const sendAll = Stream.runForEachArray(source, (batch) => {
       ensureHead()
+      if (type === bytesType) for (const { length } of batch) countPassing(length)
+      if (batch.length === 1) return this.#write(batch[0])
       return this.#write(type === eventsType ? batch.join("") : Buffer.concat(batch as never))
     })
     // A line that starts with a colon is a comment in Server-Sent Events.

@@ -1,11 +1,19 @@
 /** Answers the `GET` route of a query that returns a `StoredFile` with its bytes (FI7; RFC 9110, 13 and 14). */
 import type { Client } from "@distri/core/client/Client"
 import type { StoredFile } from "@distri/core/database/protocol/StoredFile"
+import type { FileHost } from "@distri/core/functions/files/FileHost"
 import { ReadFile } from "@distri/core/functions/files/ReadFile"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { bytesType, type Exchange } from "../http/exchange.ts"
 import { type Failure, Problem } from "../http/problem.ts"
 import { headersOf } from "./download.ts"
+
+/** Those of the node in this process, if the gateway is its client. A call would copy each byte twice. */
+export const OwnFiles = Context.Reference<FileHost["Service"] | undefined>(
+  "@distri/gateway/OwnFiles",
+  { defaultValue: () => undefined }
+)
 
 export const sendStoredFile = (
   client: Client["Service"],
@@ -42,8 +50,11 @@ export const sendStoredFile = (
     "content-length": String(end - start),
     ...(range && { "content-range": `bytes ${start}-${end - 1}/${size}` })
   }
-  const bytes = client.stream(ReadFile, { fileId, start, end: isGet ? end : 0 })
-  return exchange.sendStream(bytesType, bytes, () => headers, range ? 206 : 200)
+  const part = { start, end: isGet ? end : 0 }
+  return OwnFiles.use((own) => {
+    const bytes = own?.read(fileId, part) ?? client.stream(ReadFile, { fileId, ...part })
+    return exchange.sendStream<Failure>(bytesType, bytes, () => headers, range ? 206 : 200)
+  })
 }
 
 /** Undefined for several ranges or a malformed one, which get the whole file. `end` is exclusive. */

@@ -9,6 +9,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Readable } from "node:stream"
+import { countPassing } from "../../passingBytes.ts"
 import type { S3Options } from "../../S3.ts"
 import * as Requests from "./requests.ts"
 import { type Target, upload } from "./upload.ts"
@@ -121,6 +122,7 @@ const download = (
       ({ done, value }) => {
         if (done) return Cause.done()
         rest.start += value.length
+        countPassing(value.length)
         return Effect.succeed(value)
       }
     )

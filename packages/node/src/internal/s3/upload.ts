@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import { countPassing } from "../../passingBytes.ts"
 import type { Requests } from "./requests.ts"
 
 export interface Target {
@@ -28,6 +29,7 @@ export const upload = Effect.fnUntraced(function* <E, R>(
   let part: Uint8Array = new Uint8Array()
   let size = 0
   const append = Effect.fnUntraced(function* (chunk: Uint8Array) {
+    countPassing(chunk.length)
     for (let at = 0; at < chunk.length;) {
       if (size === partBytes) {
         multipart ??= yield* begin(requests, target)
