@@ -16,7 +16,11 @@ const { Array, optionalKey, String, Struct } = Schema
 export class Me extends User.make("Me", Struct({ id: String })) {}
 const Album = Struct({ _id: String, cover: optionalKey(StoredFile), photos: Array(StoredFile) })
 export class Albums extends Collection.make("albums", {
-  document: Struct({ ...Album.fields, until: optionalKey(Schema.Date) }),
+  document: Struct({
+    ...Album.fields,
+    notes: optionalKey(Array(String)),
+    until: optionalKey(Schema.Date)
+  }),
   expires: "until"
 }) {}
 
@@ -34,6 +38,10 @@ export class Send extends Upload.make("Send", {
 }) {}
 export class Save extends Mutation.make("Save", takes(Album.fields)) {}
 export class Push extends Mutation.make("Push", takes({ id: String, file: StoredFile })) {}
+export class Note extends Mutation.make(
+  "Note",
+  takes({ note: Schema.Union([String, StoredFile]) })
+) {}
 export class Copy extends Mutation.make("Copy", takes({ id: String, to: String })) {}
 export class Clear extends Mutation.make("Clear", takes({ ids: Array(String) })) {}
 export class Cover extends Query.make("Cover", {
@@ -41,7 +49,7 @@ export class Cover extends Query.make("Cover", {
   ...takes({ id: String }),
   success: StoredFile
 }) {}
-export const Api = RpcGroup.make(Send, Save, Push, Copy, Clear, Cover)
+export const Api = RpcGroup.make(Send, Save, Push, Note, Copy, Clear, Cover)
 
 export const handlers = Layer.mergeAll(
   Send.toLayer(function* ({ file }) {
@@ -50,6 +58,11 @@ export const handlers = Layer.mergeAll(
   }),
   Save.toLayer((album) => db(Albums).replace(album, { upsert: true })),
   Push.toLayer(({ file, id }) => db(Albums).update(id, { push: { photos: file } })),
+  Note.toLayer(({ note }) =>
+    Effect.asVoid(
+      db(Albums).add({ photos: [], notes: [typeof note === "string" ? note : note.fileId] })
+    )
+  ),
   Copy.toLayer(function* ({ id, to }) {
     const { photos } = yield* db(Albums).getOrFail(id)
     yield* db(Albums).updateAll({ _id: to }, { set: { photos } }, { upsert: true })

@@ -1,9 +1,11 @@
 import { Client, CloudNode } from "@distri/core"
+import * as Stats from "@distri/core/cloud/Stats"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
-import { StandIn } from "@distri/core/storage/Storage"
+import { StandIn, Storage } from "@distri/core/storage/Storage"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Api, handlers } from "../../harness/albums.ts"
+import { Gateway } from "../src/index.ts"
 import { byToken, startGateway, test, testBoth } from "./support.ts"
 
 const ada = { cookie: "user=ada" }
@@ -80,6 +82,23 @@ test("[FI8] with the storage down, files fail clearly, and all else goes on", fu
   )
   bucket.failureRatio = 0
   assert.strictEqual((yield* send("GET /covers/b", "", ada)).text, "x")
+})
+
+test("[FI7] the gateway in a node's process reads the storage itself", function* () {
+  const gateway = Gateway.layer({ listen: "127.0.0.1:0", services: Api, stopDelay: 0, ...byToken })
+  const node = CloudNode.layer(Api, { listen: "127.0.0.1:0", storage: Storage.layerMemory })
+  const built = yield* Layer.build(Layer.provideMerge(gateway, Layer.provide(node, handlers)))
+  const send = (path: string, body: string | null = null) => {
+    const init = { method: body ? "POST" : "GET", body, headers: { ...ada, range: "bytes=1-2" } }
+    return Effect.promise(() =>
+      fetch(Context.get(built, Gateway).url + path, init).then((got) => got.text())
+    )
+  }
+  yield* send("/call/Save", `{"_id":"a","photos":[],"cover":${yield* send("/files", "0123")}}`)
+  assert.strictEqual(yield* send("/covers/a"), "12")
+  const shown = Stats.render(yield* Context.get(built, CloudNode).stats)
+  assert.notInclude(shown, "ReadFile")
+  assert.match(shown, /Send:? +1$/m)
 })
 
 const start = Effect.fnUntraced(function* (how: { isMounted?: boolean }) {

@@ -10,6 +10,7 @@ import { createReadStream } from "node:fs"
 import * as fs from "node:fs/promises"
 import * as path from "node:path"
 import * as NodeDisk from "./NodeDisk.ts"
+import { countPassing } from "./passingBytes.ts"
 
 /** The first put creates the folder. A backup on the disk of the nodes is lost with that disk. @category layers */
 export const layer = (folder: string): Layer.Layer<Storage> => {
@@ -21,6 +22,8 @@ export const layer = (folder: string): Layer.Layer<Storage> => {
 
 const partial = ".partial"
 
+const counted = Stream.map((chunk: Uint8Array) => (countPassing(chunk.length), chunk))
+
 const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
   const pathOf = (key: string) => Effect.map(checkKey(key), () => `${root}/${key}`)
   return {
@@ -31,7 +34,7 @@ const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
       yield* Effect.addFinalizer(() => Effect.ignore(remove(temporary)))
       const file = yield* onDisk(disk.open(temporary, "create"))
       let size = 0
-      yield* Stream.runForEach(bytes, (chunk) =>
+      yield* Stream.runForEach(counted(bytes), (chunk) =>
         Effect.map(onDisk(file.writeAt(size, chunk)), () => (size += chunk.length))
       )
       yield* onDisk(file.sync)
@@ -41,7 +44,9 @@ const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
     get: (key, { end, start } = { start: 0, end: Infinity }) =>
       Stream.unwrap(
         Effect.map(pathOf(key), (file) =>
-          Stream.fromAsyncIterable(createReadStream(file, { start, end: end - 1 }), errorOf)
+          counted(
+            Stream.fromAsyncIterable(createReadStream(file, { start, end: end - 1 }), errorOf)
+          )
         )
       ),
     delete: (key) =>

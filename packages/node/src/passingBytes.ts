@@ -7,7 +7,7 @@
 import { runInNewContext } from "node:vm"
 import { setFlag } from "./internal/v8Flags.ts"
 
-const collectEveryBytes = 4 * 1024 * 1024
+const collectEveryBytes = 8 * 1024 * 1024
 let passed = 0
 let collect: ((options: { readonly type: "minor" }) => void) | undefined
 

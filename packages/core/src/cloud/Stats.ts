@@ -171,7 +171,10 @@ export const render = (stats: Stats): string => {
         ({ completed, name, p50Ms, p99Ms }) =>
           [
             `  ${name}`,
-            `${completed} (p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms)`
+            // Streams are not timed.
+            p99Ms === 0
+              ? `${completed}`
+              : `${completed} (p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms)`
           ] as const
       ),
     ["DB Version", `${stats.version} (${stats.role}, ${stats.durability})`],

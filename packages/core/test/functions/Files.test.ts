@@ -9,6 +9,7 @@ import {
   fileOf,
   handlers,
   Me,
+  Note,
   Push,
   Save,
   Send
@@ -113,6 +114,20 @@ test("[FI3] the writes of clients and migrations hold their files", function* ()
   yield* stay("added", "in a transaction", "untyped")
 })
 
+test("[FI3] an id alone keeps its file, and a text that looks like one stays a text", function* () {
+  const { albums, call, send, stay } = yield* start()
+  const note = yield* send("taken apart")
+  yield* call(Note, { note })
+  yield* call(Note, { note: (yield* send("sent alone")).fileId })
+  yield* albums.add({ _id: (yield* send("of a client")).fileId, photos: [] })
+  yield* fails(asBob(call(Note, { note })), "somebody else has uploaded")
+  const fileId = `distri-${"0".repeat(36)}`
+  yield* fails(call(Note, { note: { ...note, fileId } }), "upload it again")
+  yield* call(Note, { note: fileId })
+  yield* albums.updateAll({}, { push: { notes: fileId } })
+  yield* stay("taken apart", "sent alone", "of a client")
+})
+
 it("[FI3] a schema that hides a file is refused", () => {
   class Post extends Schema.Class<Post>("Post")({
     _id: Schema.String,
@@ -185,7 +200,7 @@ test("[FI5] a cloud that starts empty deletes nothing", function* () {
   yield* stay("of the first")
 })
 
-test("[FI6] a file stays while a backup has it, and can be restored", function* () {
+test("[FI6] a file stays while a backup has it, and can be restored @long", function* () {
   const { albums, call, send, stay } = yield* start({
     backup: { cron: "* * * * *", zone: "UTC", keep: 2 }
   })

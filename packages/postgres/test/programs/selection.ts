@@ -51,7 +51,6 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
   ],
   "waits for too long in real time": [
     "@long",
-    "a file stays while a backup has it",
     "that can read the result of its block",
     "asked for in an outage",
     "a quiet stream stays open",

@@ -8,6 +8,7 @@ import {
   type FileRecord,
   hold,
   KeepFreeMs,
+  type Reference,
   referencesIn,
   unknownFile,
   updateRecord
@@ -19,14 +20,17 @@ import { snapshotOf } from "../internal/fresh.ts"
 import { system } from "../System.ts"
 
 /** The id of the user whose payload names this file: empty for a guest, and undefined if no payload does. */
-export type SenderOf = (fileId: string) => string | undefined
+export type SenderOf = (file: Reference) => string | undefined
 
 /** As text, a payload shows its files whatever classes and maps it has. */
 export const senderIn = (service: Service.Any, payload: () => unknown, userId = ""): SenderOf => {
   let sent: ReturnType<typeof snapshotOf> | undefined
-  return (fileId) => {
+  return ({ fileId, isBare }) => {
     sent ??= snapshotOf(service.payloadSchema, payload())
-    return sent._tag === "Failure" || sent.success.key.includes(fileId) ? userId : undefined
+    return sent._tag === "Failure" ||
+      sent.success.key.includes(isBare ? `"fileId":"${fileId}"` : fileId)
+      ? userId
+      : undefined
   }
 }
 
@@ -45,11 +49,13 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
     const held = new Set(referencesIn(before?.document).map((file) => JSON.stringify(file)))
     for (const file of referencesIn(after?.document)) {
       if (held.has(JSON.stringify(file))) continue
-      const sender = isSystem ? undefined : steps.senderOf?.(file.fileId)
+      const sender = isSystem ? undefined : steps.senderOf?.(file)
       const unknown = () => (sender === undefined ? new Error(unknownFile) : denialOf(unknownFile))
       const record = (yield* steps.getRecord(file.fileId))?.document as FileRecord | undefined
-      if (record === undefined || Number(record.freeAt) < oldestMs)
+      if (record?.state !== "stored" || Number(record.freeAt) < oldestMs) {
+        if (file.isBare && sender === undefined) continue
         return yield* Effect.fail(unknown())
+      }
       const writes = hold(file, collection, id)
       if (sender !== undefined && sender !== record.owner) {
         if (record.owner !== undefined || !record.freeAt) return yield* Effect.fail(foreign())

@@ -4,18 +4,15 @@
  * Such a command cannot be extended, so its holds are committed first. The sweeper leaves a new hold alone for far
  * longer than a write may take.
  */
-import * as Array from "effect/Array"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import type { Operation } from "@distri/store/command/Command"
-import { batchMax } from "@distri/store/command/Limits"
+import type { Operation, SingleOperation } from "@distri/store/command/Command"
 import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import { documentOf } from "@distri/store/command/validate"
 import { Unavailable } from "../../../log/ReplicatedLog.ts"
 import { millisOf } from "../../../millisOf.ts"
-import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
-import { hold, unknownFile, writtenBy } from "./fileRecords.ts"
+import { hold, type Reference, unknownFile, writtenBy } from "./fileRecords.ts"
 import { type Propose, proposeValid } from "./propose.ts"
 
 export const withFiles = (
@@ -23,25 +20,41 @@ export const withFiles = (
   commit: FunctionHost["commit"],
   newId: Effect.Effect<string>
 ): Propose => {
-  const holdFiles = Effect.fnUntraced(function* (operation: Operation, timeout: Duration.Input) {
-    const singles = operation._tag === "Batch" ? operation.operations : [operation]
-    const holds = []
-    for (const single of singles)
-      for (const file of writtenBy(single))
-        if (single._tag === "UpdateDocument")
-          holds.push(...hold(file, single.collection, single.id))
-        else if (single._tag === "AddDocument")
-          holds.push(...hold(file, single.collection, String(documentOf(single)["_id"])))
-        else return yield* new InvalidCommand({ path: "", issue: byFilter })
-    for (const operations of Array.chunksOf(holds, batchMax))
-      yield* commit({
-        operation: { _tag: "Batch", operations },
-        sender: { _tag: "System" },
-        id: yield* newId,
-        grows: false,
-        timeoutMs: millisOf(timeout)
-      })
-  }, Effect.mapError(ofWrite))
+  const holdFile = Effect.fnUntraced(function* (
+    single: SingleOperation,
+    file: Reference,
+    timeoutMs: number
+  ) {
+    const id =
+      single._tag === "AddDocument"
+        ? String(documentOf(single)["_id"])
+        : "id" in single
+          ? single.id
+          : ""
+    const isHeld = yield* commit({
+      operation: { _tag: "Batch", operations: hold(file, single.collection, id || "(a filter)") },
+      sender: { _tag: "System" },
+      id: yield* newId,
+      grows: false,
+      timeoutMs
+    }).pipe(
+      Effect.as(true),
+      Effect.catchTag("BatchRefused", () => Effect.succeed(false)),
+      // The write itself has not started.
+      Effect.catchTag("Ambiguous", () => Effect.fail(new Unavailable({ reason: "NoLeader" })))
+    )
+    if (isHeld && id === "") return yield* new InvalidCommand({ path: "", issue: byFilter })
+    if (!isHeld && !file.isBare)
+      return yield* new InvalidDocument({ path: "fileId", issue: unknownFile })
+  })
+  const holdFiles = (operation: Operation, timeout: Duration.Input) => {
+    const singles =
+      operation._tag === "Batch" ? operation.operations : [operation as SingleOperation]
+    const holds = singles.flatMap((single) =>
+      writtenBy(single).map((file) => holdFile(single, file, millisOf(timeout)))
+    )
+    return Effect.all(holds, { concurrency: 100 })
+  }
 
   return {
     one: (operation, sender, id, timeout, ...rest) => {
@@ -63,11 +76,3 @@ const hasFiles = (operation: Operation) => writtenBy(operation).length > 0
 
 const byFilter =
   "only a mutation can store a file by a filter; use db, or update each document by its id"
-
-/** The write itself has not started. */
-const ofWrite = (error: WriteError): WriteError => {
-  if (error._tag === "Ambiguous") return new Unavailable({ reason: "NoLeader" })
-  return error._tag === "BatchRefused"
-    ? new InvalidDocument({ path: "fileId", issue: unknownFile })
-    : error
-}

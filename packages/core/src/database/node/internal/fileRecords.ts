@@ -11,12 +11,12 @@
  */
 import * as Context from "effect/Context"
 import * as Schema from "effect/Schema"
-import type { Operation, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
+import type { Operation, UpdateDocument } from "@distri/store/command/Command"
 import { keyDigest } from "../../../keyDigest.ts"
 import * as Collection from "../../collection/Collection.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import { idLength, idPattern, type StoredFile } from "../../protocol/StoredFile.ts"
-import { systemPrefix } from "./systemCollections.ts"
+import { isSystemCollection, systemPrefix } from "./systemCollections.ts"
 
 /** How long a file stays without a hold. The other times of files are shares of it. Only tests change it. */
 export const KeepFreeMs = Context.Reference("@distri/core/KeepFreeMs", {
@@ -51,7 +51,11 @@ export class Holds extends Collection.make(`${systemPrefix}file-holds-v1`, {
 
 export type FileRecord = Collection.Type<typeof FileRecords>
 export type Hold = Collection.Type<typeof Holds>
-export type Reference = Pick<StoredFile, "fileId"> & Partial<Pick<StoredFile, "size" | "type">>
+export interface Reference extends Partial<Pick<StoredFile, "size" | "type">> {
+  readonly fileId: string
+  /** The id is in a list, or in a field of another name. If no file has it, it is only a text. */
+  readonly isBare?: true
+}
 
 type Update = typeof UpdateDocument.Type
 
@@ -67,7 +71,7 @@ export const freeNow = { currentDate: { freeAt: true } }
 /** The writes by which a document holds a file. The first fails unless that is stored, and is as the reference says. */
 export const hold = ({ fileId, ...facts }: Reference, collection: string, id: string) => [
   updateRecord(fileId, {
-    if: { ...facts, state: "stored" },
+    if: { ...pickDefined(facts, ["size", "type"]), state: "stored" },
     unset: ["freeAt"],
     inc: { changes: 1 }
   }),
@@ -84,30 +88,36 @@ export const hold = ({ fileId, ...facts }: Reference, collection: string, id: st
 export const unknownFile =
   "a file does not exist, or has another size or type; upload it again, and store the result unchanged within a day"
 
-/** Each object with a `fileId`, also as an update spells it: `{ "photo.fileId": ... }`. `value` has been validated. */
+const isFileId = (value: unknown): value is string =>
+  typeof value === "string" && value.length === idLength && idPattern.test(value)
+
+/** Also as an update spells them: `{ "photo.fileId": ... }`. `value` has been validated. */
 export const referencesIn = (value: unknown, found: Array<Reference> = []): Array<Reference> => {
+  if (isFileId(value)) found.push({ fileId: value, isBare: true })
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return found
+  const fields = value as Record<string, unknown>
   if (Array.isArray(value)) for (const item of value) referencesIn(item, found)
   else
-    for (const name in value) {
-      const fields = value as Record<string, unknown>
+    for (const name in fields) {
       const fileId = fields[name]
-      if (typeof fileId === "object") referencesIn(fileId, found)
-      if (typeof fileId !== "string" || fileId.length !== idLength) continue
-      if (!idPattern.test(fileId) || !`.${name}`.endsWith(".fileId")) continue
-      const path = name.slice(0, -"fileId".length)
-      const [size, type] = [fields[`${path}size`], fields[`${path}type`]]
-      found.push(pickDefined(size === undefined ? { fileId } : { fileId, size, type }) as Reference)
+      if (isFileId(fileId) && `.${name}`.endsWith(".fileId")) {
+        const path = name.slice(0, -"fileId".length)
+        const [size, type] = [fields[`${path}size`], fields[`${path}type`]]
+        found.push(
+          size === undefined ? { fileId } : (pickDefined({ fileId, size, type }) as Reference)
+        )
+      } else referencesIn(fileId, found)
     }
   return found
 }
 
-/** The references that an operation may put into a document. */
-export const writtenBy = (operation: Operation | SingleOperation): ReadonlyArray<Reference> => {
-  if (operation._tag === "AddDocument") return referencesIn(operation.document)
+/** The references that an operation may put into a document of the application. */
+export const writtenBy = (operation: Operation): ReadonlyArray<Reference> => {
   if (operation._tag === "Batch") return operation.operations.flatMap(writtenBy)
+  if (!("collection" in operation) || isSystemCollection(operation.collection)) return []
+  if (operation._tag === "AddDocument") return referencesIn(operation.document)
   if (operation._tag !== "UpdateDocument" && operation._tag !== "UpdateDocuments") return []
   const { addToSet, max, min, push, replace, set, setOnInsert, upsert } = operation
-  const seed = upsert && "filter" in operation && operation.filter
+  const seed = upsert && ("filter" in operation ? operation.filter : operation.id)
   return referencesIn([replace, set, setOnInsert, push, addToSet, min, max, seed])
 }
