@@ -54,6 +54,9 @@ const invariants: Record<string, Sim.Invariant> = {
     ])
       for (const { before, payload, result, user } of recent(query))
         if (!isEmpty(result) && !(yield* before(roleAt(payload, user!.id)))) return query._tag
+    for (const { before, payload, result, user } of recent(Api.Viewers))
+      if (!isEmpty(result) && !(yield* before(roleAt({ ticketId: payload.room }, user!.id))))
+        return "Viewers"
   },
   *"owners manage, and agents work on tickets"({ recent }) {
     for (const call of [Api.Invite, Api.SetRole, Api.Remove, Api.SetWebhook])

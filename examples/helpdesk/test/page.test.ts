@@ -118,7 +118,7 @@ const search = async (page: Page) => {
   await loses(page, "No coffee")
 }
 
-/** `clock.webm` shows the seconds of one minute. Without `Range`, Chromium would play it from the start. */
+/** `clock.webm` shows the seconds of one minute. */
 const playVideo = async (ada: Page, bob: Page) => {
   await bob.getByPlaceholder("file").setInputFiles(join(import.meta.dirname, "clock.webm"))
   const [response] = await Promise.all([ada.waitForResponse(/api.files/), submit(bob, "Attach")])
@@ -128,6 +128,7 @@ const playVideo = async (ada: Page, bob: Page) => {
   await ada.evaluate(`${video}.currentTime = 30; ${video}.play()`)
   await ada.waitForFunction(`${video}.currentTime > 30.2`)
   assert.closeTo(await ada.evaluate<number>(`${video}.played.start(0)`), 30, 0.1)
+  await ada.evaluate(`${video}.pause()`)
   await shoot(ada, "3-video")
 }
 

@@ -1,5 +1,6 @@
 /** Makes the calls of a script, and keeps their outcomes. */
 import type { FullClient } from "@distri/core/client/Client"
+import { definitionOf } from "@distri/core/functions/PresenceService"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import { addressHeader, isByAddress, listOf } from "@distri/core/rpc/Limit"
@@ -39,7 +40,7 @@ const pollSeconds = 1
 /** Why `Sim.check` cannot call a service, if it cannot. */
 export const obstacleOf = (service: Service.Any): string | undefined => {
   if (Service.callersOf(Service.optionsOf(service)) === "nodes") return "only nodes may call it"
-  return Parts.of(service).input === undefined || isUpload(service)
+  return Parts.of(service).input === undefined || isUpload(service) || definitionOf(service)
     ? undefined
     : "it takes a stream or a file"
 }
@@ -154,7 +155,7 @@ export class Calls {
       Parts.of(service).output === undefined
         ? this.client.call(service, withBytes(service, payload), options)
         : this.client
-            .stream(service as never, payload as never, options)
+            .stream(service as never, withState(service, payload) as never, options)
             .pipe(Stream.take(5), Stream.interruptWhen(Effect.sleep(500)), Stream.runCollect)
     return Effect.map(
       Effect.exit(this.asVisitor(request, sending as Effect.Effect<unknown>)),
@@ -176,6 +177,15 @@ export class Calls {
       ? Effect.provideService(call, CurrentHeaders, { [addressHeader]: `${this.visitors++}` })
       : call
   }
+}
+
+/** A presence is joined with any state, since its guard sees none. */
+const withState = (service: Service.Any, payload: unknown) => {
+  if (definitionOf(service) === undefined) return payload
+  const schema = Parts.of(service).input!
+  const state = Option.flatMap(Json.sample(schema, 2, 0), (json) => Json.decode(schema, json))
+  const states = Stream.concat(Stream.fromIterable(Option.toArray(state)), Stream.never)
+  return { ...Object(payload), states }
 }
 
 const asUser = <A, E, R>({ service, user }: Request, effect: Effect.Effect<A, E, R>) =>
