@@ -3,7 +3,7 @@ import { Context, Effect, Exit, Fiber, Layer, Result, Schema, Scope, Stream } fr
 import { RpcGroup } from "effect/rpc"
 import { address, NodeServices, startClient, startNode } from "../../../harness/cloud.ts"
 import { db, type FullClient, joinRoom, type Others, Presence, User } from "../../src/index.ts"
-import { inOrgs, Seats, Sessions, test, Tickets } from "./tenants.ts"
+import { inOrgs, refusalOf, Seats, Sessions, test, Tickets } from "./tenants.ts"
 
 const { Int, String: Text, Struct } = Schema
 class Me extends User.make("Viewer", Struct({ id: Text, sessionId: Text })) {}
@@ -126,6 +126,11 @@ test("[RM5] nobody notices that rooms move to an added node", function* () {
   assert.equal(yield* Effect.delay(count, "3 seconds"), before)
   yield* Effect.andThen(joinAll("bob", 2), moment)
   for (const { sees } of pages) assert.equal(sees(), "ada: bob:")
+})
+
+test("[RM2] a node does not start without the guard", function* () {
+  const node = Effect.provideService(startNode(7401), NodeServices, RpcGroup.make(Viewers) as never)
+  assert.include(yield* refusalOf(node), "Viewers.toLayer((room)")
 })
 
 it.each([

@@ -36,8 +36,19 @@ export const withFunctions = (services: Functions.Services, self: string) => {
       hosts.set(service._tag, { service, live, rooms: yield* makeRooms(service._tag, self) })
     return Serve.of((name, payload) => serveSeat(hosts.get(name)!, payload))
   })
-  return Layer.provideMerge(Layer.effect(Serve, makeServe), Functions.layer(all, self))
+  return Layer.effect(Serve, makeServe).pipe(
+    Layer.provideMerge(Functions.layer(all, self)),
+    Layer.provide(Layer.effectDiscard(Effect.forEach(presences, checkGuard)))
+  )
 }
+
+const checkGuard = (service: Service.Any) =>
+  Effect.map(Effect.context<never>(), ({ mapUnsafe }) => {
+    if (!mapUnsafe.has(definitionOf(service)!.guard.key))
+      throw new Error(
+        `provide the guard ${service._tag}.toLayer((room) => ...) to the layer of the node`
+      )
+  })
 
 const makeRooms = Effect.fnUntraced(function* (name: string, self: string) {
   const requests = yield* NodeRequests
