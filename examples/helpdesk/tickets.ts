@@ -44,7 +44,8 @@ export const tickets = Layer.mergeAll(
   }),
   Api.AddComment.toLayer(function* (comment) {
     const { _id, orgId, comments, replies = "" } = yield* db(Tickets).getOrFail(comment.ticketId)
-    const set = { comments: comments + 1, replies: `${replies} ${comment.text}`.slice(-30_000) }
+    const characters = Array.from(`${replies} ${comment.text}`)
+    const set = { comments: comments + 1, replies: characters.slice(-30_000).join("") }
     yield* db(Tickets).update(_id, { set })
     const [{ name: author }, at] = [yield* Api.Me, yield* DateTime.nowAsDate]
     yield* db(Comments).add({ ...comment, orgId, number: set.comments, author, at })

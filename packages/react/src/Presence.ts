@@ -1,6 +1,6 @@
 "use client"
 /** The hook that puts a page into a room. */
-import { joinRoom, type Others } from "@distri/core/client/joinRoom"
+import { joinRoom, nextState, type Others, type SetState } from "@distri/core/client/joinRoom"
 import type * as Presence from "@distri/core/functions/Presence"
 import { definitionOf } from "@distri/core/functions/PresenceService"
 import * as Effect from "effect/Effect"
@@ -37,7 +37,7 @@ export const usePresence = <P extends Presence.Any>(
   initial: Presence.EntryOf<P>["state"]
 ): readonly [
   others: ReadonlyArray<Presence.EntryOf<P>>,
-  setState: (state: Presence.EntryOf<P>["state"]) => void,
+  setState: SetState<Presence.EntryOf<P>["state"]>,
   error: Result.Result.Failure<Others<P>> | undefined
 ] => {
   const store = useStore("usePresence")
@@ -52,8 +52,8 @@ export const usePresence = <P extends Presence.Any>(
     return {
       read: () => seats.get(key)?.shown,
       setState: (next: unknown) => {
-        state = next
-        seats.get(key)?.setState(next)
+        if (seats.has(key)) seats.get(key)!.setState(next)
+        else state = nextState(state, next)
       },
       subscribe: (listener: () => void) => {
         if (room === skip) return constVoid
@@ -99,6 +99,6 @@ const makeSeat = (
     )
     return () => (forget(), leave())
   })
-  const seat: Seat = { listen, setState: (next) => (state = next) }
+  const seat: Seat = { listen, setState: (next) => (state = nextState(state, next)) }
   return seat
 }

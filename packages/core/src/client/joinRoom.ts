@@ -18,6 +18,12 @@ export type Others<P extends Presence.Any> = Result.Result<
   Presence.RoomFull | StreamError
 >
 
+/** Takes the next state, or a function of the last. @category models */
+export type SetState<State> = (next: State | ((last: State) => State)) => void
+
+export const nextState = (last: unknown, next: unknown): unknown =>
+  typeof next === "function" ? next(last) : next
+
 const stateMs = 50
 const [retryMinMs, retryMaxMs] = [50, 5000]
 const options = { timeout: 2 * pingMs }
@@ -34,7 +40,7 @@ export const joinRoom = <P extends Presence.Any>(
   room: Presence.RoomOf<P>,
   initial: Presence.EntryOf<P>["state"],
   onChange: (others: Others<P>) => void
-): Effect.Effect<(state: Presence.EntryOf<P>["state"]) => void, never, Scope.Scope> =>
+): Effect.Effect<SetState<Presence.EntryOf<P>["state"]>, never, Scope.Scope> =>
   Effect.gen(function* () {
     if (definitionOf(presence) === undefined)
       throw new TypeError("joinRoom takes a client, and then a class of Presence.make")
@@ -74,7 +80,7 @@ export const joinRoom = <P extends Presence.Any>(
       Effect.forkScoped
     )
     return (latest) => {
-      state = latest
+      state = nextState(state, latest)
       isDue.openUnsafe()
     }
   })

@@ -17,7 +17,8 @@ test("[RM1] each tab sees the others of its room through any node, and the log g
   const before = yield* version
   const [ada, again, bob] = [yield* join("ada", 0), yield* join("ada", 1), yield* join("bob", 2)]
   const apart = yield* join("bob", 0, { room: "1" })
-  again.set("typing")
+  again.set("typ")
+  again.set((last: string) => `${last}ing`)
   yield* moment
   const seen = [ada, bob, apart].map(({ sees }) => sees())
   assert.deepEqual(seen, ["ada:typing bob:", "ada: ada:typing", ""])
