@@ -6,8 +6,11 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { launch } from "./launch.ts"
 
-export const startExample = (name: string, env?: NodeJS.ProcessEnv) => {
-  const folder = mkdtempSync(join(tmpdir(), `distri-${name}-`))
+export const startExample = (
+  name: string,
+  env?: NodeJS.ProcessEnv,
+  folder = mkdtempSync(join(tmpdir(), `distri-${name}-`))
+) => {
   const anyPort = ["--listen", "--dashboard", "--address"].flatMap((flag) => [flag, "127.0.0.1:0"])
   const command = ["packages/cli/src/bin.ts", "dev", `examples/${name}/main.ts`]
   const args = [...command, ...anyPort, "--data", folder, "--json"]
