@@ -1,6 +1,7 @@
 /** Three nodes and a gateway as processes, on a real bucket. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { DateTime, Effect, Schedule } from "effect"
+import { FetchHttpClient } from "effect/http"
 import { execFile } from "node:child_process"
 import { rmSync } from "node:fs"
 import { promisify } from "node:util"
@@ -31,7 +32,7 @@ it.live(
       const file = yield* old.json(`${ticket}/files`, attachment)
       yield* old.json(`${ticket}/comments`, { text: "The log.", file })
       const thread = yield* old.json(ticket)
-      const written = new Date().toISOString()
+      const written = DateTime.formatIso(yield* DateTime.now)
       yield* Effect.repeat(
         Effect.orElseSucceed(restore(env, "--json"), () => "{}"),
         {
@@ -75,6 +76,7 @@ const start = Effect.fnUntraced(function* (env: NodeJS.ProcessEnv, folder: strin
     Effect.sync(() => startExample("helpdesk/test", env, folder)),
     ({ stop }) => Effect.promise(stop)
   )
+  const fetch = yield* FetchHttpClient.Fetch
   const origin = yield* Effect.promise(() => desk.url)
   /** A text is sent as a file. */
   const send = (path: string, body?: string | object) =>

@@ -4,6 +4,8 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
@@ -12,6 +14,8 @@ import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
 import { type CloudNodeOptions, Disk, Storage, StorageStats, TakeBackup } from "../../src/index.ts"
+import * as Collection from "../../src/database/collection/Collection.ts"
+import { StoredFile } from "../../src/database/protocol/StoredFile.ts"
 import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { NodeStorage } from "../../src/storage/NodeStorage.ts"
@@ -59,6 +63,18 @@ test("[BK12] a backup that reads back damaged removes no good one, and is tried 
   isDamaging = false
   yield* Effect.sleep("70 seconds")
   assert.isUndefined((yield* node.stats).problem)
+})
+
+test("[BK14] backups still hold files once the schedule is gone, and the log says so", function* (bucket) {
+  const document = Schema.Struct({ _id: Schema.String, file: StoredFile })
+  const collections = [Collection.make("photos", { document })]
+  const options = { data: "/a", log: { segmentBytes: 65_536 }, collections }
+  yield* (yield* start(7401, bucket, options)).stop
+  const { storage } = yield* start(7401, bucket, { ...options, backup: undefined })
+  const lines: Array<unknown> = []
+  const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
+  assert.isFinite(yield* Effect.provide(storage.retainedSinceMs, logger))
+  assert.include(lines.join(), "delete the folder backups")
 })
 
 test("[SO8] a node starts and writes while its storage is down", function* (bucket) {

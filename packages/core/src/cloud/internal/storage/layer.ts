@@ -6,6 +6,7 @@ import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Database } from "../../../database/node/Database.ts"
 import { Halt } from "../../../Halt.ts"
+import { makeWarnOnce } from "../../../Options.ts"
 import * as Instruments from "../../../rpc/Instruments.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import { NodeStorage } from "../../../storage/NodeStorage.ts"
@@ -37,8 +38,12 @@ const missing = Effect.suspend(() =>
   )
 )
 
+const unrotated =
+  "deleted files stay in the storage, since it has backups that no schedule replaces; set the option backup again, or delete the folder backups there"
+
 const start = Effect.fnUntraced(function* (node: NodeId, schedule: BackupSchedule | undefined) {
   const clock = yield* Clock.Clock
+  const warnOnce = makeWarnOnce()
   const raw = yield* Storage
   const { claimed, problem, renew } = yield* keepClaim
   const owned = Effect.filterOrFail(
@@ -53,9 +58,10 @@ const start = Effect.fnUntraced(function* (node: NodeId, schedule: BackupSchedul
       Stream.tapError(raw.get(key, range), (error) => (isNotFound(error) ? claimed : Effect.void)),
     delete: (key) => Effect.andThen(owned, raw.delete(key)),
     list: (folder) => raw.list(folder),
-    retainedSinceMs: Effect.zipWith(claimed, Backups.list(raw), ({ cloud }, all) =>
-      StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
-    )
+    retainedSinceMs: Effect.zipWith(claimed, Backups.list(raw), ({ cloud }, all) => {
+      if (schedule === undefined && all.length > 0) warnOnce(unrotated)
+      return StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
+    })
   })
   const backups = schedule && (yield* Backups.make(schedule, storage, claimed))
   const tidy = Effect.flatMap(owned, () =>
