@@ -116,51 +116,63 @@ export const restore = Command.make(
       "Deletes each collection first, including documents that the backup lacks"
     )
   },
-  Effect.fnUntraced(function* ({ all, check, data, location, names, newName, ...options }) {
-    const modes = [check, data.length > 0, all, names.length > 0]
-    if (!modes.includes(true) && BackupSource.isStorage(location))
-      return yield* listBackups(location)
-    if (modes.filter(Boolean).length !== 1)
-      return yield* failCommand(
-        "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
+  Effect.fnUntraced(
+    function* ({ all, check, data, location, names, newName, ...options }) {
+      const modes = [check, data.length > 0, all, names.length > 0]
+      if (
+        !modes.includes(true) &&
+        location !== "-" &&
+        (yield* Files.sizeOf(location)) === undefined
       )
-    if (newName !== undefined && names.length !== 1)
-      return yield* failCommand("--as needs exactly one --collection")
-    if (data.length > 0 && (options.drop || options.onConflict))
-      return yield* failCommand(
-        "--drop and --on-conflict are for a running cloud; leave them out with --data"
+        return yield* listBackups(location)
+      if (modes.filter(Boolean).length !== 1)
+        return yield* failCommand(
+          "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
+        )
+      if (newName !== undefined && names.length !== 1)
+        return yield* failCommand("--as needs exactly one --collection")
+      if (data.length > 0 && (options.drop || options.onConflict))
+        return yield* failCommand(
+          "--drop and --on-conflict are for a running cloud; leave them out with --data"
+        )
+      if (options.drop && options.onConflict)
+        return yield* failCommand(
+          "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
+        )
+      if (check)
+        yield* noteIgnored(
+          { drop: options.drop, "on-conflict": !!options.onConflict },
+          "with --check"
+        )
+      const { bytes: source, file, size } = yield* BackupSource.open(location)
+      const bytes = Progress.ofBytes(source, "verifying", size)
+      if (data.length > 0) return yield* prepareFolders(data, bytes, file)
+      if (check) {
+        const contents = yield* verifyWithKeys(bytes, file)
+        const { json, text } = summarize(file, contents)
+        const list = table(contents.collections, {
+          COLLECTION: ({ name }) => name,
+          DOCUMENTS: ({ count }) => count
+        })
+        const hasFiles = contents.collections.some(({ mayHaveFiles }) => mayHaveFiles)
+        const note = hasFiles
+          ? "\nThe bytes of its files are in the storage, and were not checked."
+          : ""
+        return yield* report(json, `verified ${text}${note}\n\n${list}`)
+      }
+      const collections = yield* openCollections(file, source)
+      const known = collections.map(({ name }) => name)
+      for (const name of names)
+        if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
+      const selected = collections.filter(({ name }) => all || names.includes(name))
+      yield* restoreIntoRunningCloud(
+        selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
+        options
       )
-    if (options.drop && options.onConflict)
-      return yield* failCommand(
-        "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
-      )
-    if (check)
-      yield* noteIgnored(
-        { drop: options.drop, "on-conflict": !!options.onConflict },
-        "with --check"
-      )
-    const { bytes: source, file, size } = yield* BackupSource.open(location)
-    const bytes = Progress.ofBytes(source, "verifying", size)
-    if (data.length > 0) return yield* prepareFolders(data, bytes, file)
-    if (check) {
-      const contents = yield* verifyWithKeys(bytes, file)
-      const { json, text } = summarize(file, contents)
-      const list = table(contents.collections, {
-        COLLECTION: ({ name }) => name,
-        DOCUMENTS: ({ count }) => count
-      })
-      return yield* report(json, `verified ${text}\n\n${list}`)
-    }
-    const collections = yield* openCollections(file, source)
-    const known = collections.map(({ name }) => name)
-    for (const name of names)
-      if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
-    const selected = collections.filter(({ name }) => all || names.includes(name))
-    yield* restoreIntoRunningCloud(
-      selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
-      options
-    )
-  }, Effect.scoped)
+    },
+    Effect.scoped,
+    (effect, { location }) => BackupSource.orEarlier(effect, location)
+  )
 ).pipe(
   describe(
     "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead. A storage without a flag lists its backups",
@@ -241,9 +253,16 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     ),
     Effect.scoped,
     Effect.catchTags({
-      // The cloud already has documents, and no flag says what to do with them.
+      NotAuthorized: ({ message }) =>
+        failCommand(
+          `${message}\nnodes with rules or accounts admit no client to the database; deploy them with an option database that admits this key, or restore a new cloud with --data`
+        ),
       BackupError: ({ message }) =>
-        failCommand(`${message} (--on-conflict keep, --on-conflict replace, --drop)`),
+        failCommand(
+          message.startsWith("the cloud already has")
+            ? `${message} (--on-conflict keep, --on-conflict replace, --drop)`
+            : message
+        ),
       AddAllFailed: ({ reason }) =>
         failCommand(
           `the restore is incomplete: ${reason.message}\nfix that, then repeat the command${options.drop || options.onConflict === "replace" ? "" : " with --on-conflict keep"}`

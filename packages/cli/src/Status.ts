@@ -118,6 +118,11 @@ export const nodes = Command.make(
     const engine = summarize(servers)
     if (engine !== undefined) yield* print(`\n${escapeControls(describeServers(engine.servers))}`)
     yield* print(`\n${escapeControls(describeHealth(all, engine))}`)
+    const storages = yield* Effect.forEach(all.filter(hasReplied), fetchStorage, {
+      concurrency: 16
+    })
+    for (const problem of new Set(storages.flatMap((each) => each?.problem ?? [])))
+      yield* print(escapeControls(`Files or backups are not stored: ${problem}.`))
   })
 ).pipe(
   describe(
@@ -128,14 +133,21 @@ export const nodes = Command.make(
   withClient
 )
 
-const reportStats = Effect.fnUntraced(function* (one: Stats.Stats) {
+const fetchStorage = Effect.fnUntraced(function* (one: Stats.Stats) {
   const at = { node: Address.Address.make(one.address), timeout: "2 seconds" } as const
   // A call of a service that the node lacks would count as a refusal.
   const views = yield* Stream.runHead((yield* Client).nodes)
   const { services = [] } = Option.getOrUndefined(views)?.get(one.node)?.info ?? {}
-  if (!services.some(({ name }) => name === StorageStats._tag))
-    return yield* report(one, Stats.render(one))
-  const storage = yield* (yield* Client).call(StorageStats, undefined, at)
+  if (!services.some(({ name }) => name === StorageStats._tag)) return undefined
+  return yield* Effect.orElseSucceed(
+    (yield* Client).call(StorageStats, undefined, at),
+    () => undefined
+  )
+})
+
+const reportStats = Effect.fnUntraced(function* (one: Stats.Stats) {
+  const storage = yield* fetchStorage(one)
+  if (storage === undefined) return yield* report(one, Stats.render(one))
   const { backupAgeMs: ageMs, problem = "ok" } = storage
   const lines = [Stats.render(one), "  Storage:".padEnd(28) + problem]
   if (ageMs !== undefined)

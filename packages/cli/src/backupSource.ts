@@ -1,5 +1,5 @@
 /** Finds the backup that a command names: a file, one in a bucket, or the newest of a storage (BK15). */
-import { Storage } from "@distri/core"
+import { Backup, Storage } from "@distri/core"
 import * as StoredBackups from "@distri/core/storage/pure/StoredBackups"
 import * as StorageLocation from "@distri/node/StorageLocation"
 import * as Effect from "effect/Effect"
@@ -10,7 +10,7 @@ import { failCommand, UserError } from "./Program.ts"
 
 export const isInBucket = (location: string) => location.startsWith("s3:")
 
-export const isStorage = (location: string) =>
+const isStorage = (location: string) =>
   isInBucket(location) || (existsSync(location) && statSync(location).isDirectory())
 
 /** The verified backups at `location`, the newest first. Fails if there is none. */
@@ -35,6 +35,17 @@ export const list = Effect.fnUntraced(function* (location: string) {
     `there is no verified backup at ${location}; name a file, or the storage as the nodes have it (DISTRI_STORAGE)`
   )
 })
+
+/** If the newest backup of a storage is damaged, names the one before it. */
+export const orEarlier = <A, E, R>(restore: Effect.Effect<A, E, R>, location: string) =>
+  Effect.tapError(
+    restore,
+    Effect.fnUntraced(function* (error: E) {
+      if (!(error instanceof Backup.BackupError) || !isStorage(location)) return
+      const [, earlier] = yield* list(location)
+      if (earlier) yield* failCommand(`${error.message}\nthe backup before it is ${earlier.file}`)
+    })
+  )
 
 export const open = Effect.fnUntraced(function* (location: string) {
   if (isStorage(location)) return (yield* list(location))[0]!

@@ -15,7 +15,7 @@ it.live("[BK13] [BK15] restore lists the verified backups of a storage, and take
   Effect.gen(function* () {
     const { error, json, succeed } = commands()
     const [folder, storage] = [yield* newFolder, yield* newFolder]
-    assert.include(yield* error(`restore ${storage}`), "no verified backup")
+    assert.include(yield* error(`restore ${storage}/typo`), "no verified backup")
     yield* backUp(storage, { data: `${folder}/old` })
     for (const name of [
       "99990101T000000Z-a.backup",
@@ -31,6 +31,16 @@ it.live("[BK13] [BK15] restore lists the verified backups of a storage, and take
     assert.include(yield* error(`${restore}/old`), "is not empty")
     yield* succeed(`${restore}/b`)
     yield* (yield* startNode({ data: `${folder}/b` })).succeed("db get users ada")
+
+    const empty = yield* startNode({
+      backup,
+      storage: FolderStorage.layer(storage),
+      database: "nodes"
+    })
+    yield* Effect.repeat(empty.text("nodes"), { until: (text) => text.includes("lost its data") })
+    assert.include(yield* empty.error(`restore ${storage} --all --drop`), "option database")
+    writeFileSync(listed[0].file, "")
+    assert.include(yield* error(`restore ${storage} --check`), `before it is ${listed[1].file}`)
   })
 )
 
@@ -48,11 +58,12 @@ withSharedServer()(
   }
 )
 
+const backup = { cron: "0 0 29 2 *", zone: "UTC" }
+
 type Options = Parameters<typeof startNode>[0]
 
 /** Returns once the node knows a backup. */
 const startWithBackup = Effect.fnUntraced(function* (folder: string, options: Options) {
-  const backup = { cron: "0 0 29 2 *", zone: "UTC" }
   const node = yield* startNode({ ...options, backup, storage: FolderStorage.layer(folder) })
   yield* Effect.repeat(node.text("stats"), {
     until: (text) => /Storage: +ok\n +Backup Age: +\d/.test(text),

@@ -188,7 +188,7 @@ export const render = (stats: Stats): string => {
       : []),
     ["DB Voters", describeVoters(stats)],
     ...(stats.collections.length === 0
-      ? [["DB Data", "no collections"] as const]
+      ? [["DB Data", "no collections, or hidden from this caller"] as const]
       : stats.collections.map(
           ({ documents, name }) => ["DB Data", `${name}: ${documents} entries`] as const
         ))

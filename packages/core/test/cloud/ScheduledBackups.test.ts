@@ -1,4 +1,4 @@
-import { assert, it } from "@effect/vitest"
+import { assert, beforeEach, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -21,12 +21,17 @@ import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { NodeStorage } from "../../src/storage/NodeStorage.ts"
 import * as StoredBackups from "../../src/storage/pure/StoredBackups.ts"
 
+/** The log of the running test. */
+const lines: Array<unknown> = []
+beforeEach(() => void lines.splice(0))
+
 const test = (name: string, body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>) =>
   simulated(
     name,
     () =>
       Effect.gen(() => body(new MemoryBucket())).pipe(
         Effect.scoped,
+        Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])),
         Effect.provide(Base),
         Effect.provideService(Disk, SimDisk.make(new DiskImage()))
       ) as never
@@ -71,9 +76,7 @@ test("[BK14] backups still hold files once the schedule is gone, and the log say
   const options = { data: "/a", log: { segmentBytes: 65_536 }, collections }
   yield* (yield* start(7401, bucket, options)).stop
   const { storage } = yield* start(7401, bucket, { ...options, backup: undefined })
-  const lines: Array<unknown> = []
-  const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
-  assert.isFinite(yield* Effect.provide(storage.retainedSinceMs, logger))
+  assert.isFinite(yield* storage.retainedSinceMs)
   assert.include(lines.join(), "delete the folder backups")
 })
 
@@ -98,6 +101,7 @@ test("[SO5] of nodes that each have their own storage, only one may use it", fun
 
 test("[SO6] a cloud that has lost its data changes nothing in the storage", function* (bucket) {
   yield* (yield* start(7401, bucket)).stop
+  assert.include(lines.join(), "set DISTRI_DATA")
   const before = [...bucket.objects]
   const empty = yield* start(7401, bucket)
   yield* Effect.sleep("21 seconds")
@@ -118,6 +122,7 @@ test("[SO7] [BK14] a restored cloud uploads at once, and takes the storage over 
   yield* (yield* start(7401, bucket)).stop
   const heir = yield* restore(bucket)
   assert.deepStrictEqual([yield* heir.put, yield* heir.storage.retainedSinceMs], ["done", 0])
+  assert.include(lines.join(), "backups begin in ten minutes")
   const record = JSON.parse(new TextDecoder().decode(bucket.objects.get("owner.json")!.bytes))
   record.heir.sinceMs -= 9.5 * 60_000
   yield* bucket.storage.put("owner.json", Stream.encodeText(Stream.make(JSON.stringify(record))))
@@ -129,6 +134,7 @@ test("[SO7] [BK14] a restored cloud uploads at once, and takes the storage over 
 test("[BK6] [BK11] a schedule that cannot work stops the start, and its callers count", function* (bucket) {
   const wrong = {
     DISTRI_STORAGE: { backup },
+    "--data FOLDER": { restore: "s3://shop" },
     "must be a layer": { backup, storage: "s3://shop" },
     "needs cron and zone": { backup: { cron: "0 3 * * *" } },
     "Mars/Base": { backup: { ...backup, zone: "Mars/Base" } },

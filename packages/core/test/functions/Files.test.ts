@@ -18,6 +18,7 @@ import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
 import {
+  Backup,
   CloudNode,
   type CloudNodeOptions,
   Collection,
@@ -214,6 +215,27 @@ test("[FI6] a file stays while a backup has it, and can be restored @long", func
   yield* Effect.andThen(albums.add(album), albums.delete("a"))
   yield* Effect.sleep("130 seconds")
   yield* stay()
+})
+
+test("[BK16] a restore that lacks a file changes nothing", function* () {
+  const { albums, client, node, send, stay } = yield* start()
+  yield* albums.add({ _id: "a", photos: [yield* send("stays")] })
+  yield* albums.add({ _id: "b", photos: [yield* send("goes")] })
+  const { collections } = yield* Backup.read(Context.get(node, Database).backup)
+  const restore = (options: Backup.RestoreOptions) =>
+    Backup.restore(client.documents, collections, options)
+  yield* restore({ drop: true })
+  yield* Effect.andThen(albums.delete("b"), albums.add({ _id: "b", photos: [] }))
+  yield* stay("stays")
+  const read = Effect.map(
+    client.documents.read({ collection: Albums.collection }),
+    ({ found }) => found
+  )
+  const before = yield* read
+  for (const options of [{ drop: true }, { onConflict: "replace" }] as const)
+    yield* fails(restore(options), `"b" of ${Albums.collection} has a file`)
+  yield* restore({ onConflict: "keep" })
+  assert.deepStrictEqual(yield* read, before)
 })
 
 const fails = <R>(effect: Effect.Effect<unknown, unknown, R>, words: string) =>

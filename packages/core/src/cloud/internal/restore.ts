@@ -35,6 +35,10 @@ export const initialState = Effect.fnUntraced(function* (restorePath: string | u
 }, Effect.orDie)
 
 const verifyBackup = Effect.fnUntraced(function* (path: string) {
+  if (path.startsWith("s3:"))
+    return yield* new Backup.BackupError({
+      issue: `restore (DISTRI_RESTORE) takes a file; leave it out, and run "distri restore ${path} --data FOLDER" before the node starts`
+    })
   const disk = yield* Effect.serviceOption(Disk)
   if (disk._tag === "None")
     return yield* new Backup.BackupError({

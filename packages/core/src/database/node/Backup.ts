@@ -12,7 +12,13 @@ import { applyBatch } from "@distri/store/apply/apply"
 import type { CreateCollection } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import { forgetMax } from "@distri/store/command/Limits"
-import { CollectionExists, CollectionNotFound } from "@distri/store/command/Refusal"
+import {
+  CollectionExists,
+  CollectionNotFound,
+  DocumentNotFound,
+  InvalidDocument,
+  RevisionMismatch
+} from "@distri/store/command/Refusal"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as Base from "@distri/store/state/Base"
 import { definitionOf } from "@distri/store/state/Builds"
@@ -28,6 +34,7 @@ import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
 import { bulkLoad, type LoadOptions, loadOptions } from "../caller/BulkLoad.ts"
 import type { Documents } from "../protocol/Documents.ts"
+import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { decodeAll } from "./internal/replica.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import { isSystemCollection } from "./internal/systemCollections.ts"
@@ -53,6 +60,8 @@ export interface Collection<E = never> {
   readonly name: string
   readonly definition: Definition
   readonly count: number
+  /** Set if its cloud had files. A restore then reads `documents` twice. */
+  readonly mayHaveFiles?: true
   /** In the order of their ids. */
   readonly documents: Stream.Stream<Document, E>
 }
@@ -148,7 +157,10 @@ export const summaryOf = ({
   digest,
   collections: Array.from(Tree.entries(state.collections), ([name, collection]) => {
     const { indexes, options } = definitionOf(collection)
-    return { name, definition: { ...options, indexes }, count: Base.size(collection) }
+    const files = Tree.get(state.collections, FileRecords.collection) && {
+      mayHaveFiles: true as const
+    }
+    return { name, definition: { ...options, indexes }, count: Base.size(collection), ...files }
   }).filter(({ name }) => !isSystemCollection(name))
 })
 
@@ -257,6 +269,13 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const { drop = false, ...loading } = options
   const onConflict = loading.onConflict ?? "fail"
   if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
+  for (const { documents, name } of collections.filter(({ mayHaveFiles }) => mayHaveFiles)) {
+    const check = (each: Document) =>
+      requireFiles(target, name, each, onConflict === "keep" && !drop)
+    yield* Stream.runDrain(
+      Stream.mapEffect(Stream.filter(documents, hasFile), check, { concurrency: 32 })
+    )
+  }
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
@@ -280,6 +299,34 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     return yield* new BackupError({
       issue: `the cloud already has documents in ${nonEmpty.map(({ name }) => name).join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first`
     })
+})
+
+const hasFile = (document: Document) => referencesIn(document).some(({ isBare }) => !isBare)
+
+const isUnchanged = Schema.is(
+  Schema.Union([CollectionNotFound, DocumentNotFound, RevisionMismatch])
+)
+
+/**
+ * Sends a write that cannot take effect, since no document has revision 0. The node checks its files first, and holds
+ * them, so none goes before the real write (BK16).
+ */
+const requireFiles = Effect.fnUntraced(function* <E>(
+  target: Documents<E>,
+  collection: string,
+  document: Document,
+  keepsStored: boolean
+) {
+  const id = String(document["_id"])
+  const stored = Effect.catchIf(target.get(collection, id), isUnchanged, () => Effect.succeedNone)
+  if (keepsStored && (yield* stored)._tag === "Some") return
+  const issue = `the document "${id}" of ${collection} has a file that this cloud does not know, so nothing was restored; start a new cloud from the backup (distri restore --data), which knows its files`
+  yield* target
+    .execute({ _tag: "UpdateDocument", collection, id, replace: document, ifRev: 0 as LogIndex })
+    .pipe(
+      Effect.catchIf(isUnchanged, () => Effect.void),
+      Effect.catchIf(Schema.is(InvalidDocument), () => new BackupError({ issue }))
+    )
 })
 
 /** Returns false if the collection exists and stays. Dropping and creating are one atomic write. */

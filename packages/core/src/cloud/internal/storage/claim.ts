@@ -38,6 +38,10 @@ export const claim = Effect.gen(function* () {
   const [role, changed] = Ownership.step(yield* readOwner, cloud, yield* Clock.currentTimeMillis)
   if (changed !== undefined)
     yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
+  if (role === "heir" && changed !== undefined)
+    yield* Effect.logInfo(
+      "backups begin in ten minutes, unless the cloud that had this storage still runs"
+    )
   if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
   return yield* refused(
     `another cloud owns this storage; give this one a copy of it without ${ownerKey}. If the other is gone for good, delete ${ownerKey}`
@@ -67,7 +71,7 @@ const makeMark = Effect.gen(function* () {
     return (
       (yield* readMark) ??
       (yield* refused(
-        `the storage has files or backups of another cloud, or of this one before it lost its data, as a cloud without DISTRI_DATA does when it stops; bring that back with "distri restore", or give this cloud an empty folder or prefix`
+        `the storage has files or backups of another cloud, or of this one before it lost its data, as a cloud without DISTRI_DATA does when it stops; bring that back with "distri restore STORAGE --data FOLDER", or give this cloud an empty folder or prefix`
       ))
     )
   const key = `marks/${yield* (yield* SecureRandom.SecureRandom).ulid}`

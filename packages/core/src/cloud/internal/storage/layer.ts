@@ -11,7 +11,7 @@ import * as Instruments from "../../../rpc/Instruments.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import { NodeStorage } from "../../../storage/NodeStorage.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
-import { Storage, unlessSimulated } from "../../../storage/Storage.ts"
+import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
 import { isNotFound, refused } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
@@ -24,9 +24,9 @@ const renewalMs = 60_000
 const dayMs = 24 * 3_600_000
 
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, { backup, storage }: CloudNodeOptions) =>
+export const layer = (node: NodeId, { backup, data, engine, storage }: CloudNodeOptions) =>
   Layer.provide(
-    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined)),
+    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine)),
     Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
   )
 
@@ -38,12 +38,20 @@ const missing = Effect.suspend(() =>
   )
 )
 
+const inMemory =
+  "the database is only in memory, so once all nodes have stopped, the cloud is refused by its own storage; set DISTRI_DATA"
+
 const unrotated =
   "deleted files stay in the storage, since it has backups that no schedule replaces; set the option backup again, or delete the folder backups there"
 
-const start = Effect.fnUntraced(function* (node: NodeId, schedule: BackupSchedule | undefined) {
+const start = Effect.fnUntraced(function* (
+  node: NodeId,
+  schedule: BackupSchedule | undefined,
+  isInMemory: boolean
+) {
   const clock = yield* Clock.Clock
   const warnOnce = makeWarnOnce()
+  if (isInMemory && (yield* StandIn) === undefined) yield* Effect.logWarning(inMemory)
   const raw = yield* Storage
   const { claimed, problem, renew } = yield* keepClaim
   const owned = Effect.filterOrFail(
