@@ -1,5 +1,5 @@
 /** An application with files, which neither keeps nor deletes one. */
-import { Effect, Layer, Schema, Stream } from "effect"
+import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import {
   Collection,
@@ -47,14 +47,15 @@ export class Clear extends Mutation.make("Clear", takes({ ids: Array(String) }))
 export class Cover extends Query.make("Cover", {
   http: "GET /covers/:id",
   ...takes({ id: String }),
-  success: StoredFile
+  success: Schema.Option(StoredFile)
 }) {}
 export const Api = RpcGroup.make(Send, Save, Push, Note, Copy, Clear, Cover)
 
 export const handlers = Layer.mergeAll(
   Send.toLayer(function* ({ file }) {
     const bans = yield* db(Albums).count({ _id: `ban ${(yield* Me).id.slice(0, 9)}` })
-    if (bans > 0 || file.type === "text/csv") yield* Effect.fail("refused")
+    if (file.type === "text/csv") yield* Effect.fail("refused")
+    return bans === 0
   }),
   Save.toLayer((album) => db(Albums).replace(album, { upsert: true })),
   Push.toLayer(({ file, id }) => db(Albums).update(id, { push: { photos: file } })),
@@ -70,7 +71,7 @@ export const handlers = Layer.mergeAll(
   Clear.toLayer(({ ids }) => Effect.asVoid(db(Albums).deleteAll({ _id: { $in: ids } }))),
   Cover.toLayer(function* ({ id }) {
     const { cover } = yield* db(Albums).getOrFail(id)
-    return cover ?? (yield* new DocumentNotFound({ collection: "albums", id }))
+    return Option.fromUndefinedOr(cover)
   })
 )
 

@@ -1,11 +1,12 @@
-import { Client, CloudNode } from "@distri/core"
+import { Client, CloudNode, StoredFile } from "@distri/core"
 import * as Stats from "@distri/core/cloud/Stats"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
 import { StandIn, Storage } from "@distri/core/storage/Storage"
 import { assert } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Api, handlers } from "../../harness/albums.ts"
 import { Gateway } from "../src/index.ts"
+import { isDownload } from "../src/internal/routes/storedFile.ts"
 import { byToken, startGateway, test, testBoth } from "./support.ts"
 
 const ada = { cookie: "user=ada" }
@@ -54,7 +55,7 @@ testBoth("[FI7] a download answers ranges, conditions and HEAD", function* (how)
 test("[FI7] a stored page does not run, whatever its name", function* () {
   const { send, store } = yield* start({})
   for (const type of ["text/html", "image/svg+xml"]) {
-    yield* store("<p>", type, '../"猫"\r\n.html')
+    yield* store("<p>", type, '"猫".html')
     assert.deepInclude((yield* send("GET /covers/a", "", { ...ada, range: "bytes=0-" })).headers, {
       "content-disposition": "attachment; filename*=UTF-8''%22%E7%8C%AB%22.html",
       "content-security-policy": "sandbox",
@@ -99,6 +100,25 @@ test("[FI7] the gateway in a node's process reads the storage itself", function*
   const shown = Stats.render(yield* Context.get(built, CloudNode).stats)
   assert.notInclude(shown, "ReadFile")
   assert.match(shown, /Send:? +1$/m)
+})
+
+test("[FI7] a file that is absent or lost is 404, and a short one breaks off", function* () {
+  const { bucket, open, refuses, send, store } = yield* start({})
+  const results = [
+    StoredFile,
+    Schema.NullishOr(StoredFile),
+    Schema.ReadonlySet(StoredFile),
+    Schema.Null
+  ]
+  assert.deepStrictEqual(results.map(isDownload), [true, true, false, false])
+  yield* send("POST /call/Save", { _id: "b", photos: [] }, ada)
+  yield* refuses(404, "FileNotFound", "GET /covers/b", "", ada)
+  const key = `files/${(yield* store("hello", "text/plain")).fileId}`
+  bucket.objects.set(key, { bytes: Uint8Array.of(1), modifiedMs: 0 })
+  const short = yield* open("GET /covers/a", "", ada)
+  yield* Effect.callback((resume) => void short.resume().on("error", () => resume(Effect.void)))
+  bucket.objects.delete(key)
+  yield* refuses(404, "FileNotFound", "GET /covers/a", "", ada)
 })
 
 const start = Effect.fnUntraced(function* (how: { isMounted?: boolean }) {

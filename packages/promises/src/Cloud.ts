@@ -166,7 +166,11 @@ type ItemsOr<A> =
     ? Items<Item>
     : A extends Service.StreamedFile
       ? | BlobLike
-        | { readonly name: string; readonly type: string; readonly bytes: Items<Uint8Array> }
+        | {
+            readonly name: string
+            readonly type: string
+            readonly bytes: Uint8Array | Items<Uint8Array>
+          }
       : A
 
 type AnyStream = Stream.Stream<unknown, unknown, unknown>

@@ -91,6 +91,8 @@ describe("calls", () => {
     assert.strictEqual(await cloud.call(Save, { file }), "a.txt: four")
     const streamed = { name: "b.txt", type: "", bytes: file.stream() }
     assert.strictEqual(await cloud.call(Save, { file: streamed }), "b.txt: four")
+    const whole = { ...streamed, bytes: Buffer.from("five") }
+    assert.strictEqual(await cloud.call(Save, { file: whole }), "b.txt: five")
   })
 
   it("follows a query", async () => {

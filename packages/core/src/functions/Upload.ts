@@ -18,15 +18,18 @@ import * as Schema from "effect/Schema"
 import { StorageUnavailable, StoredFile } from "../database/protocol/StoredFile.ts"
 import * as Checked from "../Options.ts"
 import * as Parts from "../rpc/codec/Parts.ts"
+import { deny } from "../rpc/denial.ts"
 import { fileOf } from "../rpc/files.ts"
 import * as Service from "../rpc/Service.ts"
 import type * as User from "../rpc/User.ts"
+import * as Verdict from "../Verdict.ts"
 import { FileHost } from "./files/FileHost.ts"
 import {
   type Definition,
   type Options,
   Runner,
   type Steps,
+  toHandler,
   type WithoutSlip
 } from "./internal/definition.ts"
 import * as Query from "./Query.ts"
@@ -45,7 +48,7 @@ export interface Upload<
   Schema.Union<readonly [Error, typeof StorageUnavailable]>,
   Service.Declared<M>
 > {
-  /** `guard` is like that of a query: it reads with `db`, and refuses by failing. It runs before the first byte. */
+  /** `guard` reads with `db`, before the first byte. A no such as `Option.none`, or an undeclared error, is `NotAuthorized`. */
   readonly toLayer: <
     G extends Effect.Effect<any, Error["Type"] | Query.DbReadError, any> = never,
     const A = unknown
@@ -53,7 +56,7 @@ export interface Upload<
     guard: ((
       payload: Schema.Struct<Fields>["Type"] & { readonly file: Pick<StoredFile, "name" | "type"> }
     ) => Steps<G, A>) &
-      NoInfer<WithoutSlip<A> & Query.WithYes<A>>
+      NoInfer<WithoutSlip<A>>
   ) => Query.LayerOf<Tag, G, U>
 }
 
@@ -124,11 +127,23 @@ export const make = <
       user: rest.user as never
     })
     return Layer.merge(
-      guarded.toLayer(guard, () => Effect.void),
+      guarded.toLayer(toGuard(service, guard), () => Effect.void),
       serve(receive(guarded) as never)
     )
   }
   return Service.withMethods(service, () => ({ toLayer })) as never
+}
+
+/** The query reports a slip, such as a missing `yield*`. */
+const toGuard = ({ _tag, errorSchema }: Service.Any, body: (payload: unknown) => unknown) => {
+  const guard = toHandler(body, `the guard of ${_tag}`)
+  const refusal = deny("its guard does not admit this upload")
+  return (payload: unknown) =>
+    Effect.matchEffect(guard(payload), {
+      onFailure: (error) => (Schema.is(errorSchema)(error) ? Effect.fail(error as never) : refusal),
+      onSuccess: (value) =>
+        Verdict.refusalOf(value) && !Verdict.slipOf(value) ? refusal : Effect.succeed(value)
+    })
 }
 
 const receive =

@@ -86,6 +86,8 @@ test("[FI1] a file that is altered, unknown or gone is refused", function* () {
     yield* fails(call(Save, { _id: "a", cover, photos: [] }), "upload it again")
     yield* fails(albums.add({ cover, photos: [] }), "upload it again")
   }
+  for (const name of ["../a", "a\nb", "a".repeat(256)])
+    yield* fails(call(Push, { id: "a", file: { ...file, name } }), "InvalidPayload")
   assert.strictEqual(yield* albums.count({ "cover.size": 4, "cover.type": "text/plain" }), 1)
 })
 
@@ -165,7 +167,7 @@ test("[FI4] a caller cannot take the file of another", function* () {
 test("[FI8] an upload passes its guard and its limit first", function* () {
   const { albums, client, send, texts } = yield* start()
   yield* albums.add({ _id: "ban bob", photos: [] })
-  yield* fails(asBob(send("banned")), "refused")
+  yield* fails(asBob(send("banned")), "NotAuthorized")
   yield* fails(client.upload(Send, { file: fileOf("a", "text/csv") }), "refused")
   yield* fails(send("x".repeat(500_001)), "BodyTooLarge")
   assert.deepStrictEqual(texts(), [])

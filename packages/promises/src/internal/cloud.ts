@@ -155,7 +155,7 @@ const withStream = (service: Service.Any, payload: unknown): never => {
 const withFile = (field: string | undefined, payload: unknown): unknown => {
   const fields = Object(payload)
   if (field !== undefined) return { ...fields, [field]: withFile(undefined, fields[field]) }
-  const bytes = toStream(fields.bytes)
+  const bytes = toStream(fields.bytes instanceof Uint8Array ? [fields.bytes] : fields.bytes)
   return bytes === undefined ? payload : { ...fields, bytes }
 }
 

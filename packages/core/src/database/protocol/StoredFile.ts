@@ -4,6 +4,7 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import { baseName } from "../../rpc/files.ts"
 
 /** A stored format: the prefix, and a random UUID. */
 export const idPattern = /^distri-[0-9a-f-]{36}$/
@@ -18,7 +19,12 @@ export const idLength = 43
 export const StoredFile = Schema.Struct({
   fileId: Schema.String.check(Schema.isPattern(idPattern)),
   /** The only field that may be changed. */
-  name: Schema.String,
+  name: Schema.String.check(
+    Schema.isMaxLength(255),
+    Schema.makeFilter(
+      (name) => name === baseName(name) || "a name has no folders or control characters"
+    )
+  ),
   /** As the sender has claimed it. */
   type: Schema.String,
   /** In bytes. */

@@ -27,7 +27,7 @@ import { Halt } from "../../Halt.ts"
 import { baseName, slices, type StreamedFile } from "../../rpc/files.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
-import { StorageError } from "../../storage/StorageError.ts"
+import { isNotFound, StorageError } from "../../storage/StorageError.ts"
 import { declaresFiles } from "./declaresFiles.ts"
 import { FileHost } from "./FileHost.ts"
 import { ReadFile } from "./ReadFile.ts"
@@ -130,9 +130,20 @@ const makeRead = Effect.gen(function* () {
     const { end = size, start = 0 } = range ?? {}
     if (state !== "stored" || end > size) return yield* new FileNotFound()
     if (start >= end) return Stream.empty
-    return storage
-      .get(keyOf(fileId), range)
-      .pipe(Stream.catch((error) => Stream.fromEffect(ofStorage(error))))
+    let missing = end - start
+    const lost = Effect.andThen(
+      Effect.logError(
+        `${keyOf(fileId)} is missing in the storage, or is not ${size} bytes long; put a copy there`
+      ),
+      Effect.failSync(() => new FileNotFound())
+    )
+    return storage.get(keyOf(fileId), range).pipe(
+      Stream.map((chunk) => ((missing -= chunk.length), chunk)),
+      Stream.catch((error) =>
+        isNotFound(error) ? Stream.empty : Stream.fromEffect(ofStorage(error))
+      ),
+      Stream.onEnd(Effect.suspend(() => (missing === 0 ? Effect.void : lost)))
+    )
   }, Stream.unwrap)
   return read
 })

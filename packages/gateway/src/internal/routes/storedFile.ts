@@ -1,10 +1,12 @@
 /** Answers the `GET` route of a query that returns a `StoredFile` with its bytes (FI7; RFC 9110, 13 and 14). */
 import type { Client } from "@distri/core/client/Client"
-import type { StoredFile } from "@distri/core/database/protocol/StoredFile"
+import { isStoredFile, type StoredFile } from "@distri/core/database/protocol/StoredFile"
 import type { FileHost } from "@distri/core/functions/files/FileHost"
 import { ReadFile } from "@distri/core/functions/files/ReadFile"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import { bytesType, type Exchange } from "../http/exchange.ts"
 import { type Failure, Problem } from "../http/problem.ts"
 import { headersOf } from "./download.ts"
@@ -14,6 +16,17 @@ export const OwnFiles = Context.Reference<FileHost["Service"] | undefined>(
   "@distri/gateway/OwnFiles",
   { defaultValue: () => undefined }
 )
+
+/** A `StoredFile`, which may be optional. */
+export const isDownload = (success: Schema.Top): boolean => {
+  const { ast } = success
+  if (ast._tag === "Declaration")
+    return ast.typeParameters.some(isStoredFile) && Schema.is(success)(Option.none())
+  const present = (ast._tag === "Union" ? ast.types : [ast]).filter(
+    ({ _tag }) => _tag !== "Null" && _tag !== "Undefined"
+  )
+  return present.length === 1 && isStoredFile(present[0]!)
+}
 
 export const sendStoredFile = (
   client: Client["Service"],
