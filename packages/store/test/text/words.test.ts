@@ -40,9 +40,10 @@ it.each([
   ["good😀morning", "morning good", "😀"],
   [`${"x".repeat(9000)}y`, "x".repeat(9000), `${"x".repeat(20)}y|${"x".repeat(20)} x`]
 ])("[TX1] ordinary input, case %#", (body, found, missed) => {
-  const state = stateOf([{ body }])
-  const finds = (text: string) => Model.readAll(state, best(text)).length === 1
-  assert.deepStrictEqual(`${found}|${missed}`.split("|").filter(finds), found.split("|"))
+  for (const state of [stateOf([{ body }]), stateOf([{ body }], [])]) {
+    const finds = (text: string) => Model.readAll(state, best(text)).length === 1
+    assert.deepStrictEqual(`${found}|${missed}`.split("|").filter(finds), found.split("|"))
+  }
 })
 
 it("[TX1] on drawn texts, a search equals a plain scan, in pages and counts", () => {
