@@ -125,7 +125,7 @@ const language4: Row = {
     "CommitMutations.mutations.large": words("true")
   },
   keywords: {
-    filter: words("$search"),
+    filter: words("$search $folded"),
     index: words("$words $sparse"),
     sort: words("$folded $score")
   }

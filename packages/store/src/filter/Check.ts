@@ -77,6 +77,12 @@ export const containsFolded = (folded: string): Check => ({
   testsElements: true
 })
 
+/** `$folded`: equality without case and accents. @category constructors */
+export const equalFolded = (folded: string): Check => ({
+  test: (value) => typeof value === "string" && fold(value) === folded,
+  testsElements: true
+})
+
 /** `$startsWith`: like `prefix`, but ignores case and accents. @category constructors */
 export const startsWithFolded = (folded: string): Check => ({
   test: (value) => typeof value === "string" && fold(value).startsWith(folded),

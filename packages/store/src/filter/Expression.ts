@@ -25,7 +25,7 @@ export interface Field {
  * A condition on the values at a dotted path. The tags follow the filter operators: `Eq` is `$eq`.
  *
  * `Prefix` and `StartsWith` both match the start of a string. `Prefix` respects case and accents.
- * `StartsWith` and `Contains` ignore them: `folded` is their operand with case and accents removed.
+ * `StartsWith`, `Contains` and `Folded`, which is equality, ignore them: `folded` is their operand without them.
  *
  * `Not` is true unless all of `tests` are. `ElemMatch` has either a `node`, which applies to object
  * elements, or `tests`, which apply to each element as if it were a field's value.
@@ -37,7 +37,7 @@ export type Test =
   | { readonly _tag: "In"; readonly values: ReadonlyArray<Value> }
   | { readonly _tag: "Range"; readonly op: RangeOperator; readonly value: RangeValue }
   | { readonly _tag: "Prefix"; readonly prefix: string }
-  | { readonly _tag: "Contains" | "StartsWith"; readonly folded: string }
+  | { readonly _tag: "Contains" | "StartsWith" | "Folded"; readonly folded: string }
   | { readonly _tag: "All"; readonly values: ReadonlyArray<Value> }
   | { readonly _tag: "Size"; readonly size: number }
   | { readonly _tag: "Exists"; readonly exists: boolean }

@@ -168,7 +168,12 @@ const readField = (
   context: Context
 ): Expression | Issue.Issue => {
   const path = parsePath(name)
-  if (path._tag === "Issue") return Issue.make(path.issue)
+  if (path._tag === "Issue")
+    return Issue.make(
+      name.endsWith(".$folded") && allowsSearch(context)
+        ? "in a filter it is an operator: { name: { $folded: text } }"
+        : path.issue
+    )
   const tests = hasOperators(value)
     ? readTests(value, depth, context)
     : (countClause(context) ?? Operand.checkValue(value) ?? equalityTests(value as Value))
@@ -208,6 +213,7 @@ const readTest = (
 ): Test | Issue.Issue => {
   if (!name.startsWith("$")) return Issue.make("a plain field stands beside operators")
   if (context.language === 1 && textOperators.includes(name)) return Operand.unknownOperator
+  if (name === "$folded" && !allowsSearch(context)) return Operand.unknownOperator
   if (name === "$search" && allowsSearch(context))
     return Issue.make(`it stands beside the fields: { $search: { text, fields: ["title"] } }`)
   switch (name) {

@@ -48,6 +48,8 @@ export const parseTest = (
       return foldedTextTest("Contains", operand)
     case "$startsWith":
       return foldedTextTest("StartsWith", operand)
+    case "$folded":
+      return foldedTextTest("Folded", operand)
     case "$all":
       return checkList(operand, filterListMax) ?? allTest(operand as ReadonlyArray<Value>)
     case "$size":
@@ -89,7 +91,10 @@ const inTest = (operand: unknown): Test => ({
 })
 const not = (negated: Test): Test => ({ _tag: "Not", tests: [negated] })
 
-const foldedTextTest = (_tag: "Contains" | "StartsWith", operand: unknown): Test | Issue.Issue => {
+const foldedTextTest = (
+  _tag: "Contains" | "StartsWith" | "Folded",
+  operand: unknown
+): Test | Issue.Issue => {
   if (typeof operand !== "string") return Issue.make("the operand must be a string")
   const folded = foldForSearch(operand)
   return _tag === "Contains" && folded.length > containsMax

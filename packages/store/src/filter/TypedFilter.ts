@@ -76,6 +76,8 @@ export type OperatorsOf<V> = {
   readonly $startsWith?: TextOperand<V>
   /** Matches a substring. Ignores case and accents. */
   readonly $contains?: TextOperand<V>
+  /** Like `$eq`, but ignores case and accents. */
+  readonly $folded?: TextOperand<V>
   readonly $all?: ReadonlyArray<Operand<V>>
   readonly $size?: [Extract<V, List>] extends [never] ? never : number
   readonly $elemMatch?: ElemMatchOperand<ElementOf<V>>

@@ -125,6 +125,8 @@ const checksOf = (test: Exclude<Test, { readonly _tag: "Not" }>): ReadonlyArray<
       return [Check.containsFolded(test.folded)]
     case "StartsWith":
       return [Check.startsWithFolded(test.folded)]
+    case "Folded":
+      return [Check.equalFolded(test.folded)]
     case "All":
       return test.values.map(Check.equal)
     case "Size":

@@ -63,6 +63,7 @@ export const of = (filter: Expression): Clauses => {
   for (const conjunct of all) {
     if (conjunct._tag !== "Field") continue
     const { path, test } = conjunct
+    if (test._tag === "Folded") add(`${path.text}.$folded`, { _tag: "Eq", value: test.folded })
     const isTextSearch = test._tag === "StartsWith" || test._tag === "Contains"
     if (!isTextSearch) {
       add(path.text, test)

@@ -88,7 +88,9 @@ const parseKey = (text: string, sign: Direction, filter?: Expression): SortKey |
       ? "$score needs a $search in the filter, outside $or and $nor"
       : { path: { _tag: "Path", text, segments: [] }, sign, search }
   }
-  if (!text.includes("$") || kindOf(text) !== "$folded") return parsePlainKey(text, sign)
+  if (!text.startsWith("$") && !text.includes(".$")) return parsePlainKey(text, sign)
+  if (kindOf(text) !== "$folded")
+    return "no field has a name that begins with $; sort by a path, <path>.$folded or $score"
   const key = parsePlainKey(fieldOf(text), sign)
   return typeof key === "string" ? key : { path: { ...key.path, text }, sign, isFolded: true }
 }

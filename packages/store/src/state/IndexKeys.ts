@@ -57,7 +57,8 @@ export const checkDefinition = (
     // An earlier language takes the last segment for the name of a field, and rejects it.
     const since = isSparse(text) || TextIndex.kindOf(text) === "$words" ? 4 : 2
     const path = parsePath(language < since ? text : TextIndex.fieldOf(columns[at]!))
-    if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue)
+    const cure = language >= 4 && text.includes(".$") ? endings : ""
+    if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue + cure)
     if (columns.indexOf(columns[at]!) < at)
       return invalid(`keys[${at}]`, "the index has this path twice")
   }
@@ -74,10 +75,12 @@ export const checkDefinition = (
     return invalid("unique", "$sparse exempts documents from a unique index; add unique: true")
   const wordsAt = kinds.indexOf("$words")
   if (wordsAt < 0) return undefined
-  if (kinds.some((kind, at) => kind !== (at < wordsAt ? undefined : "$words")))
-    return invalid("keys", "the $words paths of an index come last, after plain paths")
+  if (suffixPathCount > 0 || kinds.slice(wordsAt).some((kind) => kind !== "$words"))
+    return invalid("keys", "the $words paths of an index come last, and not after $suffixes")
   return unique ? invalid("unique", "an index on $words cannot be unique; use $folded") : undefined
 }
+
+const endings = "; a path may end in .$words, .$suffixes, .$folded, .$sparse or .$folded.$sparse"
 
 /** @category predicates */
 export const isSparse = (path: string): boolean => path.endsWith(".$sparse")

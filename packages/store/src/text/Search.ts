@@ -11,7 +11,6 @@ import { parsePath, some, type Path } from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Fields } from "../value/Value.ts"
-import { fold } from "./fold.ts"
 import * as Words from "./Words.ts"
 
 /** Matches a document that has each of the `words` at one of the `paths`. @category models */
@@ -36,7 +35,10 @@ export const parse = (operand: unknown): Search | Issue.Issue => {
     paths.push(path)
   }
   // A user may paste a paragraph. Its start finds it, also if that ends inside a word.
-  const words = Array.from(Words.split(fold(text).slice(0, containsMax))).slice(0, searchWordsMax)
+  const words = Array.from(Words.split(Words.fold(text).slice(0, containsMax))).slice(
+    0,
+    searchWordsMax
+  )
   return { _tag: "Search", paths, words: [...new Set(words.slice(0, -1)), ...words.slice(-1)] }
 }
 
@@ -54,7 +56,7 @@ export const textAt = (document: Fields, { segments }: Path): string => {
       if (typeof value === "string") text = text === "" ? value : `${text} ${value}`
     return false
   })
-  return fold(text)
+  return Words.withJoined(Words.fold(text))
 }
 
 /** A sort asks for the score of the document that its filter has just tested. */

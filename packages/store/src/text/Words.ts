@@ -9,6 +9,7 @@
  * This is a stored format, and part of language 4 (TX2). So it asks the runtime nothing: whatever the ranges here
  * do not list is a letter, also what a later Unicode adds.
  */
+import { foldingWith } from "./fold.ts"
 import { suffixAt } from "./TextIndex.ts"
 
 const letter = 0
@@ -32,20 +33,56 @@ const ranges = [
   [continuation, "1160-11ff dc00-dfff"]
 ] as const
 
+/**
+ * Like `fold`, and also unifies what depends on the keyboard: ² and ³, Arabic, Persian, Devanagari and subscript
+ * digits, the Persian kaf and yeh, and the two kana.
+ *
+ * @category combinators
+ */
+export const fold = foldingWith([
+  [0xb2, 0xb3, 0x32],
+  [0x660, 0x669, 0x30],
+  [0x6f0, 0x6f9, 0x30],
+  [0x966, 0x96f, 0x30],
+  [0x2080, 0x2089, 0x30],
+  [0x6a9, 0x6a9, 0x643],
+  [0x6cc, 0x6cc, 0x64a],
+  [0x30a1, 0x30f6, 0x3041]
+])
+
 let classes: Uint8Array | undefined
 
 const classOf = (text: string, at: number) =>
   at < 0 || at >= text.length ? separator : (classes ??= loadClasses())[text.charCodeAt(at)]
 
 /** Whether the code unit at `at`, if any, is part of a word in a script with spaces. @category predicates */
-export const isLetterAt = (folded: string, at: number): boolean => {
+export const isLetterAt = (folded: string, at: number): boolean =>
+  classOf(folded, startOf(folded, at)) === letter
+
+/** Where the character with the code unit at `at` begins. */
+const startOf = (folded: string, at: number): number => {
   let first = at
   while (classOf(folded, first) === continuation) first -= 1
-  return classOf(folded, first) === letter
+  return first
 }
 
 /** @category predicates */
 export const isUnspaced = (word: string): boolean => classOf(word, 0) === unspaced
+
+/** Appends "wifi" for "wi-fi", and "dont" for "don't". @category combinators */
+export const withJoined = (folded: string): string => {
+  let text = folded
+  for (const joiner of joiners)
+    for (let at = folded.indexOf(joiner); at >= 0; at = folded.indexOf(joiner, at + 1)) {
+      let [from, to] = [at, at + 1]
+      while (isLetterAt(folded, from - 1)) from = startOf(folded, from - 1)
+      while (classOf(folded, to) === letter || classOf(folded, to) === continuation) to += 1
+      if (from < at && to > at + 1) text += ` ${folded.slice(from, at)}${folded.slice(at + 1, to)}`
+    }
+  return text
+}
+
+const joiners = ["-", "'", "’"]
 
 /** The words and the unspaced runs, in order. @category getters */
 export function* split(folded: string): Generator<string> {

@@ -10,15 +10,37 @@ import { isAscii } from "../value/Text.ts"
 import * as Work from "../Work.ts"
 import { foldTable } from "./foldTable.ts"
 
-let replacements: ReadonlyMap<number, string> | undefined
+type Replacements = ReadonlyMap<number, string>
+
+/** The code points from `first` to `last` become those from `target` on. None of them is ASCII. */
+type Shift = readonly [first: number, last: number, target: number]
+
+/** Returns a `fold` that also applies `shifts` to its result. @category constructors */
+export const foldingWith = (shifts: ReadonlyArray<Shift>) => {
+  let replacements: Replacements | undefined
+  return (text: string): string => {
+    // Reports the cost, so that a long scan can pause (see `Work.ts`).
+    Work.spend(text.length)
+    // ASCII case mapping is the same in every version of Unicode.
+    if (unitsOf(text) !== undefined || isAscii(text)) return text.toLowerCase()
+    return replace(text, (replacements ??= withShifts(loadReplacements(), shifts)))
+  }
+}
 
 /** @category combinators */
-export const fold = (text: string): string => {
-  // Reports the cost, so that a long scan can pause (see `Work.ts`).
-  Work.spend(text.length)
-  // ASCII case mapping is the same in every version of Unicode.
-  if (unitsOf(text) !== undefined || isAscii(text)) return text.toLowerCase()
-  replacements ??= loadReplacements()
+export const fold: (text: string) => string = foldingWith([])
+
+const withShifts = (replacements: Replacements, shifts: ReadonlyArray<Shift>): Replacements => {
+  const shifted = new Map<number, string>()
+  for (const [first, last, target] of shifts)
+    for (let point = first; point <= last; point += 1)
+      shifted.set(point, String.fromCodePoint(target + point - first))
+  const all = new Map(shifted)
+  for (const [point, folded] of replacements) all.set(point, replace(folded, shifted))
+  return all
+}
+
+const replace = (text: string, replacements: Replacements): string => {
   let folded = ""
   let copiedTo = 0
   for (let at = 0, next = 0; at < text.length; at = next) {

@@ -61,6 +61,7 @@ const sparse = { name: "sparse", keys: ["org", "code.$sparse"], unique: true }
 
 it.each<[Op, string]>([
   [removeMatches({ $search: { text: "a", fields: ["name"] } }), "it is not an operator on filters"],
+  [removeMatches({ name: { $folded: "a" } }), badOperator.issue],
   [{ ...removeMatches({}), sort: [["name.$folded", 1]] } as Op, badPath.issue],
   [{ _tag: "CreateIndex", collection: "a", index: words }, badPath.issue],
   [create({ collection: "b", indexes: [sparse] }), badPath.issue]

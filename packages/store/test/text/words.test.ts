@@ -6,7 +6,7 @@ import { count, explain } from "../../src/query/count.ts"
 import * as Sort from "../../src/query/Sort.ts"
 import { findDamage } from "../../src/state/Audit.ts"
 import { checkDefinition, keysOf } from "../../src/state/IndexKeys.ts"
-import { fold } from "../../src/text/fold.ts"
+import { fold } from "../../src/text/Words.ts"
 import type { Fields } from "../../src/value/Value.ts"
 import * as Work from "../../src/Work.ts"
 import * as Model from "../query/model.ts"
@@ -33,7 +33,9 @@ const idsOf = (found: ReadonlyArray<Fields>) => found.map(({ _id }) => _id)
 it.each([
   ["Two printers jam", "printer|JAM two|jam  print |p", "printer jam|rinter|| |?!"],
   ["Crème, Straße, İzmir", "cre\u0300me STRASSE ızmır|ＣＲＥＭＥ", "cremes"],
-  ["Don’t touch l'imprimante", "don't|imprimante", "dont"],
+  ["Don’t touch l'imprimante", "don't|dont touch|imprimante", "donttouch"],
+  ["O'Brien has Wi-Fi", "obrien wifi|brien|wi fi", "haswi"],
+  ["١٢٣ m² علی ﾌﾟﾘﾝﾀｰ", "123 m2 علي|ぷりんたー|プリンター", "m3"],
   ["ada@example.com, #4711, v2.10", "ada@example.com|example|4711|v2.1", "bob@example.com|711"],
   ["我的HP打印机坏了。", "机|了|印机|打印 hp|坏了 我", "机打|打机|。"],
   ["프린터가 고장났어요", "프린터 고장|고자", "프터"],
@@ -67,7 +69,7 @@ it("[TX1] on drawn texts, a search equals a plain scan, in pages and counts", ()
   assert.isUndefined(Work.finish(findDamage(() => indexed)))
 })
 
-const pinned = "5facd38f85edc844"
+const pinned = "f84d7bd5dadcef17"
 
 it("[TX2] [TX3] keys and scores are those of language 4", () =>
   assert.strictEqual(indexHash(), pinned))
@@ -115,10 +117,15 @@ it.each<[Fields, string, number]>([
 })
 
 it.each(["other", "name.$folded", "name.$folded.$sparse"])(
-  "[TX6] a sort ignores case and accents, with an index on %s",
+  "[TX6] a sort and an equality ignore case and accents, with an index on %s",
   (key) => {
     const all = ["Zoe", "émile", "ada", null, "Bob", "Eva", 3].map((name) => ({ name }))
     const state = stateOf(all, [indexOn("org", key)])
+    const emile = { collection: "things", filter: { org: 0, name: { $folded: "EMILE" } } }
+    assert.nestedInclude(Model.finish(explain(state, emile)), {
+      "explained.matched": 1,
+      "explained.scanned": key === "other" ? 7 : 1
+    })
     for (const sign of [1, -1] as const) {
       const sort = [["name.$folded", sign]] as const
       const query = { collection: "things", filter: { org: 0 }, sort }
@@ -136,6 +143,9 @@ it("names the cure for a mistake in a search, a sort or an index", () => {
     [Filter.parse({ $search: "a" }), "it takes a text and one to 4 paths"],
     [Filter.parse({ $search: { text: "a", fields, fuzzy: true } }), "it takes a text"],
     [Filter.parse({ body: { $search: "a" } }), "it stands beside the fields"],
+    [Filter.parse({ "a.$folded": "a" }), "it is an operator"],
+    [Sort.parse([["a.$fold", 1]]), "<path>.$folded"],
+    [checkDefinition(indexOn("a.$word")), "may end in .$words"],
     [Sort.parse([["$score", -1]]), "needs a $search"],
     [checkDefinition(indexOn("a.$words", "b")), "come last"],
     [checkDefinition({ ...index, unique: true }), "cannot be unique"],
@@ -146,16 +156,21 @@ it("names the cure for a mistake in a search, a sort or an index", () => {
 })
 
 const unspaced = /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}ー]+/gu
+const spaced = (text: string) => fold(text).replaceAll(unspaced, " $& ")
 
 /** Splits by the runtime's Unicode data, and not by the store's ranges. */
-const wordsOf = (text: string): Array<string> =>
-  fold(text)
-    .replaceAll(unspaced, " $& ")
-    .match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
+const wordsOf = (text: string): Array<string> => spaced(text).match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
 
 const hasAll = (ticket: Fields, search: { text: string; fields: Array<string> }) => {
   const values = search.fields.flatMap((field) => ticket[field])
-  const present = values.filter((value) => typeof value === "string").flatMap(wordsOf)
+  const present = values
+    .filter((value) => typeof value === "string")
+    .flatMap((text) => {
+      const joined = spaced(text).matchAll(
+        /(?<![\p{L}\p{M}\p{N}])(?=([\p{L}\p{M}\p{N}]+)’([\p{L}\p{M}\p{N}]+))/gu
+      )
+      return wordsOf(text).concat(Array.from(joined, ([, left, right]) => left! + right))
+    })
   const wanted = wordsOf(search.text)
   const isPresent = (word: string, at: number) =>
     present.some((each) => {

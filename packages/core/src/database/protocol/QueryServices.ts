@@ -7,7 +7,7 @@
  *
  * A node of an earlier release does not offer these services, so a client routes around that node (QA10). For
  * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
- * offer it. A name that ends in 3 is for `$search`, and for sorts by `$score` or `$folded`.
+ * offer it. A name that ends in 3 is for `$search`, `$score` and `$folded`.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
