@@ -1,4 +1,5 @@
 import { assert, it } from "@effect/vitest"
+import { Effect, Stream } from "effect"
 import { Duplex } from "../../src/rpc/Duplex.ts"
 
 it.each([
@@ -22,3 +23,25 @@ it("[SR2] a writer rejects credit for items that it has not sent", () => {
     new Duplex(undefined as never, 1).handleFrame({ _tag: "Credit", id: 1, items: 1, bytes: 0 })
   )
 })
+
+it.effect.each([
+  { chunkSize: 1, items: 600, bytes: 10, credits: 600 },
+  { chunkSize: Infinity, items: 9000, bytes: 10, credits: 35 },
+  { chunkSize: Infinity, items: 100, bytes: 40_000, credits: 50 }
+])(
+  "[SR2] items that trickle never fill the window: $items get $credits credits",
+  ({ bytes, chunkSize, credits, items }) =>
+    Effect.gen(function* () {
+      let sent = 0
+      const duplex = new Duplex({ send: () => Effect.sync(() => sent++) } as never, 1)
+      const pull = yield* Stream.toPull(
+        duplex.read({ decode: () => Effect.succeed([0]) }, chunkSize)
+      )
+      const batch = { _tag: "Items", id: 1, items: 1, body: new Uint8Array(bytes) } as const
+      for (let n = 0; n <= items; n++) {
+        assert.isUndefined(duplex.handleFrame(batch))
+        yield* pull
+      }
+      assert.strictEqual(sent, credits)
+    })
+)
