@@ -37,15 +37,18 @@ export class Restriction {
 
 const nothing = new Restriction({ _id: { $in: [] } })
 
+const filtersIn = (path: string, operand: unknown): ReadonlyArray<unknown> => {
+  if (path === "$search")
+    return [Object(operand).fields ?? []].flat().map((name) => ({ [name]: "" }))
+  return /^\$(?:and|or|nor|not)$/.test(path) ? [operand].flat() : []
+}
+
 /** A path of `filter` that the schema does not declare. */
 const findUnknown = (filter: unknown, fields: ReturnType<typeof fieldsOf>): string | undefined => {
   for (const [path, operand] of Object.entries(Object(filter))) {
     if (path === "_id" || fields?.has(path)) continue
-    if (/^\$(?:and|or|nor|not)$/.test(path)) {
-      const found = [operand]
-        .flat()
-        .map((each) => findUnknown(each, fields))
-        .find(Boolean)
+    for (const inner of filtersIn(path, operand)) {
+      const found = findUnknown(inner, fields)
       if (found !== undefined) return found
     }
     let known = fields
