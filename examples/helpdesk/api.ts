@@ -27,11 +27,7 @@ export class Me extends User.make("Me", Login, { trust: ["gateway"] }) {}
 export class Refused extends Schema.TaggedError<Refused>()("Refused", { message: String }) {}
 const error = Union([DocumentNotFound.annotate({ httpApiStatus: 404 }), CursorInvalid, Refused])
 /** The options of a service that needs a login, and takes these fields. */
-const takes = <F extends Schema.Struct.Fields>(all: F) => ({
-  user: Me,
-  payload: Struct(all),
-  error
-})
+const takes = <F extends Schema.Struct.Fields>(it: F) => ({ user: Me, payload: Struct(it), error })
 const [orgId, ticketId] = [Id, Id]
 
 export class Home extends Query.make("Home", {
@@ -70,7 +66,7 @@ export class SendFile extends Upload.make("SendFile", {
 export class Download extends Query.make("Download", {
   http: "GET /api/files/:commentId",
   ...takes({ commentId: Id }),
-  success: StoredFile
+  success: NullOr(StoredFile)
 }) {}
 export class Search extends Query.make("Search", {
   http: "GET /api/orgs/:orgId/search",

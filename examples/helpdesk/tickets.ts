@@ -51,12 +51,10 @@ export const tickets = Layer.mergeAll(
     yield* db(Comments).add({ ...comment, orgId, number: set.comments, author, at })
   }),
   Api.SendFile.toLayer(function* ({ ticketId }) {
-    if ((yield* db(Tickets).count({ _id: ticketId, ...(yield* agent(yield* Api.Me)) })) === 0)
-      return yield* new Api.Refused({ message: "Only an agent of this ticket may attach a file." })
+    return yield* db(Tickets).count({ _id: ticketId, ...(yield* agent(yield* Api.Me)) })
   }),
   Api.Download.toLayer(function* ({ commentId }) {
-    const { file } = yield* db(Comments).getOrFail(commentId)
-    return file ?? (yield* new Api.Refused({ message: "This comment has no file." }))
+    return (yield* db(Comments).getOrFail(commentId)).file ?? null
   }),
   Api.Viewers.toLayer((ticketId) => db(Tickets).get(ticketId)),
   Api.Search.toLayer(({ orgId, text }) => {

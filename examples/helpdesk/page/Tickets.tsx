@@ -36,7 +36,7 @@ const Line = (row: Row) => {
 
 export const Inbox = ({ orgId }: { orgId: string }) => {
   const [status, show] = useState<Row["status"]>("open")
-  const { value, hasMore, loadMore } = usePages(Api.Inbox, { orgId, status })
+  const { value, error, hasMore, loadMore } = usePages(Api.Inbox, { orgId, status })
   const [text, search] = useState("")
   const found = useLive(Api.Search, text ? { orgId, text } : skip).value
   const counts = useLive(Api.Counts, { orgId }).value
@@ -50,6 +50,7 @@ export const Inbox = ({ orgId }: { orgId: string }) => {
       {(text ? found : value?.documents)?.map((row) => (
         <Line key={row._id} {...row} />
       ))}
+      <p role="alert">{error?.message}</p>
       {hasMore && !text && <button onClick={loadMore}>Older</button>}
       <Form label="Open ticket" ask={["subject", "body", "requester"]} run={open} />
     </section>
@@ -57,12 +58,12 @@ export const Inbox = ({ orgId }: { orgId: string }) => {
 }
 
 export const Ticket = ({ orgId, ticketId }: { orgId: string; ticketId: string }) => {
-  const { ticket, comments = [] } = useLive(Api.Thread, { ticketId }).value ?? {}
+  const { value: { ticket, comments = [] } = {}, ...thread } = useLive(Api.Thread, { ticketId })
   const team = [{ userId: null, name: "nobody" }, ...(useLive(Api.Team, { orgId }).value ?? [])]
   const suggestion = useLive(Api.Suggestion, { ticketId }).value
   const [assign, suggest] = [useMutation(Api.Assign), useMutation(Api.Suggest)]
   const { move, error } = useMove(ticket)
-  if (ticket === undefined) return null
+  if (ticket === undefined) return <p role="alert">{thread.error?.message}</p>
   const give = (userId: string | null) => assign.mutate({ ticketId, userId })
   const [ids, names] = [team.map(({ userId }) => userId), team.map(({ name }) => name)]
   return (

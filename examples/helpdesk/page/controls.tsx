@@ -28,7 +28,8 @@ export const Form = <Field extends string = never>(props: {
   )
 }
 
-export const Menu = <A,>({ label, value, of, names, pick }: MenuProps<A>) => (
+type Props<A> = { label: ReactNode; value: A; of: readonly A[]; names?: string[]; pick(_: A): void }
+export const Menu = <A,>({ label, value, of, names, pick }: Props<A>) => (
   <label>
     {label}
     <select value={of.indexOf(value)} onChange={({ target }) => pick(of[target.selectedIndex]!)}>
@@ -38,10 +39,3 @@ export const Menu = <A,>({ label, value, of, names, pick }: MenuProps<A>) => (
     </select>
   </label>
 )
-type MenuProps<A> = {
-  label: ReactNode
-  value: A
-  of: readonly A[]
-  names?: string[]
-  pick(_: A): void
-}
