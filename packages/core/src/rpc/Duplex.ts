@@ -65,7 +65,9 @@ export class Duplex<E = never> {
   #decodedBytes = 0
   /** What the reader gets after the last item: an error, or `Done`. Undefined while the stream is open. */
   #end: Effect.Effect<never, E | Cause.Done> | undefined
-  readonly #readerWakeup = Latch.makeUnsafe(false)
+  readonly #readerWakeup = Latch.makeUnsafe(true)
+  /** When the reader has last closed `#readerWakeup`. */
+  #waitsSinceNanos = 0n
   /** The number of items delivered to the reader. */
   received = 0
 
@@ -117,17 +119,14 @@ export class Duplex<E = never> {
   /**
    * The incoming items. An item is acknowledged only after the reader pulls again, so with a `chunkSize` of 1
    * the writer learns exactly which items were processed. With `Infinity`, small items share one credit, which halves
-   * the frames of a stream that trickles. `withTimeout` wraps each wait for a frame.
+   * the frames of a stream that trickles.
    */
-  read(
-    decoder: Decoder<E>,
-    chunkSize: number,
-    withTimeout: (wait: Effect.Effect<void>) => Effect.Effect<void, E> = (wait) => wait
-  ): Stream.Stream<unknown, E> {
+  read(decoder: Decoder<E>, chunkSize: number): Stream.Stream<unknown, E> {
     const isExact = chunkSize < Infinity
     let receivedAtLastCredit = 0
     let lastRefillNanos = 0n
     const decodeBatches = this.#decodeBatches(decoder)
+    const nextFrame = Effect.onInterrupt(this.#readerWakeup.await, () => this.#readerWakeup.open)
     /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
     const refill = Effect.gen({ self: this }, function* () {
       lastRefillNanos = yield* Clock.monotonicTimeNanos
@@ -139,7 +138,8 @@ export class Duplex<E = never> {
       while (this.#decoded.length === 0) {
         if (this.#batches.length === 0) {
           this.#readerWakeup.closeUnsafe()
-          yield* this.#end ?? withTimeout(this.#readerWakeup.await)
+          this.#waitsSinceNanos = yield* Clock.monotonicTimeNanos
+          yield* this.#end ?? nextFrame
           // Let the connection handle the remaining frames of the same socket read first.
           yield* Effect.yieldNow
         }
@@ -158,6 +158,15 @@ export class Duplex<E = never> {
         : refill
     )
     return Stream.fromPull(Effect.succeed(pull))
+  }
+
+  /** Returns once the reader has waited `ms` for a frame. A timeout on each wait would cost two fibers and a timer. */
+  idle(ms: number): Effect.Effect<void> {
+    return Effect.flatMap(Clock.monotonicTimeNanos, (now) => {
+      const waitedMs = this.#readerWakeup.isOpen() ? -1 : Number(now - this.#waitsSinceNanos) / 1e6
+      if (waitedMs >= ms) return Effect.void
+      return Effect.delay(this.idle(ms), Math.max(1, ms - Math.max(0, waitedMs)))
+    })
   }
 
   /** Sends the items of `stream`. Fails at the first item that cannot be encoded or is too large. */

@@ -107,12 +107,9 @@ const openStream = Effect.fnUntraced(function* ({
     }),
     Effect.forkScoped
   )
-  const withIdleTimeout =
-    idleMs === Infinity
-      ? undefined
-      : Effect.timeoutOrElse({ duration: idleMs, orElse: () => failBroken("Idle") })
-  const chunkSize = Infinity
-  return { output: duplex.read(codecs.output ?? noItems, chunkSize, withIdleTimeout), outcome }
+  const endAsIdle = Effect.sync(() => duplex.end(failBroken("Idle")))
+  if (idleMs < Infinity) yield* Effect.forkScoped(Effect.andThen(duplex.idle(idleMs), endAsIdle))
+  return { output: duplex.read(codecs.output ?? noItems, /* chunkSize */ Infinity), outcome }
 })
 
 const noItems: Decoder<never> = { decode: () => Effect.succeed([]) }

@@ -5,6 +5,7 @@ import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import type { Duplex, Encoder } from "../Duplex.ts"
 import * as Parts from "../codec/Parts.ts"
+import { StreamFailure } from "../failStreamWhen.ts"
 import * as Files from "../files.ts"
 import type { Draining } from "../RpcError.ts"
 import type * as Service from "../Service.ts"
@@ -38,10 +39,10 @@ export const run = Effect.fnUntraced(function* (
   handle: (payload: unknown) => Effect.Effect<unknown, unknown>
 ) {
   const duplex = yield* open
+  const ended = yield* Deferred.make<never, unknown>()
   // A broken input stream interrupts the handler, so that partial input never looks complete (SR4).
-  const inputFailure = yield* Deferred.make<never, WrappedRpcError>()
   const interruptHandler = (failure: WrappedRpcError) =>
-    Effect.andThen(Deferred.fail(inputFailure, failure), Effect.never)
+    Effect.andThen(Deferred.fail(ended, failure), Effect.never)
   const orInterrupt = <A>(items: Stream.Stream<A, WrappedRpcError>) =>
     items.pipe(Stream.catch((error) => Stream.fromEffect(interruptHandler(error))))
   const payload = decoder
@@ -49,7 +50,7 @@ export const run = Effect.fnUntraced(function* (
     : payloadWithoutStream
 
   const runHandler = Effect.gen(function* () {
-    const result = yield* handle(payload)
+    const result = yield* Effect.provideService(handle(payload), StreamFailure, ended)
     if (encoder === undefined) return result
     return yield* duplex.write(
       streamOf(service, result),
@@ -67,7 +68,7 @@ export const run = Effect.fnUntraced(function* (
     }
     return yield* Effect.fail(failure)
   })
-  return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(inputFailure)])
+  return yield* Effect.raceAllFirst([runHandler, failAfterDrain, Deferred.await(ended)])
 })
 
 /** The input stream is the whole payload, one of its fields, or the bytes of its file. */
