@@ -1,14 +1,16 @@
-import { Client, Service } from "distri"
-import { Schema } from "effect"
+import { Client, CloudNode, Service } from "distri"
+import { DistriNode } from "distri/node"
+import { Effect, Layer, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
 
-class BadImage extends Schema.TaggedError<BadImage>()("BadImage", {}) {}
+class Greet extends Service.make("Greet", { payload: Schema.String, success: Schema.String }) {}
 
-export class Thumbnail extends Service.make("Thumbnail", {
-  payload: Schema.Uint8Array,
-  success: Schema.Uint8Array,
-  error: BadImage, // a Schema.TaggedError, or a union of them
-  repeat: "pure",
-  concurrency: "cores"
-}) {}
+export const Node = CloudNode.layer(RpcGroup.make(Greet), { listen: "127.0.0.1:7400" }).pipe(
+  Layer.provide(Greet.toLayer((name) => Effect.succeed(`Hello, ${name}`))),
+  Layer.provide(DistriNode.layer)
+)
 
-export const ClientLive = Client.layer({ seeds: ["127.0.0.1:7400"] })
+export const greeting = Client.use((client) => client.call(Greet, "Ada")).pipe(
+  Effect.provide(Client.layer({ seeds: ["127.0.0.1:7400"] })),
+  Effect.provide(DistriNode.layer)
+)
