@@ -1,6 +1,6 @@
 /**
  * Finds the running nodes whose copies `distri recover` may compare. Two clouds can have one name, as when
- * nodes that lost their data have started another, and their versions say nothing about each other (BK9).
+ * nodes that lost their data have started another, and their versions say nothing about each other (BK17).
  */
 import { Address, Client, type Stats, StatsService } from "@distri/core"
 import * as ClientConnection from "@distri/core/rpc/ClientConnection"

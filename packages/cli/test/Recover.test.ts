@@ -4,7 +4,7 @@ import { newFolder } from "../../harness/newFolder.ts"
 import { commands, startNode } from "./inProcess.ts"
 
 it.live(
-  "[BK9] recover compares no versions of different clouds, even if their nodes share a name",
+  "[BK17] recover compares no versions of different clouds, even if their nodes share a name",
   () =>
     Effect.gen(function* () {
       const recover = `recover ${yield* newFolder}/rescued.backup --force`

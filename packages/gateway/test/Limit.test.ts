@@ -17,7 +17,7 @@ class Look extends Query.make("Look", options) {}
 const one = () => Effect.succeed(1)
 const services = RpcGroup.make(Ask, Items, Look)
 
-test("[RL6] beyond a limit the status is 429 with Retry-After, and a page gets TooManyCalls", function* () {
+test("[RT6] beyond a limit the status is 429 with Retry-After, and a page gets TooManyCalls", function* () {
   const node = CloudNode.layer(services, { listen: "127.0.0.1:0" }).pipe(
     Layer.provide([Ask.toLayer(one), Items.toLayer(() => Stream.make(1)), Look.toLayer(one)])
   )

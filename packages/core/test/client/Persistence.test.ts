@@ -55,7 +55,7 @@ const onNode = Effect.fnUntraced(function* (options?: Partial<CloudNodeOptions>)
   return { database, sizeOf, cloud: Layer.succeed(Database, database) }
 })
 
-test("[RL7] the RateLimiter answers every sequence of operations as Effect's does in memory", function* () {
+test("[RT7] the RateLimiter answers every sequence of operations as Effect's does in memory", function* () {
   const [{ cloud }, { advance, use }] = [yield* onNode(), yield* manualClock]
   const inMemory = Layer.provide(RateLimiter.layer, RateLimiter.layerStoreMemory)
   const limiters = yield* Effect.forEach(
@@ -101,7 +101,7 @@ test("[RL7] the RateLimiter answers every sequence of operations as Effect's doe
   assert.containsAllKeys(seen, ["RateLimitExceeded", "inactive", "cooldown", "learning", "learned"])
 })
 
-test("[RL8] the cache answers every sequence of operations as Effect's does in memory, through a client", function* () {
+test("[RT8] the cache answers every sequence of operations as Effect's does in memory, through a client", function* () {
   yield* startPlain(7401)
   const [client, { advance, use }] = [yield* startClient([7401]), yield* manualClock]
   const ours = Layer.provide(PersistenceDistri.layer(), Layer.succeed(Client, client))
@@ -141,7 +141,7 @@ const cacheOn = (cloud: Layer.Layer<Database>, options?: PersistenceDistri.Optio
     Layer.provide(PersistenceDistri.layer(options), cloud)
   ).pipe(Effect.flatMap((backing) => backing.make("test")))
 
-test("[RL8] a value may exceed a document, leaves nothing behind, and is missing if a part is", function* () {
+test("[RT8] a value may exceed a document, leaves nothing behind, and is missing if a part is", function* () {
   const { cloud, database, sizeOf } = yield* onNode()
   const [store, large] = [yield* cacheOn(cloud), { text: "é😀".repeat(100_000) }]
   yield* store.set("a", large, Duration.seconds(5))
@@ -157,7 +157,7 @@ test("[RL8] a value may exceed a document, leaves nothing behind, and is missing
   assert.equal((yield* sizeOf("distri-cache")).documents, 0)
 })
 
-test("[RL9] a full cache deletes its oldest entries, and stores no value above a quarter of its size", function* () {
+test("[RT9] a full cache deletes its oldest entries, and stores no value above a quarter of its size", function* () {
   const { cloud, database, sizeOf } = yield* onNode()
   const [store, value] = [yield* cacheOn(cloud, { bytesMax: 100_000 }), { text: "x".repeat(1000) }]
   for (let round = 0; round < 10; round += 1)
@@ -189,7 +189,7 @@ test("[RL9] a full cache deletes its oldest entries, and stores no value above a
   assert.deepEqual(yield* store.get("a"), value)
 })
 
-test("[RL9] in a full database the cache stores nothing, and keeps no outdated value", function* () {
+test("[RT9] in a full database the cache stores nothing, and keeps no outdated value", function* () {
   const store = yield* cacheOn((yield* onNode({ databaseLimits: { maxBytes: 1000 } })).cloud)
   yield* store.set("a", { text: "x".repeat(1000) }, undefined)
   yield* store.set("a", { text: "new" }, undefined)
@@ -204,7 +204,7 @@ class Cached extends Service.make("Cached", { payload: Schema.Number, success: S
 class Take extends Service.make("Take", { success: Schema.Boolean }) {}
 class Inside extends Mutation.make("Inside") {}
 
-test("[RL7] the handlers of three nodes share one cache, and one exact limit", function* () {
+test("[RT7] the handlers of three nodes share one cache, and one exact limit", function* () {
   let lookups = 0
   const lookup = ({ of }: Square) => Effect.sync(() => (lookups++, of * of))
   const handlers = Effect.gen(function* () {

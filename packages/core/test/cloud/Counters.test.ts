@@ -8,7 +8,7 @@ const keys = Arr.makeBy(300, (at) => `key ${at}`)
 it.effect.each([
   { counter: "a node", answersMax: Infinity, requests: 2 },
   { counter: "a node of 0.1.0", answersMax: 1, requests: keys.length }
-])("[RL25] $counter counts and answers each question once", ({ answersMax, requests }) =>
+])("[RT13] $counter counts and answers each question once", ({ answersMax, requests }) =>
   Effect.gen(function* () {
     const counted: Array<Array<string>> = []
     const ask = yield* makeAsk({

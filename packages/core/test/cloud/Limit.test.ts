@@ -72,7 +72,7 @@ const startCloud = Effect.fnUntraced(function* (size = 3) {
   return { admitted, client, login, network, nodes, restart, seen }
 })
 
-test("[RL1] admits exactly `calls` through three nodes, in turn or at once, until the first is `per` old", function* () {
+test("[RT1] admits exactly `calls` through three nodes, in turn or at once, until the first is `per` old", function* () {
   const { admitted, client, login, seen } = yield* startCloud()
   const odd = ["", "Ada", "ada ", "x".repeat(100_000)]
   yield* login("ada", 7401)
@@ -88,7 +88,7 @@ test("[RL1] admits exactly `calls` through three nodes, in turn or at once, unti
   assert.equal(yield* admitted("ada"), 1)
 })
 
-test("[RL1] counts for each user and service, and calls without a user together", function* () {
+test("[RT1] counts for each user and service, and calls without a user together", function* () {
   const { client } = yield* startCloud(1)
   const [mine, shared] = [client.call(Mine, undefined), client.call(Shared, undefined)]
   const calls = [ada(mine), ada(mine), Me.as({ id: "bob" })(mine), shared, ada(shared)]
@@ -103,7 +103,7 @@ test("[RL1] counts for each user and service, and calls without a user together"
   assert.equal(yield* tagOf(client.call(Keyless, undefined)), "ServiceFailed")
 })
 
-test("[RL1] a stream and a subscription are one call each, and a refused subscription recovers", function* () {
+test("[RT1] a stream and a subscription are one call each, and a refused subscription recovers", function* () {
   const { client } = yield* startCloud(1)
   const items = tagOf(Stream.runCollect(client.stream(Items, undefined)))
   assert.deepEqual([yield* items, yield* items], [[1, 2, 3], refused])
@@ -119,7 +119,7 @@ test("[RL1] a stream and a subscription are one call each, and a refused subscri
   assert.equal(current()?._tag, "Success")
 })
 
-test("[RL2] without a majority, calls are answered at once, and each side keeps the limit", function* () {
+test("[RT2] without a majority, calls are answered at once, and each side keeps the limit", function* () {
   const { admitted, network } = yield* startCloud()
   yield* network.block(() => true)
   const [time, counts] = yield* Effect.timed(Effect.forEach(ports, (p) => admitted("a", [p, p])))
@@ -130,7 +130,7 @@ test("[RL2] without a majority, calls are answered at once, and each side keeps 
   assert.equal(yield* admitted("b"), 2)
 })
 
-test("[RL4] the counts outlast a restart of each node in turn", function* () {
+test("[RT4] the counts outlast a restart of each node in turn", function* () {
   const { admitted, nodes, restart } = yield* startCloud()
   assert.equal(yield* admitted("ada"), 5)
   for (const { port, stop } of nodes) {
@@ -142,7 +142,7 @@ test("[RL4] the counts outlast a restart of each node in turn", function* () {
   }
 })
 
-test("[RL3] a retry of a mutation gets its outcome: during the first attempt, after it, and on a node that lags", function* () {
+test("[RT3] a retry of a mutation gets its outcome: during the first attempt, after it, and on a node that lags", function* () {
   const { client, network, nodes, seen } = yield* startCloud()
   const post = (idempotencyKey: string, port: number, text = "hi") =>
     tagOf(client.call(Post, text, { idempotencyKey, node: address(port) }))
@@ -177,7 +177,7 @@ test("[RL3] a retry of a mutation gets its outcome: during the first attempt, af
 
 const from = (ip: string) => RpcClient.withHeaders({ "distri-address": ip })
 
-test("[RL22] counts by the address that a trusted caller names, and any other call by its caller", function* () {
+test("[RT10] counts by the address that a trusted caller names, and any other call by its caller", function* () {
   const Knock = Service.make("Knock", { user: Me.optional, limit: { ...once, by: "address" } })
   const Outer = Service.make("Outer", { success: Schema.Boolean })
   const handlers = Layer.merge(
@@ -199,7 +199,7 @@ test("[RL22] counts by the address that a trusted caller names, and any other ca
   assert.deepEqual([yield* from("e")(outer), yield* from("f")(outer), warnings()], [true, false, 1])
 })
 
-test("[RL23] several limits count apart: by address first, and then the shorter period", function* () {
+test("[RT11] several limits count apart: by address first, and then the shorter period", function* () {
   const Try = Mutation.make("Try", {
     payload: Text,
     limit: [
@@ -239,7 +239,7 @@ const startTallies = Effect.fnUntraced(function* (bounds?: typeof Tallies.bounds
   return { admits, current, stored }
 })
 
-test("[RL5] a flood of keys is bounded in memory, in the database and in the log, and frees no busy key", function* () {
+test("[RT5] a flood of keys is bounded in memory, in the database and in the log, and frees no busy key", function* () {
   const bounds = { keysMax: 500, documentsMax: 200, bytesMax: 1e6 }
   const { admits, current, stored } = yield* startTallies(bounds)
   const before = current().index
@@ -266,7 +266,7 @@ test("keeps the count when `calls` changes", function* () {
   assert.deepEqual(answers, [true, true, false, true, false, false])
 })
 
-it("[RL6] is sent as the NotAuthorized of earlier releases, in both protocols and to a subscriber", () => {
+it("[RT6] is sent as the NotAuthorized of earlier releases, in both protocols and to a subscriber", () => {
   const error = new TooManyCalls({ service: "Login", retryAfterMs: 1500 })
   const sent = new NotAuthorized({
     service: "Login",

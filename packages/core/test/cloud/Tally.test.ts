@@ -4,7 +4,7 @@ import * as Tally from "../../src/cloud/pure/Tally.ts"
 
 const perMs = 3200
 
-it("[RL1] admits at most `calls` in any period, and refuses only what is, or just was, beyond that", () =>
+it("[RT1] admits at most `calls` in any period, and refuses only what is, or just was, beyond that", () =>
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 150 }),
@@ -39,7 +39,7 @@ it("does not block a key for as long as a clock was set back", () => {
   assert.deepEqual([Tally.waitMs(tally, call, 1e9 - 5), Tally.waitMs(tally, call, 0)], [3205, 0])
 })
 
-it("[RL3] knows a retry only for as long as the database keeps its outcome", () => {
+it("[RT3] knows a retry only for as long as the database keeps its outcome", () => {
   const call = { calls: 1, perMs: 86_400_000, id: "a" }
   const tally = Tally.add([], call, 0)
   const known = [Tally.has(tally, call, 599_999), Tally.has(tally, call, 600_000)]

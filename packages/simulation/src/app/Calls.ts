@@ -170,7 +170,7 @@ export class Calls {
     )
   }
 
-  /** With one address for all, a limit by address would keep most calls from their handler (RL24). */
+  /** With one address for all, a limit by address would keep most calls from their handler (RT12). */
   private asVisitor<A, E, R>(request: Request, effect: Effect.Effect<A, E, R>) {
     const call = asUser(request, effect)
     return listOf(Service.optionsOf(request.service).limit).some(isByAddress)

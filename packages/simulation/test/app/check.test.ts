@@ -52,7 +52,7 @@ const countVisit = Effect.flatMap(carts, ({ update }) =>
 )
 
 describe("Sim.check", { timeout }, () => {
-  it.effect("[RL24] gives each call an address of its own", () =>
+  it.effect("[RT12] gives each call an address of its own", () =>
     Effect.gen(function* () {
       const Knock = Service.make("Knock", { limit: { calls: 1, per: "1 day", by: "address" } })
       const app = <E>(options: CloudNodeOptions<E>) =>

@@ -61,11 +61,11 @@ const run = Effect.fnUntraced(function* (
 const seeds = (count: number) =>
   Array.from({ length: Number(process.env["RUNS"] ?? count) }, (_, at) => at + 1)
 
-it.effect.each(seeds(1))("[RL1] exactly 5 calls of each key are admitted: seed %i", (seed) =>
+it.effect.each(seeds(1))("[RT1] exactly 5 calls of each key are admitted: seed %i", (seed) =>
   Effect.map(run(seed, []), ({ admitted }) => assert.deepEqual(new Set(admitted), new Set([calls])))
 )
 
-it.effect.each(seeds(3))("[RL4] with one node restarted or killed, at most 10: seed %i", (seed) => {
+it.effect.each(seeds(3))("[RT4] with one node restarted or killed, at most 10: seed %i", (seed) => {
   const when = {
     at: startMs + 200 + ((seed * 37) % 500),
     node: `n${1 + ((seed >> 2) % 3)}`,
@@ -85,7 +85,7 @@ it.effect.each(seeds(3))("[RL4] with one node restarted or killed, at most 10: s
   })
 })
 
-it.effect.each(seeds(1))("[RL4] under any faults, at most 5 for each process: seed %i", (seed) => {
+it.effect.each(seeds(1))("[RT4] under any faults, at most 5 for each process: seed %i", (seed) => {
   const faults = { partitions: true, resets: true, slowness: true, pauses: true, restarts: true }
   return Effect.map(run(seed, Sim.faults(faults)), ({ admitted, starts }) =>
     assert.isAtMost(Math.max(...admitted), starts * calls)

@@ -2,7 +2,7 @@
  * A bounded collection of entries that expire, on a node's database or through a client.
  *
  * The database enforces the bound. A write that meets it deletes the entries that were written longest ago, and
- * tries again (RL9).
+ * tries again (RT9).
  *
  * Its documents are a stored format: `{ _id, written, expires? }`, and the fields of the entry.
  */

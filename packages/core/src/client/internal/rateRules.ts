@@ -1,6 +1,6 @@
 /**
  * The four operations of Effect's `RateLimiterStore`, as functions from a key's state to the next. They follow
- * Effect's store in memory, and a test compares the two (RL7). The states are stored formats.
+ * Effect's store in memory, and a test compares the two (RT7). The states are stored formats.
  */
 import * as Duration from "effect/Duration"
 import type * as RateLimiter from "effect/persistence/RateLimiter"

@@ -81,7 +81,7 @@ const countCalls = (
     }
     if (retryAfterMs === 0) return
     if (callId) {
-      // This replica may lack the outcome of an earlier attempt (RL3).
+      // This replica may lack the outcome of an earlier attempt (RT3).
       yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
       if (yield* hasEnded()) return
     }
@@ -90,7 +90,7 @@ const countCalls = (
 }
 
 /**
- * The limits in the order in which they count a call, until one refuses it (RL23). So a blocked address uses up
+ * The limits in the order in which they count a call, until one refuses it (RT11). So a blocked address uses up
  * nothing of an account, nor a burst the calls of a day.
  */
 const countsOf = (name: string, limits: ReadonlyArray<Limit>) =>
@@ -117,7 +117,7 @@ const checked = (name: string, key: unknown) => {
   )
 }
 
-/** The address that the caller names, if it may vouch for the service's user; without one, if it has a key (RL22). */
+/** The address that the caller names, if it may vouch for the service's user; without one, if it has a key (RT10). */
 const addressOf = (service: Service.Any, { headers, isLocal }: Request, identity: Identity) => {
   const { user } = Service.optionsOf(service)
   const mayName = isLocal || (user ? mayVouch(identity, user.trust) : identity._tag !== "Anonymous")

@@ -1,6 +1,6 @@
 /**
  * Decides calls from this process's tallies, which are in memory, and from those that other processes have
- * stored. It stores its own in the background, so no call waits for the log (RL2).
+ * stored. It stores its own in the background, so no call waits for the log (RT2).
  *
  * A document has one writer, which replaces it whole. So writes never conflict, and may be repeated.
  *
@@ -20,7 +20,7 @@ import * as Tally from "../pure/Tally.ts"
 
 export const collection = `${systemPrefix}limits`
 
-/** RL5. The memory holds up to twice `keysMax` tallies, of at most 2 KiB. */
+/** RT5. The memory holds up to twice `keysMax` tallies, of at most 2 KiB. */
 export const bounds = { keysMax: 25_000, documentsMax: 50_000, bytesMax: 32 * 1024 * 1024 }
 /** Between two writes. With `batchMax`, it bounds what a node adds to the log. */
 const restMs = 100

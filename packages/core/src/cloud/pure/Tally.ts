@@ -1,5 +1,5 @@
 /**
- * The calls of one key that one process has admitted, and the rule of the sliding window over them (RL1).
+ * The calls of one key that one process has admitted, and the rule of the sliding window over them (RT1).
  *
  * The latest calls have an entry each. Older ones share an entry with their neighbours in time, and count for as
  * long as the last of them. So a tally is small whatever the limit, and errs only towards refusing.
@@ -26,7 +26,7 @@ const retryMs = 600_000
 const isCurrent = ([atMs]: Entry, nowMs: number, periodMs: number) =>
   Math.abs(nowMs - atMs) < periodMs
 
-/** Whether `call` is the retry of one that has been admitted (RL3). */
+/** Whether `call` is the retry of one that has been admitted (RT3). */
 export const has = (entries: ReadonlyArray<Entry>, { id }: Call, nowMs: number): boolean =>
   id !== "" && entries.some((entry) => entry[2] === id && isCurrent(entry, nowMs, retryMs))
 

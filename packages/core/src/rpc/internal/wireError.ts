@@ -1,6 +1,6 @@
 /**
  * `RpcError` as it is sent. Earlier releases close the connection at a tag that they do not know, so
- * `TooManyCalls` travels as a `NotAuthorized`, which they do not retry either. Its text is a wire format (RL6).
+ * `TooManyCalls` travels as a `NotAuthorized`, which they do not retry either. Its text is a wire format (RT6).
  */
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
