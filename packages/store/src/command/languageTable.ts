@@ -115,9 +115,8 @@ const language3: Row = {
 }
 
 /**
- * Not released yet, so it may still gain names. Once it is enabled, documents may also share an empty list under a
- * unique index, which has no name: see `apply/emptyLists.ts`. And workflows then run in journals, where an earlier
- * release would not find them.
+ * Once it is enabled, documents may also share an empty list under a unique index, which has no name: see
+ * `apply/emptyLists.ts`. And workflows then run in journals, where an earlier release would not find them.
  */
 const language4: Row = {
   fields: {

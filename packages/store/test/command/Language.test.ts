@@ -57,7 +57,8 @@ describe("the table", () => {
     ["the envelope", { fields: envelope }, "5c335e8951ed012d"],
     ["language 1", rows[0]!, "143229b502d3071e"],
     ["language 2", rows[1]!, "0093ef4681aa8e63"],
-    ["language 3", rows[2]!, "6bd91831a12642cf"]
+    ["language 3", rows[2]!, "6bd91831a12642cf"],
+    ["language 4", rows[3]!, "397093b827186eb0"]
   ])("[WR13] has %s as it was released", (_, { fields, keywords }, hash) => {
     const text = [...linesOf(fields), ...linesOf(keywords)].toSorted().join("\n")
     assert.strictEqual(createHash("sha256").update(text).digest("hex").slice(0, 16), hash)
