@@ -3,8 +3,9 @@
  *
  *   node scripts/release/checkCommands.ts [PAGE...]
  *
- * Each `sh` block starts in an empty folder. Each pnpm command of the repository gets a fresh clone beside
- * it, with the changes that are not committed yet. The folder has the page's program as `shop.mjs`.
+ * Each `sh` block starts in an empty folder, unless it begins with a script of the project that the block
+ * before it has made. Each pnpm command of the repository gets a fresh clone beside it, with the changes that are
+ * not committed yet. The folder has the page's program as `shop.mjs`.
  */
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
@@ -75,8 +76,10 @@ const pages =
     : ["README.md", "examples/README.md", "docs/start/installing.md"]
 for (const page of pages) {
   const text = readFileSync(page, "utf8")
-  const blocks = [...text.matchAll(/^```sh\n([^]*?)^```/gm)]
+  const blocks: Array<string> = []
+  for (const [, block] of text.matchAll(/^```sh\n([^]*?)^```/gm))
+    blocks.push((/^npm (run|test)/.test(block!) ? blocks.pop()! : "") + block!)
   if (blocks.length === 0) throw new Error(`${page} has no commands`)
   const [, program] = /^```js\n([^]*?)^```/m.exec(text) ?? []
-  for (const [, block] of blocks) await typeBlock(commandsOf(block!), program)
+  for (const block of blocks) await typeBlock(commandsOf(block), program)
 }
