@@ -103,7 +103,7 @@ const steer = (action: Operator.Action) =>
 
 const cancel = steer("cancel").pipe(
   describe(
-    "Turns pending or waiting jobs into failed ones. An attempt that is running is not stopped",
+    "Turns pending or waiting jobs into failed ones. An attempt that is running is stopped only if the job has a key",
     "distri queues cancel mails order-17",
     "distri queues cancel mails --state waiting --yes"
   )
