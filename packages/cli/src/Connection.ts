@@ -67,7 +67,7 @@ export const discover = Effect.gen(function* () {
   )
 })
 
-const currentViews = Effect.gen(function* () {
+export const currentViews = Effect.gen(function* () {
   const nodeTable = yield* Stream.runHead((yield* Client).nodes)
   return [...Option.getOrThrow(nodeTable).values()]
 })

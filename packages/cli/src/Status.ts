@@ -5,11 +5,10 @@ import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { sumAll } from "effect/Number"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import {
   atNode,
   currentStats,
+  currentViews,
   discover,
   hasReplied,
   discoverStats,
@@ -43,18 +42,18 @@ const commonColumns: Columns<NodeStatus> = {
 
 type Engine = ReturnType<typeof summarize>
 
+const briefly = (address: string) =>
+  ({ node: Address.Address.make(address), timeout: "2 seconds" }) as const
+
 /** What the nodes report of the servers of their engine, by name. */
 const fetchServers = Effect.fnUntraced(function* (all: ReadonlyArray<NodeStatus>) {
   const { call } = yield* Client
   const ask = ({ address, node }: Stats.Stats) =>
-    Effect.match(
-      call(EngineStats, undefined, { node: Address.Address.make(address), timeout: "2 seconds" }),
-      {
-        onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
-        // A node of an earlier release lacks the service.
-        onFailure: () => []
-      }
-    )
+    Effect.match(call(EngineStats, undefined, briefly(address)), {
+      onSuccess: (servers) => (servers === null ? [] : [[node, servers] as const]),
+      // A node of an earlier release lacks the service.
+      onFailure: () => []
+    })
   const external = all.filter(hasReplied).filter(({ voters }) => voters.length === 0)
   return (yield* Effect.forEach(external, ask, { concurrency: "unbounded" })).flat()
 })
@@ -133,14 +132,13 @@ export const nodes = Command.make(
   withClient
 )
 
-const fetchStorage = Effect.fnUntraced(function* (one: Stats.Stats) {
-  const at = { node: Address.Address.make(one.address), timeout: "2 seconds" } as const
+const fetchStorage = Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {
+  const { call } = yield* Client
+  const view = (yield* currentViews).find(({ info }) => info.node === node)
   // A call of a service that the node lacks would count as a refusal.
-  const views = yield* Stream.runHead((yield* Client).nodes)
-  const { services = [] } = Option.getOrUndefined(views)?.get(one.node)?.info ?? {}
-  if (!services.some(({ name }) => name === StorageStats._tag)) return undefined
+  if (!view?.info.services.some(({ name }) => name === StorageStats._tag)) return undefined
   return yield* Effect.orElseSucceed(
-    (yield* Client).call(StorageStats, undefined, at),
+    call(StorageStats, undefined, briefly(address)),
     () => undefined
   )
 })
