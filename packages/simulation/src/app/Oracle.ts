@@ -1,12 +1,10 @@
 /** Compares a running cloud with what its program declares: schemas, live queries, invariants and workflows. */
 import { Client, type FullClient } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/collection/Collection"
-import { Database } from "@distri/core/database/node/Database"
+import type { Database } from "@distri/core/database/node/Database"
 import * as Inspection from "@distri/core/functions/Inspection"
 import { of as partsOf } from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Verdict from "@distri/core/Verdict"
-import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
@@ -16,6 +14,7 @@ import type { Machine } from "../program/Machine.ts"
 import type { World } from "../program/World.ts"
 import type { Answer, Calls, Request } from "./Calls.ts"
 import type { CheckOptions, Invariant, RecentCall } from "./CheckOptions.ts"
+import { collectionsOf, databaseOf, findMisfit } from "./declared.ts"
 import type { Memory } from "./Memory.ts"
 import type { Sharing } from "./Sharing.ts"
 import type { Accounts } from "./signUps.ts"
@@ -39,45 +38,40 @@ const patience = { schedule: Schedule.spaced("500 millis"), times: 30 }
 
 export class Oracle {
   private readonly parts: Parts
-  private readonly codecs: ReadonlyMap<string, Inspection.DocumentCodec<unknown>>
   private readonly subscriptions: Array<readonly [Request, () => Answer]> = []
   private recent: Array<Request & RecentCall<any>> = []
 
   constructor(parts: Parts) {
     this.parts = parts
-    const declared = [parts.world.nodes[0]!.cloud.options?.collections ?? []].flat()
-    this.codecs = new Map(
-      declared.map((each: Collection.Any) => [each.collection, Inspection.codecOf(each)])
-    )
   }
 
   /** Of the node that has applied the most. The oracle is asked only while all nodes run. */
   get database(): Database["Service"] {
     return this.parts.world.nodes
-      .map(({ cloud }) => Context.getUnsafe(cloud.context!, Database))
+      .map(databaseOf)
       .reduce((a, b) => (b.host!.current().index > a.host!.current().index ? b : a))
   }
 
   /** Lets every node apply what was written past the client. */
   get catchUp(): Effect.Effect<void> {
-    return Effect.forEach(
-      this.parts.world.nodes,
-      ({ cloud }) => Effect.ignore(Context.getUnsafe(cloud.context!, Database).barrier),
-      { discard: true }
-    )
+    const { nodes } = this.parts.world
+    return Effect.forEach(nodes, (node) => Effect.ignore(databaseOf(node).barrier), {
+      discard: true
+    })
   }
 
   /** What has changed since the last time. Fails if such a document does not fit its schema. */
   readonly changes = Effect.fnUntraced({ self: this }, function* (this: Oracle, step: number) {
     yield* this.checkSharing
     const changes = this.parts.memory.observe(this.database.host!.current(), step)
+    const declared = collectionsOf(this.parts.world.nodes[0]!)
     for (const { collection, stored } of changes) {
-      const codec = this.codecs.get(collection)
-      if (stored === undefined || codec === undefined) continue
-      yield* Effect.mapError(codec.decode(stored), ({ issue }) => {
-        const detail = `a document of ${collection} does not fit its schema: ${issue}\n${show(stored.document)}`
-        return new Violation({ rule: "DocumentMisfit", subject: collection, detail })
-      })
+      const definition = declared.findLast((each) => each.collection === collection)
+      if (stored === undefined || definition === undefined) continue
+      const misfit = yield* findMisfit(definition, stored)
+      if (misfit === undefined) continue
+      const detail = `a document of ${collection} does not fit its schema: ${misfit.issue}\n${show(stored.document)}`
+      return yield* new Violation({ rule: "DocumentMisfit", subject: collection, detail })
     }
     return changes
   })
@@ -158,7 +152,7 @@ export class Oracle {
   private get work() {
     const { accounts, options, world } = this.parts
     const skipAhead = (ms: number) => {
-      for (const machine of [...world.nodes, ...world.clients]) machine.shiftWallClock(ms)
+      world.shiftWallClocks(ms)
       for (const { cloud, process } of accounts ? world.nodes : [])
         if (cloud.wakeWorkers) world.kernel.schedule(process!, cloud.wakeWorkers)
     }
@@ -195,7 +189,7 @@ export class Oracle {
 const failIfAny = (problem: Pick<Violation, "detail" | "rule"> | undefined) =>
   problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
 
-const stateOf = ({ cloud }: Machine) => Context.getUnsafe(cloud.context!, Database).host!.current()
+const stateOf = (node: Machine) => databaseOf(node).host!.current()
 
 /** Why the result of an invariant is no yes (SE18). A text describes a violation, as in `Sim.invariant`. */
 const judgeResult = (value: unknown): string | undefined => {

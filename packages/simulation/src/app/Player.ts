@@ -9,7 +9,6 @@ import * as Equal from "effect/Equal"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
-import { FaultInjector } from "../program/FaultInjector.ts"
 import type { World } from "../program/World.ts"
 import type { Answer, Request } from "./Calls.ts"
 import type { Change } from "./Memory.ts"
@@ -154,15 +153,13 @@ export class Player {
       { concurrency: "unbounded" }
     ).pipe(Effect.forkChild)
     if (faults.length > 0) {
-      const { addressPool, clients, internet, journal, net, nodes } = world
-      const machines = new Map([...nodes, ...clients].map((each) => [each.name, each]))
-      const injector = new FaultInjector(net, journal, machines, addressPool, faults)
-      internet.isFaulty = this.hadFaults = true
+      const injector = world.inject(faults)
+      world.internet.isFaulty = this.hadFaults = true
       yield* Effect.sleep(
         Math.max(...[...faults, ...together].map(({ at = 0 }) => at)) + aftermathMs
       )
       injector.heal()
-      internet.isFaulty = false
+      world.internet.isFaulty = false
     }
     yield* Fiber.join(calling)
     yield* awaitNodes(world)

@@ -1,9 +1,10 @@
 /** Compares what is stored with the collections that a release declares. */
 import * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
-import { codecOf, upgradeFailed } from "@distri/core/functions/Inspection"
+import { upgradeFailed } from "@distri/core/functions/Inspection"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import { findMisfit } from "./declared.ts"
 import { pathsIn, type Sighting } from "./rehearsalFindings.ts"
 
 type Documents = Database["Service"]["documents"]
@@ -51,7 +52,6 @@ export const misfits = Effect.fnUntraced(function* (
   definition: Collection.Any
 ) {
   const { collection } = definition
-  const { decode } = codecOf(definition)
   const all: Array<Sighting> = []
   let cursor: string | undefined
   do {
@@ -60,18 +60,9 @@ export const misfits = Effect.fnUntraced(function* (
       whileUnavailable
     )
     for (const found of page.found) {
-      const what = yield* decode(found).pipe(
-        Effect.as(undefined),
-        Effect.catch(({ issue }) =>
-          Effect.succeed(
-            issue.startsWith(upgradeFailed)
-              ? "make an upgrade throw"
-              : `do not fit the schema at ${pathsIn(issue) || "their top"}`
-          )
-        ),
-        Effect.catchDefect(() => Effect.succeed("make the schema throw"))
-      )
-      if (what === undefined) continue
+      const misfit = yield* findMisfit(definition, found)
+      if (misfit === undefined) continue
+      const what = misfit.hasThrown ? "make the schema throw" : describeIssue(misfit.issue)
       const cure = "Make the field optional, give it a default, or add a Collection.upgrade."
       const subject = `documents of ${collection}`
       all.push({ rule: "DocumentMisfit", subject, what, id: String(found.document["_id"]), cure })
@@ -80,3 +71,8 @@ export const misfits = Effect.fnUntraced(function* (
   } while (cursor !== undefined)
   return all
 })
+
+const describeIssue = (issue: string) =>
+  issue.startsWith(upgradeFailed)
+    ? "make an upgrade throw"
+    : `do not fit the schema at ${pathsIn(issue) || "their top"}`

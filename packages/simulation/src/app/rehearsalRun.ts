@@ -6,7 +6,7 @@
  * ```
  */
 import { Client } from "@distri/core/client/Client"
-import type * as Collection from "@distri/core/database/collection/Collection"
+import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { Database } from "@distri/core/database/node/Database"
 import type * as Service from "@distri/core/rpc/Service"
 import * as Cause from "effect/Cause"
@@ -16,19 +16,19 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import { epochMs } from "../kernel/simClock.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
-import { FaultInjector } from "../program/FaultInjector.ts"
 import { drawFaults } from "../program/FaultPlan.ts"
 import type { Machine } from "../program/Machine.ts"
-import { type AnyOptions, machineNames } from "../program/Options.ts"
-import { simulate } from "../program/Simulation.ts"
-import type { World } from "../program/World.ts"
+import { machineNames } from "../program/Options.ts"
+import type { SimClient } from "../program/Program.ts"
 import { Random } from "../random/Random.ts"
 import type { OnEnd } from "./Calls.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
+import { collectionsOf, databaseOf, servicesOf } from "./declared.ts"
 import { isOfTheCloud } from "./defects.ts"
+import { Director } from "./Director.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
-import { Memory, setupId } from "./Memory.ts"
+import { setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
 import { misfits, missingIndexes, refusedDefinitions } from "./rehearsalData.ts"
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
@@ -60,28 +60,22 @@ const budget = { realMs: 1_800_000, eventsMax: 500_000_000, instantMax: 50_000_0
 /** Never fails: what ends the run early is a finding too. */
 export const run = (plan: Plan) =>
   Effect.suspend(() => {
-    const director = new Director(plan)
-    const { findings } = director
-    const direct = (world: World) => director.direct(world)
-    return Effect.map(simulate(director.options, direct), ({ violations }) => {
-      for (const { detail, rule } of violations) {
+    const { backup, fetch, seed } = plan
+    const rehearsal = new Rehearsal(plan)
+    const { findings } = rehearsal
+    const aheadMs = backup && backup.time - epochMs
+    return Effect.map(rehearsal.simulate({ ...size, seed, budget, fetch }, aheadMs), (report) => {
+      for (const { detail, rule } of report.violations) {
+        const cause = rehearsal.shown(detail)
         const cure = "The rehearsal could not go on."
-        findings.add({
-          rule,
-          subject: "the run",
-          what: "ended",
-          cause: director.shown(detail),
-          cure
-        })
+        findings.add({ rule, subject: "the run", what: "ended", cause, cure })
       }
-      return { findings: findings.byKey, coverage: director.coverage }
+      return { findings: findings.byKey, coverage: rehearsal.coverage }
     })
   })
 
-class Director {
+class Rehearsal extends Director {
   readonly findings = new Findings()
-  coverage = Coverage.empty
-  readonly options: AnyOptions
   private readonly plan: Plan
   private readonly random: Random
   /** The release with which each node starts next. Without an entry, it starts from the backup. */
@@ -90,48 +84,38 @@ class Director {
   private readonly services: Record<Side, ReadonlyArray<Service.Any>> = { old: [], new: [] }
   /** The documents that did not fit before the deploy. */
   private readonly oldMisfits = new Set<string>()
-  private readonly memory = new Memory()
   private lastCallId = 0
-  private world!: World
 
   constructor(plan: Plan) {
-    const { backup, except, fetch, seed, users } = plan
+    super()
     this.plan = plan
-    this.random = new Random(seed, "rehearsal")
-    this.options = {
-      ...size,
-      seed,
-      budget,
-      ...(fetch && { fetch }),
-      // A slow network would only make the copies of a large database take longer.
-      network: { delayMaxMs: 5, resendMs: 200 },
-      node: ({ address, name, others }) => {
-        const options = { listen: address, seeds: others, name, data: "/data" }
-        const side = this.sides.get(name)
-        return side === undefined && backup !== undefined
-          ? Layer.provide(plan.old({ ...options, restore: backup.path }), backup.layer)
-          : plan[side ?? "old"](options)
-      },
-      client: ({ nodes, number }) => {
-        const side = number === 0 ? "old" : "new"
-        return callForEver({
-          services: () => this.services[side],
-          except,
-          users,
-          memory: this.memory,
-          nextId: () => ++this.lastCallId,
-          onEnd: (service, failure) => this.noteCall(side, service, failure),
-          random: new Random(seed, `calls/${side}`)
-        }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
-      }
-    }
+    this.random = new Random(plan.seed, "rehearsal")
   }
 
-  *direct(world: World): Steps<[]> {
-    this.world = world
-    const { findings, plan } = this
-    if (plan.backup !== undefined) this.skipAhead(plan.backup.time - epochMs)
-    for (const machine of [...world.nodes, ...world.clients]) machine.boot()
+  protected node(options: CloudNodeOptions) {
+    const { plan } = this
+    const side = this.sides.get(options.name!)
+    return side === undefined && plan.backup !== undefined
+      ? Layer.provide(plan.old({ ...options, restore: plan.backup.path }), plan.backup.layer)
+      : plan[side ?? "old"](options)
+  }
+
+  protected client({ nodes, number }: SimClient<any, any>) {
+    const { except, seed, users } = this.plan
+    const side = number === 0 ? "old" : "new"
+    return callForEver({
+      services: () => this.services[side],
+      except,
+      users,
+      memory: this.memory,
+      nextId: () => ++this.lastCallId,
+      onEnd: (service, failure) => this.noteCall(side, service, failure),
+      random: new Random(seed, `calls/${side}`)
+    }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
+  }
+
+  protected *direct(): Steps {
+    const { findings, plan, world } = this
     for (const node of world.nodes) yield* this.awaitStart(node, 1)
     for (const { name } of world.nodes) this.sides.set(name, "old")
     if (plan.backup === undefined) yield* this.setUp(plan.setup)
@@ -145,7 +129,7 @@ class Director {
     yield* this.replaceNodes("new")
     findings.phase = "after the deploy"
     yield* this.inspect()
-    if (!plan.rollback || [...findings.byKey.values()].some(isCertain)) return []
+    if (!plan.rollback || [...findings.byKey.values()].some(isCertain)) return
     // These calls leave sleeping workflows of the new release.
     yield* this.call()
 
@@ -153,16 +137,11 @@ class Director {
     yield* this.replaceNodes("old")
     findings.phase = "after the rollback"
     yield* this.inspect()
-    return []
   }
 
   shown(cause: string): string {
     return this.plan.backup === undefined ? cause.split("\n", 3).join(" ") : withoutData(cause)
   }
-
-  private readonly skipAhead = (ms: number): void => {
-    for (const machine of [...this.world.nodes, ...this.world.clients]) machine.shiftWallClock(ms)
-  };
 
   private *awaitStart(node: Machine, life: number): Steps {
     const isUp = () => node.startCount >= life && node.services !== undefined
@@ -198,11 +177,9 @@ class Director {
   /** One node after the other is stopped or killed. New clients call while there is a new node. */
   private *replaceNodes(side: Side): Steps {
     const { random, world } = this
-    const { addressPool, clients, journal, net, nodes } = world
-    const machines = new Map([...nodes, ...clients].map((each) => [each.name, each]))
     const faults = drawFaults(random.below(2 ** 30), faultKinds, machineNames(size), faultsMs)
-    const injector = new FaultInjector(net, journal, machines, addressPool, faults)
-    const order = random.sample(nodes, nodes.length)
+    const injector = world.inject(faults)
+    const order = random.sample(world.nodes, world.nodes.length)
     for (const node of order) {
       if (world.hasFailed) return
       if (side === "old" && node === order.at(-1)) this.services.new = []
@@ -219,12 +196,13 @@ class Director {
 
   private *inspect(): Steps {
     yield* this.call()
-    const { services, skipAhead } = this
+    const { services } = this
     const calling = { ...services }
     Object.assign(services, { old: [], new: [] })
     // First the data, because waking the workflows lets documents expire.
     yield* this.inspectData()
     const { mayWait = [] } = this.plan
+    const skipAhead = this.world.shiftWallClocks
     const problems = yield* this.onNode((database) => finishWork({ database, skipAhead, mayWait }))
     for (const { cause, of, ...problem } of problems ?? [])
       this.findings.add({ ...problem, subject: of, cause: cause && this.shown(cause) })
@@ -232,11 +210,8 @@ class Director {
   }
 
   private *inspectData(): Steps<ReadonlyArray<Sighting>> {
-    const declared: ReadonlyArray<Collection.Any> = [
-      this.world.nodes[0]!.cloud.options?.collections ?? []
-    ].flat()
     const found = yield* this.onNode(({ documents }) =>
-      Effect.forEach(declared, (each) =>
+      Effect.forEach(collectionsOf(this.world.nodes[0]!), (each) =>
         Effect.all([refusedDefinitions(documents, each), misfits(documents, each)])
       )
     )
@@ -256,7 +231,7 @@ class Director {
     const { world } = this
     const node = world.nodes[0]!
     if (world.hasFailed) return undefined
-    const fiber = node.fork(use(Context.getUnsafe(node.cloud.context!, Database)))!
+    const fiber = node.fork(use(databaseOf(node)))!
     yield* world.advance(inspectionMs, () => fiber.pollUnsafe() !== undefined)
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && Exit.isSuccess(exit)) return exit.value
@@ -267,7 +242,7 @@ class Director {
 
   private noteCall(side: Side, ...[service, failure]: Parameters<OnEnd>): void {
     const { _tag: tag, message, reference } = Object(failure?.error)
-    this.coverage = Coverage.merge(this.coverage, Coverage.ofCall(service, failure))
+    this.count(Coverage.ofCall(service, failure))
     const add = (cause: string, cure: string) =>
       this.findings.add({
         rule: "CallFailed",
@@ -291,5 +266,3 @@ class Director {
 }
 
 const idOf = ({ id, subject }: Sighting) => `${subject}/${id}`
-
-const servicesOf = ({ cloud }: Machine) => [...(cloud.services?.values() ?? [])]

@@ -1,21 +1,24 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
+import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
-import * as Service from "@distri/core/rpc/Service"
+import type * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as References from "effect/References"
 import * as Schema from "effect/Schema"
-import { type AnyOptions, InvalidRun } from "../program/Options.ts"
-import { simulate } from "../program/Simulation.ts"
-import type { World } from "../program/World.ts"
+import type { Machine } from "../program/Machine.ts"
+import { InvalidRun } from "../program/Options.ts"
+import type { SimClient } from "../program/Program.ts"
 import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
 import type { App, CheckOptions } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
+import { servicesOf, userSchemasOf } from "./declared.ts"
 import { judgeError, layerReportingDefects } from "./defects.ts"
+import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
-import { Memory, setupId } from "./Memory.ts"
+import { setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
@@ -64,10 +67,12 @@ export const runScript = Effect.fnUntraced(function* (app: App, options: CheckOp
 /** Without the call, the timing of other work differs a little. */
 const idleMarginMs = 2000
 /** Small segments make a restart cheap. */
-const storage = { data: "/data", log: { segmentBytes: 128 * 1024 } }
+const log = { segmentBytes: 128 * 1024 }
+/** The test or the command limits the real time. */
+const budget = { realMs: Infinity }
 const runMaxMs = 3_600_000
 
-class Run {
+class Run extends Director {
   readonly steps: Array<Step> = []
   violation: Violation | undefined
   changedWhileIdle: ReadonlyArray<string> = []
@@ -78,11 +83,8 @@ class Run {
   /** Set for a run that only watches, for so long, what changes after its last step. */
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
-  private readonly memory = new Memory()
-  private world!: World
   private calls: Calls | undefined
   private accounts: Accounts | undefined
-  private coverage = Coverage.empty
   private problem: string | undefined
 
   constructor(
@@ -92,6 +94,7 @@ class Run {
     restless: ReadonlySet<string>,
     idleMs?: number
   ) {
+    super()
     this.app = app
     this.options = options
     this.plan = plan
@@ -102,7 +105,7 @@ class Run {
   get start(): Effect.Effect<Outcome, InvalidRun> {
     const { nodes, seed } = this.plan
     return Effect.flatMap(
-      simulate(this.simulation, (world) => this.direct(world)),
+      this.simulate({ seed, nodes, clients: 1, budget, fetch: this.options.fetch }),
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
         const { coverage } = this
@@ -119,31 +122,21 @@ class Run {
     )
   }
 
-  private get simulation(): AnyOptions {
-    const { fetch } = this.options
+  protected node(options: CloudNodeOptions) {
     const observers = Layer.mergeAll(
       this.sharing.layer,
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)
     )
-    return {
-      seed: this.plan.seed,
-      nodes: this.plan.nodes,
-      clients: 1,
-      // The test or the command limits the real time.
-      budget: { realMs: Infinity },
-      // Only the faults of a burst make the network slow.
-      network: { delayMaxMs: 5, resendMs: 200 },
-      ...(fetch && { fetch }),
-      node: ({ address, name, others }) =>
-        Layer.provide(this.app({ listen: address, seeds: others, name, ...storage }), observers),
-      client: ({ nodes }) =>
-        awaitNodes(this.world).pipe(
-          Effect.andThen(Effect.provide(this.playAll(), Client.layer({ seeds: nodes }))),
-          Effect.catchTag("Violation", (violation) => Effect.sync(() => this.report(violation)))
-        )
-    }
+    return Layer.provide(this.app({ ...options, log }), observers)
+  }
+
+  protected client({ nodes }: SimClient<any, any>) {
+    return awaitNodes(this.world).pipe(
+      Effect.andThen(Effect.provide(this.playAll(), Client.layer({ seeds: nodes }))),
+      Effect.catchTag("Violation", (violation) => Effect.sync(() => this.report(violation)))
+    )
   }
 
   /** The log's time, by which jobs are due, follows a skip only if the machines seem to have slept (RL18). */
@@ -157,26 +150,24 @@ class Run {
     this.world.recordViolation(violation.rule, violation.detail)
   };
 
-  private *direct(world: World) {
-    this.world = world
+  protected *direct() {
+    const { world } = this
     const client = world.clients[0]!
-    for (const machine of [...world.nodes, client]) machine.boot()
     yield* world.advance(runMaxMs, () => client.isDone)
     if (!world.hasFailed && !client.isDone)
       world.recordViolation("Stalled", "setup or an invariant does not end")
-    return []
   }
 
   private readonly playAll = Effect.fnUntraced(
     { self: this },
     function* (this: Run) {
       const { memory, options, plan, sharing, world } = this
-      const services = world.nodes[0]!.cloud.services
-      this.problem = findProblem(services, plan, options)
-      if (services === undefined || this.problem !== undefined) return
+      const node = world.nodes[0]!
+      this.problem = findProblem(node, plan, options)
+      if (this.problem !== undefined) return
       const client = yield* Client
       const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
-      const accounts = (this.accounts = accountsOf(options, world.nodes[0]!))
+      const accounts = (this.accounts = accountsOf(options, node))
       if (options.signOut && !accounts)
         return void (this.problem = "the option signOut needs the option signUp")
       const player = new Player(
@@ -186,13 +177,8 @@ class Run {
       const { oracle } = player
       if (options.setup !== undefined) yield* player.runOption("setup", () => options.setup!)
       yield* oracle.changes(setupId)
-      const drawn = {
-        ...plan,
-        accounts,
-        memory,
-        users: options.users,
-        services: this.callable(services)
-      }
+      const services = this.callable(servicesOf(node))
+      const drawn = { ...plan, accounts, memory, users: options.users, services }
       for (const step of plan.steps ?? drawSteps(drawn)) {
         this.steps.push(step)
         yield* player.play(step)
@@ -221,14 +207,10 @@ class Run {
     if (violation !== undefined) this.report(violation)
   }
 
-  private count(calls: Coverage.Coverage): void {
-    this.coverage = Coverage.merge(this.coverage, calls)
-  }
-
   /** Enters all services into the coverage, so that it names those that are never called too. */
-  private callable(services: ReadonlyMap<string, Service.Any>) {
+  private callable(services: ReadonlyArray<Service.Any>) {
     const { except = [] } = this.options
-    return [...services.values()].filter((service) => {
+    return services.filter((service) => {
       if (except.some(({ _tag }) => _tag === service._tag)) return false
       const obstacle = obstacleOf(service)
       const endings = obstacle === undefined ? {} : { [obstacle]: 0 }
@@ -240,16 +222,11 @@ class Run {
 
 const hasFaults = (step: Step) => "together" in step && !!step.faults?.length
 
-const findProblem = (
-  services: ReadonlyMap<string, Service.Any> | undefined,
-  { steps = [] }: Plan,
-  { users = [] }: CheckOptions
-) => {
+const findProblem = (node: Machine, { steps = [] }: Plan, { users = [] }: CheckOptions) => {
+  const { services } = node.cloud
   if (services === undefined)
     return "app makes no CloudNode; it must return CloudNode.layer(Services, options), with its handlers"
-  const schemas = [...services.values()].flatMap(
-    (each) => Service.optionsOf(each).user?.schema ?? []
-  )
+  const schemas = userSchemasOf(node)
   const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
   if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
   const unknown = steps.flatMap(callsOf).find(({ call }) => !services.has(call))

@@ -2,12 +2,12 @@
 import type { Client } from "@distri/core/client/Client"
 import { type Person, type SignUps, TestUsers } from "@distri/core/cloud/TestUsers"
 import type { Database } from "@distri/core/database/node/Database"
-import * as Service from "@distri/core/rpc/Service"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Machine } from "../program/Machine.ts"
 import type { CheckOptions } from "./CheckOptions.ts"
+import { userSchemasOf } from "./declared.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import { show } from "./Violation.ts"
@@ -31,13 +31,11 @@ export const signUp = Effect.fnUntraced(function* (
   accounts: Accounts,
   memory: Memory,
   name: string,
-  { cloud }: Machine
+  node: Machine
 ) {
   const person: Person = { name, email: `${name}@example.com`, password: `${name}-Passw0rd-2468` }
   const user = yield* accounts.signUp(person, memory.users)
-  const kinds = [...cloud.services!.values()].flatMap(
-    (each) => Service.optionsOf(each).user?.schema ?? []
-  )
+  const kinds = userSchemasOf(node)
   if (kinds.length > 0 && kinds.every((schema) => Option.isNone(Json.decode(schema, user))))
     return yield* Effect.fail(
       `${show(user)} fits the User of no service; return what authenticate returns`

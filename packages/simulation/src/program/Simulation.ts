@@ -19,7 +19,7 @@ import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
 import { collectDigests } from "./digests.ts"
 import type { Fault } from "./Fault.ts"
-import { FaultInjector } from "./FaultInjector.ts"
+import type { FaultInjector } from "./FaultInjector.ts"
 import { type AnyOptions, durationMs, faultsOf, isFaultList, livenessPhaseMs } from "./Options.ts"
 import type { Report } from "./Report.ts"
 import { World } from "./World.ts"
@@ -42,12 +42,10 @@ export const simulate = (
 
 function* runWorld(world: World, options: AnyOptions): Steps<ReadonlyArray<Fault>> {
   const { check: checks = [noStalls] } = options
-  const { kernel, journal, recorder, nodes, clients } = world
+  const { kernel, journal, recorder } = world
   const faults = faultsOf(options)
   world.internet.isFaulty = faults.length > 0
-  const machines = new Map([...nodes, ...clients].map((machine) => [machine.name, machine]))
-  const { net, addressPool } = world
-  const injector = new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
+  const injector = world.inject(faults)
   // Only the final checks get `stalled` and `digests` filled in.
   const view: WorldView<any, any> = {
     get nowMs() {
@@ -158,9 +156,9 @@ function* runPhases(
 }
 
 /** Starts the machines at random times, so that the start order depends on the seed. */
-const scheduleBoots = ({ net, kernel, nodes, clients }: World, { seed }: AnyOptions): void => {
+const scheduleBoots = ({ net, kernel, machines }: World, { seed }: AnyOptions): void => {
   const random = new Random(seed, "start")
-  for (const machine of [...nodes, ...clients]) {
+  for (const machine of machines) {
     kernel.setTimer(net.process, random.between(0, 50), () => machine.boot())
   }
 }

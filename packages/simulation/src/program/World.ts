@@ -14,6 +14,8 @@ import { SimKernel, type Steps } from "../kernel/SimKernel.ts"
 import { drawNetProfile } from "../net/NetProfile.ts"
 import { SimNet } from "../net/SimNet.ts"
 import { Random } from "../random/Random.ts"
+import type { Fault } from "./Fault.ts"
+import { FaultInjector } from "./FaultInjector.ts"
 import { Journal } from "./Journal.ts"
 import { Machine } from "./Machine.ts"
 import { type AnyOptions, faultsOf, makeNames } from "./Options.ts"
@@ -70,6 +72,10 @@ export class World {
     )
   }
 
+  get machines(): ReadonlyArray<Machine> {
+    return [...this.nodes, ...this.clients]
+  }
+
   get hasFailed(): boolean {
     return this.violations.length > 0 || this.kernel.stopReason !== undefined
   }
@@ -82,6 +88,17 @@ export class World {
   *advance(ms: number, isDone: () => boolean = () => false): Steps {
     const { kernel } = this
     yield* kernel.stepsUntil(kernel.nowMs + ms, () => this.hasFailed || isDone())
+  }
+
+  /** Schedules faults, whose times count from now. */
+  inject(faults: ReadonlyArray<Fault>): FaultInjector {
+    const { addressPool, journal, net, options } = this
+    const machines = new Map(this.machines.map((machine) => [machine.name, machine]))
+    return new FaultInjector(net, journal, machines, addressPool, faults, options.canLose)
+  }
+
+  readonly shiftWallClocks = (byMs: number): void => {
+    for (const machine of this.machines) machine.shiftWallClock(byMs)
   }
 
   /** Creates a client's machine. If `program` fails, the world records a violation of `rule`. */

@@ -176,6 +176,25 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
+  it.effect("[SIM40] finds a stored document for which its schema throws", () =>
+    Effect.gen(function* () {
+      const owner = Schema.String.check(Schema.makeFilter(() => assert.fail("no owners")))
+      class Strict extends Collection.make("carts", {
+        document: Schema.Struct({ _id: Schema.String, owner })
+      }) {}
+      const open = Open.toLayer(function* () {
+        yield* db(Carts).add({ owner: "ada", items: 0 })
+      })
+      const text = yield* failureOf((node) =>
+        Layer.provide(
+          CloudNode.layer(RpcGroup.make(Open), { ...node, collections: [Strict] }),
+          open
+        )
+      )
+      assert.match(text, /DocumentMisfit: a document of carts .*no owners/s)
+    })
+  )
+
   it.effect("[SIM41] finds a live result that a call does not give", () =>
     Effect.gen(function* () {
       const text = yield* failureOf((node) => {
