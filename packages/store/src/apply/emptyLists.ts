@@ -11,6 +11,7 @@ import { keysOf } from "../state/IndexKeys.ts"
 import * as KeyRange from "../state/KeyRange.ts"
 import type { RunningBuild, State } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
+import { operatorsWith } from "../update/operatorTraits.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Work from "../Work.ts"
 import { applyOperation } from "./apply.ts"
@@ -37,7 +38,7 @@ export const mayUse = (state: State, operation: Operation): boolean => {
 }
 
 /** The members of a write that name the paths which it changes. */
-const changing = ["document", "replace", "set", "setOnInsert", "push", "addToSet", "pull", "pop"]
+const changing = ["document", "replace", ...operatorsWith("writesLists")]
 
 const mayEmpty = (
   write: SingleOperation,

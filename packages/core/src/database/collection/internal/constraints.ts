@@ -15,7 +15,7 @@ import { declarationName, representationOf } from "../../../rpc/codec/Shape.ts"
 type Constraints = ReadonlyArray<Constraint> | undefined
 
 interface FieldChange {
-  readonly operator: keyof Operators
+  readonly operator: Exclude<keyof Operators, "rename" | "setOnInsert">
   readonly path: string
   readonly operand?: Value
 }
@@ -30,7 +30,8 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
   // Every typed update comes here, and `flat` and `flatMap` are slow.
   const constraints: Array<Constraint> = []
   for (const operator of operatorNames) {
-    if (operator === "setOnInsert" || update[operator] === undefined) continue
+    if (operator === "rename" || operator === "setOnInsert" || update[operator] === undefined)
+      continue
     const changes: ReadonlyArray<FieldChange> =
       operator === "unset"
         ? update.unset!.map((path) => ({ operator, path }))
@@ -140,6 +141,8 @@ const fieldConstraints = (
     return field._tag === "Number" && typeof operand === "number"
       ? combine(checks.map((check) => numberConstraints(check, change)))
       : undefined
+  // A new operator needs its case here. It may also belong in `isRemoval`, or have operands for the caller to check.
+  operator satisfies "push" | "addToSet" | "pull" | "pop"
   if (!isList(field)) return undefined
   // `pull` and `pop` leave a missing array missing, which is valid but would fail a minimum length filter.
   if (checks.length > 0 && mayBeMissing && isRemoval(change)) return undefined

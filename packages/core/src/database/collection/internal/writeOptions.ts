@@ -51,7 +51,7 @@ const operators: Options.Table<Changes<{}>> = {
   addToSet: true,
   pull: true,
   pop: true
-}
+} satisfies Options.FlatTable<Command.Operators>
 
 const ifRev = Options.nonNegative
 const upsert = Options.boolean

@@ -12,6 +12,7 @@
 import * as Context from "effect/Context"
 import * as Schema from "effect/Schema"
 import type { Operation, UpdateDocument } from "@distri/store/command/Command"
+import { operatorsWith } from "@distri/store/update/operatorTraits"
 import { keyDigest } from "../../../keyDigest.ts"
 import * as Collection from "../../collection/Collection.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
@@ -111,13 +112,16 @@ export const referencesIn = (value: unknown, found: Array<Reference> = []): Arra
   return found
 }
 
+const storing = operatorsWith("storesOperand")
+
 /** The references that an operation may put into a document of the application. */
 export const writtenBy = (operation: Operation): ReadonlyArray<Reference> => {
   if (operation._tag === "Batch") return operation.operations.flatMap(writtenBy)
   if (!("collection" in operation) || isSystemCollection(operation.collection)) return []
   if (operation._tag === "AddDocument") return referencesIn(operation.document)
   if (operation._tag !== "UpdateDocument" && operation._tag !== "UpdateDocuments") return []
-  const { addToSet, max, min, push, replace, set, setOnInsert, upsert } = operation
-  const seed = upsert && ("filter" in operation ? operation.filter : operation.id)
-  return referencesIn([replace, set, setOnInsert, push, addToSet, min, max, seed])
+  const found = referencesIn(operation.replace)
+  for (const name of storing) referencesIn(operation[name], found)
+  const seed = operation.upsert && ("filter" in operation ? operation.filter : operation.id)
+  return referencesIn(seed, found)
 }
