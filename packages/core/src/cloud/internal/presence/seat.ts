@@ -19,7 +19,7 @@ import { keyDigest } from "../../../keyDigest.ts"
 import { PeerIdentity } from "../../../rpc/Access.ts"
 import { InvalidPayload } from "../../../rpc/codec/JsonCodec.ts"
 import { jsonText } from "../../../rpc/codec/jsonText.ts"
-import { RpcFailure } from "../../../rpc/Endpoint.ts"
+import { WrappedRpcError } from "../../../rpc/Endpoint.ts"
 import { WireError } from "../../../rpc/internal/wireError.ts"
 import { redirect } from "../../../rpc/RequestContext.ts"
 import type { RpcError } from "../../../rpc/RpcError.ts"
@@ -122,7 +122,7 @@ const followGuard = (host: Host, room: unknown, user: unknown, admit: Effect.Eff
   )
 }
 
-const refuse = (error: RpcError) => Effect.fail(new RpcFailure(error))
+const refuse = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
 
 const tooLong = (service: string) => {
   const issue = `a state, with the shown fields of its user, may have at most ${entryMaxLength} characters as JSON; keep the rest in the database`

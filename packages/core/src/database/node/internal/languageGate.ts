@@ -13,12 +13,10 @@ import type { Command, Operation } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import * as Language from "@distri/store/command/Language"
 import type { InvalidCommand } from "@distri/store/command/Refusal"
-import { parsePath, step } from "@distri/store/filter/Path"
-import { get } from "@distri/store/query/locate"
-import type { State } from "@distri/store/state/State"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import { requiredLanguage, upgradeNeeded } from "../../protocol/internal/language.ts"
+import { mayBeInexact } from "./legacy/language1.ts"
 import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
 import { type Proposal, type Propose, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
@@ -117,28 +115,6 @@ export const withLanguageGate = Effect.fnUntraced(function* (
 /** Even if the outcome of `SetLanguage` is unknown, the caller's write has not started. */
 const toUnavailable = (error: { readonly _tag: string }) =>
   error instanceof Unavailable ? error : new Unavailable({ reason: "NoLeader" })
-
-/**
- * Whether an `inc` comes close to losing precision (at 2^53, for integers). Only language 2 refuses such a
- * loss, but enabling it prevents a rollback, so ordinary increments must not enable it. The thresholds leave
- * a margin for the increments that are still in flight.
- */
-const mayBeInexact = (state: State, operation: Operation): boolean => {
-  if (operation._tag === "Batch")
-    return operation.operations.some((each) => mayBeInexact(state, each))
-  if (operation._tag !== "UpdateDocument" || operation.inc === undefined) return false
-  const found = get(state, operation.collection, operation.id)
-  const document = found._tag === "Got" ? found.stored?.document : undefined
-  return Object.entries(operation.inc).some(([pathText, operand]) => {
-    const path = parsePath(pathText)
-    const value = path._tag === "Path" ? path.segments.reduce(step, document) : undefined
-    // An operand of 0 counts as 1, so that `valueMax` is not 0.
-    const amount = Math.abs(Number(operand)) || 1
-    // A fractional amount is lost in rounding at a proportionally smaller value.
-    const valueMax = 2 ** 50 * Math.min(1, amount)
-    return amount > 2 ** 40 || (typeof value === "number" && Math.abs(value) > valueMax)
-  })
-}
 
 const reasonsOf = (outdated: ReadonlyArray<OutdatedNode>, language: number) =>
   outdated.filter((node) => node.language < language).map(({ reason }) => reason)
