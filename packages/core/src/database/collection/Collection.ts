@@ -205,7 +205,8 @@ const checkIndex = Checked.checker<IndexOf<{}>>("an index", indexFields, {
 const checkDefaults = Checked.checker("Collection.over", decoding)
 
 /**
- * Defines a collection. Nothing is created before `CollectionClient.create`.
+ * Defines a collection. It is created by a node that lists it in `collections`, by the first mutation that writes to
+ * it, or by `CollectionClient.create`.
  *
  * `name`: a letter, then up to 63 letters, digits, `_` or `-`. Throws a `TypeError` if the documents of an
  * upgrade cannot be told from those of a later schema, or if an upgrade forgets a field that both have.

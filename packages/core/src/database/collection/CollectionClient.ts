@@ -119,11 +119,6 @@ export interface WatchOptions<Encoded> extends DecodeOptions, FollowOptions {
  * its path before it reaches the log. Reads are decoded. If a stored document does not fit the schema,
  * `get` fails with `DocumentDecodeError`; by default, other reads skip that document (see `OnUndecodable`).
  *
- * **Gotchas**
- *
- * A `Date` or `Uint8Array` in a document may be shared with this node's copy of the database. Do not mutate
- * it.
- *
  * @category models
  * @since 0.1.0
  */
