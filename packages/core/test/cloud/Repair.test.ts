@@ -232,8 +232,7 @@ test("[DB54] a node whose stored snapshot is of a damaged state takes a new one 
   node.damage("document")
   // As release 0.1.0 writes it: without an audit.
   const state = node.database.host!.current()
-  const header = { cluster: "distri", term: 0, members: [] }
-  yield* node.member.local.snapshots.write(state.index, encode(state, header))
+  yield* node.member.local.snapshots.write(state.index, encode(state, "distri"))
   yield* node.stop
   const restarted = yield* start(node.port)
   assert.strictEqual(restarted.status().repairs, 1)

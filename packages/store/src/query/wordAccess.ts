@@ -51,8 +51,8 @@ export const make = (collection: Collection, leading: AccessPath, search: Search
   return { ...rarest!.access, words: { others, overflow: exactly(Words.overflow) } }
 }
 
-/** Returns the next items, perhaps none, or undefined at the end. */
-type Batches<A> = () => ReadonlyArray<A> | undefined
+/** Returns the next items, perhaps none, or undefined at the end. @category models */
+export type Batches<A> = () => ReadonlyArray<A> | undefined
 
 /** Returns each candidate once. `open` reads the documents of a plain access path, or their ids. @category getters */
 export const intersect = <A>(

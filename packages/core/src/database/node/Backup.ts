@@ -177,7 +177,7 @@ const fromState = (state: State, cluster: string): Backup => {
       documents: documentsOf(each.name)
     })),
     // The format requires `term` and `members`, but a restore does not read them.
-    bytes: Stream.suspend(() => Snapshots.encode(state, { cluster, term: 0, members: [] })),
+    bytes: Snapshots.encode(state, cluster),
     state
   }
 }

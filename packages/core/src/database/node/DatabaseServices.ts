@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { CollectionNotFound } from "@distri/store/command/Refusal"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Found } from "@distri/store/command/Result"
 import { Database } from "./Database.ts"
@@ -27,7 +28,7 @@ import {
 import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
 import { withoutCopies } from "./internal/copies.ts"
-import { hideSystemCollections } from "./internal/systemCollections.ts"
+import { isListed, isSystemCollection } from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../../rpc/Access.ts"
 import * as JsonApi from "../protocol/internal/jsonApi.ts"
@@ -125,6 +126,40 @@ export const maySeeCollections = (
 
 const toGetDocumentReply = (found: Option.Option<typeof Found.Type>) =>
   Option.isSome(found) ? { found: found.value } : {}
+
+/** Hides system collections from the reads of remote callers. Writes use `systemWriteError`. */
+const hideSystemCollections = (database: Database["Service"]): Database["Service"] => {
+  const { documents, getAll, getNow, poll } = database
+  return {
+    ...database,
+    documents: {
+      ...documents,
+      read: (query, options) => failIfSystem(query.collection) ?? documents.read(query, options),
+      get: (name, id, options) => failIfSystem(name) ?? documents.get(name, id, options),
+      count: (name, filter, options) =>
+        failIfSystem(name) ?? documents.count(name, filter, options),
+      describe: (name, options) =>
+        failIfSystem(name) ?? documents.describe?.(name, options) ?? Effect.undefined,
+      builds: (options) =>
+        Effect.map(documents.builds?.(options) ?? Effect.undefined, (builds) =>
+          builds?.filter(({ collection }) => isListed(collection))
+        ),
+      aggregate: (query, options) =>
+        failIfSystem(query.collection) ?? documents.aggregate(query, options),
+      distinct: (name, ...rest) => failIfSystem(name) ?? documents.distinct(name, ...rest),
+      explain: (query, options) =>
+        failIfSystem(query.collection) ?? documents.explain(query, options)
+    },
+    // On undefined, the caller falls back to `documents.get`, which fails.
+    getNow: (name, id, options, request) =>
+      isSystemCollection(name) ? undefined : getNow?.(name, id, options, request),
+    getAll: (name, ids, options) => failIfSystem(name) ?? getAll(name, ids, options),
+    poll: (request) => failIfSystem(request.collection) ?? poll(request)
+  }
+}
+
+const failIfSystem = (collection: string): Effect.Effect<never, CollectionNotFound> | undefined =>
+  isSystemCollection(collection) ? Effect.fail(new CollectionNotFound({ collection })) : undefined
 
 /** @deprecated Use `maySeeCollections`. */
 export const knowsCollections = maySeeCollections

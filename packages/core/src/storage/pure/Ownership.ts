@@ -17,7 +17,7 @@ export type Ownership = typeof Ownership.Type
 
 export type Role = "owner" | "heir" | "copy"
 
-export const heirWaitMs = 10 * 60_000
+const heirWaitMs = 10 * 60_000
 
 /** Returns the role of `cloud`, and the record to store if that has changed. */
 export const step = (

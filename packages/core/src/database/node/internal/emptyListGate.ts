@@ -9,17 +9,14 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Semaphore from "effect/Semaphore"
-import { findStoredResult } from "@distri/store/apply/deduplication"
 import * as EmptyLists from "@distri/store/apply/emptyLists"
 import type { Command } from "@distri/store/command/Command"
-import { keyName } from "@distri/store/state/resultFingerprints"
-import type { State } from "@distri/store/state/State"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { emptyListsNeedLanguage4 } from "../../protocol/internal/language.ts"
 import type { Gate } from "./languageGate.ts"
-import { proposeValid } from "./propose.ts"
+import { isRetry, proposeValid } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 
 type Write = Omit<Command, "language">
@@ -51,7 +48,10 @@ export const withEmptyLists = Effect.fnUntraced(function* (
   const refusalsOf = Effect.fnUntraced(function* (writes: ReadonlyArray<Write>) {
     const needs = yield* Effect.forEach(yield* usesOf(writes), (use, at) =>
       use === "shared"
-        ? Effect.map(isRetry(log, replica.current(), writes[at]!), (is) => !is)
+        ? Effect.match(isRetry(log.documents, replica.current(), writes[at]!.sender), {
+            onSuccess: (is) => !is,
+            onFailure: () => false
+          })
         : Effect.succeed(false)
     )
     const outdated = needs.includes(true) ? yield* gate.enable(4) : []
@@ -98,13 +98,3 @@ export const withEmptyLists = Effect.fnUntraced(function* (
     }
   }
 })
-
-/** A retry gets the result of its first attempt. */
-const isRetry = Effect.fnUntraced(
-  function* ({ documents }: ReplicatedLog["Service"], state: State, { sender }: Write) {
-    const keys =
-      documents && sender._tag === "Key" ? yield* documents.recall([keyName(sender)]) : state.keys
-    return findStoredResult({ ...state, keys }, sender) !== undefined
-  },
-  Effect.orElseSucceed(() => true)
-)

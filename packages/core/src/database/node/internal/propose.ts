@@ -19,9 +19,12 @@ import * as Language from "@distri/store/command/Language"
 import { commandMaxBytes } from "@distri/store/command/Limits"
 import type { Result as StoreResult, Written } from "@distri/store/command/Result"
 import { transientRefusals } from "@distri/store/command/retries"
+import * as Base from "@distri/store/state/Base"
+import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
+import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
 import {
   Ambiguous,
   TooLarge,
@@ -30,7 +33,7 @@ import {
   ReplicatedLog
 } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
-import { limitError, type Limits, isExemptFromLimits } from "./limits.ts"
+import { limitError, type Limits, isExemptFromLimits, mayAddDocument } from "./limits.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import { reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
@@ -42,7 +45,6 @@ import {
   retryUnknown
 } from "./retryPolicy.ts"
 import { makeWithin, type Within } from "./sharedTimeout.ts"
-import { askAtLimit } from "./atLimit.ts"
 
 /**
  * A validated command, and its encoding for the log. The log may hold it several times after retries. It
@@ -55,8 +57,6 @@ export interface Proposal {
   readonly data: Uint8Array
   /** Whether a dry run made the database larger. Only the commit of a mutation knows. */
   readonly grows?: boolean
-  /** Set if an engine was asked for the documents of its upserts (`atLimit.ts`). */
-  readonly addsDocument?: boolean
   /** The remote caller that must own the command's session, which an engine with `documents` checks. */
   readonly owner?: string | undefined
 }
@@ -144,6 +144,17 @@ export const proposeValid = (
     return commands.map((command) => Result.flatMap(command, () => results[next++]!))
   })
 }
+
+/** A check before `Propose` lets a retry pass, so that it gets the result of its first attempt. */
+export const isRetry = Effect.fnUntraced(function* (
+  documents: ExternalDocuments | undefined,
+  state: State,
+  sender: Sender
+) {
+  const keys =
+    documents && sender._tag === "Key" ? yield* documents.recall([keyName(sender)]) : state.keys
+  return findStoredResult({ ...state, keys }, sender) !== undefined
+})
 
 const makeProposeAll = (
   replica: Replica,
@@ -299,7 +310,7 @@ const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appended, Wr
   Result.isResult(attempt)
 
 /** Appends commands to the log, unless they were already applied or exceed a limit. */
-export interface Appender {
+interface Appender {
   readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
   /**
    * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
@@ -322,27 +333,24 @@ const makeAppender = (
   replica: Replica,
   limits: Limits
 ): Appender => {
-  /** Returns the result if it is known without appending. */
-  const knownResult = (proposal: Proposal): Result.Result<Appended, WriteError> | undefined => {
-    const { addsDocument, command, grows } = proposal
-    const state = replica.current()
-    // A retry of an applied command gets the stored result.
-    const known = findStoredResult(state, command.sender)
-    if (known !== undefined) return Result.succeed({ indexOrResult: known, mayBeDuplicate: false })
-    const error = limitError(state, command, limits, grows, addsDocument)
-    if (error === undefined) return undefined
-    // A mutation that writes only its outcome, to a system collection, still takes a key.
-    const isExempt = grows === undefined && isExemptFromLimits(command.operation)
-    return isExempt ? undefined : Result.fail(error)
-  }
+  const { documents } = log
+
+  const appendOne = (proposal: Proposal, known: Known, plan: RetryPlan) =>
+    known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
 
   const one: Appender["one"] = (proposal, plan) => {
-    const known = knownResult(proposal)
-    return known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
+    const known = knownResult(replica.current(), proposal, limits)
+    if (documents === undefined || !isRefused(known)) return appendOne(proposal, known, plan)
+    return Effect.flatMap(askEngine(documents, replica, proposal, limits), (answer) =>
+      appendOne(proposal, answer, plan)
+    )
   }
 
-  const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
-    const known = proposals.map(knownResult)
+  const appendAll = (
+    proposals: ReadonlyArray<Proposal>,
+    known: ReadonlyArray<Known>,
+    timeoutMs: number
+  ): Effect.Effect<ReadonlyArray<FirstAttempt>> => {
     const toAppend = proposals.filter((_, at) => known[at] === undefined)
     const append = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
     if (append === undefined) return Effect.succeed(known)
@@ -358,6 +366,18 @@ const makeAppender = (
     })
   }
 
+  const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
+    const known = proposals.map((each) => knownResult(replica.current(), each, limits))
+    if (documents === undefined || !known.some(isRefused))
+      return appendAll(proposals, known, timeoutMs)
+    const ask = (each: Proposal, at: number) =>
+      isRefused(known[at]) ? askEngine(documents, replica, each, limits) : Effect.succeed(known[at])
+    return Effect.matchEffect(Effect.forEach(proposals, ask, { concurrency: 4 }), {
+      onSuccess: (answers) => appendAll(proposals, answers, timeoutMs),
+      onFailure: (error) => Effect.succeed(proposals.map(() => Result.fail(error)))
+    })
+  }
+
   const retryRest: Appender["retryRest"] = (proposals, attempts, plan) =>
     Effect.forEach(
       attempts,
@@ -367,8 +387,45 @@ const makeAppender = (
           : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
       { concurrency: "unbounded" }
     )
-  return askAtLimit({ one, tryAll, retryRest }, log.documents, replica, limits)
+  return { one, tryAll, retryRest }
 }
+
+/** The result of a command that needs no append: the stored one of a retry, or the error of a limit. */
+type Known = Result.Result<Appended, WriteError> | undefined
+
+const isRefused = (known: Known) => known?._tag === "Failure"
+
+const knownResult = (
+  state: State,
+  { command, grows }: Proposal,
+  limits: Limits,
+  addsDocument?: boolean
+): Known => {
+  const stored = findStoredResult(state, command.sender)
+  if (stored !== undefined) return Result.succeed({ indexOrResult: stored, mayBeDuplicate: false })
+  const error = limitError(state, command, limits, grows, addsDocument)
+  if (error === undefined) return undefined
+  // A mutation that writes only its outcome, to a system collection, still takes a key.
+  const isExempt = grows === undefined && isExemptFromLimits(command.operation)
+  return isExempt ? undefined : Result.fail(error)
+}
+
+/**
+ * Before a limit refuses a write, asks an engine what the state does not tell: whether the write is a retry of one that
+ * was applied, and whether the documents of its upserts exist (PG73).
+ */
+const askEngine = Effect.fnUntraced(function* (
+  documents: ExternalDocuments,
+  { current }: Replica,
+  proposal: Proposal,
+  limits: Limits
+) {
+  const [{ command }, state] = [proposal, current()]
+  if (documents.isRetry && (yield* documents.isRetry(command)))
+    return knownResult(current(), { ...proposal, grows: false }, limits)
+  const adds = yield* documents.run(() => mayAddDocument(state, command.operation, Base.get))
+  return knownResult(current(), proposal, limits, adds)
+})
 
 /** Appends the command, retrying as `plan` allows. `firstError`: if set, an attempt has failed with it. */
 const appendWithRetries = (

@@ -10,7 +10,6 @@ import * as Tally from "@distri/store/advice/Tally"
 import { applyOperation } from "@distri/store/apply/apply"
 import { runRead } from "@distri/store/apply/conflicts"
 import * as Draft from "@distri/store/apply/Draft"
-import { findStoredResult } from "@distri/store/apply/deduplication"
 import {
   type Command,
   isUserOperation,
@@ -18,13 +17,12 @@ import {
   type SingleOperation
 } from "@distri/store/command/Command"
 import { scanMaxDefault, ScanTooLong } from "@distri/store/state/Base"
-import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
-import { type Propose, proposeValid } from "./propose.ts"
+import { isRetry, type Propose, proposeValid } from "./propose.ts"
 import { refuse } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
 import { isSystemCollection } from "./systemCollections.ts"
@@ -43,10 +41,7 @@ export const withScanLimit = Effect.fnUntraced(function* (
   const isTooLong = Effect.fnUntraced(function* ({ operation, sender }: Omit<Command, "language">) {
     const [state, steps] = [replica.current(), stepsOf(operation)]
     if (!steps.some(isSearch) || !(yield* run(() => scansTooMuch(state, steps, max)))) return false
-    // A retry gets the result of its first attempt.
-    const keys =
-      documents && sender._tag === "Key" ? yield* documents.recall([keyName(sender)]) : state.keys
-    return findStoredResult({ ...state, keys }, sender) === undefined
+    return !(yield* isRetry(documents, state, sender))
   })
   /** While an engine is down, the append tells what became of the command. */
   const check = (command: Omit<Command, "language">): Effect.Effect<void, WriteError> =>

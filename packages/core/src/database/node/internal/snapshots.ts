@@ -241,16 +241,16 @@ export const encodeAudited = (
     if (work !== undefined) condemn(work)
     yield* ensureSound
   })
-  // The database knows neither Raft's term nor the members, so it leaves these fields empty.
-  const chunks = Stream.suspend(() => encode(state, { cluster, term: 0, members: [] }))
-  return Stream.onEnd(
-    Stream.tap(chunks, () => ensureSound),
-    audit
+  return encode(state, cluster).pipe(
+    Stream.tap(() => ensureSound),
+    Stream.onEnd(audit)
   )
 }
 
 /** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */
-export const encode = (state: State, header: Snapshot.Header): Stream.Stream<Uint8Array> =>
-  Stream.fromIterable(Snapshot.encode(state, header, Sha256.make), { chunkSize: 1 }).pipe(
-    Stream.tap(() => Effect.yieldNow)
-  )
+export const encode = (state: State, cluster: string): Stream.Stream<Uint8Array> =>
+  Stream.suspend(() => {
+    // The database knows neither Raft's term nor the members, so it leaves these fields empty.
+    const chunks = Snapshot.encode(state, { cluster, term: 0, members: [] }, Sha256.make)
+    return Stream.tap(Stream.fromIterable(chunks, { chunkSize: 1 }), () => Effect.yieldNow)
+  })

@@ -143,9 +143,8 @@ const makeFetchState = Effect.gen(function* () {
 const makeStore = Effect.gen(function* () {
   const log = yield* ReplicatedLog
   const { keepsSnapshots } = yield* OtherReplicas
-  const header = { cluster: log.info.cluster, term: 0, members: [] }
   return (state: State) =>
-    Effect.suspend(() => log.snapshots.write(state.index, encode(state, header))).pipe(
+    Effect.suspend(() => log.snapshots.write(state.index, encode(state, log.info.cluster))).pipe(
       // The log has not reached the version of the snapshot. If it is full, it never would.
       Effect.tapError(() => Effect.sync(() => log.forget?.(state.index))),
       Effect.retry({
