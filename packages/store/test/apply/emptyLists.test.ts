@@ -34,6 +34,8 @@ it.each<[string, ...Array<Op>]>([
   ["a replace", ...withList, update("y", { replace: { p: [] } })],
   ["a pull", ...withList, update("y", { pull: { p: 1 } })],
   ["a pop", ...withList, update("y", { pop: { p: 1 } })],
+  ["a min", ...withList, update("y", { min: { p: [] } })],
+  ["a max", unique("p"), first, add("y"), update("y", { max: { p: [] } })],
   ["a rename", unique("p"), first, add("y", { q: [] }), update("y", { rename: { q: "p" } })],
   ["a batch", unique("p"), batch(first, add("y", { p: [] }))],
   ["a batch that creates its collection", batch(unique("p"), first, add("y", { p: [] }))],
