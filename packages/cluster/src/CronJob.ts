@@ -24,12 +24,13 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import {
   type AnyBody,
+  attemptCount,
   attemptOf,
   type Handler,
   type NeedsOf,
   reserve
 } from "./internal/attempts.ts"
-import { CurrentMessage } from "./internal/currentMessage.ts"
+import { CurrentMessage } from "./internal/entities.ts"
 
 /** @category configuration */
 export interface CronJobOptions {
@@ -83,10 +84,7 @@ const checkOptions = Options.checker<CronJobOptions>(
   "CronJob.make",
   {
     zone: Options.text,
-    maxAttempts: (value) =>
-      value === Infinity ||
-      (Number.isInteger(value) && (value as number) >= 1) ||
-      "a whole number of at least 1",
+    maxAttempts: attemptCount,
     skipIfOlderThan: Options.duration
   },
   {

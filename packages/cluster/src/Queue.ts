@@ -23,7 +23,13 @@ import * as Layer from "effect/Layer"
 import type { PersistedQueueFactory } from "effect/persistence/PersistedQueue"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import type { AnyBody, Handler, NeedsOf } from "./internal/attempts.ts"
+import {
+  type AnyBody,
+  attemptCount,
+  count,
+  type Handler,
+  type NeedsOf
+} from "./internal/attempts.ts"
 import { offerAnywhere } from "./internal/offers.ts"
 import { startWorkers } from "./internal/workers.ts"
 
@@ -127,13 +133,10 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   return Object.assign(function () {}, { queue: name, schema, offer, consume }) as never
 }
 
-const count: Options.Rule = (value) =>
-  (Number.isInteger(value) && (value as number) >= 1) || "a whole number of at least 1"
-
 const checkMake = Options.checker<QueueOptions>(
   "Queue.make",
   {
-    maxAttempts: (value) => value === Infinity || count(value),
+    maxAttempts: attemptCount,
     retrySchedule: (value) =>
       Schedule.isSchedule(value) || `a Schedule, such as Schedule.exponential("10 seconds")`
   },

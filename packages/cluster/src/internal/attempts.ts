@@ -1,5 +1,6 @@
 /** What the handlers of jobs and of cron runs share: their type, their names, and what counts as a failed attempt. */
 import { type Steps, toHandler, type WithoutSlip } from "@distri/core/functions/LocalMutations"
+import type * as Options from "@distri/core/Options"
 import * as Verdict from "@distri/core/Verdict"
 import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
@@ -50,3 +51,9 @@ export const reserve = Effect.fnUntraced(function* (
   names.add(key)
   yield* Effect.addFinalizer(() => Effect.sync(() => names.delete(key)))
 })
+
+export const count: Options.Rule = (value) =>
+  (Number.isInteger(value) && (value as number) >= 1) || "a whole number of at least 1"
+
+/** The rule of the option `maxAttempts`. */
+export const attemptCount: Options.Rule = (value) => value === Infinity || count(value)

@@ -246,17 +246,19 @@ export const createAll = Effect.gen(function* () {
   )
 })
 
-/** The error of the operation that failed, whether it ran alone or in a batch. */
-export const reasonOf = (error: WriteError) =>
-  error._tag === "BatchRefused" ? error.reason : error
+/** Tests the error of the operation that failed, whether it ran alone or in a batch. */
+export const hasReason =
+  (...tags: ReadonlyArray<WriteError["_tag"]>) =>
+  (error: WriteError): boolean =>
+    tags.includes((error._tag === "BatchRefused" ? error.reason : error)._tag)
 
-/** Ignores a write whose document is gone, or has changed so that the write no longer applies. */
+export const isDuplicate = hasReason("DuplicateKey")
+
+/** The document is gone, or has changed so that the write no longer applies. */
+export const isObsolete = hasReason("DocumentNotFound", "ConditionFailed")
+
 export const ignoreObsolete = (write: Effect.Effect<unknown, WriteError>) =>
-  Effect.catchIf(
-    Effect.asVoid(write),
-    (error) => ["DocumentNotFound", "ConditionFailed"].includes(reasonOf(error)._tag),
-    () => Effect.void
-  )
+  Effect.catchIf(Effect.asVoid(write), isObsolete, () => Effect.void)
 
 const encoder = new TextEncoder()
 

@@ -1,8 +1,9 @@
-/** The run of a workflow in which a fiber works. */
+/** The run of a workflow in which a fiber works, or for which it waits. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import type { RunCancelled } from "../ClusterError.ts"
 import { entityOfRun } from "./envelopes.ts"
 
 export type Instance = WorkflowInstance["Service"]
@@ -19,3 +20,8 @@ export const currentInstance = Effect.map(
   Effect.serviceOption(WorkflowInstance),
   Option.getOrUndefined
 )
+
+/** Annotates the interruption with which a cancelled run ends its caller (WF17). */
+export class Cancellation extends Context.Service<Cancellation, RunCancelled>()(
+  "@distri/cluster/Cancellation"
+) {}

@@ -1,12 +1,11 @@
 /**
- * Records the entities that this node registers, workflows and cron jobs among them. From that it knows which
+ * Records the entities that this node registers, cron jobs among them. From that it knows which
  * stored requests the node can read. It also puts Distri's guards around their handlers.
  */
-import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
 import type { Sharding } from "effect/cluster/Sharding"
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Rpc from "effect/rpc/Rpc"
@@ -14,8 +13,7 @@ import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Request } from "./collections.ts"
-import { CurrentMessage } from "./currentMessage.ts"
-import { cronPrefix, envelopeOf, hashOfEntity, isOfWorkflow, workflowPrefix } from "./envelopes.ts"
+import { cronPrefix, envelopeOf, messageOf, workflowPrefix } from "./envelopes.ts"
 import * as ExactValues from "./exactValues.ts"
 import type { Ownership } from "./runnerStorage.ts"
 
@@ -26,6 +24,24 @@ export type Guard = (
   handlers: Handlers,
   entity: AnyEntity
 ) => Effect.Effect<Handlers, never, Entity.CurrentAddress | Scope>
+
+export interface Message {
+  /** The id of its request, which is stored only if the message is persisted. */
+  readonly id: string
+  readonly shard: string
+  readonly entityType: string
+  readonly tag: string
+  /** The names of the receipts that this attempt has used. */
+  readonly used: Set<string>
+  /** Of a cron run: an earlier attempt has failed. */
+  isRetry?: boolean
+}
+
+/** The message that the handler of an entity handles. A cron run is such a message too. */
+export const CurrentMessage = Context.Reference<Message | undefined>(
+  "@distri/cluster/CurrentMessage",
+  { defaultValue: () => undefined }
+)
 
 export interface CronHooks {
   /** Runs before the entity of a cron job is registered. */
@@ -51,24 +67,19 @@ const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
 /** Effect adds this message to every entity. */
 const keepAliveTag = Entity.KeepAliveRpc._tag
 
-/** `isImported`: the requests to this type move to the journal, and so wait for no release. */
-export const make = (ownership: Ownership, isImported: (type: string) => boolean) => {
+export const make = (ownership: Ownership) => {
   const registered = new Map<string, { entity: AnyEntity; context: Context.Context<never> }>()
   const listeners: Array<(key: string) => void> = []
   const notify = (key: string) => listeners.forEach((listener) => listener(key))
-  const signalled = new Map<string, string>()
 
   const obstacleTo = (request: Request): Effect.Effect<Obstacle | undefined> => {
-    const { _id, entity: key, entityType } = request
+    const { entityType } = request
     const known = registered.get(entityType)
-    const isGone = () => registered.get(entityType) !== known || (!known && isImported(entityType))
+    const isGone = () => registered.get(entityType) !== known
     const obstacle = (cause: string): Obstacle => ({ key: entityType, cause, isGone })
     if (known === undefined)
       return Effect.succeed(obstacle(`this release has no ${describeType(entityType)}`))
     const { payload, tag } = envelopeOf(request)
-    if (isOfWorkflow(entityType) && tag !== "run") return Effect.undefined
-    if (signalled.has(key) && signalled.get(key) !== _id)
-      return Effect.succeed({ key, isGone: () => !signalled.has(key) })
     const rpc = known.entity.protocol.requests.get(tag)
     if (rpc === undefined)
       return Effect.succeed(
@@ -86,31 +97,25 @@ export const make = (ownership: Ownership, isImported: (type: string) => boolean
     )
   }
 
-  /** Wraps Effect's `registerEntity`. */
+  /** Wraps Effect's `registerEntity`. `only` replaces the usual guards. */
   const register =
-    (sharding: Sharding["Service"], cron: CronHooks): Sharding["Service"]["registerEntity"] =>
+    (
+      sharding: Sharding["Service"],
+      cron: CronHooks,
+      only?: ReadonlyArray<Guard>
+    ): Sharding["Service"]["registerEntity"] =>
     (anyEntity, build, options) => {
       const exact = ExactValues.entity(anyEntity)
       const entity = exact as unknown as AnyEntity
-      const isRun = isOfWorkflow(entity.type)
       const isCron = entity.type.startsWith(cronPrefix)
-      const guards = isRun
-        ? [trackSignals(signalled, notify), withMessage]
-        : [...(isCron ? [cron.guard] : []), withMessage, guardLease(ownership)]
+      const guards = only ?? [...(isCron ? [cron.guard] : []), withMessage, guardLease(ownership)]
       const guarded = guards.reduce(
         (handlers, guard) => Effect.flatMap(handlers, (each) => guard(each, entity)),
         build as unknown as ReturnType<Guard>
       )
-      // Effect keeps a run in memory for 10 s after its end. Its limit of 10,000 entities would cap their rate.
-      const idle = entity.type.startsWith(workflowPrefix)
-        ? { maxIdleTime: "1 second" as const }
-        : {}
       return Effect.gen(function* () {
         if (isCron) yield* cron.prepare(entity)
-        yield* sharding.registerEntity(exact, guarded as unknown as typeof build, {
-          ...options,
-          ...idle
-        })
+        yield* sharding.registerEntity(exact, guarded as unknown as typeof build, options)
         if (registered.has(entity.type)) return
         registered.set(entity.type, { entity, context: yield* Effect.context<never>() })
         notify(entity.type)
@@ -120,39 +125,12 @@ export const make = (ownership: Ownership, isImported: (type: string) => boolean
   return {
     register,
     obstacleTo,
+    notify,
     onChange: (listener: (key: string) => void): void => void listeners.push(listener),
     get: (type: string): AnyEntity | undefined => registered.get(type)?.entity,
     types: (): Array<string> => Array.from(registered.keys())
   }
 }
-
-/**
- * Effect remembers the signals of a run until its entity has been idle for some seconds. If the run is deleted
- * meanwhile, a new one with its key must not get them, and so waits for that.
- * `signalled` has the request of each such run, by its entity.
- */
-const trackSignals = (signalled: Map<string, string>, notify: (key: string) => void): Guard =>
-  Effect.fnUntraced(function* (handlers) {
-    const address = yield* Entity.CurrentAddress
-    let key: string | undefined
-    let runId: string | undefined
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => key !== undefined && signalled.delete(key) && notify(key))
-    )
-    return {
-      ...handlers,
-      run: (request) => {
-        runId = String(request.requestId)
-        if (key !== undefined) signalled.set(key, runId)
-        return handlers["run"]!(request)
-      },
-      deferred: (request) => {
-        key ??= hashOfEntity(address)
-        if (runId !== undefined) signalled.set(key, runId)
-        return handlers["deferred"]!(request)
-      }
-    }
-  })
 
 export const describeType = (type: string): string => {
   if (type.startsWith(workflowPrefix)) return `workflow ${type.slice(workflowPrefix.length)}`
@@ -161,18 +139,11 @@ export const describeType = (type: string): string => {
     : `entity ${type}`
 }
 
-export const messageOf = (cause: Cause.Cause<unknown>): string => {
-  const error = Cause.squash(cause)
-  return error instanceof Error ? error.message : String(error)
-}
-
-/** Provides `CurrentMessage`. Of the messages of a run, only an activity has it. */
-const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
+/** Provides `CurrentMessage`. */
+export const withMessage: Guard = (handlers, { protocol, type: entityType }) =>
   Effect.map(Entity.CurrentAddress, ({ shardId }) => {
     const shard = shardId.toString()
-    const tags = Array.from(protocol.requests.keys()).filter(
-      (tag) => !isOfWorkflow(entityType) || tag === "activity"
-    )
+    const tags = Array.from(protocol.requests.keys())
     const handle = (tag: string) => (request: Entity.Request<never>) => {
       const id = String(request.requestId)
       const message = { id, shard, entityType, tag, used: new Set<string>() }
@@ -193,7 +164,7 @@ export const abandon = Effect.withFiber<never>((fiber) => {
 
 /**
  * A message may wait in its entity's mailbox while the node is frozen, so the lease is checked again when its
- * handler starts (WF14). The steps of a workflow need no such check, because each is delivered when it starts.
+ * handler starts (WF14).
  */
 const guardLease =
   ({ fence, isLeaseLive }: Ownership): Guard =>

@@ -1,13 +1,11 @@
-/** Reads what Effect's workflows and cron put into stored requests and replies. These names are Effect's. */
-import type { RunState } from "@distri/core/cloud/workflows/Work"
+/** The hashes, names and texts by which work is stored and shown. The prefixes are Effect's. */
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
+import * as Cause from "effect/Cause"
 import type * as Envelope from "effect/cluster/Envelope"
-import type * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
-import type { ExitEncoded } from "effect/rpc/RpcMessage"
 import type { Request } from "./collections.ts"
 
 const encoder = new TextEncoder()
@@ -36,30 +34,21 @@ export const compareIds = (one: string, other: string): number =>
 
 export const dateOf = (ms: number): Date => DateTime.toDateUtc(DateTime.makeUnsafe(ms))
 
-/** A run is an entity of the type `Workflow/NAME`. Its steps are requests to that entity. */
+/** To Effect, a run is an entity of the type `Workflow/NAME`. */
 export const workflowPrefix = "Workflow/"
-/** The durable sleeps of a run are requests to the entity of this type that has the run's id. */
-export const timerType = "Workflow/-/DurableClock"
 export const cronPrefix = "ClusterCron/"
+/** Effect names the activity of a short sleep, and the deferred of a long one, with this. */
+export const sleepPrefix = "DurableClock/"
+/** `Activity.retry` reads the time in an activity with this prefix. */
+export const retryPrefix = "Activity.retry/"
+
 /** The deferred that cancels a run. */
 export const interruptSignal = "Workflow/InterruptSignal"
 /** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
 export const racePrefix = "raceAll/"
-/** The field of a run's payload that names its first parent. */
-export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
-
-export const isOfWorkflow = (entityType: string): boolean =>
-  entityType.startsWith(workflowPrefix) && entityType !== timerType
-
-/** Whether this is the request that starts a run, and whose reply is the run's result. */
-export const isRun = (request: Request): boolean =>
-  isOfWorkflow(request.entityType) && envelopeOf(request).tag === "run"
 
 export const entityOfRun = (workflow: string, executionId: string): string =>
   hashOf(workflowPrefix + workflow, executionId)
-
-export const primaryKeyOfRun = (workflow: string, executionId: string): string =>
-  `${workflowPrefix}${workflow}/${executionId}/run/`
 
 /** Cuts a text that an operator reads, or that is stored as a cause. */
 export const shorten = (text: string): string =>
@@ -71,69 +60,18 @@ export const makeIsNew = () => {
   return (cause: string): boolean => seen.size < 1000 && !seen.has(cause) && !!seen.add(cause)
 }
 
-type Exit = ExitEncoded<unknown, unknown>
-type Reasons = Extract<Exit, { readonly _tag: "Failure" }>["cause"]
-type Result =
-  | { readonly _tag: "Complete"; readonly exit: Exit }
-  | { readonly _tag: "Suspended"; readonly cause?: Reasons | null }
-
-export interface Outcome {
-  readonly state: RunState
-  readonly value?: unknown
-  readonly cause?: string
-  readonly isDefect?: boolean
-}
-
-export const hasEnded = (state: RunState): boolean =>
-  state === "completed" || state === "failed" || state === "cancelled"
-
-/** How a run or an activity stands, from its last reply. */
-export const outcomeOf = (reply: Reply.Encoded | undefined): Outcome => {
-  if (reply?._tag !== "WithExit") return { state: "running" }
-  if (reply.exit._tag === "Failure") return outcomeOfExit(reply.exit)
-  return outcomeOfResult(reply.exit.value)
-}
-
-/** `json` is an encoded `Workflow.Result`. */
-export const outcomeOfResult = (json: unknown): Outcome => {
-  const result = json as Result | null
-  if (result?._tag === "Complete") return outcomeOfExit(result.exit)
-  if (result?._tag !== "Suspended") return { state: "completed", value: result }
-  return result.cause
-    ? { state: "suspended", cause: describe(result.cause) }
-    : { state: "suspended" }
-}
-
-export const outcomeOfExit = (exit: Exit): Outcome => {
-  if (exit._tag === "Success") return { state: "completed", value: exit.value }
-  const cause = describe(exit.cause)
-  const isDefect = exit.cause.some(({ _tag }) => _tag === "Die")
-  return cause === "" ? { state: "cancelled" } : { state: "failed", cause, isDefect }
-}
-
-const describe = (reasons: Reasons): string =>
-  shorten(
-    reasons
-      .flatMap((reason) => {
-        if (reason._tag === "Interrupt") return []
-        const value = JsonMarks.withoutMarks(reason._tag === "Fail" ? reason.error : reason.defect)
-        const { _tag, message, name = _tag } = (value ?? {}) as Record<string, unknown>
-        if (typeof name === "string" && typeof message === "string") return `${name}: ${message}`
-        return typeof value === "string" && value !== "" ? value : String(JSON.stringify(value))
-      })
-      .join("\n")
-  )
-
 /** Names a request in a log. */
 export const describeRequest = (request: Request): string => {
   const { address, tag } = envelopeOf(request)
-  const id = JSON.stringify(address.entityId)
-  return isOfWorkflow(request.entityType)
-    ? `the run ${id} of ${request.entityType.slice(workflowPrefix.length)}`
-    : `the message ${request._id} (${request.entityType}.${tag} to ${id})`
+  return `the message ${request._id} (${request.entityType}.${tag} to ${JSON.stringify(address.entityId)})`
 }
 
 export const hashOfWrites = (operations: ReadonlyArray<unknown>): string =>
   hashOf(JSON.stringify(operations, (_, value) => (typeof value === "bigint" ? `${value}` : value)))
 
 export const asText = (value: unknown): string => shorten(JSON.stringify(value) ?? "null")
+
+export const messageOf = (cause: Cause.Cause<unknown>): string => {
+  const error = Cause.squash(cause)
+  return error instanceof Error ? error.message : String(error)
+}

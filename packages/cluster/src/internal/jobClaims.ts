@@ -20,14 +20,13 @@ import { ResultUnreadable } from "../ClusterError.ts"
 import {
   fromLocalReplica,
   idsPerFilterMax,
+  isObsolete,
   type Job,
   Jobs,
   open,
-  reasonOf,
   retryTransient
 } from "./collections.ts"
-import { messageOf } from "./entities.ts"
-import { dateOf, shorten } from "./envelopes.ts"
+import { dateOf, messageOf, shorten } from "./envelopes.ts"
 import type { Commit } from "./groupCommit.ts"
 import { followJobs } from "./jobChanges.ts"
 import { advance } from "./jobKeys.ts"
@@ -141,10 +140,7 @@ const makeWrites = (commit: Commit) => {
       length: changes.set === undefined ? 0 : JSON.stringify(changes.set).length
     }).pipe(
       Effect.as(true),
-      Effect.catchIf(
-        (error) => ["DocumentNotFound", "ConditionFailed"].includes(reasonOf(error)._tag),
-        () => Effect.succeed(false)
-      )
+      Effect.catchIf(isObsolete, () => Effect.succeed(false))
     )
   const release = (
     job: Job,

@@ -28,11 +28,8 @@ import {
 import { envelopeOf, hashOf, hashOfEntity } from "./envelopes.ts"
 import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
 
-export const replyOf = ({
-  document
-}: {
-  readonly document: { readonly reply: string }
-}): Reply.Encoded => JsonMarks.parse(document.reply) as Reply.Encoded
+const replyOf = ({ document }: { readonly document: { readonly reply: string } }): Reply.Encoded =>
+  JsonMarks.parse(document.reply) as Reply.Encoded
 
 const idsPerReadMax = 1000
 

@@ -1,6 +1,6 @@
 /** Adds a job from wherever a program offers it: with the commit of a mutation, or else at once (WF20). */
 import { Database } from "@distri/core/database/node/Database"
-import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
+import { DbWrite } from "@distri/core/functions/DbWrite"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { redirect } from "@distri/core/rpc/RequestContext"
 import type { SingleOperation } from "@distri/store/command/Command"
@@ -10,16 +10,14 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
-import { isTransient, Jobs } from "./collections.ts"
+import type { OfferOptions } from "../Queue.ts"
+import { isTransient } from "./collections.ts"
 import { currentInstance, IsInActivity } from "./currentRun.ts"
-import { Steps } from "./journal/store.ts"
+import { writeAll } from "./inMutation.ts"
 import type { Offer } from "./queueStore.ts"
 import { findRunner, runnerOfMutation } from "./runners.ts"
 
-interface Options {
-  readonly id?: string | undefined
-  readonly key?: string | undefined
-  readonly delay?: Duration.Input | undefined
+interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
 }
 
@@ -65,15 +63,7 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
 
 /** If the queue already has a job with this id, the offer has no effect. */
 const addTo = (write: DbWrite["Service"], operations: ReadonlyArray<SingleOperation>) =>
-  Effect.catchTag(
-    Effect.forEach(
-      operations,
-      (each) => write(each.collection === Jobs.collection ? Jobs : Steps, each as DbOperation),
-      { discard: true }
-    ),
-    "ConditionFailed",
-    () => Effect.void
-  )
+  Effect.catchTag(writeAll(write, operations), "ConditionFailed", () => Effect.void)
 
 /** The id keeps a repetition from adding a second job. */
 const addAtOnce = (

@@ -10,14 +10,8 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
+import type { Services } from "../ClusterDistri.ts"
 import type { OperationsOfOffer } from "./queueStore.ts"
-
-type Services =
-  | Sharding
-  | WorkflowEngine
-  | MessageStorage
-  | PersistedQueue.PersistedQueueFactory
-  | PersistedQueue.PersistedQueueStore
 
 /** A node's running Effect Cluster. */
 interface Runner {

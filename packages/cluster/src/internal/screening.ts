@@ -8,31 +8,20 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { retryTransient } from "./collections.ts"
 import type { Entities } from "./entities.ts"
-import {
-  describeRequest,
-  envelopeOf,
-  interruptSignal,
-  isOfWorkflow,
-  makeIsNew,
-  shorten
-} from "./envelopes.ts"
+import { makeIsNew, shorten } from "./envelopes.ts"
 import type { Delivery, Pending } from "./pure/Inbox.ts"
 import { updatePending } from "./requestUpdates.ts"
-import type { Ownership } from "./runnerStorage.ts"
 import * as Suspects from "./suspects.ts"
-import type { Trials } from "./trials.ts"
 
-export interface Options {
-  readonly ownership: Ownership
+export interface Options extends Suspects.Options {
   readonly entities: Pick<Entities, "obstacleTo" | "onChange">
-  readonly trials: Trials
 }
 
 export const make = Effect.fnUntraced(function* (options: Options, mailbox: Suspects.Mailbox) {
   const { documents } = yield* Database
   const { inbox } = mailbox
-  const { entities } = options
-  const reportWaiting = yield* makeReportWaiting(mailbox)
+  const { entities, entityEngine } = options
+  const reportWaiting = yield* makeReportWaiting(options, mailbox)
   const suspects = yield* Suspects.make(options, mailbox)
   /** The requests that are parked for an obstacle, by the type or the entity whose change may remove it. */
   const blocked = new Map<string, Set<string>>()
@@ -65,25 +54,18 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
     yield* suspects.count(inherited)
     const readable = passed.filter(({ request }) => request.held !== undefined)
     yield* updatePending(documents, readable, { unset: ["held"] })
-    // A run that was cancelled while it waited must learn of that before its next step.
-    const [others, cancellations] = [
-      passed.filter((each) => !isCancellation(each)),
-      passed.filter(isCancellation)
-    ]
-    return [...cancellations, ...others]
+    return entityEngine.cancellationsFirst(passed)
   })
 })
-
-const isCancellation = ({ request }: Delivery): boolean =>
-  isOfWorkflow(request.entityType) &&
-  request.envelope.includes(interruptSignal) &&
-  envelopeOf(request).tag === "deferred"
 
 /** A layer may register its entity a little later than the runner starts, so the first report waits. */
 const reportDelayMs = 2000
 
 /** Returns a function that stores why a parked request waits, and logs each cause once. */
-const makeReportWaiting = Effect.fnUntraced(function* ({ inbox }: Suspects.Mailbox) {
+const makeReportWaiting = Effect.fnUntraced(function* (
+  { entityEngine }: Options,
+  { inbox }: Suspects.Mailbox
+) {
   const { documents } = yield* Database
   const reports = yield* Queue.make<readonly [id: string, cause: string, isGone: () => boolean]>()
   const isNew = makeIsNew()
@@ -97,7 +79,7 @@ const makeReportWaiting = Effect.fnUntraced(function* ({ inbox }: Suspects.Mailb
       const all = group.flatMap(([id]) => inbox.get(id) ?? [])
       if (all.length > 0 && isNew(cause))
         yield* Effect.logWarning(
-          `${describeRequest(all[0]!.request)} waits for a release that can read it: ${cause}`
+          `${entityEngine.describe(all[0]!.request)} waits for a release that can read it: ${cause}`
         )
       const unmarked = all.filter(({ request }) => request.held?.cause !== cause)
       const held = { state: "waiting", cause }

@@ -8,14 +8,15 @@ import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type { Request } from "./collections.ts"
-import { describeRequest, isOfWorkflow, isRun } from "./envelopes.ts"
+import type { EntityEngine } from "./entityEngine/seam.ts"
 import type { Inbox, Pending } from "./pure/Inbox.ts"
 import * as Poison from "./pure/Poison.ts"
 import { updatePending } from "./requestUpdates.ts"
 import type { Ownership } from "./runnerStorage.ts"
 import type { Trials } from "./trials.ts"
 
-interface Options {
+export interface Options {
+  readonly entityEngine: EntityEngine
   readonly ownership: Ownership
   readonly trials: Trials
 }
@@ -63,7 +64,8 @@ const makeCounts = Effect.fnUntraced(function* ({ awaitEnd, inbox }: Mailbox) {
   return { clearLater, counted, update }
 })
 
-export const make = Effect.fnUntraced(function* ({ ownership, trials }: Options, mailbox: Mailbox) {
+export const make = Effect.fnUntraced(function* (options: Options, mailbox: Mailbox) {
+  const { entityEngine, ownership, trials } = options
   const { awaitEnd, inbox, release } = mailbox
   const { clearLater, counted, update } = yield* makeCounts(mailbox)
   const awaitingTrial = new Set<string>()
@@ -90,10 +92,9 @@ export const make = Effect.fnUntraced(function* ({ ownership, trials }: Options,
 
   return {
     isInherited: (pending: Pending): boolean => {
-      const { _id, deliveries = 0, entityType } = pending.request
+      const { _id, deliveries = 0 } = pending.request
       if (!wasTakenOver(pending) && (deliveries === 0 || counted.has(_id))) return false
-      // The steps of a run start and end with it, so only the run is counted.
-      return !isOfWorkflow(entityType) || isRun(pending.request)
+      return entityEngine.isCounted(pending.request)
     },
     /** Counts the deliveries of requests that go on together. */
     count: (all: ReadonlyArray<Pending>) =>
@@ -112,7 +113,7 @@ export const make = Effect.fnUntraced(function* ({ ownership, trials }: Options,
       if (verdict === "set aside" && wasTakenOver(suspect)) {
         const cause = Poison.causeOf(history)
         yield* update([suspect], { set: { held: { state: "set-aside", cause } } })
-        yield* Effect.logError(`${describeRequest(request)} is set aside: ${cause}`)
+        yield* Effect.logError(`${entityEngine.describe(request)} is set aside: ${cause}`)
         return true
       }
       inbox.park(request)

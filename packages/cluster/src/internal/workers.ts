@@ -8,30 +8,27 @@ import * as Pull from "effect/Pull"
 import * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import { ResultUnreadable } from "../ClusterError.ts"
+import type { JobInfo, QueueOptions } from "../Queue.ts"
 import { attemptOf, reserve } from "./attempts.ts"
 
-interface Definition {
+interface Definition extends QueueOptions {
   readonly name: string
   readonly schema: Schema.Codec<unknown, unknown>
-  readonly maxAttempts?: number | undefined
-  readonly retrySchedule?: Schedule.Schedule<unknown, number> | undefined
 }
-
-type Info = { readonly id: string; readonly attempts: number }
 
 /** How long a node that stops waits for the handlers that are running. */
 const grace = "5 seconds"
 
 export const startWorkers = Effect.fnUntraced(function* (
   definition: Definition,
-  handler: (value: unknown, info: Info) => unknown,
+  handler: (value: unknown, info: JobInfo) => unknown,
   concurrency: number
 ) {
   yield* reserve("consumers of queues", definition.name)
   const maxAttempts = yield* attemptsOf(definition)
   const queue = yield* PersistedQueue.make({ ...definition, maxAttempts })
   const who = `the handler of the queue ${definition.name}`
-  const attempt = (value: unknown, info: Info) =>
+  const attempt = (value: unknown, info: JobInfo) =>
     attemptOf(who, () => handler(value, info)).pipe(
       // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
       Effect.catchCause((given) => {

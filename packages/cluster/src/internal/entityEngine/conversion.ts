@@ -9,17 +9,14 @@ import type { Request } from "../collections.ts"
 import {
   entityOfRun,
   envelopeOf,
-  hasEnded,
   interruptSignal,
-  outcomeOf,
-  parentKey,
   receiptKeyOf,
-  timeOf,
-  timerType
+  sleepPrefix,
+  timeOf
 } from "../envelopes.ts"
 import * as Store from "../journal/store.ts"
+import { hasEnded, outcomeOf, parentKey, timerType } from "./envelopes.ts"
 import { type Entry, movingCause } from "./runTable.ts"
-import { sleepPrefix } from "./steps.ts"
 
 /** A request with its reply. */
 export interface Stored extends Found<Request> {

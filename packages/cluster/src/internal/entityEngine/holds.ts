@@ -14,10 +14,11 @@ import * as Exit from "effect/Exit"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Workflow from "effect/workflow/Workflow"
 import type { Request } from "../collections.ts"
-import { describeRequest, isRun, makeIsNew, shorten } from "../envelopes.ts"
+import { makeIsNew, shorten } from "../envelopes.ts"
 import type { MessageReads } from "../messageReads.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import type { UnreadableRuns } from "./engine.ts"
+import { describe, isRun } from "./envelopes.ts"
 import { repeatUntil, type Switch } from "./handover.ts"
 import type { Runs } from "./runs.ts"
 import { movingCause } from "./runTable.ts"
@@ -52,7 +53,7 @@ export const make = Effect.fnUntraced(function* (storage: Storage, options: Opti
     if (cause === undefined || !isRun(request!)) return yield* storage.saveReply(original)
     if (cause !== movingCause && isNew(cause))
       yield* Effect.logWarning(
-        `${describeRequest(request!)} waits for a release that can replay it: ${cause}`
+        `${describe(request!)} waits for a release that can replay it: ${cause}`
       )
     // Whatever the result, it is not that of the whole run: a cancelled one has not seen all its compensations.
     const exit = Exit.succeed(new Workflow.Suspended({})) as never

@@ -2,32 +2,24 @@
 import * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListRuns } from "@distri/core/cloud/workflows/WorkflowServices"
 import * as Arr from "effect/Array"
+import type { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type * as Rpc from "effect/rpc/Rpc"
-import * as Workflow from "effect/workflow/Workflow"
 import type { Request } from "../collections.ts"
-import {
-  asText,
-  compareIds,
-  dateOf,
-  entityOfRun,
-  envelopeOf,
-  hasEnded,
-  type Outcome,
-  outcomeOf,
-  parentKey,
-  timeOf
-} from "../envelopes.ts"
+import { asText, compareIds, dateOf, envelopeOf, timeOf } from "../envelopes.ts"
+import { checkWorkflow, entitiesOf, noSuchRun, type Reference } from "../journal/operator.ts"
+import type { Outcome } from "../journal/outcomes.ts"
+import { awaitedBy, stepsMax } from "../journal/showRuns.ts"
 import { defaultLimit, notFound, type Parts as OperatorParts } from "../operator/parts.ts"
+import { hasEnded, outcomeOf, parentKey } from "./envelopes.ts"
 import type { RunRequests } from "./runRequests.ts"
 import type { Runs } from "./runs.ts"
-import { heldOf, type RunTable, stateOf, type WithRun } from "./runTable.ts"
-import { awaitedStepsOf, stepOf } from "./steps.ts"
-
-const stepsMax = 1000
+import { heldOf, stateOf, type WithRun } from "./runTable.ts"
+import { stepOf } from "./steps.ts"
 
 export interface Parts extends OperatorParts {
+  readonly nextId: Effect.Effect<Snowflake>
   readonly runs: Runs
   readonly requests: RunRequests
   /** The workflows that this node has given to Effect's engine. */
@@ -36,21 +28,10 @@ export interface Parts extends OperatorParts {
 
 export type Query = Rpc.Payload<typeof ListRuns>
 
-export interface Reference {
-  readonly workflow: string
-  /** An execution id, or an idempotency key. */
-  readonly id: string
-}
-
 /** The workflows that this node has, or that have runs. */
 const workflowNames = ({ registered }: Parts, runs: ReadonlyArray<WithRun>): Array<string> => [
   ...new Set([...registered, ...runs.map(({ workflow }) => workflow)])
 ]
-
-const checkWorkflow = (parts: Parts, { runs }: RunTable, name: string) => {
-  const names = workflowNames(parts, runs)
-  return names.includes(name) ? Effect.void : notFound(`workflow ${JSON.stringify(name)}`, names)
-}
 
 export const summarize = (parts: Parts, all: ReadonlyArray<WithRun>) => {
   const byWorkflow = new Map(Object.entries(Arr.groupBy(all, ({ workflow }) => workflow)))
@@ -66,13 +47,6 @@ export const summarize = (parts: Parts, all: ReadonlyArray<WithRun>) => {
   })
 }
 
-/** The entities that `id` may stand for. */
-export const entitiesOf = ({ id, workflow }: Reference) =>
-  Effect.map(
-    Workflow.make(workflow, { payload: {}, idempotencyKey: () => id }).executionId({}),
-    (idOfKey) => [id, idOfKey].map((each) => entityOfRun(workflow, each))
-  )
-
 /** Returns a copy. */
 export const lookUp = Effect.fnUntraced(function* (parts: Parts, reference: Reference) {
   const entities = yield* entitiesOf(reference)
@@ -84,8 +58,7 @@ export const lookUp = Effect.fnUntraced(function* (parts: Parts, reference: Refe
 export const findRun = Effect.fnUntraced(function* (parts: Parts, { id, workflow }: Reference) {
   const entry = yield* lookUp(parts, { id, workflow })
   if (entry !== undefined) return entry
-  yield* checkWorkflow(parts, yield* parts.runs.current, workflow)
-  return yield* notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}`)
+  return yield* noSuchRun({ id, workflow }, workflowNames(parts, (yield* parts.runs.current).runs))
 })
 
 const runOf = (entry: WithRun, request: Request, outcome: Outcome): Work.Run => {
@@ -127,7 +100,7 @@ export const showRuns = Effect.fnUntraced(function* ({ reads }: Parts, entries: 
 export const listRuns = Effect.fnUntraced(function* (parts: Parts, query: Query) {
   const { cursor, limit = defaultLimit, workflow } = query
   const table = yield* parts.runs.current
-  if (workflow !== undefined) yield* checkWorkflow(parts, table, workflow)
+  if (workflow !== undefined) yield* checkWorkflow(workflow, workflowNames(parts, table.runs))
   const matches = matching(table.runs, query)
   const rest = matches
     .filter(({ run }) => cursor === undefined || compareIds(run.requestId, cursor) < 0)
@@ -153,7 +126,7 @@ export const describeRun = Effect.fnUntraced(function* (parts: Parts, entry: Wit
   ]
     .toSorted(([one], [other]) => compareIds(one, other))
     .flatMap(([, step]) => step ?? [])
-    .concat(stateOf(entry) === "suspended" ? awaitedStepsOf(own) : [])
+    .concat(stateOf(entry) === "suspended" ? awaitedBy(own, own.finishedAt ?? 0) : [])
   const outcome = outcomeOf(replies.get(own._id))
   return {
     ...runOf(entry, own, outcome),

@@ -8,14 +8,14 @@
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { reasonOf, Replies } from "../collections.ts"
-import { deletionOf, unchanged } from "../deletion.ts"
+import { hasReason, Replies } from "../collections.ts"
+import { deletionOf } from "../deletion.ts"
 import * as GroupCommit from "../groupCommit.ts"
 import * as Store from "../journal/store.ts"
 import type { MessageReads } from "../messageReads.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import { childStepOf, journalOf, linksOf, type Stored, storedOf, waitsOf } from "./conversion.ts"
-import type { RunRequests } from "./runRequests.ts"
+import { type RunRequests, unchanged } from "./runRequests.ts"
 import type { Runs } from "./runs.ts"
 import type { Entry } from "./runTable.ts"
 
@@ -41,6 +41,7 @@ const requestsMax = 30
 const operationsMax = 96
 const lengthMax = 100_000
 
+const isOvertaken = hasReason("RevisionMismatch", "DocumentNotFound", "ConditionFailed")
 const isWorking = ({ document, tag }: Stored) =>
   document.isPending && (tag === "run" || tag === "activity")
 const isHeld = ({ document }: Stored) => document.isPending && document.held !== undefined
@@ -145,7 +146,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       return true
     },
     Effect.catchTag("BatchRefused", (error) =>
-      isOvertaken(reasonOf(error)._tag) ? Effect.succeed(false) : Effect.fail(error)
+      isOvertaken(error) ? Effect.succeed(false) : Effect.fail(error)
     )
   )
 
@@ -156,6 +157,3 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       entry.run?.state === "running" && !entry.held?.size && proofOfRest(entry) === undefined
   }
 })
-
-const isOvertaken = (reason: string) =>
-  ["RevisionMismatch", "DocumentNotFound", "ConditionFailed"].includes(reason)

@@ -6,8 +6,8 @@ import { EntityNotAssignedToRunner } from "effect/cluster/ClusterError"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import { isOfWorkflow } from "../envelopes.ts"
 import type { MessageReads } from "../messageReads.ts"
+import { isOfWorkflow } from "./envelopes.ts"
 import type { Switch } from "./handover.ts"
 
 type Storage = MessageStorage["Service"]

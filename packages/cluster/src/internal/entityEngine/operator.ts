@@ -5,7 +5,7 @@ import * as Order from "effect/Order"
 import * as Record from "effect/Record"
 import * as Struct from "effect/Struct"
 import { dateOf, entityOfRun, timeOf } from "../envelopes.ts"
-import type { Operator } from "../journal/operator.ts"
+import { entitiesOf, type Operator, type Reference } from "../journal/operator.ts"
 import { parentsOf } from "../journal/retention.ts"
 import type { Store } from "../journal/store.ts"
 import { defaultLimit, refuse } from "../operator/parts.ts"
@@ -42,7 +42,7 @@ export const make = Effect.fnUntraced(function* (journal: Operator, parts: Parts
     return yield* importer.isDone() ? journal.list(rest) : listBoth(journal, parts, rest)
   })
 
-  const describe = Effect.fnUntraced(function* (reference: Old.Reference) {
+  const describe = Effect.fnUntraced(function* (reference: Reference) {
     if (importer.isDone()) return yield* journal.describe(reference)
     return yield* Old.findRun(parts, reference).pipe(
       Effect.flatMap((entry) => Old.describeRun(parts, entry)),
@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function* (journal: Operator, parts: Parts
     const { action } = given
     if (!handover.isMade()) return yield* steering[action](yield* Old.findRun(parts, given))
     if (importer.isDone()) return yield* journal.steer(given)
-    const ids = yield* Old.entitiesOf(given)
+    const ids = yield* entitiesOf(given)
     yield* Effect.forEach(ids, importer.hurry)
     const entry = yield* Old.lookUp(parts, given)
     if (entry !== undefined && action !== "cancel")

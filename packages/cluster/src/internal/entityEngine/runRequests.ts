@@ -1,10 +1,15 @@
 /** Reads and deletes the requests that make up a run: its own, and those of its steps, signals and timers. */
+import { Database } from "@distri/core/database/node/Database"
+import type { Found } from "@distri/core/database/protocol/Documents"
+import type { SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
+import * as Num from "effect/Number"
 import * as Stream from "effect/Stream"
-import { fromLocalReplica, idsPerFilterMax, open, Requests } from "../collections.ts"
-import { type Group, makeDeleteGroups } from "../deletion.ts"
-import { hashOf, isRun, timerType } from "../envelopes.ts"
+import { fromLocalReplica, idsPerFilterMax, open, type Request, Requests } from "../collections.ts"
+import { deleteAll, deletePage, type Group, requestsPerBatchMax } from "../deletion.ts"
+import { hashOf } from "../envelopes.ts"
+import { isRun, timerType } from "./envelopes.ts"
 import type { Entry } from "./runTable.ts"
 
 /** A run and its timers are two entities. */
@@ -14,7 +19,21 @@ export type RunRequests = Effect.Success<typeof make>
 
 export const make = Effect.gen(function* () {
   const requests = yield* open(Requests)
-  const deleteGroups = yield* makeDeleteGroups
+  const { documents } = yield* Database
+
+  /**
+   * Returns how many runs it has deleted. A run goes in one batch if it fits. Otherwise its last request goes last,
+   * and the batches before it fail if that request has changed.
+   */
+  const deletePack = Effect.fnUntraced(function* (pack: ReadonlyArray<Group>) {
+    const all = pack.flat()
+    const pages = Arr.chunksOf(all, requestsPerBatchMax)
+    for (const page of pages) {
+      const checks = page === pages.at(-1) ? [] : [unchanged(all.at(-1)!)]
+      if ((yield* deletePage(documents, page, checks)) === 0) return 0
+    }
+    return pack.length
+  })
 
   /** The requests of the runs and of their timers, by the entity of the run. */
   const requestsOf = Effect.fnUntraced(function* (entries: ReadonlyArray<Entry>) {
@@ -48,14 +67,34 @@ export const make = Effect.gen(function* () {
         if (own === undefined || own.document.lastReply !== run.lastReply) return []
         return [[...all.filter((each) => each !== own), own]]
       })
-      deleted += yield* deleteGroups(groups)
+      deleted += Num.sumAll(yield* Effect.forEach(packed(groups), deletePack, { concurrency: 4 }))
     }
     return deleted
   })
 
-  return {
-    of: requestsOf,
-    deleteRuns,
-    deleteRequests: (all: Group) => deleteGroups(all.map(Arr.of))
-  }
+  return { of: requestsOf, deleteRuns, deleteRequests: (all: Group) => deleteAll(documents, all) }
 })
+
+/** Refuses its batch if the request has changed. It changes nothing itself, because no `deliverAt` is lower. */
+export const unchanged = ({ document, rev }: Found<Request>): SingleOperation => ({
+  _tag: "UpdateDocument",
+  collection: Requests.collection,
+  id: document._id,
+  max: { deliverAt: -Number.MAX_VALUE },
+  ifRev: rev
+})
+
+/** Puts as many whole groups together as one batch can delete. */
+const packed = (groups: ReadonlyArray<Group>): Array<Array<Group>> => {
+  const packs: Array<Array<Group>> = []
+  let room = -1
+  for (const group of groups) {
+    if (group.length > room) {
+      packs.push([])
+      room = requestsPerBatchMax
+    }
+    packs.at(-1)!.push(group)
+    room -= group.length
+  }
+  return packs
+}

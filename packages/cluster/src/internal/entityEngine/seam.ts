@@ -14,7 +14,8 @@ import * as Layer from "effect/Layer"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type { Request } from "../collections.ts"
 import { entityOfInstance, type Instance } from "../currentRun.ts"
-import { interruptSignal, isOfWorkflow, isRun, outcomeOf, workflowPrefix } from "../envelopes.ts"
+import type { Entities } from "../entities.ts"
+import { interruptSignal, workflowPrefix } from "../envelopes.ts"
 import type * as JournalOperator from "../journal/operator.ts"
 import type * as JournalRetention from "../journal/retention.ts"
 import type { Store } from "../journal/store.ts"
@@ -22,9 +23,12 @@ import type { MessageReads } from "../messageReads.ts"
 import type { Parts as OperatorParts } from "../operator/parts.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import * as Engine from "./engine.ts"
+import * as RunEntities from "./entities.ts"
+import { cancellationsFirst, describe, isOfWorkflow, isRun, outcomeOf } from "./envelopes.ts"
 import { makeSwitch } from "./handover.ts"
 import * as Holds from "./holds.ts"
 import * as ImportRuns from "./importRuns.ts"
+import type { Parts } from "./listRuns.ts"
 import * as MovedWaits from "./movedWaits.ts"
 import * as BothOperator from "./operator.ts"
 import * as BothRetention from "./retention.ts"
@@ -70,11 +74,17 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     /** Whether the switch is made, and every run is in the journal. */
     isEmpty: parts.importer.isDone,
     deleteExpired: (beforeMs: number) => BothRetention.deleteExpired(parts, beforeMs),
-    operator: (journal: JournalOperator.Operator, given: OperatorParts) =>
+    operator: (journal: JournalOperator.Operator, given: OperatorParts & Pick<Parts, "nextId">) =>
       BothOperator.make(journal, { ...given, ...parts }),
     storage: (storage: MessageStorage["Service"]) =>
       Holds.make(MovedWaits.guard(storage, parts), parts),
-    isImported: (type: string) => handover.isMade() && isOfWorkflow(type),
+    entities: (plain: Entities) => RunEntities.make(plain, handover),
+    isOfWorkflow,
+    isRun,
+    /** The steps of a run start and end with it, so only the deliveries of the run count as crashes (WF13). */
+    isCounted: (request: Request) => !isOfWorkflow(request.entityType) || isRun(request),
+    cancellationsFirst,
+    describe,
     /** Lets a run wait that has met something of another release (WF12). */
     hold: (run: Instance, cause: string) => void parts.unreadable.set(entityOfInstance(run), cause),
     traitsOf,

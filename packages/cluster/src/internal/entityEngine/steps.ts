@@ -6,37 +6,19 @@ import {
   asText,
   dateOf,
   envelopeOf,
-  hasEnded,
   interruptSignal,
-  type Outcome,
-  outcomeOf,
-  outcomeOfExit,
-  timeOf,
-  timerType
+  retryPrefix,
+  sleepPrefix,
+  timeOf
 } from "../envelopes.ts"
-
-/** Effect names the activity of a short sleep, and the deferred of a long one, with this. */
-export const sleepPrefix = "DurableClock/"
-/** `Activity.retry` reads the time in an activity with this prefix. */
-const retryPrefix = "Activity.retry/"
+import { type Exit, type Outcome, outcomeOfExit } from "../journal/outcomes.ts"
+import { hasEnded, outcomeOf, timerType } from "./envelopes.ts"
 
 interface Payload {
   readonly name: string
   readonly attempt?: number
-  readonly exit: Parameters<typeof outcomeOfExit>[0]
+  readonly exit: Exit
 }
-
-/** The signals that a suspended run waits for. Its sleeps are steps already. */
-export const awaitedStepsOf = ({ awaits = [], finishedAt = 0 }: Request): Array<Step> =>
-  awaits
-    .filter((name) => !name.startsWith(sleepPrefix))
-    .map((name) => ({
-      kind: "signal",
-      name,
-      attempt: 1,
-      state: "suspended",
-      startedAt: dateOf(finishedAt)
-    }))
 
 /** Undefined for the run's own request, and for those that only Effect needs. */
 export const stepOf = (request: Request, reply: Reply.Encoded | undefined): Step | undefined => {

@@ -8,14 +8,10 @@
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import { type Request, Requests } from "../collections.ts"
-import {
-  describeRequest,
-  envelopeOf,
-  hashOfWrites,
-  type Outcome,
-  workflowPrefix
-} from "../envelopes.ts"
+import { envelopeOf, hashOfWrites, workflowPrefix } from "../envelopes.ts"
+import type { Outcome } from "../journal/outcomes.ts"
 import { CurrentTransaction } from "../transaction.ts"
+import { describe } from "./envelopes.ts"
 
 /** The timer, child or signal that the activity waits for. Each has a key, so it is stored once anyway. */
 const isOfEngine = (operation: SingleOperation): boolean =>
@@ -47,7 +43,7 @@ export const settle = Effect.fnUntraced(function* (request: Request, outcome: ()
   if (state === "suspended" && cause === undefined) {
     const { name } = envelopeOf(request).payload as { readonly name: string }
     yield* Effect.logError(
-      `in ${describeRequest(request)}, the transactional activity "${name}" ${isPutOff ? "sleeps durably" : "suspends"}, and so runs again from its start; move the sleep, deferred or child workflow out of it, between two activities`
+      `in ${describe(request)}, the transactional activity "${name}" ${isPutOff ? "sleeps durably" : "suspends"}, and so runs again from its start; move the sleep, deferred or child workflow out of it, between two activities`
     )
   }
   return { committed: committed.slice(-1000) }

@@ -17,15 +17,32 @@ import { expand, storedStatesOf } from "./shrunk.ts"
 import * as SteerRuns from "./steerRuns.ts"
 import * as Store from "./store.ts"
 
-type Reference = { readonly workflow: string; readonly id: string }
+export interface Reference {
+  readonly workflow: string
+  /** An execution id, or an idempotency key. */
+  readonly id: string
+}
+
+/** The entities that `id` may stand for. */
+export const entitiesOf = ({ id, workflow }: Reference) =>
+  Effect.map(
+    Workflow.make(workflow, { payload: {}, idempotencyKey: () => id }).executionId({}),
+    (idOfKey) => [id, idOfKey].map((each) => entityOfRun(workflow, each))
+  )
 
 const totalOf = (counts: ReadonlyArray<Count>, workflow: string, state: Work.RunState) =>
   Num.sumAll(
     counts.flatMap((each) => (each.workflow === workflow && each.state === state ? each.count : []))
   )
 
-const checkWorkflow = (workflow: string, names: ReadonlyArray<string>) =>
+export const checkWorkflow = (workflow: string, names: ReadonlyArray<string>) =>
   names.includes(workflow) ? Effect.void : notFound(`workflow ${JSON.stringify(workflow)}`, names)
+
+export const noSuchRun = ({ id, workflow }: Reference, names: ReadonlyArray<string>) =>
+  Effect.andThen(
+    checkWorkflow(workflow, names),
+    notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}`)
+  )
 
 export type Operator = Effect.Success<ReturnType<typeof make>>
 
@@ -51,15 +68,12 @@ export const make = Effect.fnUntraced(function* (
     return { name, runs, ...(oldestMs < Infinity && { oldestAt: dateOf(oldestMs) }) }
   })
 
-  /** By its execution id, or by its idempotency key. */
-  const find = Effect.fnUntraced(function* ({ id, workflow }: Reference) {
-    const keyed = Workflow.make(workflow, { payload: {}, idempotencyKey: () => id })
-    for (const each of [id, yield* keyed.executionId({})]) {
-      const found = yield* store.getRun(entityOfRun(workflow, each))
+  const find = Effect.fnUntraced(function* (reference: Reference) {
+    for (const id of yield* entitiesOf(reference)) {
+      const found = yield* store.getRun(id)
       if (found !== undefined) return found
     }
-    yield* checkWorkflow(workflow, (yield* census).names)
-    return yield* notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}`)
+    return yield* noSuchRun(reference, (yield* census).names)
   })
 
   const list = Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListRuns>) {

@@ -2,16 +2,14 @@
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Effect from "effect/Effect"
-import { asText, dateOf, type Outcome, outcomeOfExit } from "../envelopes.ts"
+import { asText, dateOf, retryPrefix, sleepPrefix } from "../envelopes.ts"
 import { endOfTime } from "../sweep.ts"
+import { type Exit, type Outcome, outcomeOfExit } from "./outcomes.ts"
 import type * as Store from "./store.ts"
 
 type Run = Store.Run
-type Exit = Parameters<typeof outcomeOfExit>[0]
 
-const stepsMax = 1000
-const sleepPrefix = "DurableClock/"
-const retryPrefix = "Activity.retry/"
+export const stepsMax = 1000
 
 /** Whether the entry is a step of the workflow, and not the engine's own. */
 export const isStep = (step: Store.Step): step is Store.Step & Pick<Work.Step, "kind"> =>
@@ -74,7 +72,8 @@ const showStep = Effect.fnUntraced(function* (store: Store.Store, run: Run, step
   return [shown]
 })
 
-const awaitedBy = ({ awaits = [], now }: Run) =>
+/** The signals that a suspended run waits for. Its sleeps are steps already. */
+export const awaitedBy = ({ awaits = [] }: Pick<Run, "awaits">, sinceMs: number) =>
   awaits
     .filter((name) => !name.startsWith(sleepPrefix))
     .map((name): Work.Step => ({
@@ -82,7 +81,7 @@ const awaitedBy = ({ awaits = [], now }: Run) =>
       name,
       attempt: 1,
       state: "suspended",
-      startedAt: dateOf(now)
+      startedAt: dateOf(sinceMs)
     }))
 
 export const describeRun = Effect.fnUntraced(function* (store: Store.Store, run: Run) {
@@ -92,7 +91,7 @@ export const describeRun = Effect.fnUntraced(function* (store: Store.Store, run:
   const stored = yield* Effect.forEach(journal, ({ document }) => showStep(store, run, document), {
     concurrency: 100
   })
-  const steps = [...stored.flat(), ...awaitedBy(run)]
+  const steps = [...stored.flat(), ...awaitedBy(run, run.now)]
   const text = run.state === "completed" ? yield* store.textOf(run, "result") : undefined
   const result = text && outcomeOfExit((JsonMarks.parse(text) as { exit: Exit }).exit)
   const detail: Work.RunDetail = {

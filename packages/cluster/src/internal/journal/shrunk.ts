@@ -19,7 +19,7 @@ type Shrunk = Pick<Run, "_id" | "workflow" | "id" | "at" | "startedAt"> &
 
 const [beforeValue, afterValue] = ['{"_tag":"Complete","exit":{"_tag":"Success","value":', "}}"]
 
-export const shrunkState = (state: EndState) => `${state}~` as const
+const shrunkState = (state: EndState) => `${state}~` as const
 export const wholeState = (state: string) => state.replace("~", "") as Run["state"]
 /** The values of the field `state` that mean `state`. */
 export const storedStatesOf = (state: Run["state"]): ReadonlyArray<string> =>

@@ -5,7 +5,7 @@ import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
-import { reasonOf, retryTransient, toJson } from "../collections.ts"
+import { hasReason, retryTransient, toJson } from "../collections.ts"
 import { entityOfRun, interruptSignal } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
@@ -65,7 +65,7 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     const exists = Store.updateRun(run, { inc: { signals: 1 } })
     yield* Effect.catchIf(
       retryTransient(write([exists, ...writes], exit.length)),
-      (error) => reasonOf(error)._tag === "DocumentNotFound",
+      hasReason("DocumentNotFound"),
       () => asOrphan
     )
   }, orDie)

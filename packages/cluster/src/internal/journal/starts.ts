@@ -1,5 +1,4 @@
 /** Starts runs and waits for their results: for a caller, and for a parent, whose journal records its children. */
-import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -13,8 +12,8 @@ import type * as Schedule from "effect/Schedule"
 import * as Workflow from "effect/workflow/Workflow"
 import type { Encoded } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, WorkDeleted } from "../../ClusterError.ts"
-import { Cancellation } from "../cancellation.ts"
-import { reasonOf, toJson } from "../collections.ts"
+import { isDuplicate, toJson } from "../collections.ts"
+import { Cancellation } from "../currentRun.ts"
 import { entityOfRun } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
@@ -41,7 +40,6 @@ type Start = Parameters<Encoded["execute"]>[1] & {
 }
 
 const hasEnded = ({ ended }: Store.Run) => ended !== undefined
-const isDuplicate = (error: WriteError) => reasonOf(error)._tag === "DuplicateKey"
 
 const dieOfDeletion = (workflow: Workflow.Any, id: string) =>
   Effect.die(new WorkDeleted({ what: `the run ${id} of ${workflow._tag}` }))

@@ -8,11 +8,10 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import * as Latch from "effect/Latch"
 import { fromLocalReplica, Leases, retryTransient } from "../collections.ts"
 import * as Claim from "../pure/Claim.ts"
 import type { Ownership } from "../runnerStorage.ts"
-import * as Alarm from "./alarm.ts"
-import * as Sleepers from "./sleepers.ts"
 import * as Store from "./store.ts"
 
 type Run = Store.Run
@@ -72,7 +71,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       else if (latest !== undefined) consider(latest)
     })
 
-  const sleepers = yield* Sleepers.make(store, consider)
+  const sleepers = yield* makeSleepers(store, consider)
   const sweep = Effect.gen(function* () {
     // The runs are read first. So the lease of a claim is missing only if it has ended.
     const open = [...(yield* store.runsIn("running")), ...(yield* store.runsIn("waiting"))]
@@ -86,7 +85,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     sleepers.lookAt(0)
   })
 
-  const sweepAt: (ms: number) => void = yield* Alarm.make(sweep)
+  const sweepAt: (ms: number) => void = yield* makeAlarm(sweep)
   const sweepSoon = () => sweepAt(clock.currentTimeMillisUnsafe() + againMs)
   const onRoom = (): void => {
     if (!isOutOfRoom || load() > activeMax / 2) return
@@ -108,5 +107,52 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     onRoom,
     sweepNow: () => sweepAt(0),
     sweepSoon
+  }
+})
+
+/** Finds the suspended runs whose time has come. It reads each once, and nothing in between. */
+const makeSleepers = Effect.fnUntraced(function* (
+  store: Store.Store,
+  onDue: (found: Found<Store.Run>) => void
+) {
+  /** Those that were due by this time have been found. */
+  let foundUntilMs = -1
+
+  const findDue = Effect.gen(function* () {
+    const at = { $gt: foundUntilMs, $lte: yield* Clock.currentTimeMillis }
+    foundUntilMs = at.$lte
+    for (const found of yield* store.runsIn("suspended", { at })) onDue(found)
+    const [next] = yield* store.runsIn("suspended", { at: { $gt: at.$lte } }, 1)
+    if (next !== undefined) lookAt(next.document.at)
+  })
+  const setAlarm: (ms: number) => void = yield* makeAlarm(findDue)
+
+  /** Says that a run is due at `ms`. With a time in the past, all that are due since then are found again. */
+  const lookAt = (ms: number): void => {
+    foundUntilMs = Math.min(foundUntilMs, ms - 1)
+    if (ms < Store.never) setAlarm(ms)
+  }
+  return { lookAt }
+})
+
+/** The wall clock may be set during a sleep, so that is cut into pieces. They read nothing. */
+const sleepMaxMs = 1000
+
+/** Runs `task` at the earliest of the times that the returned function was given. It may begin inside that call. */
+const makeAlarm = Effect.fnUntraced(function* (task: Effect.Effect<void>) {
+  const isSet = Latch.makeUnsafe()
+  let atMs = Infinity
+  yield* Effect.flatMap(Clock.currentTimeMillis, (nowMs) => {
+    isSet.closeUnsafe()
+    if (atMs === Infinity) return isSet.await
+    if (atMs > nowMs)
+      return Effect.asVoid(Effect.timeoutOption(isSet.await, Math.min(sleepMaxMs, atMs - nowMs)))
+    atMs = Infinity
+    return task
+  }).pipe(Effect.forever, Effect.forkScoped)
+  return (ms: number): void => {
+    if (ms >= atMs) return
+    atMs = ms
+    isSet.openUnsafe()
   }
 })

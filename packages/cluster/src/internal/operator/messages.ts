@@ -2,11 +2,10 @@
 import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { ignoreObsolete } from "../collections.ts"
-import { isOfWorkflow } from "../envelopes.ts"
 import { troubleFields, updateOf } from "../requestUpdates.ts"
 import { notFound, type Parts, refuse } from "./parts.ts"
 
-export const make = Effect.fnUntraced(function* ({ deletion, reads }: Parts) {
+export const make = Effect.fnUntraced(function* ({ deletion, entityEngine, reads }: Parts) {
   const { documents } = yield* Database
 
   const redeliver = Effect.fnUntraced(function* (ids: ReadonlyArray<string>) {
@@ -19,7 +18,7 @@ export const make = Effect.fnUntraced(function* ({ deletion, reads }: Parts) {
     const [found] = yield* reads.findRequests([id])
     if (found === undefined) return yield* notFound(`message ${JSON.stringify(id)}`)
     const { entityType, held } = found.document
-    if (isOfWorkflow(entityType))
+    if (entityEngine.isOfWorkflow(entityType))
       return yield* refuse(`the message ${id} is part of a run; steer that run`)
     if (held === undefined)
       return yield* refuse(`the message ${id} is neither waiting nor set aside`)

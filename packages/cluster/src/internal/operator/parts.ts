@@ -1,16 +1,16 @@
 /** What the handlers of the operator's services share. */
-import { redirect } from "@distri/core/rpc/RequestContext"
 import {
   ActionRefused,
   type NoRunner,
   WorkNotFound
 } from "@distri/core/cloud/workflows/WorkflowServices"
-import type * as Snowflake from "effect/cluster/Snowflake"
+import { redirect } from "@distri/core/rpc/RequestContext"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import { isTransient } from "../collections.ts"
 import type { Deletion } from "../deletion.ts"
 import type { Entities } from "../entities.ts"
+import type { EntityEngine } from "../entityEngine/seam.ts"
 import type { MessageReads } from "../messageReads.ts"
 import type { Messages } from "../messageStorage.ts"
 
@@ -20,9 +20,9 @@ export interface Parts {
   readonly deletion: Deletion
   readonly messages: Messages
   readonly entities: Entities
+  readonly entityEngine: EntityEngine
   /** The queues that this node knows, by the hash of their name. */
   readonly queueNames: ReadonlyMap<string, string>
-  readonly nextId: Effect.Effect<Snowflake.Snowflake>
   readonly bytesMax: number
   readonly keepMs: number
 }

@@ -2,16 +2,14 @@
  * Commits a block once (WF30). Its mutation also writes a _receipt_ with the result, which the database refuses if
  * there is one already, or if this node no longer has the work. So after any doubt the block is simply tried again.
  */
-import type { Any } from "@distri/core/database/collection/Collection"
-import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
+import { DbWrite } from "@distri/core/functions/DbWrite"
 import { NotCommitted, type Run } from "@distri/core/functions/LocalMutations"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Predicate from "effect/Predicate"
-import { Jobs, Leases, Locks, Requests } from "../collections.ts"
-import { Runs, Steps } from "../journal/store.ts"
+import { writeAll } from "../inMutation.ts"
 
 /** Where the result of one block is kept. */
 export interface Receipt {
@@ -71,7 +69,7 @@ const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<s
         hasBodyEnded = false
         const text = yield* block
         hasBodyEnded = true
-        yield* writeAll(yield* receipt.writesOf(text))
+        yield* Effect.orDie(writeAll(yield* DbWrite, yield* receipt.writesOf(text)))
         return text
       })
       return Effect.catchDefect(run(name, withReceipt as typeof body), (defect) =>
@@ -83,16 +81,6 @@ const tryOnce = (run: Run, name: string, receipt: Receipt, body: Effect.Effect<s
   // A mutation that fails writes nothing, so a second one stores its error.
   return Effect.catchIf(commit(body), Predicate.isString, (text) => commit(Effect.succeed(text)))
 }
-
-const definitions: ReadonlyArray<Any> = [Jobs, Leases, Locks, Requests, Runs, Steps]
-
-const writeAll = Effect.fnUntraced(function* (operations: ReadonlyArray<SingleOperation>) {
-  const write = yield* DbWrite
-  for (const operation of operations) {
-    const definition = definitions.find(({ collection }) => collection === operation.collection)!
-    yield* write(definition, operation as DbOperation)
-  }
-}, Effect.orDie)
 
 const refusals = ["ConditionFailed", "DocumentNotFound", "DuplicateKey", "RevisionMismatch"]
 const obstacles = ["NotCommitted", "DatabaseFull", "ClusterStorageFull"]
