@@ -6,8 +6,9 @@ import * as Stream from "effect/Stream"
 import { take as takeFrom } from "./internal/backup.ts"
 import * as Restore from "./internal/restore.ts"
 import type { Send } from "./internal/server.ts"
+import * as Connection from "./internal/server/connection.ts"
 import * as Connector from "./internal/server/connector.ts"
-import { explain, type Failure, ServerUnavailable } from "./internal/server/failure.ts"
+import { type Failure, ServerUnavailable } from "./internal/server/failure.ts"
 import * as Options from "./internal/server/options.ts"
 import * as Schema from "./internal/server/schema.ts"
 import { PostgresError, type PostgresOptions } from "./PostgresOptions.ts"
@@ -19,10 +20,10 @@ const connect = Effect.fnUntraced(function* (options: PostgresOptions) {
   const toError = ({ issue }: Failure) => new PostgresError({ issue: `${title()}: ${issue}` })
   const connection = yield* Effect.mapError(connect, toError)
   const send: Send = (statements) =>
-    Effect.mapBoth(connection.driver.batch(statements), {
-      onSuccess: (results) => results.map(({ rows }) => rows),
-      onFailure: (error) => new ServerUnavailable(title(), explain(error))
-    })
+    Effect.mapError(
+      Connection.send(connection, statements),
+      (failure) => new ServerUnavailable(title(), failure)
+    )
   return { connection, name: config.name, send, toError }
 })
 

@@ -74,7 +74,7 @@ const readOrCreate = (file: string) => {
 
 const [nonceBytes, tagBytes] = [12, 16]
 
-export const makeSecret = (material: string): Secret => {
+const makeSecret = (material: string): Secret => {
   const derive = (use: string) =>
     Buffer.from(crypto.hkdfSync("sha256", material, "", `distri/outcome/${use}/1`, 32))
   const [macKey, sealKey] = [derive("mac").toString("hex"), derive("seal")]

@@ -55,7 +55,7 @@ export const toUpdate = (result: Rows, state: State): Update | undefined => {
 }
 
 /** `expires` is the option of the collection. */
-export const toChange = (row: Row, expires?: string): Change | Dropped => {
+const toChange = (row: Row, expires?: string): Change | Dropped => {
   const { kind, name: collection, op, uid, version: index } = row
   if (kind === "dropped") return { index, op, collection, uid, kind }
   const before = row.before === null ? undefined : toStored(row.before, row.before_rev, expires)

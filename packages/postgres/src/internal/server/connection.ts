@@ -12,6 +12,7 @@ import * as Redacted from "effect/Redacted"
 import { readFile } from "node:fs/promises"
 import * as Net from "node:net"
 import { type ConnectionOptions, createSecureContext } from "node:tls"
+import { lockIdleMs } from "../sql/tables.ts"
 import { explain, refused } from "./failure.ts"
 import type { Config } from "./options.ts"
 import { type Host, isUnixSocket } from "./url.ts"
@@ -88,3 +89,35 @@ export const queryJson = <A>(
     onFailure: explain,
     onSuccess: ([row]) => JSON.parse(row![0] as string) as A
   })
+
+/** In place of the role's. A node has timeouts of its own, and waits for a lock until its holder counts as frozen. */
+const overrides = Object.entries({
+  statement_timeout: 0,
+  transaction_timeout: 0,
+  idle_session_timeout: 0,
+  lock_timeout: lockIdleMs + 1000,
+  default_transaction_isolation: "read committed"
+})
+
+/** For the session, or behind a pooler for one transaction. Older servers lack some of the settings. */
+export const overrideSql = (name: string, isLocal: boolean) =>
+  `select count(set_config(name, value, ${isLocal}))::int
+    from (values ${overrides.map(([setting, value]) => `('${setting}', '${value}')`)}, ('search_path', '"${name}", pg_temp')) s(name, value)
+    where current_setting(name, true) is not null`
+
+/** Sends the statements as one message, so that a node that freezes holds no lock. Returns the rows of each. */
+export const send = (
+  { driver }: Connection,
+  statements: ReadonlyArray<PgConnection.BatchStatement>
+) =>
+  Effect.mapBoth(driver.batch(statements), {
+    onFailure: explain,
+    onSuccess: (results) => results.map(({ rows }) => rows)
+  })
+
+/** Sends a transaction with the search path and the timeouts of a node. Returns the rows of its last statement. */
+export const transact = (connection: Connection, name: string, ...sqls: ReadonlyArray<string>) => {
+  const begin = ["begin isolation level read committed", overrideSql(name, /* isLocal */ true)]
+  const statements = [...begin, ...sqls, "commit"].map((sql) => ({ sql }))
+  return Effect.map(send(connection, statements), (all) => all.at(-2)!)
+}

@@ -4,7 +4,6 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { PostgresError } from "../../PostgresOptions.ts"
-import { lockIdleMs } from "../sql/tables.ts"
 import * as Connection from "./connection.ts"
 import * as Copies from "./copies.ts"
 import { explain, Failure, noAnswer, refused } from "./failure.ts"
@@ -20,21 +19,6 @@ export interface Checked extends Connection.Connection {
 }
 
 export type Connector = ReturnType<typeof make>
-
-/** In place of the role's. A node has timeouts of its own, and waits for a lock until its holder counts as frozen. */
-const overrides = Object.entries({
-  statement_timeout: 0,
-  transaction_timeout: 0,
-  idle_session_timeout: 0,
-  lock_timeout: lockIdleMs + 1000,
-  default_transaction_isolation: "read committed"
-})
-
-/** For the session, or behind a pooler for one transaction. Older servers lack some of the settings. */
-export const overrideSql = (name: string, isLocal: boolean) =>
-  `select count(set_config(name, value, ${isLocal}))::int
-    from (values ${overrides.map(([setting, value]) => `('${setting}', '${value}')`)}, ('search_path', '"${name}", pg_temp')) s(name, value)
-    where current_setting(name, true) is not null`
 
 export const within =
   (timeoutMs: number) =>
@@ -67,7 +51,10 @@ export const make = (config: Config) => {
     const isPooled = config.pooled ?? settings.pid !== driver.processId
     if (!isPooled)
       yield* within(checkTimeoutMs)(
-        Effect.mapError(driver.query(overrideSql(config.name, false), [], false), explain)
+        Effect.mapError(
+          driver.query(Connection.overrideSql(config.name, false), [], false),
+          explain
+        )
       )
     const checked: Checked = { ...connection, settings, isPooled }
     primary = host
@@ -112,8 +99,7 @@ export const start = (
     yield* Copies.check(connection, name)
     yield* Schema.create(connection, name, cluster)
     const cloud = yield* Schema.check(connection, name, cluster)
-    const target = { name, overrides: overrideSql(name, /* isLocal */ true) }
-    const isMigrating = yield* Migrator.begin(connection, target)
+    const isMigrating = yield* Migrator.begin(connection, name)
     const hasEraEnded = yield* Copies.endLease(connection, name)
     return { cloud, hasEraEnded, isMigrating, isPooled: connection.isPooled }
   }, within(checkTimeoutMs))

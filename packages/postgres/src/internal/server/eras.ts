@@ -5,8 +5,8 @@
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Eras from "../sql/eras.ts"
-import { type Connection, queryJson } from "./connection.ts"
-import { type Connector, overrideSql, within } from "./connector.ts"
+import { type Connection, queryJson, transact } from "./connection.ts"
+import { type Connector, within } from "./connector.ts"
 import * as Copies from "./copies.ts"
 import { explain } from "./failure.ts"
 import type { Problems } from "./problems.ts"
@@ -16,13 +16,6 @@ export type Keeper = Effect.Success<ReturnType<typeof make>>
 const retryMs = 250
 /** How long a starting node waits for the commit. */
 const startMs = 5000
-
-/** One message, so that a node that freezes holds no lock. */
-const transact = ({ driver }: Connection, name: string, ...statements: ReadonlyArray<string>) => {
-  const begin = ["begin isolation level read committed", overrideSql(name, /* isLocal */ true)]
-  const all = [...begin, ...statements, "commit"]
-  return Effect.mapError(driver.batch(all.map((sql) => ({ sql }))), explain)
-}
 
 export const make = Effect.fnUntraced(function* (
   { connect }: Connector,

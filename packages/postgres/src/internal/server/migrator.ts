@@ -8,14 +8,9 @@ import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Migration from "../sql/migration.ts"
 import { format } from "../sql/tables.ts"
+import { transact } from "./connection.ts"
 import type { Checked, Connector } from "./connector.ts"
 import { explain, Failure, lockTimedOut, refused } from "./failure.ts"
-
-/** `overrides` gives a transaction the search path and the timeouts of a node. */
-interface Target {
-  readonly name: string
-  readonly overrides: string
-}
 
 interface Found {
   /** The position of the first step that is due. */
@@ -27,24 +22,16 @@ interface Found {
   readonly is_published: boolean
 }
 
-const run = ({ driver }: Checked, { overrides }: Target, statement: string) => {
-  const statements = ["begin isolation level read committed", overrides, statement, "commit"]
-  return Effect.mapBoth(driver.batch(statements.map((sql) => ({ sql }))), {
-    onSuccess: (results) => results[2]!.rows,
-    onFailure: explain
-  })
-}
-
-const find = (connection: Checked, target: Target, steps: ReadonlyArray<Migration.Step>) => {
+const find = (connection: Checked, name: string, steps: ReadonlyArray<Migration.Step>) => {
   const sql = `select case ${steps.map(({ isDue }, at) => `when ${isDue} then ${at}`).join(" ")} end as due,
       quote_ident(current_user) as role, relowner::regrole::text as owner, pg_has_role(relowner, 'usage') as is_owner,
       (select rolsuper from pg_roles where oid = relowner) as is_superusers,
       exists (select from pg_publication_tables where schemaname = current_schema() and tablename = 'entries') as is_published
     from pg_class where oid = 'cloud'::regclass`
-  return Effect.map(run(connection, target, sql), ([row]) => row as never as Found)
+  return Effect.map(transact(connection, name, sql), ([row]) => row as never as Found)
 }
 
-const titleOf = ({ name }: Target) => `the migration of the schema ${name} to format ${format}`
+const titleOf = (name: string) => `the migration of the schema ${name} to format ${format}`
 
 const needsOwner = ({ is_superusers, owner, role }: Found) =>
   `only the owner of the tables can do it. Until a node logs that it is done, give one node the role ${owner}${is_superusers ? "" : `, or run "grant ${owner} to ${role}"`}`
@@ -55,12 +42,12 @@ const inUse =
 const issueOf = ({ code, issue }: Failure) => (code === lockTimedOut ? inUse : issue)
 
 /** Takes the first step, if it is due. Returns whether later ones are. */
-export const begin = Effect.fnUntraced(function* (connection: Checked, target: Target) {
-  const title = titleOf(target)
-  const found = yield* find(connection, target, [Migration.first, ...Migration.later])
+export const begin = Effect.fnUntraced(function* (connection: Checked, name: string) {
+  const title = titleOf(name)
+  const found = yield* find(connection, name, [Migration.first, ...Migration.later])
   if (found.due !== 0) return found.due !== null
   if (!found.is_owner) return yield* refused(`${title} cannot begin: ${needsOwner(found)}`)
-  yield* run(connection, target, Migration.sqlOf(Migration.first)).pipe(
+  yield* transact(connection, name, Migration.sqlOf(Migration.first)).pipe(
     // Each attempt may hold up the other nodes.
     Effect.tapError(() => Effect.sleep(500)),
     Effect.mapError(
@@ -79,25 +66,25 @@ export const begin = Effect.fnUntraced(function* (connection: Checked, target: T
   return true
 })
 
-const takeLaterSteps = Effect.fnUntraced(function* (connection: Checked, target: Target) {
-  const take = (step: Migration.Step) => run(connection, target, Migration.sqlOf(step))
+const takeLaterSteps = Effect.fnUntraced(function* (connection: Checked, name: string) {
+  const take = (step: Migration.Step) => transact(connection, name, Migration.sqlOf(step))
   const alone = (sql: string) => Effect.mapError(connection.driver.query(sql, [], false), explain)
   // A build waits for all older transactions, and holds up nobody meanwhile.
   if (!connection.isPooled) yield* alone("set lock_timeout = 0")
   for (;;) {
-    const found = yield* find(connection, target, Migration.later)
+    const found = yield* find(connection, name, Migration.later)
     if (found.due === null) return
     if (!found.is_owner) return yield* refused(needsOwner(found))
     const step = Migration.later[found.due]!
     if (step === Migration.buildKey) {
       // Fails while another node builds, which saves the scan.
       yield* take(step)
-      for (const { page } of yield* run(connection, target, Migration.pagesWithoutDigests))
+      for (const { page } of yield* transact(connection, name, Migration.pagesWithoutDigests))
         yield* take(Migration.addDigests(page as number))
     }
     yield* take(step)
     if (step.build !== undefined)
-      yield* Effect.mapError(alone(step.build(`"${target.name}"`)), (failure) =>
+      yield* Effect.mapError(alone(step.build(`"${name}"`)), (failure) =>
         connection.isPooled && timeouts.has(failure.code)
           ? refused(`${failure.issue}; ${behindPooler}`)
           : failure
@@ -116,15 +103,15 @@ const retries = Schedule.jittered(
 )
 
 /** Takes the later steps until the scope closes. Waits for a second at most, which is enough for small tables. */
-export const finish = ({ connect }: Connector, target: Target) =>
-  Effect.flatMap(connect, (connection) => takeLaterSteps(connection, target)).pipe(
+export const finish = ({ connect }: Connector, name: string) =>
+  Effect.flatMap(connect, (connection) => takeLaterSteps(connection, name)).pipe(
     Effect.scoped,
     Effect.tapError((failure) => {
       const log = failure.code === lockTimedOut ? Effect.logInfo : Effect.logWarning
-      return log(`${titleOf(target)} will go on later: ${issueOf(failure)}`)
+      return log(`${titleOf(name)} will go on later: ${issueOf(failure)}`)
     }),
     Effect.retry(retries),
-    Effect.andThen(Effect.logInfo(`${titleOf(target)} is done`)),
+    Effect.andThen(Effect.logInfo(`${titleOf(name)} is done`)),
     Effect.forkScoped,
     Effect.flatMap((fiber) => Effect.timeoutOption(Fiber.await(fiber), "1 second"))
   )

@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import type { Statement } from "../server.ts"
 import * as Tables from "../sql/tables.ts"
-import { type Connection, queryJson } from "./connection.ts"
-import { explain, lockTimedOut, refused } from "./failure.ts"
+import { type Connection, queryJson, send } from "./connection.ts"
+import { lockTimedOut, refused } from "./failure.ts"
 
 /** The row of the table `cloud`. A table of another program has none of these fields. */
 export interface Cloud {
@@ -68,9 +68,7 @@ const fillIfEmpty = Effect.fnUntraced(function* (
     )
   // Even with `if not exists`, creating a schema takes a privilege.
   const schema = exists ? [] : [{ sql: `create schema "${name}"` }]
-  // One message, so that a node that freezes holds no lock.
-  yield* connection.driver.batch([...schema, ...statements]).pipe(
-    Effect.mapError(explain),
+  yield* send(connection, [...schema, ...statements]).pipe(
     Effect.catchIf(
       ({ code }) => duplicates.has(code),
       () => Effect.void
@@ -96,9 +94,8 @@ export const beginCopy = Effect.fnUntraced(function* (connection: Connection, na
     "begin isolation level read committed",
     "set local lock_timeout = '4s'",
     `lock table ${mark}`
-  ]
-  yield* connection.driver.batch(lock.map((sql) => ({ sql }))).pipe(
-    Effect.mapError(explain),
+  ].map((sql) => ({ sql }))
+  yield* send(connection, lock).pipe(
     Effect.catchIf(
       ({ code }) => code === lockTimedOut,
       () => refused(`another copy into the schema ${name} is running; wait for its end, or stop it`)
