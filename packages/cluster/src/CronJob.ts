@@ -30,7 +30,7 @@ import {
   type NeedsOf,
   reserve
 } from "./internal/attempts.ts"
-import { CurrentMessage } from "./internal/entities.ts"
+import { CurrentMessage } from "./internal/messages/entities.ts"
 
 /** @category configuration */
 export interface CronJobOptions {

@@ -30,8 +30,8 @@ import {
   type Handler,
   type NeedsOf
 } from "./internal/attempts.ts"
-import { offerAnywhere } from "./internal/offers.ts"
-import { startWorkers } from "./internal/workers.ts"
+import { offerAnywhere } from "./internal/jobs/offers.ts"
+import { startWorkers } from "./internal/jobs/workers.ts"
 
 /** @category configuration */
 export interface QueueOptions {

@@ -12,8 +12,8 @@ import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
-import { withCurrentJob } from "./currentJob.ts"
 import { workflowPrefix } from "./envelopes.ts"
+import { withCurrentJob } from "./jobs/currentJob.ts"
 
 export const copy = <A extends object>(definition: A, changes: object): A =>
   Object.assign(Object.create(Object.getPrototypeOf(definition)), definition, changes)

@@ -19,10 +19,10 @@ import {
   Requests,
   valuesOf
 } from "./collections.ts"
-import type { Deletion } from "./deletion.ts"
 import type { EntityEngine, Retention } from "./entityEngine/seam.ts"
 import { cronPrefix, workflowPrefix } from "./envelopes.ts"
-import type { JobRetention } from "./jobRetention.ts"
+import type { JobRetention } from "./jobs/jobRetention.ts"
+import type { Deletion } from "./messages/deletion.ts"
 import { makeMeasure } from "./quota.ts"
 import * as Sweep from "./sweep.ts"
 

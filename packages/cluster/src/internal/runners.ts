@@ -11,7 +11,7 @@ import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type { Services } from "../ClusterDistri.ts"
-import type { OperationsOfOffer } from "./queueStore.ts"
+import type { OperationsOfOffer } from "./jobs/queueStore.ts"
 
 /** A node's running Effect Cluster. */
 interface Runner {

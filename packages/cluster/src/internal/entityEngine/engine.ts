@@ -15,7 +15,7 @@ import { ResultUnreadable, RunCancelled, StepNameReused, WorkDeleted } from "../
 import { retryTransient } from "../collections.ts"
 import { Cancellation, currentInstance, entityOfInstance, type Instance } from "../currentRun.ts"
 import { entityOfRun, racePrefix, shorten } from "../envelopes.ts"
-import type { MessageReads } from "../messageReads.ts"
+import type { MessageReads } from "../messages/messageReads.ts"
 import { CurrentTransaction } from "../transaction.ts"
 import { outcomeOf, primaryKeyOfRun } from "./envelopes.ts"
 import * as ExactValues from "./exactValues.ts"

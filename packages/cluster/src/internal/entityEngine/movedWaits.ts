@@ -6,7 +6,7 @@ import { EntityNotAssignedToRunner } from "effect/cluster/ClusterError"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import type { MessageReads } from "../messageReads.ts"
+import type { MessageReads } from "../messages/messageReads.ts"
 import { isOfWorkflow } from "./envelopes.ts"
 import type { Switch } from "./handover.ts"
 

@@ -18,9 +18,9 @@ import {
   open,
   valuesOf
 } from "../collections.ts"
-import { dueIn, earliestFirst, itemOf } from "../jobClaims.ts"
 import { asText, hashOf } from "../envelopes.ts"
-import { cancellationOf } from "../queueStore.ts"
+import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
+import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../tally.ts"
 import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
 

@@ -2,7 +2,7 @@
 import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { ignoreObsolete } from "../collections.ts"
-import { troubleFields, updateOf } from "../requestUpdates.ts"
+import { troubleFields, updateOf } from "../messages/requestUpdates.ts"
 import { notFound, type Parts, refuse } from "./parts.ts"
 
 export const make = Effect.fnUntraced(function* ({ deletion, entityEngine, reads }: Parts) {

@@ -8,11 +8,11 @@ import { redirect } from "@distri/core/rpc/RequestContext"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import { isTransient } from "../collections.ts"
-import type { Deletion } from "../deletion.ts"
-import type { Entities } from "../entities.ts"
 import type { EntityEngine } from "../entityEngine/seam.ts"
-import type { MessageReads } from "../messageReads.ts"
-import type { Messages } from "../messageStorage.ts"
+import type { Deletion } from "../messages/deletion.ts"
+import type { Entities } from "../messages/entities.ts"
+import type { MessageReads } from "../messages/messageReads.ts"
+import type { Messages } from "../messages/messageStorage.ts"
 
 /** The parts of a runner. */
 export interface Parts {

@@ -12,10 +12,10 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Request } from "./collections.ts"
-import { cronPrefix, envelopeOf, messageOf, workflowPrefix } from "./envelopes.ts"
-import * as ExactValues from "./exactValues.ts"
-import type { Ownership } from "./runnerStorage.ts"
+import type { Request } from "../collections.ts"
+import { cronPrefix, envelopeOf, messageOf, workflowPrefix } from "../envelopes.ts"
+import * as ExactValues from "../exactValues.ts"
+import type { Ownership } from "../runnerStorage.ts"
 
 type AnyEntity = Entity.Entity<string, Rpc.AnyWithProps>
 export type Handlers = Readonly<Record<string, (request: Entity.Request<never>) => object>>

@@ -1,19 +1,19 @@
 /** What a caller, and a run that calls, do with a reply that this release cannot read (WF12). */
+import * as Cause from "effect/Cause"
 import type { MalformedMessage } from "effect/cluster/ClusterError"
 import * as Message from "effect/cluster/Message"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Workflow from "effect/workflow/Workflow"
-import { ResultUnreadable, WorkDeleted } from "../ClusterError.ts"
-import { currentInstance, type Instance } from "./currentRun.ts"
-import { CurrentReplay } from "./journal/replay.ts"
+import { ResultUnreadable, WorkDeleted } from "../../ClusterError.ts"
+import { currentInstance, type Instance } from "../currentRun.ts"
+import { CurrentReplay } from "../journal/replay.ts"
 import type { MessageReads } from "./messageReads.ts"
 
 type Storage = MessageStorage["Service"]

@@ -12,7 +12,9 @@ import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import * as Scope from "effect/Scope"
-import { fromLocalReplica, type Job, Jobs, retryTransient } from "./collections.ts"
+import { fromLocalReplica, type Job, Jobs, retryTransient } from "../collections.ts"
+import * as Poison from "../pure/Poison.ts"
+import type { Trials } from "../trials.ts"
 import { noteTaken } from "./currentJob.ts"
 import { followJobs } from "./jobChanges.ts"
 import {
@@ -24,8 +26,6 @@ import {
   refusalOf,
   type TakeOptions
 } from "./jobClaims.ts"
-import * as Poison from "./pure/Poison.ts"
-import type { Trials } from "./trials.ts"
 
 const jobsPerClaimMax = 500
 /** A timer is not trusted for longer, since the wall clock may be set meanwhile. */

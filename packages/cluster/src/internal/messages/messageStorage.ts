@@ -16,7 +16,7 @@ import * as ShardId from "effect/cluster/ShardId"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { MessageTooLarge, ShardLost } from "../ClusterError.ts"
+import { MessageTooLarge, ShardLost } from "../../ClusterError.ts"
 import {
   fromLocalReplica,
   hasReason,
@@ -27,18 +27,18 @@ import {
   type Request,
   Requests,
   toJson
-} from "./collections.ts"
-import { currentInstance, entityOfInstance } from "./currentRun.ts"
+} from "../collections.ts"
+import { currentInstance, entityOfInstance } from "../currentRun.ts"
+import type { Retention } from "../entityEngine/seam.ts"
+import { cronPrefix, hashOf, hashOfEntity, timeOf, workflowPrefix } from "../envelopes.ts"
+import * as GroupCommit from "../groupCommit.ts"
+import type { CheckQuota } from "../quota.ts"
+import * as Transaction from "../transaction.ts"
 import { type Deletion, matchesMax, replyDeletionOf } from "./deletion.ts"
 import * as Delivery from "./delivery.ts"
-import type { Retention } from "./entityEngine/seam.ts"
-import { cronPrefix, hashOf, hashOfEntity, timeOf, workflowPrefix } from "./envelopes.ts"
-import * as GroupCommit from "./groupCommit.ts"
 import type { MessageReads } from "./messageReads.ts"
-import type { CheckQuota } from "./quota.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type * as Screening from "./screening.ts"
-import * as Transaction from "./transaction.ts"
 import { guardReads } from "./unreadable.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded

@@ -2,7 +2,7 @@
 import { Database } from "@distri/core/database/node/Database"
 import type { Change } from "@distri/store/watch/Change"
 import * as Effect from "effect/Effect"
-import { Jobs } from "./collections.ts"
+import { Jobs } from "../collections.ts"
 
 export interface Follower {
   /** A read of the replica already has this change. */

@@ -16,9 +16,9 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
-import { currentInstance } from "./currentRun.ts"
+import { currentInstance } from "../currentRun.ts"
+import * as Transaction from "../transaction.ts"
 import type { MessageReads } from "./messageReads.ts"
-import * as Transaction from "./transaction.ts"
 import { codecFor } from "./transport.ts"
 
 const isStoredOnly = (message: { readonly rpc: Rpc.Any }): boolean => {

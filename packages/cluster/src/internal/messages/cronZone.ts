@@ -11,7 +11,7 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { prefix, retryTransient } from "./collections.ts"
+import { prefix, retryTransient } from "../collections.ts"
 
 class Settings extends Collection.make(`${prefix}settings`, {
   document: Schema.Struct({ _id: Schema.String, value: Schema.String })

@@ -3,10 +3,10 @@ import { Database } from "@distri/core/database/node/Database"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Num from "effect/Number"
-import { idsPerFilterMax, type Job, Jobs, valuesOf } from "./collections.ts"
-import type { Retention } from "./journal/retention.ts"
+import { idsPerFilterMax, type Job, Jobs, valuesOf } from "../collections.ts"
+import type { Retention } from "../journal/retention.ts"
+import * as Sweep from "../sweep.ts"
 import { openStates } from "./queueStore.ts"
-import * as Sweep from "./sweep.ts"
 
 type EndState = "completed" | "failed"
 

@@ -26,8 +26,8 @@ import {
   JobsWithKeys,
   open,
   retryTransient
-} from "./collections.ts"
-import type { Commit } from "./groupCommit.ts"
+} from "../collections.ts"
+import type { Commit } from "../groupCommit.ts"
 import { followJobs } from "./jobChanges.ts"
 
 const { collection } = Jobs

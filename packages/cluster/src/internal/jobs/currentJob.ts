@@ -5,8 +5,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { PersistedQueue } from "effect/persistence/PersistedQueue"
 import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
-import { ResultUnreadable } from "../ClusterError.ts"
-import type { Job } from "./collections.ts"
+import { ResultUnreadable } from "../../ClusterError.ts"
+import type { Job } from "../collections.ts"
 
 /** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
 export type ClaimedJob = Job & { readonly claim: string; readonly isLeased: Effect.Effect<boolean> }

@@ -16,7 +16,7 @@ import type * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Stream from "effect/Stream"
-import { ResultUnreadable } from "../ClusterError.ts"
+import { ResultUnreadable } from "../../ClusterError.ts"
 import {
   fromLocalReplica,
   idsPerFilterMax,
@@ -25,13 +25,13 @@ import {
   Jobs,
   open,
   retryTransient
-} from "./collections.ts"
-import { dateOf, messageOf, shorten } from "./envelopes.ts"
-import type { Commit } from "./groupCommit.ts"
+} from "../collections.ts"
+import { dateOf, messageOf, shorten } from "../envelopes.ts"
+import type { Commit } from "../groupCommit.ts"
+import * as Poison from "../pure/Poison.ts"
+import { monotonicMs } from "../runnerStorage.ts"
 import { followJobs } from "./jobChanges.ts"
 import { advance } from "./jobKeys.ts"
-import * as Poison from "./pure/Poison.ts"
-import { monotonicMs } from "./runnerStorage.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0]
 

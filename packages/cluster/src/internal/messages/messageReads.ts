@@ -24,9 +24,9 @@ import {
   type Request,
   Requests,
   retryTransient
-} from "./collections.ts"
-import { envelopeOf, hashOf, hashOfEntity } from "./envelopes.ts"
-import { hasUnacknowledgedChunk } from "./pure/Inbox.ts"
+} from "../collections.ts"
+import { envelopeOf, hashOf, hashOfEntity } from "../envelopes.ts"
+import { hasUnacknowledgedChunk } from "../pure/Inbox.ts"
 
 const replyOf = ({ document }: { readonly document: { readonly reply: string } }): Reply.Encoded =>
   JsonMarks.parse(document.reply) as Reply.Encoded

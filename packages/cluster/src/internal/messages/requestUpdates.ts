@@ -3,8 +3,8 @@ import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import type { Operators, SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { type Request, Requests } from "./collections.ts"
-import type { Pending } from "./pure/Inbox.ts"
+import { type Request, Requests } from "../collections.ts"
+import type { Pending } from "../pure/Inbox.ts"
 
 const { collection } = Requests
 

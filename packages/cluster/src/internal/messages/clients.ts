@@ -15,9 +15,9 @@ import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
+import type { EntityEngine } from "../entityEngine/seam.ts"
+import * as ExactValues from "../exactValues.ts"
 import type { Entities } from "./entities.ts"
-import type { EntityEngine } from "./entityEngine/seam.ts"
-import * as ExactValues from "./exactValues.ts"
 import { suspendIfUnreadable } from "./unreadable.ts"
 
 interface Options {

@@ -6,8 +6,8 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Num from "effect/Number"
 import * as Stream from "effect/Stream"
-import { hasReason, open, Replies, type Request, Requests } from "./collections.ts"
-import type { Retention } from "./journal/retention.ts"
+import { hasReason, open, Replies, type Request, Requests } from "../collections.ts"
+import type { Retention } from "../journal/retention.ts"
 
 /** The database's limit on the documents that one operation matches. */
 export const matchesMax = 10_000

@@ -7,13 +7,13 @@
 import { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
-import type { Request } from "./collections.ts"
-import type { EntityEngine } from "./entityEngine/seam.ts"
-import type { Inbox, Pending } from "./pure/Inbox.ts"
-import * as Poison from "./pure/Poison.ts"
+import type { Request } from "../collections.ts"
+import type { EntityEngine } from "../entityEngine/seam.ts"
+import type { Inbox, Pending } from "../pure/Inbox.ts"
+import * as Poison from "../pure/Poison.ts"
+import type { Ownership } from "../runnerStorage.ts"
+import type { Trials } from "../trials.ts"
 import { updatePending } from "./requestUpdates.ts"
-import type { Ownership } from "./runnerStorage.ts"
-import type { Trials } from "./trials.ts"
 
 export interface Options {
   readonly entityEngine: EntityEngine

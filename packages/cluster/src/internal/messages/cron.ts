@@ -17,13 +17,13 @@ import type * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { ShardLost } from "../ClusterError.ts"
-import { fromLocalReplica, open, Replies, Requests, retryTransient } from "./collections.ts"
+import { ShardLost } from "../../ClusterError.ts"
+import { fromLocalReplica, open, Replies, Requests, retryTransient } from "../collections.ts"
+import { cronPrefix, dateOf, hashOf, hashOfWrites } from "../envelopes.ts"
+import type { Ownership } from "../runnerStorage.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
-import { cronPrefix, dateOf, hashOf, hashOfWrites } from "./envelopes.ts"
 import { updateOf } from "./requestUpdates.ts"
-import type { Ownership } from "./runnerStorage.ts"
 
 type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
 

@@ -10,12 +10,12 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
-import type { OfferOptions } from "../Queue.ts"
-import { isTransient } from "./collections.ts"
-import { currentInstance, IsInActivity } from "./currentRun.ts"
-import { writeAll } from "./inMutation.ts"
+import type { OfferOptions } from "../../Queue.ts"
+import { isTransient } from "../collections.ts"
+import { currentInstance, IsInActivity } from "../currentRun.ts"
+import { writeAll } from "../inMutation.ts"
+import { findRunner, runnerOfMutation } from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
-import { findRunner, runnerOfMutation } from "./runners.ts"
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined

@@ -7,9 +7,9 @@ import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Pull from "effect/Pull"
 import * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
-import { ResultUnreadable } from "../ClusterError.ts"
-import type { JobInfo, QueueOptions } from "../Queue.ts"
-import { attemptOf, reserve } from "./attempts.ts"
+import { ResultUnreadable } from "../../ClusterError.ts"
+import type { JobInfo, QueueOptions } from "../../Queue.ts"
+import { attemptOf, reserve } from "../attempts.ts"
 
 interface Definition extends QueueOptions {
   readonly name: string

@@ -26,7 +26,7 @@ import * as RpcMessage from "effect/rpc/RpcMessage"
 import type { CodecFor } from "effect/rpc/RpcSerialization"
 import * as RpcServer from "effect/rpc/RpcServer"
 import * as Schema from "effect/Schema"
-import { toJson } from "./collections.ts"
+import { toJson } from "../collections.ts"
 
 const topics = { open: "cluster/open", send: "cluster/send", receive: "cluster/receive" }
 const longPollMs = 2000
