@@ -191,6 +191,8 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
     [Option.none(), "Option.none"],
     [inOrgs({ id: "ada" }), "an Effect that was not yielded"],
     [{ org: undefined }, 'a filter that is wrong at "org"'],
+    [{ org: null }, 'null for "org"'],
+    [{ $or: [{ by: "ada" }, { org: null }] }, 'null for "org"'],
     [{ org: { $in: seats.find() } }, "a filter that is wrong"],
     [{ $or: [{ orgg: { $ne: "b" } }] }, 'a filter on "orgg"']
   ]) {
@@ -198,6 +200,8 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
     assert.equal(yield* call(Look, tickets.getOrFail("bob")), failed)
     assert.include(takeLog(), `the rule read of tickets returned ${words}`)
   }
+  value = { org: { $eq: null } }
+  assert.equal(yield* call(Look, ids), "")
 })
 
 test("[AC4] a write cannot move a document out of its user's sight", function* () {
@@ -214,6 +218,13 @@ it("[AC9] refuses a mistyped field inside another", () => {
   const check = restrictionOf(Notes, "it")
   assert.doesNotThrow(() => check({ "owner.name": "ada" }))
   assert.throws(() => check({ "owner.nmae": { $ne: "eve" } }), "owner.nmae")
+})
+
+test("[AC8] a client that the database refuses learns which option admits it", function* () {
+  const { client } = yield* start()
+  const direct = client.collection(Tickets)
+  for (const step of [direct.count(), direct.alter])
+    assert.include(yield* refusalOf(step), "their option database")
 })
 
 const read = inOrgs

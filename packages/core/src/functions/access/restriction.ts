@@ -43,17 +43,21 @@ const filtersIn = (path: string, operand: unknown): ReadonlyArray<unknown> => {
   return /^\$(?:and|or|nor|not)$/.test(path) ? [operand].flat() : []
 }
 
-/** A path of `filter` that the schema does not declare. */
-const findUnknown = (filter: unknown, fields: ReturnType<typeof fieldsOf>): string | undefined => {
+/** Completes "it returned ...", for a path that the schema does not declare, or the `null` of a user without a tenant. */
+const findMistake = (filter: unknown, fields: ReturnType<typeof fieldsOf>): string | undefined => {
   for (const [path, operand] of Object.entries(Object(filter))) {
-    if (path === "_id" || fields?.has(path)) continue
+    if (path === "_id") continue
+    if (operand === null)
+      return `null for "${path}", which matches every document that lacks the field; return false for no documents, or write { $eq: null } for those`
+    if (fields?.has(path)) continue
     for (const inner of filtersIn(path, operand)) {
-      const found = findUnknown(inner, fields)
+      const found = findMistake(inner, fields)
       if (found !== undefined) return found
     }
     let known = fields
     for (const name of path.split(".")) {
-      if (known?.has(name) === false && !name.startsWith("$")) return path
+      if (known?.has(name) === false && !name.startsWith("$"))
+        return `a filter on "${path}"; the documents have ${[...fields!.keys()].join(", ")}`
       known = known?.get(name)
     }
   }
@@ -70,10 +74,8 @@ export const restrictionOf = (collection: Any, who: string) => {
         what: Verdict.describe(value),
         cure: "return a filter, {} for all documents, or false for none"
       })
-    const unknown = findUnknown(value, fields)
-    if (unknown === undefined) return new Restriction(copy(value as Fields), who)
-    throw new TypeError(
-      `${who} returned a filter on "${unknown}"; the documents have ${[...fields!.keys()].join(", ")}`
-    )
+    const mistake = findMistake(value, fields)
+    if (mistake !== undefined) throw new TypeError(`${who} returned ${mistake}`)
+    return new Restriction(copy(value as Fields), who)
   }
 }

@@ -76,8 +76,11 @@ export const makeAdmit = (
     Admission.recordRefusal(state, refusal._tag)
     return { refusal }
   }
-  const denialReasonFor = (endpoint: Endpoint, caller: Principal) =>
-    judgeCaller(callers(endpoint), caller, (defect) => onCallersDefect(endpoint.name, defect))
+  const denialReasonFor = (endpoint: Endpoint, caller: Principal) => {
+    const rule = callers(endpoint)
+    const reason = judgeCaller(rule, caller, (defect) => onCallersDefect(endpoint.name, defect))
+    return reason && rule === "nodes" && isOfDatabase(endpoint) ? closedDatabase : reason
+  }
   const mayCall = (service: string, caller: Principal) => {
     const endpoint = endpoints.get(service)
     return endpoint !== undefined && denialReasonFor(endpoint, caller) === undefined
@@ -177,3 +180,9 @@ const toRpcError = (
       return deadlineError(head, { started: false })
   }
 }
+
+/** Such a service is for nodes only by the node's option `database`. A backup has callers of its own. */
+const isOfDatabase = ({ options }: Endpoint) =>
+  options.access === "database" && callersOf(options) === "clients"
+
+const closedDatabase = `the database is for nodes of the cloud only; to admit the cloud key too, set their option database: ({ _tag }) => _tag === "Node" || _tag === "Cloud" ? undefined : "needs the cloud key"`
