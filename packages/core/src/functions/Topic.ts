@@ -10,7 +10,8 @@
  *   yield* Deleted.publish({ id })
  * })
  * const cascade = Deleted.consume("cascade", function* ({ id }) {
- *   yield* db(Comments).deleteAll({ article: id })
+ *   const { matched } = yield* db(Comments).deleteAll({ article: id }, { limit: 1000 })
+ *   if (matched === 1000) yield* Deleted.publish({ id })
  * })
  * const Node = cascade.pipe(Layer.provideMerge(CloudNode.layer(Api, options)), Layer.provide(remove))
  * ```
