@@ -87,6 +87,9 @@ const decidingFieldsOf = (value: unknown): ReadonlyArray<unknown> => {
 const plainNo =
   "that is a no. To say no, fail with an error; to say yes whatever the value is, return nothing"
 
+/** Whether the callback has answered no, such as by `false` or `Option.none`, and made no mistake. @category guards */
+export const isPlainNo = (no: No | undefined): boolean => no?.cure === plainNo
+
 /** Completes "it returned ...", for a callback that has to return one type. @category getters */
 export const describe = (value: unknown): string => {
   if (typeof value === "string") return value === "" ? "an empty text" : "a text"

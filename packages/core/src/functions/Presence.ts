@@ -22,7 +22,6 @@ import { deny } from "../rpc/denial.ts"
 import type { Limits } from "../rpc/Limit.ts"
 import * as Service from "../rpc/Service.ts"
 import * as User from "../rpc/User.ts"
-import * as Verdict from "../Verdict.ts"
 import { type Steps, toHandler, type WithoutSlip } from "./internal/definition.ts"
 import { Definition, Frame, type Payload, payloadOf, Serve } from "./PresenceService.ts"
 import * as Query from "./Query.ts"
@@ -123,19 +122,13 @@ export const make = <
   return Service.withMethods(service as never, () => ({ toLayer })) as never
 }
 
-/** The query reports a slip, such as a missing `yield*`. */
-const isNo = (value: unknown) => Verdict.refusalOf(value) && !Verdict.slipOf(value)
-
+/** The query judges what the guard returns. */
 const toGuard = (tag: string, body: (room: unknown) => unknown) => {
   if (typeof body !== "function")
     throw new TypeError(`toLayer of ${tag} takes a guard; to admit every user: () => Effect.void`)
   const guard = toHandler(body, `the guard of ${tag}`)
   const refusal = deny("its user may not be in this room")
-  return (room: unknown) =>
-    Effect.matchEffect(guard(room), {
-      onFailure: () => refusal,
-      onSuccess: (value) => (isNo(value) ? refusal : Effect.succeed(value))
-    })
+  return (room: unknown) => Effect.catchEager(guard(room), () => refusal)
 }
 
 const findInOptions = issueFinder<{}>(

@@ -22,7 +22,6 @@ import { deny } from "../rpc/denial.ts"
 import { fileOf } from "../rpc/files.ts"
 import * as Service from "../rpc/Service.ts"
 import type * as User from "../rpc/User.ts"
-import * as Verdict from "../Verdict.ts"
 import { FileHost } from "./files/FileHost.ts"
 import {
   type Definition,
@@ -134,16 +133,14 @@ export const make = <
   return Service.withMethods(service, () => ({ toLayer })) as never
 }
 
-/** The query reports a slip, such as a missing `yield*`. */
+/** The query judges what the guard returns. */
 const toGuard = ({ _tag, errorSchema }: Service.Any, body: (payload: unknown) => unknown) => {
   const guard = toHandler(body, `the guard of ${_tag}`)
   const refusal = deny("its guard does not admit this upload")
   return (payload: unknown) =>
-    Effect.matchEffect(guard(payload), {
-      onFailure: (error) => (Schema.is(errorSchema)(error) ? Effect.fail(error as never) : refusal),
-      onSuccess: (value) =>
-        Verdict.refusalOf(value) && !Verdict.slipOf(value) ? refusal : Effect.succeed(value)
-    })
+    Effect.catchEager(guard(payload), (error) =>
+      Schema.is(errorSchema)(error) ? Effect.fail(error as never) : refusal
+    )
 }
 
 const receive =

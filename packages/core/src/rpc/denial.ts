@@ -1,5 +1,5 @@
 /**
- * How a lookup or a rule ends a call. A denial is a defect, so that no handler takes it for an error of its own, and
+ * How a lookup, rule or guard ends a call. A denial is a defect, so that no handler takes it for an error of its own, and
  * a mutation stores it like one. The caller gets `NotAuthorized`. Both texts are wire formats.
  */
 import * as Cause from "effect/Cause"

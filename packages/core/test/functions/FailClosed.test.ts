@@ -11,6 +11,7 @@ import { ada, Denied, Me, startNode, tagOf, test } from "./users.ts"
 const { Int, String: Text } = Schema
 const denied = new Denied({ why: "a secret" })
 const failed = "ServiceFailed"
+const refused = "NotAuthorized"
 
 /** Each value, and how the log names it. */
 type Cases = ReadonlyArray<readonly [() => unknown, string]>
@@ -25,21 +26,24 @@ const slips: Cases = [
   // oxlint-disable-next-line no-thenable
   [() => ({ then: () => {} }), "a promise"]
 ]
-const noes: Cases = [
+const noes = [
+  false,
+  null,
+  0,
+  [],
+  [true, false],
+  { seat: Option.none() },
+  { documents: [] },
+  Option.none(),
+  Option.some(false),
+  Result.fail(denied),
+  { room: { _id: "a" }, seat: Option.none() }
+]
+const mistakes: Cases = [
   ...slips,
-  [() => false, "false"],
-  [() => null, "null"],
-  [() => 0, "0"],
-  [() => [], "an empty list"],
-  [() => [true, false], "a list with false"],
-  [() => ({ seat: Option.none() }), "an object with Option.none"],
-  [() => ({ documents: [] }), "an object with an empty list"],
-  [() => Option.none(), "Option.none"],
-  [() => Option.some(false), "false"],
-  [() => Result.fail(denied), "a failed Result"],
+  [() => [Effect.sync(() => true)], "a list with an Effect that was not yielded"],
   [() => Effect.succeed(true), "an Effect that was not yielded"],
   [() => () => true, "a function"],
-  [() => ({ room: { _id: "a" }, seat: Option.none() }), "an object with Option.none"],
   [() => "not a member", "a text like a reason to refuse"],
   [() => "closed", "the error that it declares"]
 ]
@@ -81,7 +85,8 @@ class Secret extends Query.make("Secret", { payload: Int, success: Text, error, 
 class Via extends Mutation.make("Via", { payload: Int, success: Text, error, user: Me }) {}
 
 test("[SE15] a guard admits only with a plain yes: in a call, a live query and Query.run", function* () {
-  const values = [...noes.map(([make]) => make), ...yeses.map((value) => () => value)]
+  const answers = [...yeses, ...noes]
+  const values = [...mistakes.map(([make]) => make), ...answers.map((value) => () => value)]
   const { client, refuses } = yield* start(
     RpcGroup.make(Secret, Via),
     Layer.merge(
@@ -100,10 +105,11 @@ test("[SE15] a guard admits only with a plain yes: in a call, a live query and Q
         Effect.map((first) => Option.getOrThrow(first).value)
       )
     ].map((call) => ada(call as Effect.Effect<string, unknown>))
-  for (const [at, [, what]] of noes.entries())
+  for (const [at, [, what]] of mistakes.entries())
     for (const way of waysOf(at)) yield* refuses(way, `the guard of Secret returned ${what}; `)
-  for (const at of yeses.keys())
-    for (const way of waysOf(noes.length + at)) assert.equal(yield* way, "the text")
+  for (const at of answers.keys())
+    for (const way of waysOf(mistakes.length + at))
+      assert.equal(yield* tagOf(way), at < yeses.length ? "the text" : refused)
 })
 
 test("[SE15] a subscriber whose guard finds nothing gets no result of the run that others share", function* () {
@@ -121,10 +127,10 @@ test("[SE15] a subscriber whose guard finds nothing gets no result of the run th
       Result.match(current()!, { onSuccess: ({ value }) => value, onFailure: (e: any) => e._tag })
     )
   )
-  assert.deepEqual(yield* shown, ["1", failed])
+  assert.deepEqual(yield* shown, ["1", refused])
   yield* lists.add({ _id: "eve", numbers: [] })
   yield* lists.delete("ada")
-  assert.deepEqual(yield* shown, [failed, "1"])
+  assert.deepEqual(yield* shown, [refused, "1"])
 })
 
 test("[SE15] a guard is one function, which is not async", function* () {

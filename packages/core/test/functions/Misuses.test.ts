@@ -83,23 +83,14 @@ it("[SE15] [SE16] the types refuse a guard or a consumer that returns what it sh
   Odd.toLayer(returning(Promise.resolve(false)), echo)
   // @ts-expect-error
   Odd.toLayer(returning(returning(1)("a")), echo)
-  // @ts-expect-error It has no value that admits.
-  Odd.toLayer(returning(false), echo)
-  // @ts-expect-error
-  Odd.toLayer(returning(Option.none()), echo)
-  Odd.toLayer(
-    // @ts-expect-error
-    function* (id) {
-      if (!(yield* isMember(id))) return false
-    },
-    echo
-  )
   // @ts-expect-error
   Ids.consume("a", returning(new Denied()))
   // @ts-expect-error
   Ids.consume("a", returning(items.delete("a")))
 
   complete(Odd.toLayer(isMember, echo))
+  complete(Odd.toLayer(returning(false), echo))
+  complete(Odd.toLayer(returning(Option.none()), echo))
   complete(Odd.toLayer((id) => items.get(id), echo))
   complete(Odd.toLayer((id) => items.getOrFail(id), echo))
   complete(Odd.toLayer(returning({ name: "like", message: "an error" }), echo))

@@ -5,6 +5,7 @@ import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as Verdict from "../../Verdict.ts"
 import * as Parts from "../codec/Parts.ts"
+import { deny } from "../denial.ts"
 import type * as Service from "../Service.ts"
 
 type Run = Effect.Effect<unknown, unknown>
@@ -30,16 +31,14 @@ export const slipOf = (service: Service.Any, value: unknown): Verdict.No | undef
 export const withoutSlip = (service: Service.Any, role: string, run: Run): Run =>
   Effect.flatMapEager(run, (value) => orDie(service, role, value, slipOf(service, value)))
 
-/** Ends `guard` with a defect unless its result is a yes. */
+/** Ends `guard` unless its result is a yes: a no with a denial, and a mistake with a defect. */
 export const withYes = (service: Service.Any, guard: Run): Run =>
-  Effect.flatMapEager(guard, (value) =>
-    orDie(
-      service,
-      "the guard",
-      value,
-      Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
-    )
-  )
+  Effect.flatMapEager(guard, (value) => {
+    const no = Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
+    return Verdict.isPlainNo(no)
+      ? deny("a guard does not admit this call")
+      : orDie(service, "the guard", value, no)
+  })
 
 /** `callers` refuses with a text. A role or an id has no space. */
 const reasonOf = (value: unknown) =>
