@@ -50,6 +50,24 @@ test("[AC24] an API key is its user, within its limit, and never beyond its perm
   assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
 })
 
+for (const [rateLimit, warnings] of [
+  [{}, 1],
+  [{ enabled: false }, 0],
+  [{ maxRequests: 1000 }, 0],
+  [{ timeWindow: 1000 }, 0]
+] as const)
+  test(`[AC31] API keys with the rateLimit ${JSON.stringify(rateLimit)} cause ${warnings} warnings`, function* () {
+    const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [apiKey({ rateLimit })] })
+    const node = yield* start(auth)
+    const { json, login } = yield* node.signUp("ada")
+    const logged = () => node.logs.filter((line) => line.includes("after ten calls"))
+    const body = { userId: json.user.id }
+    yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body })))
+    assert.lengthOf(logged(), warnings)
+    assert.equal((yield* node.auth("/api-key/create", {}, login)).status, 200)
+    assert.lengthOf(logged(), warnings)
+  })
+
 live("[AC24] the limit of an API key counts each call on a WebSocket", function* () {
   const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 3 } })] })
   const { onNode, url } = yield* start(auth)

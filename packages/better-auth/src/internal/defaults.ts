@@ -2,7 +2,7 @@
 import * as RateLimiterDistri from "@distri/core/client/RateLimiterDistri"
 import { addressHeader } from "@distri/core/rpc/Limit"
 import type { BetterAuthOptions, BetterAuthPlugin } from "better-auth"
-import { isAPIError } from "better-auth/api"
+import { createAuthMiddleware, isAPIError } from "better-auth/api"
 import { hashPassword, verifyPassword } from "better-auth/crypto"
 import { bearer } from "better-auth/plugins/bearer"
 import * as Context from "effect/Context"
@@ -61,7 +61,12 @@ export const makeOptions = Effect.fnUntraced(function* (settings: Settings) {
     telemetry: { enabled: false },
     database: (all: BetterAuthOptions) => Adapter.make(store, models, all),
     // The database has the token of a session, but not its signature.
-    plugins: [...(options.plugins ?? []), gatewayOrigins, bearer({ requireSignature: true })]
+    plugins: [
+      ...(options.plugins ?? []),
+      gatewayOrigins,
+      keyLimitWarning(),
+      bearer({ requireSignature: true })
+    ]
   }
   return complete
 })
@@ -79,6 +84,24 @@ const gatewayOrigins: BetterAuthPlugin = {
   init: () => ({
     options: { trustedOrigins: (request) => request?.headers.get(originsHeader)?.split(" ") ?? [] }
   })
+}
+
+/** The plugin for API keys hides its options, so only a new key shows that it has the default limit (AC31). */
+const keyLimitWarning = (): BetterAuthPlugin => {
+  let hasWarned = false
+  const handler = createAuthMiddleware(async ({ context }) => {
+    const { rateLimitEnabled, rateLimitMax, rateLimitTimeWindow } = Object(context.returned)
+    const isDefault = rateLimitEnabled && rateLimitMax === 10 && rateLimitTimeWindow === 86_400_000
+    if (hasWarned || !isDefault) return
+    hasWarned = true
+    context.logger.warn(
+      "the default rateLimit locks an API key out for a day after ten calls; write apiKey({ rateLimit: { enabled: false } }), and give your services a limit"
+    )
+  })
+  return {
+    id: "distri-key-limit",
+    hooks: { after: [{ matcher: ({ path }) => path === "/api-key/create", handler }] }
+  }
 }
 
 const makeLimiter = Effect.gen(function* () {
