@@ -37,7 +37,7 @@ const manifest = () => {
 export const makeTemplate = (folder: string) => {
   rmSync(folder, { recursive: true, force: true })
   cpSync(join(import.meta.dirname, "files"), folder, { recursive: true })
-  for (const file of globSync(["*.{ts,md}", "page/*.{html,tsx}"], { cwd: starter }))
+  for (const file of globSync(["*.{ts,md}", "page/*.{html,js,tsx}"], { cwd: starter }))
     cpSync(join(starter, file), join(folder, file))
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`)
 }

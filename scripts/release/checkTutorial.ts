@@ -27,7 +27,9 @@ const type = (code: string, cwd = project) =>
 const run = async ({ code, prints }: Block, cwd = project) => {
   const command = type(code.includes("# fails") ? `! ${code}` : code, cwd)
   await command.printed(prints)
-  await command.succeeded()
+  const output = await command.succeeded()
+  if (code.includes("npm run build") && /\(!\)|\[[A-Z_]{5,}\]/.test(output))
+    throw new Error(`[DA18] Vite has warned:\n${output}`)
 }
 
 const serve = async ({ code, prints }: Block, cwd = project) => {

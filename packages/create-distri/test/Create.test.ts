@@ -21,7 +21,12 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
   const { dependencies, devDependencies, name } = JSON.parse(read("package.json"))
   assert.strictEqual(name, "my-cafe")
   assert.include(read("page/index.html"), "<title>my-cafe</title>")
-  assert.sameMembers(fs.readdirSync(join(project, "page")), ["index.html", "Login.tsx", "main.tsx"])
+  assert.sameMembers(fs.readdirSync(join(project, "page")), [
+    "index.html",
+    "Login.tsx",
+    "main.tsx",
+    "vite.config.js"
+  ])
   assert.notMatch(read("package.json"), /workspace:|catalog:/)
   for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
     for (const [, imported] of read(file).matchAll(/from "([^./"]+)/g))
