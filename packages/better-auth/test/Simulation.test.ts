@@ -57,21 +57,21 @@ it.effect("[AC24] without a majority, a login is not called invalid", () =>
   })
 )
 
-it.effect("[AC30] a check gets past the login, as members of two organizations", () => {
+it.effect("[AC30] a check gets past the login, as members of two organizations or of none", () => {
   const seen = new Set<string>()
   const Mine = Query.make("Mine", { user: Me, success: Schema.String })
   const mine = Mine.toLayer(function* () {
     const [member] = yield* db(auth.collections.member).find({ filter: { userId: (yield* Me).id } })
-    const { slug } = yield* Effect.orDie(
-      db(auth.collections.organization).getOrFail(member!.organizationId)
-    )
+    const { slug } = member
+      ? yield* Effect.orDie(db(auth.collections.organization).getOrFail(member.organizationId))
+      : { slug: "none" }
     seen.add(slug)
     return slug
   })
   return Sim.check(
     (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Mine), options), [auth.layer, mine]),
     { seeds: 2, coverageMin: 1 }
-  ).pipe(Effect.map(() => assert.equal(seen.size, 2)))
+  ).pipe(Effect.map(() => assert.equal(seen.size, 3)))
 })
 
 const cloud = {

@@ -39,7 +39,10 @@ export const dashboard = Command.make(
   "dashboard",
   {
     listen: listenFlag,
-    allowCalls: booleanFlag("allow-calls", "Lets the page call services. Default: read-only")
+    allowCalls: booleanFlag(
+      "allow-calls",
+      "Lets the page call services and steer work. Default: read-only"
+    )
   },
   Effect.fnUntraced(function* (flags) {
     // Only a connectivity check: if no node answers, the command fails before it serves the page.

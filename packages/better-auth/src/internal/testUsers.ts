@@ -57,6 +57,8 @@ export const makeTestUsers = ({ decodeUser, models }: Settings) => {
 
 /** A check calls no route of better-auth. So its first two users found an organization each, and the others join. */
 const membership = (userId: string, number: number): Array<Row> => {
+  // As every user does right after the sign-up, the fifth has none.
+  if (number === 4) return []
   const organizationId = `organization-${number % 2}`
   const role = ["owner", "owner", "member", "admin"][number] ?? "member"
   const member: Row = ["member", `member-${userId}`, { organizationId, userId, role }]

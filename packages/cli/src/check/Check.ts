@@ -7,7 +7,15 @@ import { availableParallelism } from "node:os"
 import { AddressFlag } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
-import { describe, formatDuration, formatNumber, noteIgnored, plural, report } from "../Output.ts"
+import {
+  describe,
+  formatDuration,
+  formatNumber,
+  note,
+  noteIgnored,
+  plural,
+  report
+} from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { firstFailure } from "./firstFailure.ts"
@@ -137,7 +145,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
         ran += 1
         coverage = Coverage.merge(coverage, result.coverage)
         // Other seeds would repeat them, with other counts.
-        if (notes.size === 0) for (const note of result.notes ?? []) notes.add(note)
+        if (notes.size === 0) for (const text of result.notes ?? []) notes.add(text)
         return result.finding && { seed, finding: result.finding }
       }),
       Effect.catchTag("ThreadLost", (finding) => Effect.succeed<Failure>({ seed, finding }))
@@ -182,6 +190,7 @@ const explain = Effect.fnUntraced(function* ({ finding }: Failure, settings: Thr
   const plain = `${finding.rule}: ${finding.detail}`
   if (finding instanceof Thread.ThreadLost) return plain
   let runs = 0
+  yield* note(`found ${plain.split("\n", 1)[0]}`)
   yield* showProgress(() => `shrinking: ${plural(runs, "run")} for ${finding.rule}`)
   return yield* Thread.start({ ...settings, showsOutput: false }).pipe(
     Effect.flatMap((thread) => thread.explain(finding, (count) => (runs = count))),

@@ -200,8 +200,7 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
     assert.equal(yield* call(Look, tickets.getOrFail("bob")), failed)
     assert.include(takeLog(), `the rule read of tickets returned ${words}`)
   }
-  value = { org: { $eq: null } }
-  assert.equal(yield* call(Look, ids), "")
+  for (value of [{ org: { $eq: null } }, { $or: [] }]) assert.equal(yield* call(Look, ids), "")
 })
 
 test("[AC4] a write cannot move a document out of its user's sight", function* () {

@@ -37,6 +37,8 @@ export type Checking = Effect.Effect<void, Violation, SecureRandom>
 const patience = { schedule: Schedule.spaced("500 millis"), times: 30 }
 
 export class Oracle {
+  /** What fails no check, but may be a slip. */
+  readonly notes = new Set<string>()
   private readonly parts: Parts
   private readonly subscriptions: Array<readonly [Request, () => Answer]> = []
   private recent: Array<Request & RecentCall<any>> = []
@@ -176,6 +178,10 @@ export class Oracle {
       Effect.provideService(Client, client),
       Effect.exit,
       Effect.flatMap((exit) => {
+        if (Exit.isSuccess(exit) && mayListViolations(exit.value))
+          this.notes.add(
+            `"${name}" returned a list, which passes. If it holds violations, return list.length === 0; otherwise return nothing`
+          )
         const how = Exit.isSuccess(exit)
           ? judgeResult(exit.value)
           : `fails: ${describeCause(exit.cause)}`
@@ -190,6 +196,10 @@ const failIfAny = (problem: Pick<Violation, "detail" | "rule"> | undefined) =>
   problem === undefined ? Effect.void : new Violation({ ...problem, subject: "" })
 
 const stateOf = (node: Machine) => databaseOf(node).host!.current()
+
+/** It cannot be told from the results of an `Effect.forEach`, with which programs of 0.1.0 pass. */
+const mayListViolations = (value: unknown) =>
+  Array.isArray(value) && value.some((each) => each !== undefined && each !== true)
 
 /** Why the result of an invariant is no yes (SE18). A text describes a violation, as in `Sim.invariant`. */
 const judgeResult = (value: unknown): string | undefined => {

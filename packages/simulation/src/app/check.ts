@@ -24,8 +24,6 @@ export { type App, type CheckOptions, isRehearsal }
 /** Plain data, so that threads can send it. */
 export interface SeedResult extends Outcome {
   readonly seed: number
-  /** Of a rehearsal: what is wrong without the deploy too. */
-  readonly notes?: ReadonlyArray<string>
 }
 
 /** @category models */

@@ -39,6 +39,8 @@ export interface Outcome {
   readonly coverage: Coverage.Coverage
   readonly finding?: Finding
   readonly unmade?: Call | undefined
+  /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
+  readonly notes?: ReadonlyArray<string>
 }
 
 /** Without `steps`, they are drawn. */
@@ -85,6 +87,7 @@ class Run extends Director {
   private readonly sharing = new Sharing()
   private calls: Calls | undefined
   private accounts: Accounts | undefined
+  private notes: Iterable<string> = []
   private problem: string | undefined
 
   constructor(
@@ -113,7 +116,8 @@ class Run extends Director {
         const { violations } = report
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
-        if (first === undefined) return Effect.succeed({ coverage, unmade: this.calls?.unmade })
+        if (first === undefined)
+          return Effect.succeed({ coverage, unmade: this.calls?.unmade, notes: [...this.notes] })
         const { detail, rule, subject = "" } = first as Violation
         const script = { seed, nodes, steps: this.steps }
         const writing = this.memory.sources.flatMap(({ steps = [] }) => steps)
@@ -175,6 +179,7 @@ class Run extends Director {
         this.restless
       )
       const { oracle } = player
+      this.notes = oracle.notes
       if (options.setup !== undefined) yield* player.runOption("setup", () => options.setup!)
       yield* oracle.changes(setupId)
       const services = this.callable(servicesOf(node))

@@ -265,7 +265,10 @@ describe("Sim.check", { timeout }, () => {
         document: () => Effect.succeedSome({ _id: "a" }),
         "each of none": () => Effect.forEach([], Effect.succeed)
       }
-      yield* Sim.check(shop(), { invariants, replay })
+      const offenders = () => Effect.succeed([{ _id: "a" }])
+      const outcome = yield* runScript(shop(), { invariants: { ...invariants, offenders } }, replay)
+      assert.isUndefined(outcome.finding)
+      assert.match(outcome.notes!.join("\n"), /^"offenders" returned a list, which passes.*$/)
     })
   )
 

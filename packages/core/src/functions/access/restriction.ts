@@ -74,6 +74,8 @@ export const restrictionOf = (collection: Any, who: string) => {
         what: Verdict.describe(value),
         cure: "return a filter, {} for all documents, or false for none"
       })
+    // One alternative for each membership, of a user who has none.
+    if (Object(value).$or?.length === 0) return nothing
     const mistake = findMistake(value, fields)
     if (mistake !== undefined) throw new TypeError(`${who} returned ${mistake}`)
     return new Restriction(copy(value as Fields), who)
