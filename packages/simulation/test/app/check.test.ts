@@ -263,10 +263,10 @@ describe("Sim.check", { timeout }, () => {
       const invariants = {
         nothing: () => {},
         document: () => Effect.succeedSome({ _id: "a" }),
-        "each of none": () => Effect.forEach([], Effect.succeed)
+        "each of none": () => Effect.forEach([], Effect.succeed),
+        offenders: () => Effect.succeed([{ _id: "a" }])
       }
-      const offenders = () => Effect.succeed([{ _id: "a" }])
-      const outcome = yield* runScript(shop(), { invariants: { ...invariants, offenders } }, replay)
+      const outcome = yield* runScript(shop(), { invariants }, replay)
       assert.isUndefined(outcome.finding)
       assert.match(outcome.notes!.join("\n"), /^"offenders" returned a list, which passes.*$/)
     })
