@@ -8,13 +8,8 @@ import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
 import type { Request } from "./collections.ts"
 
-const encoder = new TextEncoder()
-
-export const hashOf = (...names: ReadonlyArray<string>): string => {
-  const hash = Sha256.make()
-  hash.update(encoder.encode(JSON.stringify(names)))
-  return Hex.encode(hash.digest().subarray(0, 16))
-}
+export const hashOf = (...names: ReadonlyArray<string>): string =>
+  Hex.encode(Sha256.of(JSON.stringify(names)).subarray(0, 16))
 
 /** The key in `receipts` of the block `name`. A path takes digits for an index, so it begins with a letter. */
 export const receiptKeyOf = (name: string): string => `b${hashOf(name)}`

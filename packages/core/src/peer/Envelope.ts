@@ -12,6 +12,7 @@
  *
  * **Gotchas.** The length of the content is visible. The layout above is a stored format, label included.
  */
+import { concat } from "effect/Bytes"
 import { Aead, aes256Gcm, key as makeAeadKey, toBytes as keyToBytes } from "effect/crypto/Aead"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
@@ -90,7 +91,7 @@ const domainLabel = Uint8Array.from("distri/img/1", (letter) => letter.charCodeA
 /** The header's `bits`: in a picture, how many bits of each colour byte hold the body. A file has 0. */
 const fileCarrierBits = 0
 
-const additionalData = (sealId: Uint8Array) => concat(domainLabel, sealId)
+const additionalData = (sealId: Uint8Array) => concat([domainLabel, sealId])
 
 /**
  * Seals `content`, 1 byte to 16 MiB, under a key of its own.
@@ -114,7 +115,7 @@ export const seal: (content: Uint8Array) => Effect.Effect<Sealed, SealError, Aea
       aead.encrypt(aeadKey, content, { nonce, aad: additionalData(sealId) })
     )
     const rawKey = yield* Effect.orDie(keyToBytes(aeadKey))
-    return { key: contentKey(rawKey), sealId, body: concat(nonce, ciphertextAndTag) }
+    return { key: contentKey(rawKey), sealId, body: concat([nonce, ciphertextAndTag]) }
   })
 
 /**
@@ -164,7 +165,7 @@ export const open = (
  * @since 0.1.0
  */
 export const toBytes = ({ body, sealId }: SealedBody): Uint8Array =>
-  concat(EnvelopeHeader.write(fileCarrierBits, sealId, body.length), body)
+  concat([EnvelopeHeader.write(fileCarrierBits, sealId, body.length), body])
 
 /**
  * Parses a file that `toBytes` made. Fails with `HeaderDamaged` if the body's length differs from the
@@ -191,7 +192,7 @@ export const fromBytes: (file: Uint8Array) => Effect.Effect<SealedBody, HeaderEr
  * @since 0.1.0
  */
 export const join = (key: ContentKey, file: Uint8Array): Uint8Array =>
-  concat(Redacted.value(key), file)
+  concat([Redacted.value(key), file])
 
 /**
  * Reverses `join`: splits a reply into the 32-byte key and the file. Fails with `HeaderDamaged` if the
@@ -218,10 +219,3 @@ export const split = (
  */
 export const contentKey = (bytes: Uint8Array): ContentKey =>
   Redacted.make(bytes, { label: "ContentKey" })
-
-const concat = (first: Uint8Array, second: Uint8Array): Uint8Array => {
-  const bytes = new Uint8Array(first.length + second.length)
-  bytes.set(first)
-  bytes.set(second, first.length)
-  return bytes
-}

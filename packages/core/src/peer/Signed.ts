@@ -6,13 +6,13 @@
  * signer's public key, so the id is enough to detect that. The signature covers the exact bytes sent,
  * which include the kind and the cloud's name (as in DSSE, the Dead Simple Signing Envelope).
  */
-import { concat } from "effect/Bytes"
 import * as Signature from "effect/crypto/Signature"
 import * as Effect from "effect/Effect"
 import * as Base64Url from "effect/encoding/Base64Url"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
-import { sha256, textOf, utf8 } from "./internal/bytes.ts"
+import * as Sha256 from "../sha256.ts"
+import { textOf, utf8 } from "./internal/bytes.ts"
 import { BadSignature, WrongKind } from "./PeerError.ts"
 import { PeerId } from "../transport/PeerId.ts"
 import type { PeerKeys } from "./PeerPlatform.ts"
@@ -31,7 +31,7 @@ const spkiPrefix = Uint8Array.of(0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3,
 
 /** The peer id that belongs to the key `by`. Does not verify the signature. @category getters */
 export const signerOf = ({ by: publicKey }: Pick<Signed, "by">): PeerId =>
-  PeerId.make(Base64Url.encode(sha256(concat([spkiPrefix, publicKey]))))
+  PeerId.make(Base64Url.encode(Sha256.of(spkiPrefix, publicKey)))
 
 /** Defines one kind of statement. @category constructors */
 export const defineStatement = <A, I>(kind: string, bodySchema: Schema.Codec<A, I>) => {

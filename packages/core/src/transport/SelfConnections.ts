@@ -5,6 +5,7 @@
  * give them. Bytes arrive in a later turn of the event loop, as from a socket. So the calls of one turn travel
  * together, and a loop of calls starves no timer.
  */
+import { concat } from "effect/Bytes"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import { Scheduler, type SchedulerDispatcher } from "effect/Scheduler"
@@ -80,8 +81,7 @@ class Pipe {
   write(buffers: ReadonlyArray<Uint8Array>): boolean {
     if (this.#last !== undefined) return true
     // As one chunk, or the reader would copy each large frame again.
-    const chunk = new Uint8Array(buffers.reduce((sum, { length }) => sum + length, 0))
-    buffers.reduce((at, buffer) => (chunk.set(buffer, at), at + buffer.length), 0)
+    const chunk = concat(buffers)
     this.#chunks.push(chunk)
     this.#unreadBytes += chunk.length
     this.schedule()

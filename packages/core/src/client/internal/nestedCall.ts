@@ -43,10 +43,7 @@ const callCounts = new WeakMap<Request, Map<string, number>>()
 const deriveKey = (outer: Request, { caller, request: { body, target } }: CallSpec): string => {
   const origin = [outer.service, outer.idempotencyKey, idOf(outer.user)]
   const identity = [origin, target.service, target.params, idOf(caller?.user)]
-  const hash = Sha256.make()
-  hash.update(new TextEncoder().encode(JSON.stringify(identity)))
-  hash.update(body)
-  const bytes = hash.digest().subarray(0, 16)
+  const bytes = Sha256.of(JSON.stringify(identity), body).subarray(0, 16)
   const text = Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
   const counts = callCounts.get(outer) ?? new Map<string, number>()
   const count = (counts.get(text) ?? 0) + 1

@@ -72,9 +72,8 @@ const nodeListOf = memoize((views: Views) => {
   const up = Array.from(views.values())
     .filter(({ status }) => status === "up")
     .map(({ info }) => ({ node: info.node, standing: UpdateInfo.routingKey(info) }))
-  const hash = Sha256.make()
-  hash.update(new TextEncoder().encode(up.map(({ standing: routingKey }) => routingKey).join("\n")))
-  return { up, digest: Base64.encode(hash.digest()) }
+  const routingKeys = up.map(({ standing }) => standing).join("\n")
+  return { up, digest: Base64.encode(Sha256.of(routingKeys)) }
 })
 
 /** Selects the connected nodes that get this node's reports. `all` also dials every known address. */

@@ -24,15 +24,17 @@ const notifyTimeout = "300 millis"
 /** Generous, because the successor of a sole voter may have to fetch the whole database. */
 const replaceTimeout = "30 seconds"
 
-interface Options {
+export interface Options {
   readonly cluster: ClusterId
   readonly durability: JoinRequest["durability"]
   readonly id: IncarnationId
+  /** Undefined while this node has not created or joined a log. */
   readonly raftNode: () => RaftNode | undefined
   /** The name of the leader, if known. */
   readonly leader: () => string | undefined
   readonly nowMs: () => number
   readonly transport: RaftTransport["Service"]
+  /** Decides which nodes are members. */
   readonly autopilot: Autopilot
   /** Whether every known address refuses connections. */
   readonly isIsolated: () => boolean

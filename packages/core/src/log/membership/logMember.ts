@@ -10,34 +10,19 @@ import type { LogMember, LogStatus } from "../LogMember.ts"
 import type { Health, JoinResponse, JoinRequest } from "../LogServices.ts"
 import * as Frame from "../raft/pure/Frame.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
-import type { RaftTransport } from "../RaftTransport.ts"
-import { type ClusterId, LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
-import type { Autopilot } from "./autopilot.ts"
+import { LogId, type ReplicatedLog } from "../ReplicatedLog.ts"
 import { type Discovery, leaderOf } from "./bootstrap.ts"
 import type { HealthMonitor } from "./healthMonitor.ts"
 import { transferLeadership, pollUntil } from "./leadershipTransfer.ts"
 import * as Leave from "./leave.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
-interface Options {
-  readonly cluster: ClusterId
-  readonly id: IncarnationId
-  readonly durability: JoinResponse["durability"]
-  /** Undefined while this node has not created or joined a log. */
-  readonly raftNode: () => RaftNode | undefined
+interface Options extends Omit<Leave.Options, "leader"> {
   /** The leader and the members, as the other nodes last reported them. */
   readonly discovery: () => Discovery
   /** This node's own log. It rejects what it cannot serve locally, instead of forwarding it. */
   readonly local: ReplicatedLog["Service"]
-  readonly nowMs: () => number
-  readonly transport: RaftTransport["Service"]
-  /** Decides which nodes are members. */
-  readonly autopilot: Autopilot
   readonly health: Pick<HealthMonitor, "answer" | "current">
-  /** Whether every known address refuses connections. */
-  readonly isIsolated: () => boolean
-  /** Sets whether this node's polls announce that it is leaving. */
-  readonly setLeaving: (isLeaving: boolean) => void
 }
 
 export const make = (options: Options): LogMember["Service"] => {

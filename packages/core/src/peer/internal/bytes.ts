@@ -9,13 +9,7 @@ import * as Sha256 from "../../sha256.ts"
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
-export const sha256 = (bytes: Uint8Array): Uint8Array => {
-  const hash = Sha256.make()
-  hash.update(bytes)
-  return hash.digest()
-}
-
-export const sha256Hex = (bytes: Uint8Array): string => Hex.encode(sha256(bytes))
+export const sha256Hex = (bytes: Uint8Array): string => Hex.encode(Sha256.of(bytes))
 
 /** Hashes `parts` into a fixed-length string that is safe as a document id and as a file name. */
 export const hashParts = (...parts: ReadonlyArray<string>): string =>

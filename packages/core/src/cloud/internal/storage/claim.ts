@@ -32,9 +32,7 @@ const ownerKey = "owner.json"
 export const claim = Effect.gen(function* () {
   const storage = yield* Storage
   yield* requireMark((yield* readMark) ?? (yield* makeMark))
-  const hash = Sha256.make()
-  hash.update(new TextEncoder().encode(yield* (yield* ReplicatedLog).identity))
-  const cloud = hex(hash.digest()).slice(0, 12)
+  const cloud = hex(Sha256.of(yield* (yield* ReplicatedLog).identity)).slice(0, 12)
   const [role, changed] = Ownership.step(yield* readOwner, cloud, yield* Clock.currentTimeMillis)
   if (changed !== undefined)
     yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
