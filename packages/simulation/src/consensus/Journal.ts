@@ -4,6 +4,7 @@
  * nodes' states, so runs that diverge get different hashes (RA17, SIM1).
  */
 import type { Message } from "@distri/raft/Message"
+import { EventHash } from "../kernel/EventHash.ts"
 import type { Violation, RunStats } from "./Report.ts"
 import { raftEventCodes, messageCodes, worldEventCodes } from "./tags.ts"
 import type { Check, Invariant, SimNode, World, WorldEvent } from "./Invariant.ts"
@@ -28,7 +29,6 @@ const recentEventsMax = 50
 /** If `eventCount` is a multiple of this at a `Stepped` event, the journal hashes the node's whole state. */
 const stateHashInterval = 1_000
 
-const toHex = (bits: number) => (bits >>> 0).toString(16).padStart(8, "0")
 const noChecks: ReadonlyArray<RuleCheck> = []
 const noBytes = new Uint8Array()
 
@@ -57,9 +57,7 @@ export class Journal {
   /** The recent events and their times, in parallel ring buffers. */
   private readonly eventRing: Array<WorldEvent> = []
   private readonly timeRing: Array<number> = []
-  /** The two 32-bit halves of the hash. */
-  private hashLow = 0x811c9dc5
-  private hashHigh = 0x9e3779b9
+  private readonly eventHash = new EventHash()
 
   constructor(invariants: ReadonlyArray<Invariant>, eventsMax: number) {
     this.eventsMax = eventsMax
@@ -74,7 +72,7 @@ export class Journal {
   }
 
   get hash(): string {
-    return toHex(this.hashHigh) + toHex(this.hashLow)
+    return this.eventHash.value
   }
 
   /** The last events, oldest first. */
@@ -92,8 +90,8 @@ export class Journal {
     const position = this.eventCount++ % recentEventsMax
     this.eventRing[position] = event
     this.timeRing[position] = world.nowMs
-    this.mix(Math.round(world.nowMs * 1_000))
-    this.mix(worldEventCodes[event._tag])
+    this.eventHash.mix(Math.round(world.nowMs * 1_000))
+    this.eventHash.mix(worldEventCodes[event._tag])
     this.countAndHash(event)
     if (event._tag === "Ended") for (const node of world.nodes) this.mixState(node)
     const checks = this.checksByTag[event._tag] ?? noChecks
@@ -114,71 +112,65 @@ export class Journal {
     this.violation ??= { rule, detail, atMs: Math.round(atMs) }
   }
 
-  /** Adds 32 bits to the hash. The multipliers are those of FNV-1a and MurmurHash3. */
-  private mix(bits: number): void {
-    this.hashLow = Math.imul(this.hashLow ^ bits, 0x01000193)
-    this.hashHigh = Math.imul(this.hashHigh ^ bits ^ (this.hashLow >>> 15), 0x85ebca6b)
-  }
-
   private countAndHash(event: WorldEvent): void {
     const { stats } = this
     switch (event._tag) {
       case "Stepped": {
         const raft = event.node.raft!
-        this.mix(event.node.nodeIndex + (raftEventCodes[event.event._tag] << 4))
+        this.eventHash.mix(event.node.nodeIndex + (raftEventCodes[event.event._tag] << 4))
         if (this.eventCount % stateHashInterval === 0) this.mixState(event.node)
-        this.mix(raft.term)
-        this.mix(raft.log.lastIndex + (raft.log.commit << 16))
+        this.eventHash.mix(raft.term)
+        this.eventHash.mix(raft.log.lastIndex + (raft.log.commit << 16))
         return
       }
       case "OutputTaken":
         if (event.output.status?.role === "leader") stats.elections++
         stats.rejections += event.output.refused.length
-        this.mix(event.output.commits.length + (event.output.persist?.batch ?? 0))
+        this.eventHash.mix(event.output.commits.length + (event.output.persist?.batch ?? 0))
         return
       case "Sent":
         this.mixMessage(event.message, event.node.nodeIndex)
         return
       case "Synced":
-        this.mix(event.batch.batch)
+        this.eventHash.mix(event.batch.batch)
         return
       case "Applied":
         stats.appliedEntries++
         if (event.entry.kind === "confChange") stats.confChanges++
-        this.mix(event.node.stateMachine.digest)
+        this.eventHash.mix(event.node.stateMachine.digest)
         return
       case "SnapshotStored":
         stats.snapshots++
-        this.mix(event.snapshot.index)
+        this.eventHash.mix(event.snapshot.index)
         return
       case "SnapshotInstalled":
         stats.snapshotInstalls++
-        this.mix(event.snapshot.index)
+        this.eventHash.mix(event.snapshot.index)
         return
       case "Crashed":
         stats.crashes++
-        this.mix(event.node.disk.lastIndex)
+        this.eventHash.mix(event.node.disk.lastIndex)
         return
       case "DiskLost":
         stats.disksLost++
-        this.mix(event.node.nodeIndex)
+        this.eventHash.mix(event.node.nodeIndex)
         return
       case "Answered":
         if (event.operation.kind === "read") stats.reads++
         else stats.acknowledgedWrites++
-        this.mix(event.operation.result ?? 0)
+        this.eventHash.mix(event.operation.result ?? 0)
         return
       case "ReadIndexAssigned":
-        this.mix(event.index)
+        this.eventHash.mix(event.index)
         return
       case "Called":
-        this.mix(event.operation.key + (event.operation.client << 8))
+        this.eventHash.mix(event.operation.key + (event.operation.client << 8))
         return
       case "Started":
-        this.mix(event.node.nodeIndex)
+        this.eventHash.mix(event.node.nodeIndex)
         return
       case "FaultInjected":
-        this.mix(event.fault.at)
+        this.eventHash.mix(event.fault.at)
         return
       default:
     }
@@ -186,15 +178,15 @@ export class Journal {
 
   private mixMessage(message: Message, from: number): void {
     const { to, term } = message
-    this.mix(messageCodes[message._tag] + (from << 8))
-    for (let index = 0; index < to.length; index++) this.mix(to.charCodeAt(index))
-    this.mix(term)
+    this.eventHash.mix(messageCodes[message._tag] + (from << 8))
+    for (let index = 0; index < to.length; index++) this.eventHash.mix(to.charCodeAt(index))
+    this.eventHash.mix(term)
     if (message._tag === "App") {
-      this.mix(message.prevIndex)
-      this.mix(message.prevTerm)
-      this.mix(message.entries.length)
-      this.mix(message.commit)
-    } else if (message._tag === "AppResp") this.mix(message.index)
+      this.eventHash.mix(message.prevIndex)
+      this.eventHash.mix(message.prevTerm)
+      this.eventHash.mix(message.entries.length)
+      this.eventHash.mix(message.commit)
+    } else if (message._tag === "AppResp") this.eventHash.mix(message.index)
   }
 
   /**
@@ -203,6 +195,6 @@ export class Journal {
    */
   private mixState(node: SimNode): void {
     const bytes = node.encodeState() ?? noBytes
-    for (let index = 0; index < bytes.length; index++) this.mix(bytes[index]!)
+    for (let index = 0; index < bytes.length; index++) this.eventHash.mix(bytes[index]!)
   }
 }

@@ -16,8 +16,7 @@ export const textsOf = (entries: ReadonlyArray<LogEntry>): ReadonlyArray<string>
 export const deduplicate = (texts: ReadonlyArray<string>): ReadonlyArray<string> =>
   Array.from(new Set(texts))
 
-export const bytesEqual = (left: Uint8Array, right: Uint8Array): boolean =>
-  left.length === right.length && left.every((byte, offset) => byte === right[offset])
+export { Equivalence as bytesEqual } from "effect/Bytes"
 
 /** Retries transient errors, so that a test also passes while the leader changes. */
 export const withRetry = <A, E extends { readonly _tag: string }, R>(

@@ -7,11 +7,11 @@
  */
 import type { SimProcess } from "./SimProcess.ts"
 
-export interface Timer {
+export interface Timer<Owner = SimProcess> {
   readonly atMs: number
   /** The creation order. */
   readonly sequence: number
-  readonly owner: SimProcess
+  readonly owner: Owner
   readonly fire: () => void
   /** Set by `SimKernel`, so that it also skips a timer that has moved from the heap to its ready queue. */
   isCancelled: boolean
@@ -19,17 +19,21 @@ export interface Timer {
   position: number
 }
 
-export class TimerHeap {
-  private readonly timers: Array<Timer> = []
+export class TimerHeap<Owner = SimProcess> {
+  private readonly timers: Array<Timer<Owner>> = []
   private nextSequence = 0
+
+  get size(): number {
+    return this.timers.length
+  }
 
   /** When the next timer is due; Infinity without one. */
   get nextMs(): number {
     return this.timers[0]?.atMs ?? Infinity
   }
 
-  add(atMs: number, owner: SimProcess, fire: () => void): Timer {
-    const timer: Timer = {
+  add(atMs: number, owner: Owner, fire: () => void): Timer<Owner> {
+    const timer: Timer<Owner> = {
       atMs,
       sequence: this.nextSequence++,
       owner,
@@ -42,14 +46,14 @@ export class TimerHeap {
   }
 
   /** Removes and returns the earliest timer. The heap must not be empty. */
-  pop(): Timer {
+  pop(): Timer<Owner> {
     const first = this.timers[0]!
     this.remove(first)
     return first
   }
 
   /** Does nothing if the timer is not in the heap. */
-  remove(timer: Timer): void {
+  remove(timer: Timer<Owner>): void {
     const { position } = timer
     if (position < 0) return
     timer.position = -1
@@ -61,11 +65,11 @@ export class TimerHeap {
   }
 
   /** Whether `owner` has a pending timer. */
-  has(owner: SimProcess): boolean {
+  has(owner: Owner): boolean {
     return this.timers.some((timer) => timer.owner === owner)
   }
 
-  private siftUp(timer: Timer, from: number): void {
+  private siftUp(timer: Timer<Owner>, from: number): void {
     const { timers } = this
     let position = from
     while (position > 0) {
@@ -79,7 +83,7 @@ export class TimerHeap {
     timer.position = position
   }
 
-  private siftDown(timer: Timer, from: number): void {
+  private siftDown(timer: Timer<Owner>, from: number): void {
     const { timers } = this
     const size = timers.length
     let position = from
@@ -97,5 +101,5 @@ export class TimerHeap {
   }
 }
 
-const isBefore = (left: Timer, right: Timer): boolean =>
+const isBefore = (left: Timer<unknown>, right: Timer<unknown>): boolean =>
   left.atMs < right.atMs || (left.atMs === right.atMs && left.sequence < right.sequence)

@@ -8,16 +8,10 @@ import * as Digest from "effect/crypto/Digest"
 /** Makes Effect's SHA-256 synchronous while `run` runs. The digests are the same. */
 export const withSynchronousDigest = <A>(run: () => A): A => {
   const original = Digest.sha256.implementation
-  Object.assign(Digest.sha256, { implementation: sha256 })
+  Object.assign(Digest.sha256, { implementation: (data: Uint8Array) => Sha256.of(data) })
   try {
     return run()
   } finally {
     Object.assign(Digest.sha256, { implementation: original })
   }
-}
-
-const sha256 = (data: Uint8Array) => {
-  const hash = Sha256.make()
-  hash.update(data)
-  return hash.digest()
 }

@@ -2,6 +2,7 @@
  * Wraps one side of a simulated connection as an Effect `Socket`. Releasing the writer sends a FIN, releasing
  * the reader closes this side, and writing a close event resets the connection.
  */
+import { concat } from "effect/Bytes"
 import * as Effect from "effect/Effect"
 import * as Socket from "effect/socket/Socket"
 import type { SimConnection, Side } from "./SimConnection.ts"
@@ -29,15 +30,7 @@ export const simSocket = (connection: SimConnection, side: Side): Socket.Socket 
 }
 
 /** Concatenates chunks into a new buffer, so that the two sides never share memory. */
-const concatChunks = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array => {
-  const parts = chunks.map((chunk) =>
-    typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk
+const concatChunks = (chunks: ReadonlyArray<Uint8Array | string>): Uint8Array =>
+  concat(
+    chunks.map((chunk) => (typeof chunk === "string" ? new TextEncoder().encode(chunk) : chunk))
   )
-  const buffer = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let offset = 0
-  for (const part of parts) {
-    buffer.set(part, offset)
-    offset += part.length
-  }
-  return buffer
-}
