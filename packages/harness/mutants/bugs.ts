@@ -330,7 +330,11 @@ export const pageBugs = {
     "call"
   ]),
   /** A node commits a mutation that a later one has overtaken. */
-  noFence: bug("UI6", ["core/src/functions/internal/fence.ts", "state.language < 3", "true"]),
+  noFence: bug("UI6", [
+    "core/src/functions/internal/runMutation.ts",
+    "Fence.next(known, position)",
+    "[]"
+  ]),
   /** The gateway gives each attempt of a call a new idempotency key. */
   keyNotForwarded: bug("FN5", [
     "gateway/src/internal/websocket/proxy.ts",

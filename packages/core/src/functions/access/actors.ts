@@ -12,10 +12,8 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import { deniedFor, deny } from "../../rpc/denial.ts"
 import { Acting } from "../../rpc/Policy.ts"
-import * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
-import { fresh } from "../internal/fresh.ts"
-import type { Kind, Policies, UserPolicy } from "./policies.ts"
+import type { Kind, UserPolicy } from "./policies.ts"
 import { Restriction } from "./restriction.ts"
 
 export interface Actor {
@@ -63,6 +61,11 @@ export class UserActor implements Actor {
     )
   }
 
+  /** Runs a guard or a handler for this user. */
+  run<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.provideService(this.admit(effect), Acting, this)
+  }
+
   /** For each collection its filter, or why it is denied. Equal texts mean equal results of a handler. */
   grant(collections: Iterable<string>): Effect.Effect<string> {
     const entryOf = (collection: string) =>
@@ -84,21 +87,6 @@ export class UserActor implements Actor {
 /** Whoever a skipped document would ban would be admitted. */
 const withReader = <A, E>(use: (reader: DbRead["Service"]) => Effect.Effect<A, E>) =>
   Effect.withFiber(({ context }) => use({ ...Context.getUnsafe(context, DbRead), skips: false }))
-
-/** For the user that `context` has. Undefined if no lookup or rule concerns the user of `service`. */
-export const actorOf = (
-  policies: Policies,
-  service: Service.Any,
-  context: Context.Context<never>
-) => {
-  const { user } = Service.optionsOf(service)
-  const policy = user && policies.get(user.key)
-  return policy && new UserActor(policy, fresh(user!.schema, Context.getUnsafe(context, user!)))
-}
-
-/** Runs a guard or a handler for `actor`. */
-export const actAs = <A, E>(actor: UserActor | undefined, effect: Effect.Effect<A, E>) =>
-  actor === undefined ? effect : Effect.provideService(actor.admit(effect), Acting, actor)
 
 /** The result of a run that has needed a collection outside its grant. */
 export const needsGrant = Symbol("needsGrant")

@@ -8,8 +8,8 @@ import { Acting } from "../../rpc/Policy.ts"
 import { Redirect, redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
+import { freshUser } from "../internal/fresh.ts"
 import { type Queries, readAt } from "../internal/runQuery.ts"
-import { actorOf } from "./actors.ts"
 import type { Policies } from "./policies.ts"
 
 const streamCheckMs = 1000
@@ -36,7 +36,7 @@ const afterLookup = (
   handler: Effect.Effect<unknown, unknown>
 ) =>
   Effect.withFiber(({ context }) => {
-    const actor = actorOf(policies, service, context)!
+    const actor = freshUser(service, context, policies).actor!
     if (actor.user() === undefined) return handler
     let checked: number | undefined
     const check = (state: State) =>

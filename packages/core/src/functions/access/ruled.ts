@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 import type { Any } from "../../database/collection/Collection.ts"
-import { Acting, isDeclared } from "../../rpc/Policy.ts"
+import { Acting } from "../../rpc/Policy.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Owner } from "../internal/ownRun.ts"
@@ -131,13 +131,3 @@ const lacksUser = (name: string, collection: string) =>
   new Error(
     `${name} uses ${collection} without a user for whom that has rules; give a service the option user, or wrap the code in asSystem(...) if it may use all documents`
   )
-
-/** A defect if the program has made rules for the collection, and has not given them to this node (AC9). */
-export const lacksRules = (definition: Any, ruled: ReadonlySet<string>) =>
-  isDeclared(definition) && !ruled.has(definition.collection)
-    ? Effect.die(
-        new Error(
-          `${definition.collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node`
-        )
-      )
-    : undefined

@@ -1,5 +1,6 @@
 /** Checks the files that a write of a mutation has put into documents, and holds them in its commit (FI1, FI4). */
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import type { Draft } from "@distri/store/apply/Draft"
 import type { UpdateDocument } from "@distri/store/command/Command"
 import type { Stored } from "@distri/store/state/State"
@@ -16,26 +17,29 @@ import {
 import { denialOf } from "../../rpc/denial.ts"
 import { Acting } from "../../rpc/Policy.ts"
 import type * as Service from "../../rpc/Service.ts"
-import { snapshotOf } from "../internal/fresh.ts"
+import { type FreshUser, snapshotOf } from "../internal/fresh.ts"
 import { system } from "../System.ts"
 
-/** The id of the user whose payload names this file: empty for a guest, and undefined if no payload does. */
-export type SenderOf = (file: Reference) => string | undefined
+/** What the caller of a mutation has sent. */
+export interface Sent {
+  readonly service: Service.Any
+  readonly payload: () => unknown
+  readonly user: FreshUser
+}
 
 /** As text, a payload shows its files whatever classes and maps it has. */
-export const senderIn = (service: Service.Any, payload: () => unknown, userId = ""): SenderOf => {
-  let sent: ReturnType<typeof snapshotOf> | undefined
-  return ({ fileId, isBare }) => {
-    sent ??= snapshotOf(service.payloadSchema, payload())
-    return sent._tag === "Failure" ||
-      sent.success.key.includes(isBare ? `"fileId":"${fileId}"` : fileId)
-      ? userId
-      : undefined
-  }
+const textOf = memoize(({ payload, service }: Sent) => snapshotOf(service.payloadSchema, payload()))
+
+/** The id of the user whose payload names this file: empty for a guest, and undefined if no payload does. */
+const senderOf = (sent: Sent, { fileId, isBare }: Reference) => {
+  const text = textOf(sent)
+  const name = isBare ? `"fileId":"${fileId}"` : fileId
+  const isNamed = text._tag === "Failure" || text.success.key.includes(name)
+  return isNamed ? (sent.user.id ?? "") : undefined
 }
 
 interface Steps {
-  readonly senderOf: SenderOf | undefined
+  readonly sent: Sent | undefined
   readonly getRecord: (fileId: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: typeof UpdateDocument.Type) => Effect.Effect<unknown, unknown>
 }
@@ -49,7 +53,7 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
     const held = new Set(referencesIn(before?.document).map((file) => JSON.stringify(file)))
     for (const file of referencesIn(after?.document)) {
       if (held.has(JSON.stringify(file))) continue
-      const sender = isSystem ? undefined : steps.senderOf?.(file)
+      const sender = isSystem ? undefined : steps.sent && senderOf(steps.sent, file)
       const unknown = () => (sender === undefined ? new Error(unknownFile) : denialOf(unknownFile))
       const record = (yield* steps.getRecord(file.fileId))?.document as FileRecord | undefined
       if (record?.state !== "stored" || Number(record.freeAt) < oldestMs) {

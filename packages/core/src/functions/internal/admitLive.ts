@@ -15,7 +15,7 @@ import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { NotAuthorized, type RpcError, ServiceNotFound } from "../../rpc/RpcError.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
-import { actAs, UserActor, withGrant } from "../access/actors.ts"
+import { UserActor, withGrant } from "../access/actors.ts"
 import {
   type Outcome,
   payloadMaxLength,
@@ -24,8 +24,7 @@ import {
   type Subscribe
 } from "../LiveService.ts"
 import type { Jobs } from "../pure/Subscribers.ts"
-import type { Definition } from "./definition.ts"
-import type { Handler } from "./definition.ts"
+import type { Definition, Handler } from "./definition.ts"
 import { type Snapshot, snapshotOf } from "./fresh.ts"
 import type { OutcomeOf } from "./liveOutcome.ts"
 import type { Job } from "./liveRunner.ts"
@@ -146,9 +145,10 @@ const makeJobsOf = ({ context, guard, handler, service }: Definition) => {
     const actor = policy && new UserActor(policy, () => user && decode(user))
     // The whole user, and not its id: a result may depend on any field, such as a role.
     const ofUser = (effect: Job["effect"], isGuard: boolean) => {
-      const withUser =
-        user && Effect.suspend(() => Effect.provideService(effect, definition!, decode(user)))
-      return jobOf(actAs(actor, withUser ?? effect), isGuard, user?.key)
+      const withUser = user
+        ? Effect.suspend(() => Effect.provideService(effect, definition!, decode(user)))
+        : effect
+      return jobOf(actor?.run(withUser) ?? withUser, isGuard, user?.key)
     }
     if (guard === undefined) return { guard, handler: () => ofUser(run(handler), false) }
     const granting = Effect.flatMap(run(guard), () => actor?.grant(needed) ?? Effect.succeed(""))

@@ -17,18 +17,10 @@ import { toCommit } from "./journal.ts"
 const attemptsMax = 2 ** 23
 
 /** No key of a call has this form (`outcomes.ts`). */
-const keyOf = ({ page }: Position): string => `page/${page}`
-
-/** The keys that `next` reads. */
-export const keysOf = (position: Position | undefined): ReadonlyArray<string> =>
-  position === undefined ? [] : [keyOf(position)]
+export const keyOf = ({ page }: Position): string => `page/${page}`
 
 /** What the next commit begins with. Undefined if `state` shows that a later mutation has overtaken this one. */
-export const next = (
-  state: State,
-  position: Position | undefined
-): ReadonlyArray<Mutation> | undefined => {
-  if (position === undefined || state.language < 3) return []
+export const next = (state: State, position: Position): ReadonlyArray<Mutation> | undefined => {
   const key = keyOf(position)
   const first = position.seq * attemptsMax
   const seq = Math.max(first, (Mutations.find(state, key)?.mutation?.seq ?? 0) + 1)

@@ -6,6 +6,8 @@ import * as Schema from "effect/Schema"
 import { copy } from "@distri/store/value/Copy"
 import { type JsonText, jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Service from "../../rpc/Service.ts"
+import { UserActor } from "../access/actors.ts"
+import type { Policies } from "../access/policies.ts"
 
 /** A decoded value as text. Equal keys mean equal values. */
 export interface Snapshot {
@@ -39,13 +41,29 @@ export const fresh = (schema: Schema.Top, value: unknown): (() => unknown) => {
   }
 }
 
-/** The result adds the user of `caller` to a context, if the service has one. */
-export const freshUser = (service: Service.Any, caller: Context.Context<never>) => {
-  const { user } = Service.optionsOf(service)
-  if (user === undefined) return withoutUser
-  const value = fresh(user.schema, Context.getUnsafe(caller, user))
-  return (context: Context.Context<never>): Context.Context<never> =>
-    Context.add(context, user, value())
+export interface FreshUser {
+  readonly id?: string | undefined
+  /** Undefined if no lookup or rule concerns this kind of user. */
+  readonly actor?: UserActor | undefined
+  readonly addTo: (context: Context.Context<never>) => Context.Context<never>
 }
 
-const withoutUser = (context: Context.Context<never>) => context
+/** The user of `caller`, if the service has one. */
+export const freshUser = (
+  service: Service.Any,
+  caller: Context.Context<never>,
+  policies: Policies
+): FreshUser => {
+  const { user } = Service.optionsOf(service)
+  if (user === undefined) return nobody
+  const sent = Context.getUnsafe(caller, user) as { readonly id: string } | undefined
+  const value = fresh(user.schema, sent)
+  const policy = policies.get(user.key)
+  return {
+    id: sent?.id,
+    actor: policy && new UserActor(policy, fresh(user.schema, sent)),
+    addTo: (context) => Context.add(context, user, value())
+  }
+}
+
+const nobody: FreshUser = { addTo: (context) => context }

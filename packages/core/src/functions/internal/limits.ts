@@ -96,6 +96,9 @@ export const outcome = limit(
   "return ids or one page, and read the rest with a query"
 )
 
+/** A batch that is refused this often, although each of its attempts succeeds, will never commit. */
+export const refusalsMax = 100
+
 /** A payload alone can exceed these (GW70). */
 const ofPayload = new Set([outcome, reads, readsOfQuery, searches, skipped, writes])
 

@@ -19,10 +19,10 @@ import { copy } from "@distri/store/value/Copy"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
-import { lacksRules, Ruled, type Write } from "../access/ruled.ts"
+import { isDeclared } from "../../rpc/Policy.ts"
+import { Ruled, type Write } from "../access/ruled.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
-import { hasChildren, mayBeKept, siteOf } from "./fibers.ts"
 import { Meter } from "./meter.ts"
 
 /** The handler `name`, on the node of `host`. */
@@ -160,7 +160,7 @@ export class Run {
   }
 
   /** Waits until the run has ended, or is held. */
-  settled(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<void> {
+  settled(fiber: AnyFiber): Effect.Effect<void> {
     return Effect.callback((resume) => {
       if (this.held !== undefined) return resume(Effect.void)
       // Not at once, because the side fiber is still running.
@@ -174,7 +174,7 @@ export class Run {
     ;(this.#released ??= Latch.makeUnsafe()).openUnsafe()
   }
 
-  drop(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<void> {
+  drop(fiber: AnyFiber): Effect.Effect<void> {
     return Effect.suspend(() => {
       // The interruption comes first, so that only a fiber that the run does not own sees a failure.
       fiber.interruptUnsafe()
@@ -183,7 +183,7 @@ export class Run {
     })
   }
 
-  #end<A, E>(exit: Exit.Exit<A, E>, fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<A, E> {
+  #end<A, E>(exit: Exit.Exit<A, E>, fiber: AnyFiber): Effect.Effect<A, E> {
     this.#hasEnded = true
     if (Exit.isFailure(exit) || !this.#mayWrite) return exit
     const checked = () =>
@@ -194,8 +194,8 @@ export class Run {
 
   #refusal(definition: Any, method: string): Effect.Effect<never> | undefined {
     const owner = this.#owner
-    const lacking = lacksRules(definition, owner.host.ruled)
-    if (lacking !== undefined) return lacking
+    if (isDeclared(definition) && !owner.host.ruled.has(definition.collection))
+      return Effect.die(lacksRules(definition))
     if (this.#hasEnded && this.held === undefined) {
       // Nobody may be waiting for this fiber.
       const error = outlived(owner)
@@ -215,9 +215,40 @@ export class Run {
   }
 }
 
+type AnyFiber = Fiber.Fiber<unknown, unknown>
+
+/** `Fiber` does not declare these. Should Effect drop them, fewer slips are found, and no right program is refused. */
+interface Internals {
+  readonly children?: () => ReadonlySet<unknown>
+  readonly _stack?: ReadonlyArray<Readonly<Record<string, unknown>>>
+}
+
+const hasChildren = (fiber: AnyFiber): boolean => ((fiber as Internals).children?.().size ?? 0) > 0
+
+/** A recursion must not have a new site at each depth. */
+const framesMax = 12
+
+/** Tells most places apart at which `side` may be, by the kinds of its outermost frames. `main` has started it. */
+const siteOf = (side: AnyFiber, main: AnyFiber): string => {
+  let site = side.context === main.context ? "" : "Context "
+  // oxlint-disable-next-line eslint/no-underscore-dangle -- the name is that of Effect
+  for (const frame of (side as Internals)._stack?.slice(0, framesMax) ?? [])
+    site += `${String(frame["~effect/Effect/identifier"])} `
+  return site
+}
+
+/** Whether a cache or a resolver may have started the fiber itself: each awaits its exit, or has a context for it. */
+const mayBeKept = (site: string): boolean => /^(Context|OnExit) /.test(site)
+
 const startImmediately = { startImmediately: true }
 
 const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
+
+/** The program has made rules for the collection, and has not given them to this node (AC9). */
+const lacksRules = ({ collection }: Any) =>
+  new Error(
+    `${collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node`
+  )
 
 const unjoined = ({ name }: Owner) =>
   new Error(

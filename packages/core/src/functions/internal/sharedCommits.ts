@@ -1,54 +1,49 @@
 /**
- * Lets mutations that conflict share a log entry (language 3).
+ * Lets mutations that conflict share a log entry.
  *
- * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`turns.ts`), or
+ * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`hotKeys.ts`), or
  * for others of its family, take one turn together. They run one after the other, each on the draft that the last
  * has left, and commit with one command. Every node validates their reads as usual, and stops at the first that
  * fails (`store/apply/mutations.ts`).
  */
+import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as FiberSet from "effect/FiberSet"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import type { Draft } from "@distri/store/apply/Draft"
+import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { Mutation } from "@distri/store/command/Command"
 import { mutationsMax } from "@distri/store/command/Limits"
 import { conflict, isConflict } from "@distri/store/command/retries"
+import { traced } from "../../database/caller/internal/tracedDocuments.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
 import { Families } from "../pure/Families.ts"
 import type { Attempt } from "./attempt.ts"
-import { writesTime } from "./journal.ts"
-import type { Ending } from "./outcomes.ts"
-import type { Turn } from "./turns.ts"
+import { afterFailure, timeoutOf, toMutations } from "./commit.ts"
+import type { HotKeys } from "./hotKeys.ts"
+import { isLarge, writesTime } from "./journal.ts"
+import * as Outcomes from "./outcomes.ts"
+import { retry } from "./retries.ts"
+import type { Call, Round } from "./runMutation.ts"
 
-/** A successful run of a handler, ready to commit. */
-export interface Prepared {
+interface Ran {
   readonly attempt: Attempt
-  readonly ending: Ending
-  /** Its own, after its fence if it has one (`fence.ts`). */
-  readonly mutations: ReadonlyArray<Mutation>
+  readonly exit: Exit.Exit<unknown, unknown>
 }
 
 export interface Member {
-  readonly service: object
+  readonly call: Call
   /** The first hot key that it has read, or else written. */
   readonly key: string
-  /** Runs the handler on `draft`. Returns undefined unless it succeeds. */
-  readonly run: (draft: Draft) => Effect.Effect<Prepared | undefined>
-  readonly timeoutMs: () => number
+  /** Runs the handler on `draft`. */
+  readonly run: (draft: Draft) => Effect.Effect<Ran>
 }
 
-export type Verdict =
-  /** The commit has succeeded, or has failed with `error`. */
-  | { readonly _tag: "Proposed"; readonly prepared: Prepared; readonly error?: WriteError }
-  /** It has not committed, because of another member. */
-  | { readonly _tag: "Again" }
-  /** It needs a turn of its own. */
-  | { readonly _tag: "Alone" }
+/** How a member goes on, in its own fiber. */
+type Verdict = (call: Call) => Round
 
 /** All members wait for a handler, so one that pauses for longer runs alone, as does its service for `slowMs`. */
 const pauseMaxMs = 5
@@ -61,46 +56,65 @@ const externalMaxMs = 100
 interface Waiting extends Member {
   readonly resume: (verdict: Effect.Effect<Verdict>) => void
 }
-type Group = ReadonlyArray<readonly [Waiting, Prepared]>
+
+/** A member whose handler has succeeded, ready to commit. */
+interface Prepared extends Pick<Waiting, "call" | "resume">, Ran {
+  readonly mutations: ReadonlyArray<Mutation>
+}
+type Group = ReadonlyArray<Prepared>
 
 interface Node {
   readonly host: FunctionHost
   readonly nowMs: () => number
   readonly newId: () => string
-  readonly newTurn: () => Turn
-  readonly newDraft: () => Draft
+  readonly clock: Clock.Clock
+  readonly hotKeys: HotKeys
+  readonly fork: (work: Effect.Effect<void>) => void
 }
+
+/** Returns undefined unless the handler succeeds. */
+const prepare = ({ call, resume, run }: Waiting, draft: Draft) =>
+  Effect.map(run(draft), ({ attempt, exit }): Prepared | undefined => {
+    const { outcome } = Outcomes.encode(call.service, call.id, exit)
+    if (outcome.kind !== "success" || !attempt.canCommit || isLarge(attempt)) return undefined
+    return { call, resume, attempt, exit, mutations: toMutations(call, outcome, attempt) }
+  })
 
 /** Runs the handlers of a group. */
 const makeRunner = (node: Node) => {
   const slowUntilMs = new WeakMap<object, number>()
   const { isExternal } = node.host
   const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
-  const admits = (service: object) => (slowUntilMs.get(service) ?? -Infinity) <= node.nowMs()
+  /** A call that has once had to run alone stays alone. */
+  const admits = (call: Call): boolean =>
+    (call.mayShare &&= (slowUntilMs.get(call.service) ?? -Infinity) <= node.nowMs())
 
   /** Most handlers never pause, and then need no timer. */
-  const runBriefly = ({ run, service }: Member, draft: Draft) =>
-    Effect.flatMap(Effect.forkChild(run(draft), { startImmediately: true }), (fiber) => {
-      const exit = fiber.pollUnsafe()
-      if (exit !== undefined) return Effect.succeed(valueOf(exit))
-      return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMs), (late) => {
-        if (Option.isSome(late)) return valueOf(late.value)
-        slowUntilMs.set(service, node.nowMs() + slowMs)
-        return void fiber.interruptUnsafe()
-      })
-    })
+  const runBriefly = (waiting: Waiting, draft: Draft) =>
+    Effect.flatMap(
+      Effect.forkChild(prepare(waiting, draft), { startImmediately: true }),
+      (fiber) => {
+        const exit = fiber.pollUnsafe()
+        if (exit !== undefined) return Effect.succeed(valueOf(exit))
+        return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMs), (late) => {
+          if (Option.isSome(late)) return valueOf(late.value)
+          slowUntilMs.set(waiting.call.service, node.nowMs() + slowMs)
+          return void fiber.interruptUnsafe()
+        })
+      }
+    )
 
   const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>) {
-    const group: Array<Group[number]> = []
+    const group: Array<Prepared> = []
     const endMs = node.nowMs() + groupMs
-    let draft = node.newDraft()
+    let draft = dryRun(node.host.current(), node.clock.currentTimeMillisUnsafe())
     let room = mutationsMax
     for (const waiting of queue) {
       queue.delete(waiting)
-      const prepared = admits(waiting.service) ? yield* runBriefly(waiting, draft) : undefined
+      const prepared = admits(waiting.call) ? yield* runBriefly(waiting, draft) : undefined
       if (prepared === undefined) waiting.resume(Effect.succeed(alone))
       else {
-        group.push([waiting, prepared])
+        group.push(prepared)
         draft = prepared.attempt.draft
         room -= prepared.mutations.length
       }
@@ -113,9 +127,8 @@ const makeRunner = (node: Node) => {
   return { admits, runGroup }
 }
 
-export const make = Effect.fnUntraced(function* (node: Node) {
-  // Not in the fiber of a member, whose caller may give up.
-  const fork = yield* FiberSet.makeRuntime()
+export const make = (node: Node) => {
+  const { fork, hotKeys } = node
   const { admits, runGroup } = makeRunner(node)
   const families = new Families()
   /** By family, or else by key. */
@@ -123,17 +136,16 @@ export const make = Effect.fnUntraced(function* (node: Node) {
 
   /** Returns the hot keys that the group has read. Those that several members have used stay hot. */
   const learnFrom = (group: Group) => {
-    const { hotReads, hotWrites, keepHot } = node.newTurn()
     const read = new Set<string>()
     const uses = new Map<string, number>()
-    for (const [, { attempt }] of group) {
-      const reads = hotReads(attempt)
-      const keys = [...new Set(reads.concat(hotWrites(attempt)))]
+    for (const { attempt } of group) {
+      const reads = hotKeys.readBy(attempt)
+      const keys = [...new Set(reads.concat(hotKeys.writtenBy(attempt)))]
       for (const key of reads) read.add(key)
       for (const key of keys) uses.set(key, (uses.get(key) ?? 0) + 1)
       families.link(keys, node.nowMs())
     }
-    keepHot([...read].filter((key) => uses.get(key)! > 1))
+    hotKeys.markHot([...read].filter((key) => uses.get(key)! > 1))
     return read
   }
 
@@ -141,7 +153,7 @@ export const make = Effect.fnUntraced(function* (node: Node) {
     /** Each member has stopped at one key. The others that they will read are probably those of the last group. */
     let likely = new Set<string>()
     while (queue.size > 0) {
-      const turn = node.newTurn()
+      const turn = hotKeys.newTurn()
       yield* turn.take([...Array.from(queue, ({ key }) => key), ...likely])
       // The turn arrives before this node hears of the last holder's commit.
       if (node.host.isExternal) yield* Effect.ignore(node.host.latest)
@@ -152,13 +164,13 @@ export const make = Effect.fnUntraced(function* (node: Node) {
         group.length === 0 ? Effect.succeed([]) : commit(node, group)
       )
       yield* turn.release
-      for (const [at, [{ resume }]] of group.entries())
+      for (const [at, { resume }] of group.entries())
         resume(Effect.mapEager(verdicts, (all) => all[at]!))
     }
     queues.delete(name)
   })
 
-  const join = (member: Member): Effect.Effect<Verdict> =>
+  const enqueue = (member: Member): Effect.Effect<Verdict> =>
     Effect.callback((resume) => {
       const name = families.nameOf(member.key, node.nowMs()) ?? member.key
       const waiting = { ...member, resume }
@@ -169,14 +181,32 @@ export const make = Effect.fnUntraced(function* (node: Node) {
       if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(name, queue)))
       return Effect.sync(() => queue.delete(waiting))
     })
+  const join = (member: Member): Round =>
+    Effect.flatMap(traced(enqueue(member), "Commit"), (verdict) => verdict(member.call))
   /** Whether groups commit on `key`, so that a write of it outside of them would fail one. */
   const isShared = (key: string) =>
     queues.has(key) || families.nameOf(key, node.nowMs()) !== undefined
   return { admits, isShared, join }
-})
+}
 
-const again: Verdict = { _tag: "Again" }
-const alone: Verdict = { _tag: "Alone" }
+/** It has not committed, because of another member. */
+const again: Verdict = (call) => {
+  call.mayCommitLate = true
+  return retry(call, "queued")
+}
+
+/** It needs a turn of its own. */
+const alone: Verdict = (call) => {
+  call.mayShare = false
+  return retry(call, "queued")
+}
+
+const failed =
+  (error: WriteError, attempt: Attempt): Verdict =>
+  (call) => {
+    call.mayShare = false
+    return afterFailure(call, error, attempt)
+  }
 
 const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
 
@@ -185,27 +215,25 @@ const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>>
   const committing = host.commit({
     operation: {
       _tag: "CommitMutations",
-      mutations: group.flatMap(([, { mutations }]) => mutations)
+      mutations: group.flatMap(({ mutations }) => mutations)
     },
     sender: { _tag: "System" },
     id: newId(),
-    grows: group.some(([, { attempt }]) => attempt.grows),
-    timeoutMs: Math.max(...group.map(([{ timeoutMs }]) => timeoutMs()))
+    grows: group.some(({ attempt }) => attempt.grows),
+    timeoutMs: Math.max(...group.map(({ call }) => timeoutOf(call)))
   })
   /** `left` counts the mutations that have committed. */
   const upTo = (left: number, error: () => WriteError) =>
-    group.map(([, prepared]): Verdict => {
+    group.map(({ attempt, exit, mutations }): Verdict => {
       if (left < 0) return again
-      left -= prepared.mutations.length
-      return { _tag: "Proposed", prepared, ...(left < 0 && { error: error() }) }
+      left -= mutations.length
+      return left < 0 ? failed(error(), attempt) : () => Effect.succeed(exit)
     })
-  const afterFailure = (error: WriteError) => {
+  const verdictsOf = (error: WriteError) => {
     if (isConflict(error) || error._tag === "BatchRefused") return upTo(0, () => error)
     // Any other error, such as a full database, may not hold for each member.
     const isForAll = error._tag === "Ambiguous" || error._tag === "Unavailable"
-    return group.map(([, prepared]): Verdict =>
-      isForAll ? { _tag: "Proposed", prepared, error } : alone
-    )
+    return group.map(({ attempt }) => (isForAll ? failed(error, attempt) : alone))
   }
   return Effect.matchEffect(committing, {
     onSuccess: ({ matched }) => Effect.succeed(upTo(matched, () => Result.merge(reject(conflict)))),
@@ -214,6 +242,6 @@ const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>>
         ? Effect.map(commit(node, group.slice(0, group.length >> 1)), (ofFirstHalf) =>
             group.map((_, at) => ofFirstHalf[at] ?? again)
           )
-        : Effect.succeed(afterFailure(error))
+        : Effect.succeed(verdictsOf(error))
   })
 }

@@ -16,7 +16,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import { toWellFormed } from "@distri/store/value/Text"
 import type { Halt } from "../../Halt.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
-import * as Turns from "../internal/turns.ts"
+import * as HotKeys from "../internal/hotKeys.ts"
 import * as Rules from "../pure/Consumer.ts"
 import * as Round from "./round.ts"
 import {
@@ -31,7 +31,7 @@ interface Local extends Round.Runner {
   readonly id: string
   /** Opens when the topic has new events, or the node stops. */
   readonly wake: Latch.Latch
-  readonly newTurn: () => Turns.Turn
+  readonly hotKeys: HotKeys.HotKeys
   isStopping: boolean
   /** The most events of the next round. After a refusal it is 1, which finds the event that has caused it. */
   roundSize: number
@@ -55,9 +55,9 @@ export const start = Effect.fnUntraced(function* (
   guard: Halt["Service"]["guard"]
 ) {
   const { host, name, topic } = runner
-  const newTurn = yield* Turns.make(host, host.elapsedMs, host.newId, "consumer")
+  const hotKeys = yield* HotKeys.make(host, host.elapsedMs, host.newId, "consumer")
   const id = `${topic}/${name}`
-  const local: Local = { ...runner, id, wake, newTurn, isStopping: false, roundSize: mutationsMax }
+  const local: Local = { ...runner, id, wake, hotKeys, isStopping: false, roundSize: mutationsMax }
   const registered = yield* Deferred.make<void>()
   const fiber = yield* Effect.forkScoped(guard(run(local, registered)))
   yield* Effect.addFinalizer(() => stop(local, fiber))
@@ -145,8 +145,8 @@ const renewLease = ({ host, id }: Local) =>
 
 /** Runs rounds while this node holds the consumer and events wait. */
 const work = Effect.fnUntraced(function* (local: Local) {
-  const { host, id } = local
-  let turn = local.newTurn()
+  const { host, hotKeys, id } = local
+  let turn = hotKeys.newTurn()
   let refusals = 0
   let faults = 0
   yield* Effect.addFinalizer(() => turn.release)
@@ -158,17 +158,19 @@ const work = Effect.fnUntraced(function* (local: Local) {
     const events = yield* host.run(() => nextEvents(state, consumer, local.roundSize))
     if (events.length === 0) return
     host.hurry()
+    const startMs = host.elapsedMs()
     const outcome = yield* Round.run(local, state, consumer, events)
+    const roundMs = host.elapsedMs() - startMs
     refusals = outcome._tag === "Refused" && events.length === 1 ? refusals + 1 : 0
     faults = outcome._tag === "Interrupted" ? faults + 1 : 0
     switch (outcome._tag) {
       case "Advanced":
         local.roundSize = Math.min(2 * local.roundSize, mutationsMax)
         yield* turn.release
-        turn = local.newTurn()
+        turn = hotKeys.newTurn()
         break
       case "Conflicted":
-        yield* turn.take(yield* turn.afterConflict(outcome.attempt))
+        yield* turn.take(yield* hotKeys.afterConflict(turn, outcome.attempt), roundMs)
         yield* host.latest
         break
       case "Refused":

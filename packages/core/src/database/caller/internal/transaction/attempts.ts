@@ -1,7 +1,7 @@
 /**
- * The retry loop of optimistic writes. An attempt previews (dry-runs) its reads and writes on one snapshot,
- * and then commits. After a conflict, the loop reserves the keys that it used, and retries. A key names a
- * document or a whole collection. A reservation is an advisory lock with a lease (`reservations.ts`).
+ * The attempts of a transaction or a validated write. Each previews (dry-runs) its reads and writes on one
+ * snapshot, and then commits. After a conflict, it takes a turn (`turns.ts`) for all keys that it has used.
+ * A key names a document or a whole collection.
  */
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -17,12 +17,12 @@ import {
   collectionKeyOf,
   keysMax,
   keysOf,
-  leaseMaxMs,
   type PreviewReply,
   type PreviewRequest,
   type SnapshotRef,
   type TransactionHost
 } from "../../../protocol/internal/transaction/protocol.ts"
+import { Turn } from "./turns.ts"
 
 /** Dry-runs a write or a read. All previews of an attempt see the same version. */
 export type Preview<E> = (
@@ -33,15 +33,10 @@ export type Preview<E> = (
 export type Commit<A, E> = (timeout: Duration.Duration) => Effect.Effect<A, E>
 
 export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
-  const random = yield* SecureRandom.SecureRandom
-  const backgroundScope = yield* Effect.scope
+  const { ulid: newName } = yield* SecureRandom.SecureRandom
+  const queue = { reserve: backend.reserve, newName, leaseMinMs: 250, scope: yield* Effect.scope }
 
-  /** Makes the id of a reservation. When the scope closes, a request without keys releases it. */
-  const newReservationId = Effect.acquireRelease(random.ulid, (id) =>
-    Effect.forkIn(backend.reserve({ transaction: id, keys: [], leaseMs: 0 }), backgroundScope)
-  )
-
-  const loop = Effect.fnUntraced(function* <A, E1, E2, R>(
+  const run = Effect.fnUntraced(function* <A, E1, E2, R>(
     timeout: Duration.Input,
     prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
     lock: Semaphore.Semaphore | undefined,
@@ -49,9 +44,8 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   ) {
     const timeLeft = yield* countdown(Duration.fromInputUnsafe(timeout))
     const keys = new Set<string>()
-    let reservationId: string | undefined
-    let conflicts = 0
-    const failTimedOut = () => Effect.fail(new TransactionTimedOut({ conflicts }))
+    const turn = new Turn(queue)
+    const failTimedOut = () => Effect.fail(new TransactionTimedOut({ conflicts: turn.conflicts }))
     const beforeDeadline = <B, E3>(
       effect: Effect.Effect<B, E3, R>
     ): Effect.Effect<B, E3 | TransactionTimedOut, R> => {
@@ -64,30 +58,24 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     // The first attempt has no reservation, so before it commits, it waits for those of other transactions.
     // A client's backend lacks `awaitReserved`, so there only the previews wait.
     const awaitOtherReservations = Effect.suspend(() =>
-      conflicts === 0 && backend.awaitReserved !== undefined
+      !turn.isTaken && backend.awaitReserved !== undefined
         ? backend.awaitReserved(escalateKeys(keys))
         : Effect.void
     )
-    for (;;) {
-      const isReserved = conflicts > 0
-      const preview = makePreview(backend, keys, isReserved, timeLeft)
-      const [elapsed, result] = yield* beforeDeadline(
-        Effect.tap(prepare(preview), awaitOtherReservations)
-      ).pipe(
+    return yield* turn.retry<A, E1 | E2 | TransactionTimedOut, R>(() => {
+      const preview = makePreview(backend, keys, turn.isTaken, timeLeft)
+      return beforeDeadline(Effect.tap(prepare(preview), awaitOtherReservations)).pipe(
         Effect.flatMap((commit) => commit(Duration.max(timeLeft(), commitTimeoutMin))),
-        Effect.result,
-        Effect.timed
+        Effect.match({
+          onSuccess: Effect.succeed,
+          onFailure: (error) => {
+            if (!isConflict(error)) return Effect.fail(error)
+            turn.conflicts += 1
+            return { keys: escalateKeys(keys) }
+          }
+        })
       )
-      if (result._tag === "Success" || !isConflict(result.failure))
-        return yield* Effect.fromResult(result)
-      conflicts += 1
-      reservationId ??= yield* Scope.provide(newReservationId, scope)
-      // The lease must outlast the next attempt, which probably takes as long as this one.
-      const leaseMs = Math.min(leaseMinMs + 2 * Duration.toMillis(elapsed), leaseMaxMs)
-      yield* beforeDeadline(
-        backend.reserve({ transaction: reservationId, keys: escalateKeys(keys), leaseMs })
-      )
-    }
+    }, beforeDeadline)
   })
   /**
    * `prepare` runs once per attempt, and returns its commit. `lock` is held during all attempts, so that
@@ -97,7 +85,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     prepare: (preview: Preview<E>) => Effect.Effect<Commit<A, E2>, E1, R>,
     timeout: Duration.Input = "10 seconds",
     lock?: Semaphore.Semaphore
-  ) => Effect.scopedWith((scope) => loop(timeout, prepare, lock, scope))
+  ) => Effect.scopedWith((scope) => run(timeout, prepare, lock, scope))
 })
 
 const hold = (lock: Semaphore.Semaphore) =>
@@ -107,7 +95,6 @@ const hold = (lock: Semaphore.Semaphore) =>
 const commitTimeoutMin = Duration.seconds(1)
 /** A preview times out this long after the deadline, so that `TransactionTimedOut` comes first. */
 const previewTimeoutMargin = Duration.seconds(1)
-const leaseMinMs = 250
 
 /** Lock escalation: replaces more than `keysMax` keys by those of their first `keysMax` collections. */
 const escalateKeys = (keys: ReadonlySet<string>): ReadonlyArray<string> =>

@@ -15,20 +15,17 @@ import type { Batch, Sender } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
 import { keyName } from "@distri/store/state/resultFingerprints"
 import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
-import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
-import * as KeyedOutcomes from "./keyedOutcomes.ts"
-import type { CallId, Outcome, Status } from "./outcomes.ts"
-import type { Form } from "./secrecy.ts"
+import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
+import * as KeyedOutcomes from "../keyedOutcomes.ts"
+import { refusalsMax } from "../limits.ts"
+import type { CallId, Outcome, Status } from "../outcomes.ts"
+import type { Form } from "../secrecy.ts"
 
-const collection = `${systemPrefix}outcomes`
+export const collection = `${systemPrefix}outcomes`
 /** A success without a value needs no scratch write. */
 const nothing: Outcome = { kind: "success", json: "null" }
 
 const scratch = { _tag: "UpdateDocument", collection, id: "last", upsert: true } as const
-
-export const exists = ({ collections }: State): boolean =>
-  Tree.get(collections, collection) !== undefined
 
 export const create: typeof Batch.Type = {
   _tag: "Batch",
@@ -61,14 +58,12 @@ export const senderOf = (
   fingerprint: form === "plain" ? id.fingerprint : KeyedOutcomes.fingerprintOf(id)
 })
 
-/** A batch that is refused this often, although each of its attempts succeeds, will never commit. */
-export const refusalsMax = 100
-
 /** The keys of the whole chain, as the state names them. */
 export const namesOf = (id: CallId): ReadonlyArray<string> =>
   Array.from({ length: refusalsMax + 1 }, (_, refusals) => keyName(senderOf(id, "plain", refusals)))
 
-export const statusOf = (state: State, id: CallId): Status => {
+/** An open call has the number of its stored `refusals`. */
+export const statusOf = (state: State, id: CallId): Status & { readonly refusals?: number } => {
   for (let refusals = 0; ; refusals += 1) {
     const plain = findStoredResult(state, senderOf(id, "plain", refusals))
     if (plain?._tag === "Written") return { _tag: "Ended", outcome: fromResult(plain) }
