@@ -2,7 +2,13 @@
  * Starts a process, waits for its output or its messages, and stops it. Without Effect, like `ports.ts`;
  * `ProgramProcess.ts` ties a process to a scope.
  */
-import { type ChildProcess, spawn, type SpawnOptions, type StdioOptions } from "node:child_process"
+import {
+  type ChildProcess,
+  type Serializable,
+  spawn,
+  type SpawnOptions,
+  type StdioOptions
+} from "node:child_process"
 import { once } from "node:events"
 
 export interface Options extends SpawnOptions {
@@ -20,6 +26,8 @@ export interface Launched {
   readonly printed: (pattern: RegExp) => Promise<RegExpExecArray>
   /** The next message on its IPC channel. Rejects if the process ends first. */
   readonly nextMessage: () => Promise<unknown>
+  /** Sends a message, and waits for the next one. */
+  readonly ask: (message: Serializable) => Promise<unknown>
   /** Sends `stopSignal` unless the process has ended, and waits for `ended`. */
   readonly stop: () => Promise<string>
 }
@@ -70,10 +78,36 @@ export const launch = (
     output: () => output,
     printed,
     nextMessage: () => next("message", "a message"),
+    ask: (message) => {
+      // Without a callback, a closed channel emits an "error" event.
+      child.send(message, () => {})
+      return next("message", "an answer")
+    },
     stop: () => {
       if (!hasEnded(child)) child.kill(stopSignal)
       return ended
     }
+  }
+}
+
+export interface Ended {
+  /** Null if a signal has killed it. */
+  readonly status: number | null
+  readonly stdout: string
+  readonly stderr: string
+}
+
+/** Like `launch`, for a test that checks the status and the two outputs. `outputs` grows while it runs. */
+export const capture = (command: string, args: ReadonlyArray<string>, options?: Options) => {
+  const { child, ended, printed } = launch(command, args, { ...options, stdio: "pipe" })
+  const outputs = { stdout: "", stderr: "" }
+  for (const name of ["stdout", "stderr"] as const)
+    child[name]!.setEncoding("utf8").on("data", (text) => (outputs[name] += text))
+  return {
+    process: child,
+    outputs,
+    printed,
+    ended: ended.then((): Ended => ({ status: child.exitCode, ...outputs }))
   }
 }
 

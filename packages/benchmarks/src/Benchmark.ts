@@ -24,10 +24,9 @@ export interface Load {
 export interface Run {
   readonly operations: number
   readonly seconds: number
-  readonly p50Us: number
-  readonly p99Us: number
-  /** Size of one result, where contenders differ in it. */
-  readonly resultBytes?: number
+  /** Absent if the operations are not timed one by one. */
+  readonly p50Us?: number
+  readonly p99Us?: number
   /** The name of the program that was the leader at the end of the run, if the benchmark records it. */
   readonly leader?: string | undefined
   /** The processor time of a site's programs, by name, without that of the checks around the run. */
@@ -35,6 +34,9 @@ export interface Run {
   /** Additional measurements, by name. */
   readonly extraMetrics?: Readonly<Record<string, number>>
 }
+
+/** Performs one run. */
+export type RunLoad = (load: Load) => Promise<Run>
 
 /** Processor time and memory of one process of a contender. */
 export interface Usage {
@@ -95,7 +97,7 @@ export interface Contender {
   /** Serves until the process ends; resolves with its port. Absent if there is no server. */
   readonly serve?: () => Promise<number>
   /** Connects, and resolves with a function that performs one run. */
-  readonly connect: (port: number) => Promise<(load: Load) => Promise<Run>>
+  readonly connect: (port: number) => Promise<RunLoad>
   /**
    * The external program and its version, as in "etcd 3.4.23". Absent if the contender needs only Node.js.
    * Returns undefined if the program is missing or prints no version.

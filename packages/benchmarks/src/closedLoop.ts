@@ -5,7 +5,7 @@
  * Promises and effects have a loop each, so that no contender pays for a conversion.
  */
 import * as Effect from "effect/Effect"
-import type { Load, Run } from "./Benchmark.ts"
+import type { Load, Run, RunLoad } from "./Benchmark.ts"
 
 export const loopPromise =
   (operation: () => Promise<unknown>) =>
@@ -61,6 +61,28 @@ export const loopEffect =
     })
     return Effect.runPromise(Effect.map(workers, () => stopwatch.finish()))
   }
+
+/** A run that is one piece of `work`, which counts as so many operations. */
+export const timeOnce = async (operations: number, work: () => Promise<unknown>): Promise<Run> => {
+  const startMs = performance.now()
+  await work()
+  return { operations, seconds: (performance.now() - startMs) / 1000 }
+}
+
+/**
+ * For a benchmark whose loads are sizes: each is run with `inFlight` operations at a time. `setUp` is called in the
+ * first round of each size, the warm-up.
+ */
+export const bySize = (
+  inFlight: number,
+  setUp: (size: number) => RunLoad | Promise<RunLoad>
+): RunLoad => {
+  let current: { readonly size: number; readonly run: RunLoad } | undefined
+  return async ({ inFlight: size, ...load }) => {
+    if (current?.size !== size) current = { size, run: await setUp(size) }
+    return current.run({ ...load, inFlight })
+  }
+}
 
 const startStopwatch = ({ durationMs, operations = Infinity }: Load) => {
   let started = 0

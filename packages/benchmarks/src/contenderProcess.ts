@@ -12,18 +12,14 @@ import * as Programs from "./programs.ts"
 /** Messages from the harness. */
 export type HarnessRequest = "usage" | Load
 /** Messages to the harness. The first one is the port; a client sends 0. */
-export type Reply =
-  | { readonly port: number }
-  | { readonly usage: Usage }
-  | { readonly run: Run }
-  | { readonly error: string }
+export type Reply<A> = { readonly value: A } | { readonly error: string }
 
 let pendingShutdown: Promise<void> | undefined
 const shutDown = () => (pendingShutdown ??= Programs.close().finally(() => process.exit()))
 for (const event of ["disconnect", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, shutDown)
 
 /** Drops the reply if the harness has just exited. The `disconnect` event then stops this process. */
-const send = (reply: Reply) => {
+const send = (reply: Reply<number | Usage | Run>) => {
   if (process.connected) process.send!(reply, undefined, undefined, () => {})
 }
 const sendError = (error: unknown) =>
@@ -50,10 +46,10 @@ try {
   const listeningPort = isServer ? await Promise.race([serve!(), Programs.externalServerExit]) : 0
   const runLoad = isServer ? undefined : await connect(Number(portToDial))
   process.on("message", (request: HarnessRequest) => {
-    if (request === "usage") send({ usage: readUsage() })
-    else runLoad!(request).then((run) => send({ run }), sendError)
+    if (request === "usage") send({ value: readUsage() })
+    else runLoad!(request).then((value) => send({ value }), sendError)
   })
-  send({ port: listeningPort })
+  send({ value: listeningPort })
 } catch (error) {
   sendError(error)
 }

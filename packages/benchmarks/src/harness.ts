@@ -5,8 +5,7 @@
  * contender once. A busy machine then slows all contenders alike, so the ratios stay valid even when the
  * absolute numbers vary.
  */
-import { awaitExit } from "@distri/harness/launch"
-import { type ChildProcess, fork } from "node:child_process"
+import { awaitExit, launch, type Launched } from "@distri/harness/launch"
 import { fileURLToPath } from "node:url"
 import {
   type Benchmark,
@@ -14,6 +13,7 @@ import {
   type Contender,
   type Load,
   type MeasuredRun,
+  type Run,
   type Usage
 } from "./Benchmark.ts"
 import type { HarnessRequest, Reply } from "./contenderProcess.ts"
@@ -164,7 +164,7 @@ export const startRunner = async (
   profileFolder?: string
 ): Promise<Runner> => {
   const contender: Contender = await import(module.href)
-  const children: Array<ChildProcess> = []
+  const children: Array<Launched> = []
   const startChild = (...args: ReadonlyArray<string>) => {
     const child = startProcess([module.href, ...args], profileFolder)
     // Newest first, so that `stop` ends the client before its server.
@@ -176,13 +176,13 @@ export const startRunner = async (
   }
   try {
     const server = contender.serve === undefined ? undefined : startChild("serve")
-    const port = server === undefined ? 0 : (await awaitReply(server, "port")).port
+    const port = server === undefined ? 0 : await awaitReply<number>(server)
     const client = startChild("connect", String(port))
     // From a client, this reply only signals that it is ready.
-    await awaitReply(client, "port")
+    await awaitReply(client)
     const run = async (load: Load) => {
       const before = { client: await usageOf(client), server: await usageOf(server) }
-      const { run: measurement } = await sendRequest(client, load, "run")
+      const measurement = await awaitReply<Run>(client, load)
       return {
         ...measurement,
         client: usageBetween(before.client, await usageOf(client)),
@@ -196,10 +196,10 @@ export const startRunner = async (
   }
 }
 
-const usageOf = async (child: ChildProcess | undefined): Promise<Usage> =>
+const usageOf = async (child: Launched | undefined): Promise<Usage> =>
   child === undefined
     ? { cpuUs: 0, programsCpuUs: 0, cpuUsByProgram: {}, pidByProgram: {}, memoryBytes: 0 }
-    : (await sendRequest(child, "usage", "usage")).usage
+    : awaitReply(child, "usage")
 
 const usageBetween = (before: Usage, after: Usage): Usage => ({
   cpuUs: after.cpuUs - before.cpuUs,
@@ -212,43 +212,23 @@ const usageBetween = (before: Usage, after: Usage): Usage => ({
 /** The wait before SIGKILL. It lets a process stop its children and write a CPU profile. */
 const stopTimeoutMs = 30_000
 
-const stopProcess = (child: ChildProcess) => {
+const stopProcess = ({ child }: Launched) => {
   if (child.connected) child.disconnect()
   return awaitExit(child, stopTimeoutMs)
 }
 
-const startProcess = (
-  args: ReadonlyArray<string>,
-  profileFolder: string | undefined
-): ChildProcess =>
-  fork(fileURLToPath(new URL("contenderProcess.ts", import.meta.url)), args, {
-    execArgv: profileFolder === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileFolder}`],
-    // What a contender logs goes to the standard error, so that `--json` prints only JSON.
-    stdio: ["ignore", 2, 2, "ipc"]
-  })
+const startProcess = (args: ReadonlyArray<string>, profileFolder: string | undefined): Launched => {
+  const flags = profileFolder === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileFolder}`]
+  const file = fileURLToPath(new URL("contenderProcess.ts", import.meta.url))
+  // What a contender logs goes to the standard error, so that `--json` prints only JSON.
+  return launch(process.execPath, [...flags, file, ...args], { stdio: ["ignore", 2, 2, "ipc"] })
+}
 
-type ReplyKind = "port" | "usage" | "run"
-
-const sendRequest = <K extends ReplyKind>(
-  child: ChildProcess,
-  request: HarnessRequest,
-  replyKind: K
-) =>
-  new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
-    awaitReply(child, replyKind).then(resolve, reject)
-    // Without a callback, a closed channel emits an "error" event, which would end the harness.
-    child.send(request, (error) => {
-      if (error !== null) reject(new Error("its process has exited", { cause: error }))
-    })
-  })
-
-const awaitReply = <K extends ReplyKind>(child: ChildProcess, kind: K) =>
-  new Promise<Extract<Reply, Record<K, unknown>>>((resolve, reject) => {
-    const onExit = (code: number | null) => reject(new Error(`its process exited with ${code}`))
-    child.once("exit", onExit)
-    child.once("message", (message: Reply) => {
-      child.off("exit", onExit)
-      if (kind in message) resolve(message as never)
-      else reject(new Error("error" in message ? message.error : "an unexpected reply"))
-    })
-  })
+/** Without a request, waits for the first message. */
+const awaitReply = async <A>({ ask, ended, nextMessage }: Launched, request?: HarnessRequest) => {
+  const message = request === undefined ? nextMessage() : ask(request)
+  const explainEnd = async () => ({ error: `its process ended with ${await ended}` })
+  const reply = (await message.catch(explainEnd)) as Reply<A>
+  if ("error" in reply) throw new Error(reply.error)
+  return reply.value
+}

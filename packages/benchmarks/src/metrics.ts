@@ -6,8 +6,8 @@ const rate = ({ operations, seconds }: MeasuredRun): number => operations / seco
 /** Operations per second. `name` is the column heading. */
 export const perSecond = (name = "per second"): Metric => ({ name, better: "more", compute: rate })
 
-export const p50: Metric = { name: "p50 us", better: "less", compute: ({ p50Us }) => p50Us }
-export const p99: Metric = { name: "p99 us", better: "less", compute: ({ p99Us }) => p99Us }
+export const p50: Metric = { name: "p50 us", better: "less", compute: ({ p50Us }) => p50Us! }
+export const p99: Metric = { name: "p99 us", better: "less", compute: ({ p99Us }) => p99Us! }
 
 /** A metric that a run reports under `key` in `Run.extraMetrics`. */
 export const extraMetric = (key: string, name: string, better?: "more" | "less"): Metric => ({
@@ -50,10 +50,14 @@ const clientCpu: Metric = {
   compute: ({ client, operations }) => client.cpuUs / operations
 }
 
+export const clientAndServerCpu: ReadonlyArray<Metric> = [
+  clientCpu,
+  { name: "server", compute: ({ operations, server }) => server.cpuUs / operations }
+]
+
 /** The parts of `cpu`, for contenders whose server may start a broker. */
 export const cpuByProcess: ReadonlyArray<Metric> = [
-  clientCpu,
-  { name: "server", compute: ({ operations, server }) => server.cpuUs / operations },
+  ...clientAndServerCpu,
   { name: "broker", compute: ({ operations, server }) => server.programsCpuUs / operations }
 ]
 

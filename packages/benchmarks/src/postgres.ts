@@ -3,8 +3,9 @@
  * `fsync` is off. Needs Debian's package `postgresql`.
  */
 import { freePort } from "@distri/harness/ports"
+import { installed, user } from "@distri/harness/postgres/installation"
 import { execFileSync } from "node:child_process"
-import { existsSync, readdirSync, readFileSync } from "node:fs"
+import { chownSync, readFileSync } from "node:fs"
 import { findPackageJSON } from "node:module"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
@@ -62,11 +63,11 @@ const startServer = async (
   tool: string,
   toolArgs: ReadonlyArray<string>
 ): Promise<number> => {
-  const binFolder = findBinFolder()
-  const user = serverUser()
-  const folder = Programs.makeTempFolder("postgres", storage, user)
-  const spawnOptions = { ...user, cwd: folder }
-  execFileSync(join(binFolder, tool), ["-D", folder, "-U", "benchmark", ...toolArgs], {
+  if (installed === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
+  const folder = Programs.makeTempFolder("postgres", storage)
+  const spawnOptions = { ...user(), cwd: folder }
+  chownSync(folder, spawnOptions.uid ?? -1, spawnOptions.gid ?? -1)
+  execFileSync(join(installed, tool), ["-D", folder, "-U", "benchmark", ...toolArgs], {
     ...spawnOptions,
     stdio: "ignore"
   })
@@ -80,18 +81,20 @@ const startServer = async (
     ...(storage === "memory" && { fsync: "off" })
   }
   const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
-  await Programs.start(join(binFolder, "postgres"), ["-D", folder, "-p", String(port), ...args], {
+  await Programs.start(join(installed, "postgres"), ["-D", folder, "-p", String(port), ...args], {
     ...spawnOptions,
     name,
     installHint,
     // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
     stopSignal: "SIGINT"
   })
-  await awaitReady(port)
+  const sql = connectPostgres(port, 1)
+  await Programs.awaitServer(name, () => sql`select 1`)
+  await sql.end()
   return port
 }
 
-export const version = () => Programs.versionOf(join(findBinFolder(), "postgres"))
+export const version = () => installed && Programs.versionOf(join(installed, "postgres"))
 
 /** The version of a library, and that of the server on which it runs. */
 export const versionWith = (library: string): string => {
@@ -103,32 +106,4 @@ export const versionWith = (library: string): string => {
 export const connectPostgres = (port: number, max = poolSize) =>
   postgres({ host: "127.0.0.1", port, user: "benchmark", database: "postgres", max })
 
-const awaitReady = async (port: number): Promise<void> => {
-  const sql = connectPostgres(port, 1)
-  for (;;) {
-    try {
-      await sql`select 1`
-      return await sql.end()
-    } catch {
-      await sleep(50)
-    }
-  }
-}
-
-/** Debian installs the PostgreSQL binaries outside PATH, in one folder per version. */
-const findBinFolder = (): string => {
-  const root = "/usr/lib/postgresql"
-  const versions = existsSync(root) ? readdirSync(root) : []
-  const newest = versions.toSorted((a, b) => Number(b) - Number(a))[0]
-  if (newest === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
-  return join(root, newest, "bin")
-}
-
-/** PostgreSQL does not run as root, so root uses the `postgres` user that the package creates. */
-const serverUser = (): Programs.User | undefined =>
-  process.getuid?.() === 0
-    ? { uid: postgresUserId("--user"), gid: postgresUserId("--group") }
-    : undefined
-
-const postgresUserId = (option: string): number =>
-  Number(execFileSync("id", [option, "postgres"], { encoding: "utf8" }))
+export const urlOf = (port: number) => `postgres://benchmark@127.0.0.1:${port}/postgres`

@@ -6,12 +6,13 @@
  *
  * Each program has its own process group, so Ctrl-C does not reach it. `stopAll` sends it its `stopSignal`.
  */
-import { awaitExit, hasEnded } from "@distri/harness/launch"
-import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process"
+import { awaitExit, hasEnded, launch, type Launched } from "@distri/harness/launch"
+import { type ChildProcess, type SpawnOptions, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 
 /** Where a system under test keeps its data: on the machine's disk, or in memory. */
 export type Storage = "disk" | "memory"
@@ -50,10 +51,11 @@ export const start = async (
   command: string,
   args: ReadonlyArray<string>,
   { installHint, name = command, stopSignal = "SIGTERM", ...options }: Options = {}
-): Promise<ChildProcess> => {
+): Promise<Launched> => {
   // A program started during shutdown would never be stopped.
   if (isClosed) throw new Error("cannot start a program during shutdown")
-  const child = spawn(command, args, { stdio: "ignore", detached: true, ...options })
+  const launched = launch(command, args, { stdio: "ignore", detached: true, ...options })
+  const { child } = launched
   await once(child, "spawn").catch((error: Error) => {
     const hint = installHint === undefined ? error.message : `it is not installed: ${installHint}`
     throw new Error(`skipped, ${hint}`)
@@ -67,8 +69,49 @@ export const start = async (
     const hint = `to get another version: ${installHint}`
     rejectServerExit(new Error(`skipped, ${command} exited with code ${code} at startup; ${hint}`))
   })
-  return child
+  return launched
 }
+
+export interface Script extends Launched {
+  /** Its first message, which says that it is ready. */
+  readonly greeting: unknown
+}
+
+/**
+ * Starts Node.js with `args`, and resolves when the script is ready. It inherits the flags of this process, such as
+ * `--cpu-prof`. By default its output shows only if it ends too early.
+ */
+export const startScript = async (
+  name: string,
+  args: ReadonlyArray<string>,
+  output: "pipe" | "inherit" = "pipe"
+): Promise<Script> => {
+  const script = await start(process.execPath, [...process.execArgv, ...args], {
+    name,
+    stdio: ["ignore", output, "inherit", "ipc"]
+  })
+  return { ...script, greeting: await script.nextMessage() }
+}
+
+const pollTimeoutMs = 600_000
+
+/** Repeats `poll` until it has a result. Fails if an external server exits meanwhile. */
+export const pollUntil = async <A>(
+  description: string,
+  poll: () => Promise<A | false | undefined>
+): Promise<A> => {
+  const startMs = performance.now()
+  while (performance.now() - startMs < pollTimeoutMs) {
+    const result = await poll()
+    if (result) return result
+    await Promise.race([sleep(20), externalServerExit])
+  }
+  throw new Error(`timed out after ${pollTimeoutMs / 1000} s waiting for ${description}`)
+}
+
+/** Like `pollUntil`, for a server whose requests fail while it starts. */
+export const awaitServer: typeof pollUntil = (description, poll) =>
+  pollUntil(description, () => poll().catch(() => undefined))
 
 /** Returns the name and version, as in "etcd 3.4.23", or undefined if `command` is not installed. */
 export const versionOf = (command: string): string | undefined => {
@@ -101,20 +144,13 @@ export const close = (): Promise<void> => {
  *
  * On Linux, /var/tmp is on disk (/tmp may not be) and /dev/shm is in memory.
  */
-export const makeTempFolder = (name: string, storage: Storage, owner?: User): string => {
+export const makeTempFolder = (name: string, storage: Storage): string => {
   const preferredRoot = storage === "disk" ? "/var/tmp" : "/dev/shm"
   const path = mkdtempSync(
     join(existsSync(preferredRoot) ? preferredRoot : tmpdir(), `distri-${name}-`)
   )
-  if (owner !== undefined) chownSync(path, owner.uid, owner.gid)
   folders.push(path)
   return path
-}
-
-/** A POSIX user id and group id. */
-export interface User {
-  readonly uid: number
-  readonly gid: number
 }
 
 /** The processor time of the running and the killed programs, in microseconds. 0 on systems without /proc. */

@@ -14,7 +14,13 @@ export const serveRedis = async (
   await Programs.start("redis-server", [...serverArgs, ...defaultArgs, ...extraArgs], {
     installHint: "apt-get install redis-server"
   })
-  await awaitReady(port)
+  const probe = await Programs.awaitServer("Redis", () =>
+    createClient({ socket: { host: "127.0.0.1", port, reconnectStrategy: false } })
+      // Without a listener, an `error` event would throw.
+      .on("error", () => {})
+      .connect()
+  )
+  probe.destroy()
   return port
 }
 
@@ -24,18 +30,4 @@ export const connectRedis = async (port: number) => {
   const client = createClient({ socket: { host: "127.0.0.1", port } })
   await client.connect()
   return client
-}
-
-const awaitReady = async (port: number): Promise<void> => {
-  for (;;) {
-    const client = createClient({ socket: { host: "127.0.0.1", port, reconnectStrategy: false } })
-    // Without a listener, an `error` event would throw.
-    client.on("error", () => {})
-    try {
-      await client.connect()
-      return client.destroy()
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 20))
-    }
-  }
 }

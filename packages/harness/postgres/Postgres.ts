@@ -10,23 +10,9 @@ import { promisify } from "node:util"
 import * as FreePorts from "../FreePorts.ts"
 import { launch, type Launched } from "../launch.ts"
 import { newFolder } from "../newFolder.ts"
+import { installed, notInstalled, user } from "./installation.ts"
 
-/** Debian keeps the programs outside PATH, in one folder for each version. `POSTGRES_BIN` names another. */
-const findPrograms = (root = "/usr/lib/postgresql") => {
-  const versions = fs.existsSync(root) ? fs.readdirSync(root) : []
-  const folders = versions.toSorted((a, b) => +b - +a).map((each) => path.join(root, each, "bin"))
-  return folders.find((folder) => fs.existsSync(path.join(folder, "initdb")))
-}
-
-export const installed = process.env["POSTGRES_BIN"] ?? findPrograms()
-
-export const notInstalled = "needs PostgreSQL 15 or later: apt-get install postgresql"
-
-const idOfPostgres = (flag: string) => Number(execFileSync("id", [flag, "postgres"]))
-
-/** PostgreSQL does not run as root. */
-const user = () =>
-  process.getuid?.() === 0 ? { uid: idOfPostgres("-u"), gid: idOfPostgres("-g") } : {}
+export { installed, notInstalled }
 
 export const tempFolder = Effect.map(newFolder, (folder) => {
   const { gid = -1, uid = -1 } = user()

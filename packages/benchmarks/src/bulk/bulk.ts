@@ -1,8 +1,6 @@
 /** Benchmarks the echo of large byte arrays. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
-import { cpu, cpuByProcess, p99 } from "../metrics.ts"
-
-const clientAndServerCpu = cpuByProcess.filter(({ name }) => name !== "broker")
+import { clientAndServerCpu, cpu, p99 } from "../metrics.ts"
 
 const makeEchoBenchmark = (name: string, megabytes: number): Benchmark => {
   const options = { megabytes: String(megabytes) }

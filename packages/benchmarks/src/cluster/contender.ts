@@ -1,12 +1,10 @@
 /** Starts three runners of Effect Cluster. This process is one of them, and also generates the load. */
-import { freePorts } from "@distri/harness/ports"
-import { Array, Effect, ManagedRuntime } from "effect"
-import { join } from "node:path"
+import { Array, Effect } from "effect"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 import * as Postgres from "../postgres.ts"
-import * as Programs from "../programs.ts"
 import { layer, Nap, Probe, ThreeSteps } from "./runner.ts"
+import * as Runners from "./runners.ts"
 
 /** The URL from which this module is imported selects storage and operation; `cluster.ts` builds it. */
 const { searchParams } = new URL(import.meta.url)
@@ -17,23 +15,10 @@ export const serve = isPostgres ? () => Postgres.servePostgres("disk") : undefin
 export const version = isPostgres ? Postgres.version : undefined
 
 export const connect: Contender["connect"] = async (serverPort) => {
-  const ports = await freePorts(3)
-  const [ownSettings, ...otherSettings] = ports.map((port) => ({
-    port,
-    ports,
-    storage: isPostgres ? serverPort : Programs.makeTempFolder("cluster", "disk")
-  }))
-  for (const settings of otherSettings) {
-    const args = [join(import.meta.dirname, "runner.ts"), JSON.stringify(settings)]
-    // The runners inherit the Node.js flags of this process, such as `--cpu-prof`.
-    await Programs.start(process.execPath, [...process.execArgv, ...args], {
-      name: `runner ${settings.port}`,
-      stdio: ["ignore", process.stderr, process.stderr]
-    })
-  }
-  const runtime = ManagedRuntime.make(layer(ownSettings!))
+  const runner = await Runners.startAndJoin("runner.ts", layer, isPostgres ? serverPort : undefined)
+  const runPromise = Effect.runPromiseWith(runner)
   const entityIds = Array.makeBy(256, String)
-  const clientFor = await runtime.runPromise(Probe.client)
+  const clientFor = await runPromise(Probe.client)
   const probeClients = entityIds.map(clientFor)
   const text = "x".repeat(100)
   /** Picks the entities in turn, and gives each workflow a new id. */
@@ -41,7 +26,7 @@ export const connect: Contender["connect"] = async (serverPort) => {
   const ask = Effect.suspend(() => probeClients[sequence++ % probeClients.length]!.Ask({ text }))
   // Waits until every runner owns shards. Each reply is the id of the process that served it.
   await Effect.replicateEffect(ask, probeClients.length, { concurrency: 64 }).pipe(
-    Effect.repeat({ until: (pids) => new Set(pids).size === ports.length }),
+    Effect.repeat({ until: (pids) => new Set(pids).size === 3 }),
     Effect.runPromise
   )
 
@@ -52,13 +37,13 @@ export const connect: Contender["connect"] = async (serverPort) => {
     { concurrency: "unbounded" }
   )
   const runWorkflow = Effect.suspend(() => ThreeSteps.execute({ id: sequence++ })).pipe(
-    Effect.provideContext(await runtime.context())
+    Effect.provideContext(runner)
   )
   return async (load) => {
     if (isWorkflow) return loopEffect(runWorkflow)(load)
     const run = await loopEffect(ask)(load)
     // How late a durable timer fires: the median of five.
-    const lateMs = (await runtime.runPromise(timerLateness)).toSorted((a, b) => a - b)[2]!
+    const lateMs = (await runPromise(timerLateness)).toSorted((a, b) => a - b)[2]!
     return { ...run, extraMetrics: { lateMs } }
   }
 }

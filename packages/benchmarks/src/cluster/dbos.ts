@@ -18,7 +18,7 @@ const threeSteps = async () => {
 export const connect: Contender["connect"] = async (port) => {
   // Each call gets a new id, and resolves once its result is stored.
   const workflow = DBOS.registerWorkflow(threeSteps, { name: "ThreeSteps" })
-  const systemDatabaseUrl = `postgresql://benchmark@127.0.0.1:${port}/postgres`
+  const systemDatabaseUrl = Postgres.urlOf(port)
   // DBOS's own pool would close its connections during the runs of the other contenders.
   const systemDatabasePool = new Pool({
     connectionString: systemDatabaseUrl,

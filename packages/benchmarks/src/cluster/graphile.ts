@@ -16,7 +16,7 @@ const report = (error: Error) => void process.stderr.write(`graphile-worker: ${e
 
 /** Its own pools would close their connections during the runs of the other contenders. */
 const poolOf = (port: number, max: number) => {
-  const connectionString = `postgresql://benchmark@127.0.0.1:${port}/postgres`
+  const connectionString = Postgres.urlOf(port)
   return new Pool({ connectionString, max, idleTimeoutMillis: 0 })
     .on("error", report)
     .on("connect", (client) => client.on("error", report))

@@ -12,7 +12,7 @@ export const serve = () => Postgres.servePostgres("disk")
 export const version = () => Postgres.versionWith("pg-boss")
 
 export const connect: Contender["connect"] = async (port) => {
-  const connectionString = `postgresql://benchmark@127.0.0.1:${port}/postgres`
+  const connectionString = Postgres.urlOf(port)
   const pool = { connectionString, max: Postgres.poolSize, idleTimeoutMillis: 0 }
   const boss = await new PgBoss(pool).start()
   await boss.createQueue("noop")

@@ -1,6 +1,6 @@
 /** An Effect Cluster runner on Distri or PostgreSQL. As a program, it takes its `Settings` as JSON. */
 import { ClusterDistri } from "@distri/cluster"
-import { CloudNode } from "@distri/core"
+import { Address, CloudNode } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import * as NodeClusterSocket from "@effect/platform-node/NodeClusterSocket"
 import * as PgClient from "@effect/sql-pg/PgClient"
@@ -14,14 +14,7 @@ import {
 } from "effect/cluster"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, Workflow, type WorkflowEngine } from "effect/workflow"
-
-export interface Settings {
-  readonly port: number
-  /** The ports of all runners. */
-  readonly ports: ReadonlyArray<number>
-  /** A data folder for Distri, or the port of PostgreSQL. */
-  readonly storage: string | number
-}
+import { serve, type Settings } from "./runners.ts"
 
 /** Replies with the id of its process. */
 export const Probe = Entity.make("Probe", [
@@ -62,19 +55,15 @@ const Handlers = Layer.mergeAll(
   )
 )
 
-const host = "127.0.0.1"
-
-const onDistri = ({ port, ports }: Settings, dataFolder: string) => {
-  const seeds = ports.map((each) => `${host}:${each}`)
-  const options = { listen: `${host}:${port}`, seeds, data: dataFolder }
-  return ClusterDistri.layer().pipe(
-    Layer.provide(CloudNode.layer(RpcGroup.make(), options)),
+const onDistri = ({ listen, seeds }: Settings, data: string) =>
+  ClusterDistri.layer().pipe(
+    Layer.provide(CloudNode.layer(RpcGroup.make(), { listen, seeds, data })),
     Layer.provide(DistriNode.layer),
     Layer.orDie
   )
-}
 
-const onPostgres = ({ port }: Settings, postgresPort: number) => {
+const onPostgres = ({ listen }: Settings, postgresPort: number) => {
+  const { host, port } = Address.parts(Address.Address.make(listen))
   const shardingConfig = {
     runnerAddress: Option.some(RunnerAddress.make(host, port)),
     // With the default, a workflow would wake up to 10 s late.
@@ -98,8 +87,4 @@ export const layer = (settings: Settings) => {
   )
 }
 
-if (process.argv[1] === import.meta.filename) {
-  // Exits without a drain, which needs the other runners. Unlike SIGKILL, this writes the CPU profile.
-  process.on("SIGTERM", () => process.exit())
-  DistriNode.runMain(Layer.launch(layer(JSON.parse(process.argv[2]!))))
-}
+if (import.meta.main) serve(layer)

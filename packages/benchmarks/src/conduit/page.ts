@@ -6,5 +6,5 @@ import { exampleUrl } from "./example.ts"
 
 export const connect: Contender["connect"] = async () => async () => {
   const { bytes } = await measureDownload(fileURLToPath(exampleUrl("page/index.html")))
-  return { operations: 1, seconds: NaN, p50Us: NaN, p99Us: NaN, extraMetrics: { kB: bytes / 1000 } }
+  return { operations: 1, seconds: NaN, extraMetrics: { kB: bytes / 1000 } }
 }

@@ -6,7 +6,6 @@ import * as Schema from "effect/Schema"
 import type { Contender, Load, Run } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
-import { serveWithStorage } from "../log/distri.ts"
 import { initialStock, jobCount } from "./contention.ts"
 
 class Products extends Collection.make("products", {
@@ -22,10 +21,10 @@ const lampsOnSale = 10
 const minusOne = { inc: { stock: -1 } }
 const inStock = { stock: { $gte: 1 } }
 
-export const serve = () => serveWithStorage("disk")
+export const serve = () => Cloud.serve("disk")
 
 export const connect: Contender["connect"] = async (port) => {
-  const { collection, transaction } = await Cloud.connect([Cloud.addressOf(port)])
+  const { collection, transaction } = await Cloud.connect(port)
   const [products, jobs] = [collection(Products), collection(Jobs)]
   const setStock = (stock: number) =>
     Effect.runPromise(products.replace({ _id: "lamp", stock }, { upsert: true }))
@@ -44,7 +43,7 @@ export const connect: Contender["connect"] = async (port) => {
       const seconds = (performance.now() - startMs) / 1000
       const sold = bought.reduce((sum, count) => sum + count)
       if (sold !== lampsOnSale) throw new Error(`${sold} of ${lampsOnSale} lamps were sold`)
-      return { operations: inFlight, seconds, p50Us: NaN, p99Us: NaN }
+      return { operations: inFlight, seconds }
     }
 
   // `contention.ts` describes the tasks. The default case is the task "transaction".

@@ -1,19 +1,10 @@
 /** Redis in the contention benchmarks: a Lua script for each operation, and an fsync before each reply. */
 import type { Contender } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
-import * as Programs from "../programs.ts"
-import { connectRedis, serveRedis } from "../redis.ts"
+import { connectRedis } from "../redis.ts"
 import { initialStock, jobCount } from "./contention.ts"
 
-export { version } from "../redis.ts"
-
-export const serve = () =>
-  serveRedis(Programs.makeTempFolder("redis", "disk"), [
-    "--appendonly",
-    "yes",
-    "--appendfsync",
-    "always"
-  ])
+export { serve, version } from "../log/redis.ts"
 
 /** The script of each task. The query parameter `task` of this module's URL selects one. */
 const scripts: Readonly<Record<string, string>> = {

@@ -1,8 +1,6 @@
 /** Measures what the dashboard costs a node under load. Use `--ms 2000`, so that a run spans one poll. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
-import { cpuByProcess, p99, perSecond } from "../metrics.ts"
-
-const clientAndServerCpu = cpuByProcess.slice(0, 2)
+import { clientAndServerCpu, p99, perSecond } from "../metrics.ts"
 
 export const dashboard: Benchmark = {
   name: "dashboard",

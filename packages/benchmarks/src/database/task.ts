@@ -1,10 +1,9 @@
 /** Lets the module of one contender (see `Benchmark.ts`) implement several database benchmarks. */
-import type { Contender, Load, Run } from "../Benchmark.ts"
-import { loopSync } from "../closedLoop.ts"
+import type { Contender, RunLoad } from "../Benchmark.ts"
+import { bySize, loopSync } from "../closedLoop.ts"
 
 /** A contender's tasks by name. Each does its unmeasured setup and returns the function to measure. */
 export type Tasks = Readonly<Record<string, (port: number) => RunLoad | Promise<RunLoad>>>
-type RunLoad = (load: Load) => Promise<Run>
 
 /** Selects the task named by the parameter `task` of the module's URL. */
 export const selectTask =
@@ -16,10 +15,7 @@ export const selectTask =
     return task(port)
   }
 
-/**
- * Like `selectTask`, but reads `load.inFlight` as the number of documents, and runs one operation at a time.
- * The setup for a size runs in its first round, the warm-up.
- */
+/** Like `selectTask`, but the load is the number of documents, and one operation runs at a time. */
 export const selectSizedTask =
   (
     moduleUrl: string,
@@ -27,10 +23,5 @@ export const selectSizedTask =
   ): Contender["connect"] =>
   async () => {
     const task = tasks[new URL(moduleUrl).searchParams.get("task") ?? ""]!
-    let current: { readonly size: number; readonly run: RunLoad } | undefined
-    return (load) => {
-      const size = load.inFlight
-      if (current?.size !== size) current = { size, run: loopSync(task(size)) }
-      return current.run({ ...load, inFlight: 1 })
-    }
+    return bySize(1, (size) => loopSync(task(size)))
   }

@@ -22,6 +22,7 @@ export const connect: Contender["connect"] = async () => {
     })
   )
   const { file: sampleFile } = await Effect.runPromise(encryptSample)
+  const extraMetrics = { kB: sampleFile.length / 1000 }
   const runLoad = loopEffect(encryptSample)
-  return async (load) => ({ ...(await runLoad(load)), resultBytes: sampleFile.length })
+  return async (load) => ({ ...(await runLoad(load)), extraMetrics })
 }

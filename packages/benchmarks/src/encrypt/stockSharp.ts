@@ -27,9 +27,9 @@ export const connect: Contender["connect"] = async () => {
       .png({ compressionLevel: 6 })
       .toBuffer()
   }
-  const resultBytes = (await encrypt()).length
+  const extraMetrics = { kB: (await encrypt()).length / 1000 }
   const runLoad = loopPromise(encrypt)
-  return async (load) => ({ ...(await runLoad(load)), resultBytes })
+  return async (load) => ({ ...(await runLoad(load)), extraMetrics })
 }
 
 const seal = (content: Uint8Array): Uint8Array => {

@@ -37,5 +37,3 @@ export const accountsOf = (moduleUrl: string) => {
 export const measure =
   (operations: Record<(typeof tasks)[number], Effect.Effect<unknown, unknown>>) => (load: Load) =>
     loopEffect(operations[load.task as keyof typeof operations])(load)
-
-export const urlOf = (port: number) => `postgres://benchmark@127.0.0.1:${port}/postgres`

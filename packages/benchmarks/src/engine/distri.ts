@@ -1,19 +1,13 @@
 /** Distri in `postgres`: typed calls inside one node, which shares the machine with its server. */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
-import { Database } from "@distri/core/database/node/Database"
-import * as DistriNode from "@distri/node/DistriNode"
-import * as PostgresEngine from "@distri/postgres/PostgresEngine"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Option from "effect/Option"
-import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
 import { times } from "../limits/operations.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"
-import { accountsOf, measure, urlOf } from "./accounts.ts"
+import { accountsOf, measure } from "./accounts.ts"
+import { openDatabase } from "./openDatabase.ts"
 
 export { version } from "../postgres.ts"
 
@@ -37,11 +31,7 @@ const batchSize = 100
 export const connect: Contender["connect"] = async () => {
   const { another, anyId, anyRange, make, size } = accountsOf(import.meta.url)
   const port = await servePostgres("disk")
-  const engine = PostgresEngine.layer({ url: urlOf(port) })
-  const options = { listen: "127.0.0.1:0", engine, collections: [Accounts] }
-  const Node = Layer.provide(CloudNode.layer(RpcGroup.make(), options), DistriNode.layer)
-  const runtime = ManagedRuntime.make(Node)
-  const { documents, transaction } = await runtime.runPromise(Database)
+  const { documents, transaction } = await openDatabase(port, [Accounts])
   const accounts = Collection.over(documents, Accounts)
 
   const addBatch = (from: number) =>
@@ -50,7 +40,7 @@ export const connect: Contender["connect"] = async () => {
       { timeout: "5 minutes" }
     )
   const starts = times(Math.ceil(size / batchSize), (n) => n * batchSize)
-  await runtime.runPromise(Effect.forEach(starts, addBatch, { concurrency: 20, discard: true }))
+  await Effect.runPromise(Effect.forEach(starts, addBatch, { concurrency: 20, discard: true }))
   await connectPostgres(port, 1)`vacuum analyze distri.stored, distri.entries, distri.changes`
   await connectPostgres(port, 1)`checkpoint`
 

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Scope from "effect/Scope"
 import type { Contender } from "../Benchmark.ts"
-import { servePostgres } from "../postgres.ts"
-import { accountsOf, measure, note, urlOf } from "./accounts.ts"
+import { servePostgres, urlOf } from "../postgres.ts"
+import { accountsOf, measure, note } from "./accounts.ts"
 
 export { version } from "../postgres.ts"
 

@@ -1,4 +1,4 @@
-/** `server.ts ROLE ENDPOINT [NODE]` serves `/file`, and prints its address. */
+/** `server.ts ROLE ENDPOINT [NODE]` serves `/file`, and sends its address to its parent. */
 import { Client, CloudNode, Query, StoredFile, Upload } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { credentials } from "@distri/harness/minio"
@@ -12,7 +12,7 @@ import { createServer } from "node:http"
 import { bucketAt } from "./bucket.ts"
 
 const [role, endpoint = "", seed = ""] = process.argv.slice(2)
-const print = (address: string) => process.stdout.write(address)
+const greet = (address: string) => process.send!(address)
 
 // So that a profile is written.
 process.on("SIGTERM", () => process.exit())
@@ -25,13 +25,13 @@ const node = Layer.provide(CloudNode.layer(services, { listen, storage }), [
   Put.toLayer(() => Effect.void),
   Get.toLayer(Effect.succeed)
 ])
-const gateway = Layer.effectDiscard(Gateway.useSync(({ url }) => print(url))).pipe(
+const gateway = Layer.effectDiscard(Gateway.useSync(({ url }) => greet(url))).pipe(
   Layer.provide(Gateway.layer({ listen, services }))
 )
 const layers = {
   both: () => Layer.provide(gateway, node),
   node: () =>
-    Layer.provide(Layer.effectDiscard(CloudNode.useSync(({ address }) => print(address))), node),
+    Layer.provide(Layer.effectDiscard(CloudNode.useSync(({ address }) => greet(address))), node),
   gateway: () => Layer.provide(gateway, Client.layer({ seeds: [seed] }))
 }
 
@@ -41,7 +41,7 @@ if (role === "proxy") {
     request.method === "GET"
       ? (await get()).pipe(response)
       : put(request).then(() => response.end("{}"))
-  ).listen(0, "127.0.0.1", () => print(`http://127.0.0.1:${Object(server.address()).port}`))
+  ).listen(0, "127.0.0.1", () => greet(`http://127.0.0.1:${Object(server.address()).port}`))
 } else
   await Effect.runPromise(
     Layer.launch(Layer.provide(layers[role as "both"](), [DistriNode.layer, Logger.layer([])]))

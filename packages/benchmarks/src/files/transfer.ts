@@ -8,8 +8,8 @@ import { readFileSync } from "node:fs"
 import { request } from "node:http"
 import { Readable } from "node:stream"
 import { json } from "node:stream/consumers"
-import { setTimeout } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
+import { timeOnce } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { bucketAt } from "./bucket.ts"
 
@@ -22,13 +22,10 @@ export const connect: Contender["connect"] = async () => {
   const pids = roles.length === 0 ? [process.pid] : []
   let address = ""
   for (const name of roles) {
-    const args = [...process.execArgv, `${import.meta.dirname}/server.ts`, name, endpoint, address]
-    const { pid, stdout } = await Programs.start(process.execPath, args, {
-      name,
-      stdio: ["ignore", "pipe", "inherit"]
-    })
-    address = String(await once(stdout!, "data"))
-    pids.push(pid!)
+    const args = [`${import.meta.dirname}/server.ts`, name, endpoint, address]
+    const { child, greeting } = await Programs.startScript(name, args)
+    address = String(greeting)
+    pids.push(child.pid!)
   }
   const bucket = bucketAt(endpoint)
   const { get, put } = roles.length === 0 ? bucket : overHttp(`${address}/file`)
@@ -48,11 +45,9 @@ export const connect: Contender["connect"] = async () => {
     if (task === "upload") await bucket.clear()
     else if (!isStored) await upload(megabytes)
     isStored = true
-    const startMs = performance.now()
-    await (task === "upload" ? upload(megabytes) : download())
-    const seconds = (performance.now() - startMs) / 1000
+    const run = await timeOnce(megabytes, task === "upload" ? () => upload(megabytes) : download)
     const growthMb = Math.max(...pids.map((pid, at) => memoryMb(pid, "VmHWM") - idle[at]!))
-    return { operations: megabytes, seconds, p50Us: 0, p99Us: 0, extraMetrics: { growthMb } }
+    return { ...run, extraMetrics: { growthMb } }
   }
 }
 
@@ -60,12 +55,8 @@ const startMinio = async () => {
   const address = `127.0.0.1:${await freePort()}`
   const { args, env } = minioCommand(Programs.makeTempFolder("minio", "disk"), address)
   await Programs.start("minio", args, { env, installHint: "micromamba install minio-server" })
-  const isReady = () =>
-    fetch(`http://${address}/minio/health/cluster`).then(
-      ({ ok }) => ok,
-      () => false
-    )
-  while (!(await isReady())) await Promise.race([setTimeout(100), Programs.externalServerExit])
+  const health = `http://${address}/minio/health/cluster`
+  await Programs.awaitServer("MinIO", async () => (await fetch(health)).ok)
   return `http://${address}`
 }
 

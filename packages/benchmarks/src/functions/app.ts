@@ -1,8 +1,7 @@
-/** The services and collections of the benchmarks, and how their cloud starts. */
+/** The services and collections of the benchmarks. */
 import { Collection, Mutation, Query, Service, User } from "@distri/core"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
-import * as Cloud from "../log/Cloud.ts"
 
 const { Int, String: Text } = Schema
 
@@ -34,9 +33,3 @@ export class Services extends RpcGroup.make(Echo, CpuTime, Visit, Name, SessionN
 
 export const makePeople = (length: number) =>
   Array.from({ length }, (_, at) => ({ _id: `p${at}`, name: `Person ${at}`, visits: 0 }))
-
-/** Starts three nodes, and resolves with the port of the first. */
-export const startCloud = async (moduleUrl = import.meta.url): Promise<number> => {
-  const [first] = await Cloud.start(3, "memory", ...Cloud.programOf(moduleUrl))
-  return Number(first!.address.split(":")[1])
-}

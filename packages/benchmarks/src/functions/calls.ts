@@ -4,15 +4,15 @@ import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { makeWriteLoop } from "../log/distri.ts"
-import { Echo, makePeople, Name, People, SessionName, startCloud, Visit } from "./app.ts"
+import { Echo, makePeople, Name, People, SessionName, Visit } from "./app.ts"
 
-export const serve = () => startCloud(import.meta.url)
+export const serve = () => Cloud.serve("memory", import.meta.url)
 
 /** So many more than the calls in flight that no two of those meet at one document. */
 const people = makePeople(1000)
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await Cloud.connect([Cloud.addressOf(port)])
+  const client = await Cloud.connect(port)
   const task = new URL(import.meta.url).searchParams.get("task")!
   if (task === "add") return makeWriteLoop(client)
   const stored = client.collection(People)

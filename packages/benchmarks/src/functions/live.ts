@@ -1,9 +1,6 @@
 /** The contenders whose operation is a write, and the wait for every live result that it changes. */
-import { type Address, Client } from "@distri/core"
-import * as DistriNode from "@distri/node/DistriNode"
+import type { Address, Client } from "@distri/core"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { once } from "node:events"
@@ -14,10 +11,10 @@ import type { Contender, Load } from "../Benchmark.ts"
 import { loopPromise } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
 import * as Programs from "../programs.ts"
-import { CpuTime, Feed, makePeople, Me, Messages, People, startCloud } from "./app.ts"
+import { CpuTime, Feed, makePeople, Me, Messages, People } from "./app.ts"
 import { subscriptions } from "./functions.ts"
 
-export const serve = startCloud
+export { serve } from "./calls.ts"
 
 const task = new URL(import.meta.url).searchParams.get("task")
 const isOneRoom = task === "pages" || task === "shared"
@@ -31,12 +28,9 @@ const message = (at: number) => ({
   text: "a line of chat, of the usual length"
 })
 
-const subscribeOnClients = async (seed: string, onResult: () => void) => {
-  const layer = Layer.provide(Client.layer({ seeds: [seed] }), DistriNode.layer)
+const subscribeOnClients = async (port: number, onResult: () => void) => {
   const scope = Scope.makeUnsafe()
-  const clients = await Promise.all(
-    Array.from({ length: 50 }, () => ManagedRuntime.make(layer).runPromise(Client))
-  )
+  const clients = await Promise.all(Array.from({ length: 50 }, () => Cloud.connect(port)))
   for (const [at, { _id: id }] of people.entries())
     await clients[at % clients.length]!.subscribe(Feed, `r${at % rooms}`, (result) => {
       Result.getOrThrow(result)
@@ -45,16 +39,13 @@ const subscribeOnClients = async (seed: string, onResult: () => void) => {
 }
 
 /** Each page is a connection of its own, with Server-Sent Events. */
-const subscribeOnPages = async (seed: string, onResult: () => void) => {
-  const program = [join(import.meta.dirname, "gateway.ts"), seed]
-  const gateway = await Programs.start(process.execPath, program, {
-    name: "gateway",
-    stdio: ["ignore", "ignore", "inherit", "ipc"]
-  })
-  const [url] = await once(gateway, "message")
+const subscribeOnPages = async (port: number, onResult: () => void) => {
+  const program = [join(import.meta.dirname, "gateway.ts"), String(port)]
+  const { greeting: gatewayPort } = await Programs.startScript("gateway", program)
+  const url = `http://127.0.0.1:${gatewayPort}/live/Feed?payload=%22r0%22`
   const open = async ({ _id: id }: (typeof people)[number]) => {
     const headers = { authorization: `Bearer ${id}` }
-    const request = get(`${url}/live/Feed?payload=%22r0%22`, { agent: false, headers })
+    const request = get(url, { agent: false, headers })
     const [response] = (await once(request, "response")) as [IncomingMessage]
     if (response.statusCode !== 200) throw new Error(`a page got status ${response.statusCode}`)
     response.on("data", (chunk: Buffer) => chunk.includes('"value"') && onResult())
@@ -77,8 +68,7 @@ const measureIdle = async (client: Client["Service"]) => {
 const idleSeconds = 3
 
 export const connect: Contender["connect"] = async (port) => {
-  const seed = Cloud.addressOf(port)
-  const client = await Cloud.connect([seed])
+  const client = await Cloud.connect(port)
   const [stored, messages] = [client.collection(People), client.collection(Messages)]
   let written = 10 * rooms
   const history = Array.from({ length: written }, (_, at) => message(at))
@@ -98,6 +88,6 @@ export const connect: Contender["connect"] = async (port) => {
   const results = (count: number) =>
     new Promise<void>((resolve) => (onResult = () => void (--count === 0 && resolve())))
   const subscribe = task === "pages" ? subscribeOnPages : subscribeOnClients
-  await Promise.all([results(subscriptions), subscribe(seed, () => onResult())])
+  await Promise.all([results(subscriptions), subscribe(port, () => onResult())])
   return loop(() => Promise.all([results(subscriptions / rooms), write()]))
 }

@@ -1,11 +1,7 @@
 /** Benchmarks Distri's gateway with default options, which include schema validation and latency metrics. */
-import { Client } from "@distri/core/client/Client"
-import { Gateway } from "@distri/gateway"
-import * as DistriNode from "@distri/node/DistriNode"
-import * as Layer from "effect/Layer"
-import * as ManagedRuntime from "effect/ManagedRuntime"
 import { Echo, serve as startLocal } from "../request/distri.ts"
 import { isRemote, startRemote } from "./remoteService.ts"
+import { serveGateway } from "./serveGateway.ts"
 
 export { connect } from "./httpClient.ts"
 
@@ -15,10 +11,5 @@ export { connect } from "./httpClient.ts"
  */
 export const serve = async () => {
   const nodePort = await (isRemote(import.meta.url) ? startRemote("distri") : startLocal())
-  const layer = Gateway.layer({ listen: "127.0.0.1:0", services: [Echo] }).pipe(
-    Layer.provide(Client.layer({ seeds: [`127.0.0.1:${nodePort}`] })),
-    Layer.provide(DistriNode.layer)
-  )
-  const { url } = await ManagedRuntime.make(layer).runPromise(Gateway)
-  return Number(new URL(url).port)
+  return serveGateway(nodePort, { services: [Echo] })
 }

@@ -1,8 +1,6 @@
 /** Benchmarks the HTTP gateway: a POST of about 100 bytes of JSON, which a service echoes. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
-import { cpu, cpuByProcess, p50, p99, perSecond } from "../metrics.ts"
-
-const clientAndServerCpu = cpuByProcess.slice(0, 2)
+import { clientAndServerCpu, cpu, p50, p99, perSecond } from "../metrics.ts"
 
 const benchmark = (location: "remote" | "local", title: string): Benchmark => ({
   name: `gateway-${location}`,

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
+import { timeOnce } from "../closedLoop.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
 
 export { serve } from "../request/distri.ts"
@@ -22,10 +23,7 @@ export const connect: Contender["connect"] = async (port) => {
       const connectEffects = Array.from({ length: inFlight }, () => connectOne)
       clients = await Effect.runPromise(Effect.all(connectEffects, { concurrency: 50 }))
     }
-    const startMs = performance.now()
-    await sleep(durationMs)
-    const seconds = (performance.now() - startMs) / 1000
-    return { operations: clients.length, seconds, p50Us: 0, p99Us: 0 }
+    return timeOnce(clients.length, () => sleep(durationMs))
   }
 }
 

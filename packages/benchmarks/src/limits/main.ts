@@ -4,7 +4,6 @@
  * collection.
  */
 import { StatsService } from "@distri/core/cloud/PublicServices"
-import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as Cloud from "../log/Cloud.ts"
@@ -22,20 +21,16 @@ const printRow = (label: string, ...cells: ReadonlyArray<string>) =>
 
 /** Runs the scenario's operations, restarts the node, and adds a second. Returns the longest step in ms. */
 const runScenario = async (scenario: Scenario): Promise<number> => {
-  const address = Cloud.addressOf(await freePort())
-  const nodeOptions = { address, seeds: [], data: Programs.makeTempFolder("limits", "disk") }
-  const nodes = [await Cloud.startNode(nodeOptions, nodeProgram)]
+  const nodes = await Cloud.start(1, "disk", { program: nodeProgram })
   const restart = Effect.promise(async () => {
-    await Programs.kill(nodes[0]!.process, "SIGKILL")
-    nodes[0] = await Cloud.startNode(nodeOptions, nodeProgram)
+    await Programs.kill(nodes[0]!.child, "SIGKILL")
+    nodes[0] = await nodes[0]!.restart()
   })
   const join = Effect.promise(async () => {
-    const data = Programs.makeTempFolder("limits", "disk")
-    const options = { address: Cloud.addressOf(await freePort()), seeds: [address], data }
-    nodes.push(await Cloud.startNode(options, nodeProgram))
+    nodes.push(...(await Cloud.start(1, "disk", { program: nodeProgram, running: nodes })))
   })
   const [client, ...watchers] = await Promise.all(
-    Array.from({ length: 4 }, () => Cloud.connect([address]))
+    Array.from({ length: 4 }, () => Cloud.connect(nodes))
   )
   let versionBeforeRestart = 0
   const recordVersion = Effect.map(

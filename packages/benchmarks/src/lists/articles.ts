@@ -92,7 +92,7 @@ export const measureLists = ({ grow, readers, warmUpRequests }: Blog) => {
       operations += run.operations
       seconds += run.seconds
     }
-    return { operations, seconds, p50Us: NaN, p99Us: NaN, extraMetrics }
+    return { operations, seconds, extraMetrics }
   }
 }
 

@@ -1,7 +1,6 @@
 /** Distri in `lists-pages`: one node with its log in memory, and the typed client. */
 import * as Collection from "@distri/core/database/collection/Collection"
 import type { QueryOf } from "@distri/core/database/collection/CollectionClient"
-import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { join } from "node:path"
@@ -46,10 +45,9 @@ class Articles extends Collection.make("articles", {
 const heapFlag = "--max-old-space-size=8192"
 
 export const connect: Contender["connect"] = async () => {
-  const address = Cloud.addressOf(await freePort())
-  const program = join(import.meta.dirname, "node.ts")
-  await Cloud.startNode({ address, data: undefined, seeds: [] }, program, [heapFlag])
-  const articles = (await Cloud.connect([address])).collection(Articles)
+  const program = [heapFlag, join(import.meta.dirname, "node.ts")]
+  const nodes = await Cloud.start(1, "memory", { program })
+  const articles = (await Cloud.connect(nodes)).collection(Articles)
   await Effect.runPromise(articles.create)
 
   const page = (query: QueryOf<Article>) =>

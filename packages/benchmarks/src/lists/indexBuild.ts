@@ -31,8 +31,8 @@ const emailOf = (n: number) => `${(Math.imul(n, 0x9e3779b1) >>> 0).toString(36)}
 const makeUser = (n: number) => ({ _id: idOf(n), name: `User ${n}`, email: emailOf(n) })
 
 export const connect: Contender["connect"] = async () => {
-  const nodes = await Cloud.start(3, "memory", nodeProgram)
-  const client = await Cloud.connect(nodes.map(({ address }) => address))
+  const nodes = await Cloud.start(3, "memory", { program: nodeProgram })
+  const client = await Cloud.connect(nodes)
   const users = client.collection(Users)
   // `alter` logs its progress, which would end up in the output of `--json`.
   const { alter } = client.collection(IndexedUsers)
@@ -68,7 +68,7 @@ export const connect: Contender["connect"] = async () => {
       stepWithGcMs: step.withGcMs
     }
     const { operations, seconds } = during
-    return { operations, seconds, p50Us: NaN, p99Us: NaN, extraMetrics } satisfies Run
+    return { operations, seconds, extraMetrics } satisfies Run
   })
   // Three times the usual length, so that a window includes its share of garbage collections.
   return ({ inFlight: size, durationMs }) => Effect.runPromise(measure(size, 3 * durationMs))

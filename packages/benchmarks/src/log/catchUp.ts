@@ -6,7 +6,6 @@
  * before that start.
  */
 import * as Collection from "@distri/core/database/collection/Collection"
-import { freePort } from "@distri/harness/ports"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
@@ -28,8 +27,7 @@ class Bulk extends Collection.make("bulk", {
 
 export const connect: Contender["connect"] = async () => {
   const nodes = await Cloud.start(3, storage)
-  const seeds = nodes.map(({ address }) => address)
-  const client = await Cloud.connect(seeds)
+  const client = await Cloud.connect(nodes)
   const collection = Cloud.entriesOf(client)
   await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
@@ -45,9 +43,7 @@ export const connect: Contender["connect"] = async () => {
   const join = async () => {
     const lastWrite = await Effect.runPromise(write)
     const startMs = performance.now()
-    const address = Cloud.addressOf(await freePort())
-    const data = storage === "disk" ? Programs.makeTempFolder("node", storage) : undefined
-    const node = await Cloud.startNode({ address, data, seeds })
+    const node = (await Cloud.start(1, storage, { running: nodes }))[0]!
     await Cloud.awaitCaughtUp(client, node, lastWrite)
     return { node, seconds: (performance.now() - startMs) / 1000 }
   }
@@ -62,17 +58,10 @@ export const connect: Contender["connect"] = async () => {
     const rateDuringJoin = await writeRateDuring(joinPromise)
     await Effect.runPromise(Fiber.interrupt(writerFiber))
     const { node, seconds } = await joinPromise
-    await Programs.kill(node.process, "SIGTERM")
+    await Programs.kill(node.child, "SIGTERM")
     const extraMetrics = { writeRatePercent: (rateDuringJoin / rateBefore) * 100 }
-    // Each megabyte counts as an operation, so that the rate is in MB per second. The latency is the time of
-    // the one join.
-    return {
-      operations: megabytes,
-      seconds,
-      p50Us: seconds * 1e6,
-      p99Us: seconds * 1e6,
-      extraMetrics
-    }
+    // Each megabyte counts as an operation, so that the rate is in MB per second.
+    return { operations: megabytes, seconds, extraMetrics }
   }
 }
 

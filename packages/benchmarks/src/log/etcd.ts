@@ -8,9 +8,10 @@ import { freePorts } from "@distri/harness/ports"
 import { once } from "node:events"
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2"
 import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeyGenerator, loopPromiseWrites, value as writtenValue } from "./writes.ts"
+import { makeKeyGenerator, value as writtenValue, withCountCheck } from "./writes.ts"
 
 /** The storage, memory or disk, is a query parameter of the URL by which this module was imported. */
 export const serve = () => serveWithStorage(storageOf(import.meta.url))
@@ -41,7 +42,7 @@ export const serveWithStorage = async (storage: Programs.Storage): Promise<numbe
     const args = Object.entries(options).map(([flag, setting]) => `--${flag}=${setting}`)
     await Programs.start("etcd", args, { name, installHint: "apt-get install etcd-server" })
   }
-  return awaitLeaderPort(nodes.map(({ clientPort }) => clientPort))
+  return Programs.awaitServer("a leader of etcd", () => findLeaderPort(ports.slice(0, 3)))
 }
 
 export const version = () => Programs.versionOf("etcd")
@@ -58,10 +59,8 @@ export const connect: Contender["connect"] = async (port) => {
     }
     return Number(count)
   }
-  return loopPromiseWrites(() => put(session, nextKey(), writtenValue), {
-    count: countKeys,
-    leader: () => leaderSeenBy(port)
-  })
+  const loop = loopPromise(() => put(session, nextKey(), writtenValue))
+  return withCountCheck(loop, { count: countKeys, leader: () => leaderSeenBy(port) })
 }
 
 export const openSession = async (port: number): Promise<ClientHttp2Session> => {
@@ -70,16 +69,12 @@ export const openSession = async (port: number): Promise<ClientHttp2Session> => 
   return session
 }
 
-/** Waits for the election. */
-const awaitLeaderPort = async (ports: ReadonlyArray<number>): Promise<number> => {
-  for (;;) {
-    for (const port of ports) {
-      const status = await callJsonGateway(port, "maintenance/status").catch(() => ({}))
-      const { header, leader } = status as Status
-      if (header !== undefined && leader === header.member_id) return port
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100))
+const findLeaderPort = async (ports: ReadonlyArray<number>): Promise<number | undefined> => {
+  for (const port of ports) {
+    const { header, leader } = (await callJsonGateway(port, "maintenance/status")) as Status
+    if (header !== undefined && leader === header.member_id) return port
   }
+  return undefined
 }
 
 /** The leader's name, according to the node at `port`. */

@@ -22,8 +22,8 @@ const steadyMs = 500
 
 /** Starts a cloud of three nodes. Each call of the returned function is one round. */
 export const connect: Contender["connect"] = async () => {
-  const nodes = [...(await Cloud.start(3, storageOf(import.meta.url)))]
-  const client = await Cloud.connect(nodes.map(({ address }) => address))
+  const nodes = await Cloud.start(3, storageOf(import.meta.url))
+  const client = await Cloud.connect(nodes)
   const collection = Cloud.entriesOf(client)
   await Effect.runPromise(collection.create)
   const nextKey = makeKeyGenerator()
@@ -37,7 +37,7 @@ export const connect: Contender["connect"] = async () => {
     const writer = startWriting(() => collection.add({ _id: nextKey(), value }))
     await sleep(steadyMs)
     const signalledAtMs = performance.now()
-    const exited = Programs.kill(nodes[leaderIndex]!.process, signal)
+    const exited = Programs.kill(nodes[leaderIndex]!.child, signal)
     const recoveredAtMs = await Promise.race([
       writer.firstSuccessAfter(signalledAtMs),
       failAfterTimeout()
@@ -47,7 +47,7 @@ export const connect: Contender["connect"] = async () => {
     acknowledged += writeStats.written
     inDoubt += writeStats.failed
     await exited
-    nodes[leaderIndex] = await Cloud.startNode(nodes[leaderIndex]!)
+    nodes[leaderIndex] = await nodes[leaderIndex]!.restart()
     const latestWrite = await Effect.runPromise(collection.add({ _id: nextKey(), value }))
     acknowledged += 1
     await Cloud.awaitCaughtUp(client, nodes[leaderIndex], latestWrite)
@@ -56,15 +56,9 @@ export const connect: Contender["connect"] = async () => {
     if (storedCount < acknowledged || storedCount > acknowledged + inDoubt) {
       throw new Error(`${storedCount} stored, ${acknowledged} acknowledged and ${inDoubt} in doubt`)
     }
-    // The run reports the outage as the latency of its single operation.
+    // The run reports the outage as its length.
     const seconds = (recoveredAtMs - signalledAtMs) / 1000
-    return {
-      operations: 1,
-      seconds,
-      p50Us: seconds * 1e6,
-      p99Us: seconds * 1e6,
-      extraMetrics: writeStats
-    }
+    return { operations: 1, seconds, extraMetrics: writeStats }
   }
 }
 

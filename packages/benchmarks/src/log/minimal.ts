@@ -5,13 +5,13 @@
  * The client sends the documents of one event loop tick as a line of JSON. The leader (`minimalNode.ts`)
  * replies to each line with the total number of documents stored.
  */
-import { once } from "node:events"
 import { fileURLToPath } from "node:url"
 import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { dial, onLines } from "../tcp.ts"
 import { storageOf } from "./storage.ts"
-import { loopPromiseWrites, makeKeyGenerator, value } from "./writes.ts"
+import { makeKeyGenerator, value, withCountCheck } from "./writes.ts"
 
 const storage = storageOf(import.meta.url)
 const program = fileURLToPath(new URL("minimalNode.ts", import.meta.url))
@@ -23,12 +23,7 @@ export const serve = async () =>
 const startNode = async (name: string, followerPorts: ReadonlyArray<number>): Promise<number> => {
   const args = followerPorts.map((port) => `--follower=${port}`)
   if (storage === "disk") args.push(`--data=${Programs.makeTempFolder("minimal", storage)}`)
-  const node = await Programs.start(process.execPath, [program, ...args], {
-    name,
-    stdio: ["ignore", "inherit", "inherit", "ipc"]
-  })
-  const [port] = await once(node, "message")
-  return port
+  return Number((await Programs.startScript(name, [program, ...args])).greeting)
 }
 
 /** Completes one write. */
@@ -54,5 +49,6 @@ export const connect: Contender["connect"] = async (port) => {
     new Promise<void>((resolve) => {
       if (batch.push(resolve) === 1) setImmediate(send)
     })
-  return loopPromiseWrites(write, { count: async () => storedCount, leader: async () => "leader" })
+  const loop = loopPromise(write)
+  return withCountCheck(loop, { count: async () => storedCount, leader: async () => "leader" })
 }

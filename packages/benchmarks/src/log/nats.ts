@@ -16,10 +16,11 @@ import { join } from "node:path"
 import { jetstream, jetstreamManager, StorageType } from "@nats-io/jetstream"
 import { connect as connectNats } from "@nats-io/transport-node"
 import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { startNats } from "../nats.ts"
 import * as Programs from "../programs.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
+import { makeKeyGenerator, value, withCountCheck } from "./writes.ts"
 
 export { version } from "../nats.ts"
 
@@ -45,7 +46,7 @@ export const serve: NonNullable<Contender["serve"]> = async () => {
     ]
     await startNats(clientPorts[index]!, `node-${index}`, [...clusterArgs, ...storageArgs])
   }
-  const leaderName = await createStream(clientPorts[0]!)
+  const leaderName = await Programs.awaitServer("JetStream", () => createStream(clientPorts[0]!))
   const leaderIndex = Number(leaderName.split("-")[1])
   return clientPorts[leaderIndex]!
 }
@@ -63,34 +64,23 @@ export const connect: Contender["connect"] = async (port) => {
   const client = jetstream(connection)
   const nextKey = makeKeyGenerator()
   const bytes = new TextEncoder().encode(value)
-  return loopPromiseWrites(() => client.publish(`${stream}.${nextKey()}`, bytes), {
+  const loop = loopPromise(() => client.publish(`${stream}.${nextKey()}`, bytes))
+  return withCountCheck(loop, {
     count: async () => (await streams.info(stream)).state.messages,
     leader: async () => (await streams.info(stream)).cluster?.leader
   })
 }
 
-/** Retries until the servers have formed a cluster. Resolves with the name of the stream's leader. */
-const createStream = async (port: number): Promise<string> => {
-  for (;;) {
-    try {
-      const connection = await connectNats({ port, reconnect: false })
-      try {
-        const { streams } = await jetstreamManager(connection)
-        const config = {
-          subjects: [`${stream}.>`],
-          storage: storageTypes[storage],
-          num_replicas: 3
-        }
-        await streams.add({ name: stream, ...config })
-        const { cluster } = await streams.info(stream)
-        if (cluster?.leader !== undefined) return cluster.leader
-      } finally {
-        await connection.close()
-      }
-    } catch {
-      // The cluster is not ready yet, so retry.
-    }
-    await new Promise((resolve) => setTimeout(resolve, 200))
+/** Fails until the servers have formed a cluster. Resolves with the name of the stream's leader. */
+const createStream = async (port: number): Promise<string | undefined> => {
+  const connection = await connectNats({ port, reconnect: false })
+  try {
+    const { streams } = await jetstreamManager(connection)
+    const config = { subjects: [`${stream}.>`], storage: storageTypes[storage], num_replicas: 3 }
+    await streams.add({ name: stream, ...config })
+    return (await streams.info(stream)).cluster?.leader
+  } finally {
+    await connection.close()
   }
 }
 

@@ -1,8 +1,9 @@
 /** One PostgreSQL server in the write benchmarks, with a transaction per value. */
 import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
+import { makeKeyGenerator, value, withCountCheck } from "./writes.ts"
 
 export { version } from "../postgres.ts"
 
@@ -14,7 +15,6 @@ export const connect: Contender["connect"] = async (port) => {
   await sql`create table entries (key text primary key, value text not null)`
   const nextKey = makeKeyGenerator()
   const count = async () => Number((await sql`select count(*) from entries`)[0]!["count"])
-  return loopPromiseWrites(() => sql`insert into entries values (${nextKey()}, ${value})`, {
-    count
-  })
+  const loop = loopPromise(() => sql`insert into entries values (${nextKey()}, ${value})`)
+  return withCountCheck(loop, { count })
 }

@@ -16,14 +16,13 @@ import {
 } from "../database/documents.ts"
 import { People } from "../database/People.ts"
 import * as Cloud from "./Cloud.ts"
-import { serveWithStorage } from "./distri.ts"
 
 const consistency = new URL(import.meta.url).searchParams.get("consistency") as Consistency
 
-export const serve = () => serveWithStorage("memory")
+export const serve = () => Cloud.serve("memory")
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await Cloud.connect([Cloud.addressOf(port)])
+  const client = await Cloud.connect(port)
   const collection = client.collection(People)
   await Effect.runPromise(
     Effect.andThen(collection.create, collection.addAll(makePeople(documentCount)))

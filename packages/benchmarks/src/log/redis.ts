@@ -4,10 +4,11 @@
  * With disk storage, Redis syncs before it replies (`appendfsync always`). Otherwise it persists nothing.
  */
 import type { Contender } from "../Benchmark.ts"
+import { loopPromise } from "../closedLoop.ts"
 import * as Programs from "../programs.ts"
 import { connectRedis, serveRedis } from "../redis.ts"
 import { storageOf } from "./storage.ts"
-import { makeKeyGenerator, loopPromiseWrites, value } from "./writes.ts"
+import { makeKeyGenerator, value, withCountCheck } from "./writes.ts"
 
 export { version } from "../redis.ts"
 
@@ -22,5 +23,6 @@ export const serve: NonNullable<Contender["serve"]> = () =>
 export const connect: Contender["connect"] = async (port) => {
   const client = await connectRedis(port)
   const nextKey = makeKeyGenerator()
-  return loopPromiseWrites(() => client.set(nextKey(), value), { count: () => client.dbSize() })
+  const loop = loopPromise(() => client.set(nextKey(), value))
+  return withCountCheck(loop, { count: () => client.dbSize() })
 }

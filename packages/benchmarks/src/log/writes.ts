@@ -4,9 +4,7 @@
  * After each run, the number of stored values must equal the number of acknowledged writes. A contender
  * that loses writes gets an error instead of a result.
  */
-import type * as Effect from "effect/Effect"
-import type { Load, Run } from "../Benchmark.ts"
-import { loopEffect, loopPromise } from "../closedLoop.ts"
+import type { RunLoad } from "../Benchmark.ts"
 
 export const value = "v".repeat(200)
 
@@ -25,21 +23,11 @@ export interface Queries {
   readonly leader?: () => Promise<string | undefined>
 }
 
-/**
- * Resolves with a function that repeats `write` for one run and then checks the count. `write` must resolve
- * only once the value is committed.
- */
-export const loopPromiseWrites = (write: () => Promise<unknown>, queries: Queries) =>
-  withCountCheck(loopPromise(write), queries)
-
-/** Like `loopPromiseWrites`, for a write that is an Effect. */
-export const loopEffectWrites = <E>(write: Effect.Effect<unknown, E>, queries: Queries) =>
-  withCountCheck(loopEffect(write), queries)
-
-const withCountCheck = async (
-  loop: (load: Load) => Promise<Run>,
+/** Checks the count after each run of `loop`, whose operation must end only once its value is committed. */
+export const withCountCheck = async (
+  loop: RunLoad,
   { count, leader }: Queries
-): Promise<(load: Load) => Promise<Run>> => {
+): Promise<RunLoad> => {
   let expectedCount = await count()
   return async (load) => {
     const run = await loop(load)

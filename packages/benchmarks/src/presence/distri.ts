@@ -1,17 +1,15 @@
 /** Three nodes, and a gateway in the server's process. Each page is a whole client, with a WebSocket of its own. */
 import { Client, joinRoom, StatsService } from "@distri/core"
 import { LightClient } from "@distri/core/client/LightClient"
-import { Gateway } from "@distri/gateway"
 import * as GatewayTransport from "@distri/gateway/GatewayTransport"
-import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import * as Latch from "effect/Latch"
-import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import type { Contender } from "../Benchmark.ts"
+import { serveGateway } from "../gateway/serveGateway.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { Here } from "./app.ts"
 import { drive } from "./presence.ts"
@@ -22,17 +20,12 @@ const logVersion = Client.use((client) => client.call(StatsService, undefined)).
 )
 
 export const serve = async () => {
-  const nodes = await Cloud.start(3, "memory", ...Cloud.programOf(import.meta.url))
-  const layer = Gateway.layer({
-    listen: "127.0.0.1:0",
+  const nodes = await Cloud.start(3, "memory", { program: Cloud.programOf(import.meta.url) })
+  return serveGateway(nodes, {
     services: [Here],
     routes: HttpRouter.add("GET", "/version", logVersion),
     authenticate: ({ token = "nobody" }) => Effect.succeed({ id: token })
-  }).pipe(
-    Layer.provide(Client.layer({ seeds: nodes.map(({ address }) => address) })),
-    Layer.provide(DistriNode.layer)
-  )
-  return Number(new URL((await ManagedRuntime.make(layer).runPromise(Gateway)).url).port)
+  })
 }
 
 export const connect: Contender["connect"] = (port) => {

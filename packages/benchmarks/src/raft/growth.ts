@@ -3,7 +3,7 @@
  * unreachable followers (`silent`). The parameter `by` of this module's URL selects which. `load.inFlight`
  * carries that length or number, not a concurrency.
  */
-import type { Load, Run } from "../Benchmark.ts"
+import { bySize } from "../closedLoop.ts"
 import { Cluster } from "./Cluster.ts"
 import { measureProposals, makePayload } from "./load.ts"
 
@@ -23,12 +23,9 @@ const clusterFactories: Readonly<Record<string, (size: number) => Cluster>> = {
 
 export const connect = async () => {
   const makeCluster = clusterFactories[new URL(import.meta.url).searchParams.get("by") ?? ""]!
-  let cached: { readonly size: number; readonly cluster: Cluster } | undefined
-  return (load: Load): Promise<Run> => {
-    const size = load.inFlight
-    if (cached?.size !== size) cached = { size, cluster: makeCluster(size) }
-    const { cluster } = cached
-    // `measureProposals` reads `inFlight` as the number of entries per batch.
-    return measureProposals({ ...load, inFlight: batchSize }, (batch) => cluster.propose(batch))
-  }
+  // `measureProposals` reads `inFlight` as the number of entries per batch.
+  return bySize(batchSize, (size) => {
+    const cluster = makeCluster(size)
+    return (load) => measureProposals(load, (batch) => cluster.propose(batch))
+  })
 }

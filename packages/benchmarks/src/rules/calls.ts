@@ -4,14 +4,13 @@ import * as Effect from "effect/Effect"
 import assert from "node:assert/strict"
 import type { Contender } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
-import { startCloud } from "../functions/app.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { AddTenant, Guest, Member, Open, Page, Ruled, ticketsOfTenant } from "./app.ts"
 
-export const serve = () => startCloud(import.meta.url)
+export const serve = () => Cloud.serve("memory", import.meta.url)
 
 export const connect: Contender["connect"] = async (port) => {
-  const client = await Cloud.connect([Cloud.addressOf(port)])
+  const client = await Cloud.connect(port)
   const parameters = new URL(import.meta.url).searchParams
   const tenants = makeBy(Number(parameters.get("tenants")), (at) => `t${at}`)
   await Effect.runPromise(

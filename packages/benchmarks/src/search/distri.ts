@@ -1,20 +1,12 @@
 /** Distri in `search`: the typed client of one node, or with `engine`, typed calls inside a node on PostgreSQL. */
-import { CloudNode } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
-import { Database } from "@distri/core/database/node/Database"
-import { freePort } from "@distri/harness/ports"
-import * as DistriNode from "@distri/node/DistriNode"
-import * as PostgresEngine from "@distri/postgres/PostgresEngine"
 import { bytesPerIndexEntry } from "@distri/store/state/Footprint"
 import { type Keys, keysOf } from "@distri/store/state/IndexKeys"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as ManagedRuntime from "effect/ManagedRuntime"
-import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { join } from "node:path"
 import type { Contender } from "../Benchmark.ts"
-import { urlOf } from "../engine/accounts.ts"
+import { openDatabase } from "../engine/openDatabase.ts"
 import { fill } from "../lists/fill.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"
@@ -30,26 +22,23 @@ class Texts extends Collection.make("texts", {
 const drawn = draw()
 
 const embedded = async () => {
-  const address = Cloud.addressOf(await freePort())
-  const program = join(import.meta.dirname, "../lists/node.ts")
-  await Cloud.startNode({ address, data: undefined, seeds: [] }, program)
+  const program = [join(import.meta.dirname, "../lists/node.ts")]
+  const nodes = await Cloud.start(1, "memory", { program })
   // The heap that the node counts against its limit.
   let bytes = 0
   for (const text of drawn.texts)
     for (const key of (keysOf(index, text) as Keys).keys) bytes += key.length + bytesPerIndexEntry
-  return { documents: (await Cloud.connect([address])).documents, indexBytes: async () => bytes }
+  return { documents: (await Cloud.connect(nodes)).documents, indexBytes: async () => bytes }
 }
 
 const onPostgres = async () => {
   const port = await servePostgres("disk")
-  const options = { listen: "127.0.0.1:0", engine: PostgresEngine.layer({ url: urlOf(port) }) }
-  const Node = Layer.provide(CloudNode.layer(RpcGroup.make(), options), DistriNode.layer)
   const indexBytes = async () => {
     const sql = connectPostgres(port, 1)
     await sql`vacuum analyze distri.stored, distri.entries, distri.changes`
     return Number((await sql`select pg_total_relation_size('distri.entries') as n`)[0]!["n"])
   }
-  return { documents: (await ManagedRuntime.make(Node).runPromise(Database)).documents, indexBytes }
+  return { documents: (await openDatabase(port)).documents, indexBytes }
 }
 
 export const connect: Contender["connect"] = async () => {

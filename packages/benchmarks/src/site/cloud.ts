@@ -5,16 +5,15 @@ import type { Site } from "./Site.ts"
 
 /** Starts the nodes of the contender at `moduleUrl`, which greet with the URL of their gateway. */
 export const startCloudSite = async (moduleUrl: string) => {
-  const program = Cloud.programOf(moduleUrl)
-  const nodes = [...(await Cloud.start(3, "disk", ...program))]
-  const client = await Cloud.connect(nodes.map(({ address }) => address))
+  const nodes = await Cloud.start(3, "disk", { program: Cloud.programOf(moduleUrl) })
+  const client = await Cloud.connect(nodes)
   const site: Site = {
     get ports() {
-      return nodes.map(({ greeting }) => Number(new URL(greeting).port))
+      return nodes.map(({ greeting }) => Number(new URL(String(greeting)).port))
     },
-    stop: (at) => Programs.kill(nodes[at]!.process, "SIGTERM"),
+    stop: (at) => Programs.kill(nodes[at]!.child, "SIGTERM"),
     start: async (at) => {
-      nodes[at] = await Cloud.startNode(nodes[at]!, ...program)
+      nodes[at] = await nodes[at]!.restart()
     },
     inspect: async () => ({ leader: await Cloud.leaderOf(client) })
   }

@@ -2,7 +2,6 @@
  * A site on Hono, with a PostgreSQL server that syncs each commit. With the option `standbys` it promises what
  * three nodes do: a commit is on two of three disks.
  */
-import { once } from "node:events"
 import { availableParallelism } from "node:os"
 import { fileURLToPath } from "node:url"
 import { times } from "../limits/operations.ts"
@@ -23,28 +22,19 @@ export const startHonoSite = async (moduleUrl: string, postgresPort: number): Pr
   const sql = connectPostgres(postgresPort, 1)
   const program = fileURLToPath(new URL("hono.ts", moduleUrl))
   const args = [program, postgresPort, poolSize / serverCount, ...options.keys()].map(String)
-  const servers = await Promise.all(times(serverCount, (at) => startHono(at, args)))
+  const startHono = (at: number) => Programs.startScript(`hono ${at}`, args)
+  const servers = await Promise.all(times(serverCount, startHono))
   return {
     get ports() {
-      return servers.map(({ port }) => port)
+      return servers.map(({ greeting }) => Number(greeting))
     },
     stop: (at) => Programs.kill(servers[at]!.child, "SIGTERM"),
     start: async (at) => {
-      servers[at] = await startHono(at, args)
+      servers[at] = await startHono(at)
     },
     inspect: async () => {
       if (hasStandbys) await checkStandbys(sql)
       return {}
     }
   }
-}
-
-const startHono = async (n: number, args: ReadonlyArray<string>) => {
-  const child = await Programs.start(process.execPath, args, {
-    name: `hono ${n}`,
-    stdio: ["ignore", "inherit", "inherit", "ipc"]
-  })
-  const exit = once(child, "exit").then(() => Promise.reject(new Error("hono.ts has exited")))
-  const [port] = await Promise.race([once(child, "message"), exit])
-  return { child, port: Number(port) }
 }

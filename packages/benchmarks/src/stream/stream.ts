@@ -3,10 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { type Benchmark, type Load, contenderUrl, type Run } from "../Benchmark.ts"
 import { loopEffect } from "../closedLoop.ts"
-import { cpu, cpuByProcess, perSecond } from "../metrics.ts"
+import { clientAndServerCpu, cpu, perSecond } from "../metrics.ts"
 import { person } from "../request/Message.ts"
-
-const clientAndServerCpu = cpuByProcess.slice(0, 2)
 
 export const stream: Benchmark = {
   name: "stream",
