@@ -11,7 +11,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { launch } from "../packages/harness/launch.ts"
-import { startConduit } from "../packages/harness/startConduit.ts"
+import { startExample } from "../packages/harness/startExample.ts"
 import { answerHelp } from "./help.ts"
 
 answerHelp()
@@ -19,7 +19,7 @@ answerHelp()
 const [suite] = process.argv.slice(2)
 assert(suite, "give the path of Conduit.postman_collection.json")
 
-const { folder, leaderPid, stop, url } = startConduit()
+const { folder, leaderPid, stop, url } = startExample("conduit")
 const givingUp = setTimeout(stop, 120_000)
 const started = url.finally(() => clearTimeout(givingUp))
 

@@ -1,26 +1,9 @@
-import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import * as ChildProcess from "effect/process/ChildProcess"
-import * as Stream from "effect/Stream"
+import { runScript } from "../../packages/harness/ProgramProcess.ts"
 
-const run = Effect.fnUntraced(
-  function* (file: string, ...args: ReadonlyArray<string>) {
-    const child = yield* ChildProcess.make(
-      process.execPath,
-      [`${import.meta.dirname}/${file}`, ...args],
-      { forceKillAfter: "20 seconds" }
-    )
-    const read = (output: typeof child.stdout) =>
-      output.pipe(Stream.decodeText, Stream.mkString, Effect.forkScoped)
-    const [stdout, stderr] = [yield* read(child.stdout), yield* read(child.stderr)]
-    const status = yield* child.exitCode
-    return { status, stdout: yield* Fiber.join(stdout), stderr: yield* Fiber.join(stderr) }
-  },
-  Effect.scoped,
-  Effect.provide(NodeServices.layer)
-)
+const run = (file: string, ...args: ReadonlyArray<string>) =>
+  runScript(`${import.meta.dirname}/${file}`, ...args)
 
 it.live(
   "pages, changes and copies agree while parcels are written, and after a node is killed @long",

@@ -6,7 +6,6 @@
  *   node main.ts --json   prints the result as one line of JSON, and progress to stderr
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Cause, Duration, Effect, Schema } from "effect"
 import { run } from "./scenario/Run.ts"
 
@@ -38,6 +37,6 @@ const program = Effect.gen(function* () {
   if (json) process.stdout.write(`${JSON.stringify({ ok, ...figures, totalMs, issues })}\n`)
   if (!ok) return yield* new ChecksFailed({ issues })
   return yield* print("All was right.")
-}).pipe(Effect.provide(NodeServices.layer), Effect.tapCause(explain))
+}).pipe(Effect.tapCause(explain))
 
 NodeRuntime.runMain(program, { disableErrorReporting: true })

@@ -2,46 +2,22 @@
  * Runs the commands of this example as a user does, in processes of their own, for the tests.
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
-import * as ChildProcess from "effect/process/ChildProcess"
-import * as Stream from "effect/Stream"
-import { fileURLToPath } from "node:url"
+import type { Ended } from "../../packages/harness/launch.ts"
+import { runScript, startScript } from "../../packages/harness/ProgramProcess.ts"
 
-export interface Ended {
-  /** Undefined when a signal killed it. */
-  readonly status: number | undefined
-  readonly stdout: string
-  readonly stderr: string
-}
+export type { Ended }
 
 /** Starts `node FILE ARGS`. It is stopped when the scope closes. */
-export const start = Effect.fnUntraced(function* (
-  file: "main.ts" | "demo.ts",
-  args: ReadonlyArray<string>
-) {
-  const path = fileURLToPath(new URL(file, import.meta.url))
-  const handle = yield* ChildProcess.make(process.execPath, [path, ...args], {
-    forceKillAfter: "20 seconds"
-  })
-  const output = { stdout: "", stderr: "" }
-  const reading = yield* Effect.forEach(["stdout", "stderr"] as const, (name) =>
-    handle[name].pipe(
-      Stream.decodeText,
-      Stream.runForEach((text) => Effect.sync(() => (output[name] += text))),
-      Effect.forkScoped
-    )
-  )
-  const ended: Effect.Effect<Ended> = Effect.gen(function* () {
-    const status = yield* Effect.option(handle.exitCode)
-    yield* Effect.forEach(reading, Fiber.await)
-    return { status: status._tag === "Some" ? status.value : undefined, ...output }
-  })
-  return { pid: handle.pid as number, output, ended }
-})
+export const start = (file: "main.ts" | "demo.ts", args: ReadonlyArray<string>) =>
+  Effect.map(startScript([`${import.meta.dirname}/${file}`, ...args]), (script) => ({
+    pid: script.process.pid!,
+    output: script.outputs,
+    ended: Effect.promise(() => script.ended)
+  }))
 
 /** Runs a command to its end. */
 export const run = (file: "main.ts" | "demo.ts", ...args: ReadonlyArray<string>) =>
-  Effect.scoped(Effect.flatMap(start(file, args), ({ ended }) => ended))
+  runScript(`${import.meta.dirname}/${file}`, ...args)
 
 /** The object in the last line of stdout. */
 export const lastLine = ({ stdout }: Ended): unknown =>

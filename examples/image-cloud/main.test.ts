@@ -11,9 +11,9 @@ import * as Runtime from "effect/Runtime"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as path from "node:path"
+import * as FreePorts from "../database/FreePorts.ts"
 import * as command from "./command.ts"
 import * as Flags from "./Flags.ts"
-import * as FreePorts from "./FreePorts.ts"
 import * as Modes from "./Modes.ts"
 import * as Nodes from "./Nodes.ts"
 import { Screen } from "./Screen.ts"
@@ -188,7 +188,7 @@ describe("a load test", () => {
         const servers = yield* underLoad(running.output)
         process.kill(running.pid, signal)
         const { status } = yield* running.ended
-        assert.strictEqual(status, signal === "SIGINT" ? 130 : undefined)
+        assert.strictEqual(status, signal === "SIGINT" ? 130 : null)
         yield* soon(() => servers.every(({ pid }) => !command.isAlive(pid)))
       }),
       { concurrency: "unbounded" }

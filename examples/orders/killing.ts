@@ -1,63 +1,34 @@
 /** Places orders on three processes, and kills one after the other with SIGKILL. */
 import { Client } from "distri"
 import { DistriNode } from "distri/node"
-import { Array, Console, Duration, Effect, Layer } from "effect"
+import { Array, Console, Duration, Effect, FileSystem, Layer } from "effect"
 import { spawn } from "node:child_process"
 import { randomBytes } from "node:crypto"
-import { once } from "node:events"
-import { mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
-import * as FreePorts from "../image-cloud/FreePorts.ts"
+import * as FreePorts from "../database/FreePorts.ts"
+import * as Processes from "../database/Processes.ts"
 import { audit, orderOf, place, stockUp, within } from "./customers.ts"
 
 const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>, postgres?: string) {
   const schema = `orders_${randomBytes(4).toString("hex")}`
   if (postgres !== undefined) yield* Console.log(`the documents stay in the schema ${schema}`)
-  const folder = mkdtempSync(join(tmpdir(), "distri-orders-"))
-  const start = (index: number) => {
+  const fs = yield* FileSystem.FileSystem
+  const folder = yield* fs.makeTempDirectoryScoped({ prefix: "distri-orders-" })
+  const args = [...process.execArgv, join(import.meta.dirname, "node.ts")]
+  return yield* Processes.start(seeds, (address) => {
     const env = {
       NODE_COMPILE_CACHE: join(folder, "cache"),
       DISTRI_NODES: seeds.join(),
-      DISTRI_SELF: seeds[index],
+      DISTRI_SELF: address,
       ...(postgres === undefined
-        ? { DISTRI_DATA: join(folder, String(index)) }
+        ? { DISTRI_DATA: join(folder, String(seeds.indexOf(address))) }
         : { ORDERS_POSTGRES: postgres, ORDERS_SCHEMA: schema })
     }
-    const child = spawn(
-      process.execPath,
-      [...process.execArgv, join(import.meta.dirname, "node.ts")],
-      {
-        env,
-        stdio: ["ignore", "pipe", "inherit"]
-      }
-    )
-    const exited = once(child, "exit")
-    const ready = new Promise<void>((resolve, reject) => {
-      child.once("exit", (status) => status !== null && reject(new Error("a node did not start")))
-      createInterface(child.stdout).on("line", (line) =>
-        line.startsWith("ready on") ? resolve() : process.stderr.write(`${line}\n`)
-      )
-    })
-    const kill = Effect.promise(() => {
-      child.kill("SIGKILL")
-      return exited
-    })
-    return { kill, ready: Effect.promise(() => ready) }
-  }
-  const nodes = seeds.map((_, index) => start(index))
-  yield* Effect.addFinalizer(() =>
-    Effect.map(
-      Effect.forEach(nodes, ({ kill }) => kill),
-      () => rmSync(folder, { recursive: true })
-    )
-  )
-  yield* Effect.forEach(nodes, ({ ready }) => ready, { concurrency: "unbounded" })
-  return Effect.fnUntraced(function* (index: number) {
-    yield* nodes[index]!.kill
-    nodes[index] = start(index)
-    yield* nodes[index].ready
+    return {
+      spawn: () => spawn(process.execPath, args, { env }),
+      onLine: (line) => line.startsWith("ready on") || process.stderr.write(`${line}\n`),
+      stopSignal: "SIGKILL"
+    }
   })
 })
 
@@ -68,7 +39,7 @@ export const run = Effect.fnUntraced(function* (
 ) {
   const seeds = yield* FreePorts.find(3)
   yield* Console.log(`starting nodes on ${seeds.join(", ")}`)
-  const restart = yield* startNodes(seeds, postgres)
+  const nodes = yield* startNodes(seeds, postgres)
   const products = 49
   const stock = Math.ceil((0.75 * count) / products)
   let [done, kills] = [0, 0]
@@ -76,8 +47,9 @@ export const run = Effect.fnUntraced(function* (
   const killing = Effect.gen(function* () {
     const index = kills++ % seeds.length
     yield* Console.log(`${done} of ${count} orders have ended; kill -9 ${seeds[index]}`)
+    const restart = Effect.map(nodes[index]!.restart, (node) => (nodes[index] = node))
     // On a slow machine the next kill waits for this node, so that a majority keeps running.
-    yield* Effect.all([restart(index), Effect.sleep(everySeconds * 1000)], { concurrency: 2 })
+    yield* Effect.all([restart, Effect.sleep(everySeconds * 1000)], { concurrency: 2 })
   }).pipe(Effect.forever, Effect.delay(everySeconds * 1000))
 
   const ordering = Effect.forEach(

@@ -1,27 +1,18 @@
-import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
-import { Effect, Queue, Schedule, Stream } from "effect"
-import { ChildProcess } from "effect/process"
+import { Effect, Schedule } from "effect"
 import * as Chromium from "../../packages/harness/chromium.ts"
+import { startScript } from "../../packages/harness/ProgramProcess.ts"
 
 it.live(
   "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed @long",
   (context) => {
     Chromium.skipIfMissing(context)
     return Effect.gen(function* () {
-      const main = yield* ChildProcess.make(
-        process.execPath,
-        [`${import.meta.dirname}/main.ts`, "127.0.0.1:0"],
-        { env: { TOKEN: "" }, extendEnv: true, stderr: "inherit" }
-      )
-      const lines = yield* main.stdout.pipe(
-        Stream.decodeText,
-        Stream.splitLines,
-        Stream.toQueue({ capacity: "unbounded" })
-      )
+      const main = yield* startScript([`${import.meta.dirname}/main.ts`, "127.0.0.1:0"], {
+        TOKEN: ""
+      })
       const { page, problems } = yield* Chromium.openPage
-      const printed = yield* Queue.takeN(lines, 4)
-      const url = printed[3]!.replace("open ", "")
+      const [, url = ""] = yield* Effect.promise(() => main.printed(/^open (.+)\n/m))
       const markup = "<img src=x onerror=fail()>"
 
       yield* Effect.promise(async () => {
@@ -31,15 +22,8 @@ it.live(
         await page.request.post(`${url}/collections/notes`, { data: { text: markup } })
         await page.getByText(markup).waitFor()
 
-        process.kill(
-          Number(
-            printed
-              .find((line) => line.includes(node))!
-              .split(" ")
-              .at(-1)
-          ),
-          "SIGKILL"
-        )
+        const line = main.outputs.stdout.split("\n").find((each) => each.includes(node))!
+        process.kill(Number(line.split(" ").at(-1)), "SIGKILL")
         assert.notStrictEqual(await shout(page, "again"), node)
       })
       // On a busy machine, the election may outlast the timeout of a write.
@@ -56,7 +40,7 @@ it.live(
         ])
       })
       assert.deepStrictEqual(problems, [])
-    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer))
+    })
   },
   120_000
 )

@@ -33,7 +33,7 @@ const program = Effect.gen(function* () {
   yield* Effect.promise(() => build({ root, logLevel: "error", build: { outDir } }))
 
   const seeds = yield* FreePorts.find(3)
-  const nodes = yield* Processes.start(seeds, `${import.meta.dirname}/node.ts`)
+  const nodes = yield* Processes.start(seeds, Processes.ofFile(`${import.meta.dirname}/node.ts`))
   for (const { address, pid } of nodes) yield* Console.log(`node ${address}   kill -9 ${pid}`)
 
   yield* survivesOneLoss(seeds)

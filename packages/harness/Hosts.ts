@@ -6,10 +6,9 @@
 import type { TestContext } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process"
-import { once } from "node:events"
+import { execFileSync, spawnSync } from "node:child_process"
 import * as fs from "node:fs"
-import { text } from "node:stream/consumers"
+import { capture, type Ended } from "./launch.ts"
 import { skipOrFail } from "./missingProgram.ts"
 
 const ip = (...args: ReadonlyArray<string>) => execFileSync("ip", args, { stdio: "pipe" })
@@ -64,16 +63,9 @@ export const skipIfUnavailable = (context: TestContext, { routers = false } = {}
   context.skip(refusal !== undefined, refusal)
 }
 
-export interface Ended {
-  readonly status: number | null
-  readonly stdout: string
-  readonly stderr: string
-}
+export type { Ended }
 
-export interface Running {
-  readonly process: ChildProcess
-  readonly ended: Promise<Ended>
-}
+export type Running = ReturnType<typeof capture>
 
 export interface Host {
   /** Its name for `ip netns exec`. */
@@ -115,14 +107,12 @@ export const make = (
   const nodeIn =
     (own: string): Host["node"] =>
     (args, { cwd, env }) => {
-      const child = spawn("ip", ["netns", "exec", own, process.execPath, ...args], {
+      const running = capture("ip", ["netns", "exec", own, process.execPath, ...args], {
         cwd,
         env: { ...inherited, ...env }
       })
-      const output = Promise.all([text(child.stdout), text(child.stderr), once(child, "exit")])
-      const ended = output.then(([stdout, stderr, [status]]) => ({ status, stdout, stderr }))
-      processes.push({ process: child, ended })
-      return { process: child, ended }
+      processes.push(running)
+      return running
     }
   const start = Effect.sync(() => {
     ip("netns", "add", id)

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type * as childProcess from "node:child_process"
 import * as fs from "node:fs"
-import { hasEnded, launch } from "./launch.ts"
+import { awaitExit, capture, hasEnded, launch } from "./launch.ts"
 
 export interface Program {
   readonly file: string
@@ -33,6 +33,21 @@ export const startCommand = (...command: Parameters<typeof launch>) =>
     Effect.sync(() => launch(...command)),
     ({ stop }) => Effect.promise(stop)
   )
+
+/** Like `capture`, for Node.js. When the scope closes, the program gets time to stop what it has started. */
+export const startScript = (args: ReadonlyArray<string>, env?: NodeJS.ProcessEnv) =>
+  Effect.acquireRelease(
+    Effect.sync(() => capture(process.execPath, args, { env: { ...process.env, ...env } })),
+    ({ process: child }) =>
+      Effect.promise(() => {
+        child.kill()
+        return awaitExit(child, 20_000)
+      })
+  )
+
+/** Runs Node.js with `args` to its end. */
+export const runScript = (...args: ReadonlyArray<string>) =>
+  Effect.scoped(Effect.flatMap(startScript(args), ({ ended }) => Effect.promise(() => ended)))
 
 /** The process is killed when the scope closes. */
 export const start = Effect.fnUntraced(function* (

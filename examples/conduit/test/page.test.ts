@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import * as Chromium from "../../../packages/harness/chromium.ts"
-import { startConduit } from "../../../packages/harness/startConduit.ts"
+import { startExample } from "../../../packages/harness/startExample.ts"
 
 type Tab = Awaited<ReturnType<typeof open>>
 
@@ -12,8 +12,9 @@ it.live(
   (context) => {
     Chromium.skipIfMissing(context)
     return Effect.gen(function* () {
-      const conduit = yield* Effect.acquireRelease(Effect.sync(startConduit), ({ stop }) =>
-        Effect.promise(stop)
+      const conduit = yield* Effect.acquireRelease(
+        Effect.sync(() => startExample("conduit")),
+        ({ stop }) => Effect.promise(stop)
       )
       const { page, problems } = yield* Chromium.openPage
       yield* Effect.promise(async () => {

@@ -13,7 +13,10 @@ export interface NodeWithClient extends Processes.NodeProcess {
 /** Starts three node processes. `everywhere` is a client connected to all three. */
 export const start = Effect.gen(function* () {
   const addresses = yield* FreePorts.find(3)
-  const nodes = yield* Processes.start(addresses)
+  const nodes = yield* Processes.start(
+    addresses,
+    Processes.ofFile(`${import.meta.dirname}/../node.ts`)
+  )
   const [first, second, third] = yield* Effect.forEach(nodes, (node) =>
     Effect.map(connect([node.address], 1), (client): NodeWithClient => ({ ...node, client }))
   )

@@ -1,4 +1,0 @@
-/** Starts what `pnpm conduit` does. */
-import { startExample } from "./startExample.ts"
-
-export const startConduit = () => startExample("conduit")
