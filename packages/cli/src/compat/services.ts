@@ -39,7 +39,8 @@ const compareService = (caller: Service.Any, node: Service.Any): ReadonlyArray<D
   return [
     ...compare(Shape.of(caller), Shape.of(node)),
     ...compareKinds(ours, theirs),
-    ...compareUsers(ours, theirs)
+    ...compareUsers(ours, theirs),
+    ...compareUserNames(ours, theirs)
   ]
 }
 
@@ -60,6 +61,22 @@ const compareKinds = (
 
 const describeKind = ({ kind, repeat }: Service.ServiceOptions) =>
   kind === undefined ? `a service with repeat "${repeat}"` : `a ${kind}`
+
+/** A mutation's outcome is stored under the name of its `User`, so a retry under another would apply again (SC4). */
+const compareUserNames = (
+  { kind, user: ours }: Service.ServiceOptions,
+  { user: theirs }: Service.ServiceOptions
+): Array<Difference> =>
+  kind === "mutation" && ours && theirs && ours.key !== theirs.key
+    ? [
+        {
+          path: "user",
+          caller: ours.key,
+          node: `${theirs.key}, so a retry can apply twice`,
+          severity: "some"
+        }
+      ]
+    : []
 
 const compareUsers = (
   { isUserOptional: maySendNone, user: sent }: Service.ServiceOptions,

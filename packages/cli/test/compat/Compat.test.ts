@@ -22,7 +22,7 @@ it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and
   assert.strictEqual(back.status, 1)
 })
 
-it("[SC3] distri compat compares kinds and users", () => {
+it("[SC3] [SC4] distri compat compares kinds and users", () => {
   const [{ oldClients, newClients }] = compat("kindsBefore.ts", "kindsAfter.ts", "--json")
     .stdout.split("\n", 1)
     .map((line) => JSON.parse(line))
@@ -32,8 +32,14 @@ it("[SC3] distri compat compares kinds and users", () => {
     )
   )
   assert.deepEqual(lines, [
-    ["Greet kind some", "Pay user all", "Feed user.org all"],
-    ["Count kind some", "Greet kind some", "Pay user ignored", "Feed user.org ignored"]
+    ["Greet kind some", "Pay user all", "Post user some", "Feed user.org all"],
+    [
+      "Count kind some",
+      "Greet kind some",
+      "Pay user ignored",
+      "Post user some",
+      "Feed user.org ignored"
+    ]
   ])
 })
 

@@ -1,4 +1,4 @@
-import { Query, Service, User } from "@distri/core"
+import { Mutation, Query, Service, User } from "@distri/core"
 import * as Schema from "effect/Schema"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -7,5 +7,7 @@ export const services = [
   Service.make("Count", { repeat: "read" }),
   Service.make("Greet", { repeat: "keyed" }),
   Service.make("Pay"),
+  Mutation.make("Post", { user: Me }),
+  Query.make("Posts", { user: Me }),
   Query.make("Feed", { user: Me })
 ]
