@@ -27,9 +27,7 @@ const type = (code: string, cwd = project) =>
 const run = async ({ code, prints }: Block, cwd = project) => {
   const command = type(code.includes("# fails") ? `! ${code}` : code, cwd)
   await command.printed(prints)
-  const output = await command.succeeded()
-  if (code.includes("npm run build") && /\(!\)|\[[A-Z_]{5,}\]/.test(output))
-    throw new Error(`[DA18] Vite has warned:\n${output}`)
+  await command.succeeded()
 }
 
 const serve = async ({ code, prints }: Block, cwd = project) => {

@@ -40,6 +40,20 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
   }
 })
 
+it("[DA18] builds the page without a warning", { timeout: 60_000 }, (context) => {
+  const build = ["build", "page", "--emptyOutDir", "--outDir", packed(context).cwd]
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    ["node_modules/vite/bin/vite.js", ...build],
+    {
+      cwd: join(import.meta.dirname, "../../../examples/starter"),
+      encoding: "utf8",
+      env: { NODE_ENV: "production" }
+    }
+  )
+  assert.deepStrictEqual([status, stderr], [0, ""])
+})
+
 it.for([
   ["v20.20.2", "24.x"],
   ["v22.18.0", "24.x"],
