@@ -104,7 +104,7 @@ test("[SE15] a guard admits only with a plain yes: in a call, a live query and Q
       Stream.runHead(client.live(Secret, at)).pipe(
         Effect.map((first) => Option.getOrThrow(first).value)
       )
-    ].map((call) => ada(call as Effect.Effect<string, unknown>))
+    ].map((call) => ada(call as Effect.Effect<string, { _tag: string }>))
   for (const [at, [, what]] of mistakes.entries())
     for (const way of waysOf(at)) yield* refuses(way, `the guard of Secret returned ${what}; `)
   for (const at of answers.keys())
