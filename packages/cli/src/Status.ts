@@ -72,7 +72,7 @@ const describeServers = ({ address, engine, standbys, version }: EngineServers):
 }
 
 /** Says whether writes work, and names the nodes that did not reply. */
-const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): string => {
+export const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
   const isLogExternal = replied.length > 0 && replied.every(Stats.usesExternalEngine)
@@ -87,8 +87,11 @@ const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): string 
       : leader.survives === 0
         ? `Writes work, but stop if one ${voterNoun} fails.`
         : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
+  // The nodes stop reporting one that has been down for a while.
+  const unlisted = leader?.voters.filter((voter) => !all.some(({ node }) => node === voter)) ?? []
   return [
     ...all.flatMap((one) => (hasReplied(one) ? [] : [`${one.node}: ${one.error}`])),
+    ...unlisted.map((voter) => `${voter}: no node reports this voter`),
     engine === undefined ? writes : `${engine.summary} ${engine.detail}`
   ].join("\n")
 }

@@ -6,7 +6,7 @@ import * as fs from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { distri } from "../src/Distri.ts"
 import * as Files from "../src/Files.ts"
-import { screen } from "../src/Status.ts"
+import { describeHealth, screen } from "../src/Status.ts"
 import { commands, startNode } from "./inProcess.ts"
 
 const offline = commands()
@@ -35,6 +35,13 @@ it.live("[CM1] every command has --json, an example, completions and a line in t
       JSON.parse(yield* offline.error("db fnd --json")).error.message,
       /Did you mean this\? find/
     )
+  })
+)
+
+it.live("[CM2] names a voter that no node reports any longer", () =>
+  Effect.gen(function* () {
+    const leader = { ...(yield* (yield* startNode()).stats), voters: ["alpha", "beta"] }
+    assert.match(describeHealth([leader], undefined), /^beta: no node reports this voter\nWrites/)
   })
 )
 

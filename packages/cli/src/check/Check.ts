@@ -186,11 +186,14 @@ const workersFor = Effect.fnUntraced(function* (backup: string | undefined) {
 })
 
 /** In a new thread, so that the text does not depend on the seeds that ran before. */
-const explain = Effect.fnUntraced(function* ({ finding }: Failure, settings: Thread.Settings) {
+const explain = Effect.fnUntraced(function* (
+  { finding, seed }: Failure,
+  settings: Thread.Settings
+) {
   const plain = `${finding.rule}: ${finding.detail}`
   if (finding instanceof Thread.ThreadLost) return plain
   let runs = 0
-  yield* note(`found ${plain.split("\n", 1)[0]}`)
+  yield* note(`seed ${seed} found ${plain.split("\n", 1)[0]}`)
   yield* showProgress(() => `shrinking: ${plural(runs, "run")} for ${finding.rule}`)
   return yield* Thread.start({ ...settings, showsOutput: false }).pipe(
     Effect.flatMap((thread) => thread.explain(finding, (count) => (runs = count))),
