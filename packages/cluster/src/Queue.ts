@@ -16,6 +16,7 @@
  *
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
+import { witnessed } from "@distri/core/functions/Inspection"
 import * as Options from "@distri/core/Options"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -105,7 +106,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     )
   checkMake(options)
   const definition = { ...options, name, schema }
-  const offer = (value: unknown, options: OfferOptions = {}) => {
+  const offer = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
     return Effect.catchDefect(offerAnywhere(definition, value, options), (defect) =>
       Effect.die(
@@ -114,7 +115,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
           : defect
       )
     )
-  }
+  })
   const consume = (
     handler: (value: unknown, info: JobInfo) => unknown,
     options: ConsumeOptions = {}

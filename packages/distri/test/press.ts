@@ -59,7 +59,13 @@ const Api = RpcGroup.make(
   Register
 )
 
-export type Bug = "leak" | "no lookup" | "late job" | "job without user" | "handler without user"
+export type Bug =
+  | "leak"
+  | "no lookup"
+  | "late job"
+  | "job without user"
+  | "handler without user"
+  | "no yield"
 
 const mine = ({ id }: { readonly id: string }) => Effect.succeed({ owner: id })
 
@@ -78,6 +84,7 @@ const handlers = (bug?: Bug) =>
     }),
     Begin.toLayer(function* () {
       const id = yield* db(Essays).add({ owner: (yield* Writer).id, stage: 0 })
+      if (bug === "no yield") void [db(Essays).delete(id), Reminders.offer(id)]
       yield* Reminders.offer(id, { delay: bug === "job without user" ? 0 : "3 days" })
     }),
     Discard.toLayer(({ essayId }) => Effect.asVoid(db(Essays).delete(essayId))),

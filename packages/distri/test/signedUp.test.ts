@@ -33,6 +33,16 @@ const options: Sim.CheckOptions = {
 }
 
 describe("Sim.check", { timeout: 120_000 }, () => {
+  it.effect("[SIM55] names each write that lacks its yield*, and no other", () =>
+    Effect.gen(function* () {
+      const { notes = [] } = yield* checkSeed(press("no yield"), replaying(...begun), 1)
+      assert.deepStrictEqual(
+        notes.map((note) => note.split(/:\d+ was called, but never ran/)[0]),
+        ["db(essays).delete at press.ts", "reminders.offer at press.ts"]
+      )
+    })
+  )
+
   it.effect(
     "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address",
     () => Sim.check(press(), { ...options, seeds: [2], coverageMin: 1 })

@@ -5,13 +5,13 @@
  *
  * - What a handler or caller has held is changed after the step, while the replicas are compared with their
  *   fingerprints, and is then restored. No other code runs in between.
- * - `db` and `publish` get copies of their arguments, which are changed for good as soon as they return. A commit
+ * - `db`, `publish` and `offer` get copies of their arguments, which are changed for good as soon as they return. A commit
  *   that comes later must not have a trace of that.
  * - Two runs, reads or subscribers must not get one object. Only the outermost counts, since a schema may put
  *   its default value into both.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { type Intermediary, Witness } from "@distri/core/functions/Inspection"
+import type { Intermediary } from "@distri/core/functions/Inspection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Canonical from "@distri/store/value/Canonical"
@@ -19,7 +19,6 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { copy, hasTrace, isChangeable, scramble, whileScrambled } from "./inPlace.ts"
 import { withSecondRuns } from "./keptReads.ts"
@@ -35,12 +34,9 @@ export class Sharing {
   private violation: Violation | undefined
 
   /** For the nodes. */
-  get layer(): Layer.Layer<never> {
+  get witness() {
     const witness = { handler: this.runHandler, db: this.callDb }
-    return Layer.succeed(
-      Witness,
-      withSecondRuns(witness, (found) => (this.violation ??= found))
-    )
+    return withSecondRuns(witness, (found) => (this.violation ??= found))
   }
 
   /** Notes a value that the program has held. `what`: "the result of Post". */

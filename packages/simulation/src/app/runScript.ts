@@ -1,6 +1,7 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import { Witness } from "@distri/core/functions/Inspection"
 import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type * as Service from "@distri/core/rpc/Service"
@@ -23,6 +24,7 @@ import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
 import { type Accounts, accountsOf } from "./signUps.ts"
+import { UnrunWrites } from "./UnrunWrites.ts"
 import { show, type Violation } from "./Violation.ts"
 
 /** A broken rule, and the steps up to it. */
@@ -85,6 +87,7 @@ class Run extends Director {
   /** Set for a run that only watches, for so long, what changes after its last step. */
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
+  private readonly unrun = new UnrunWrites()
   private calls: Calls | undefined
   private accounts: Accounts | undefined
   private notes: Iterable<string> = []
@@ -112,12 +115,13 @@ class Run extends Director {
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
         const { coverage } = this
+        const notes = [...this.notes, ...this.unrun.notes]
         // Real I/O explains whatever else went wrong.
         const { violations } = report
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
         if (first === undefined)
-          return Effect.succeed({ coverage, unmade: this.calls?.unmade, notes: [...this.notes] })
+          return Effect.succeed({ coverage, unmade: this.calls?.unmade, notes })
         const { detail, rule, subject = "" } = first as Violation
         const script = { seed, nodes, steps: this.steps }
         const writing = this.memory.sources.flatMap(({ steps = [] }) => steps)
@@ -127,8 +131,9 @@ class Run extends Director {
   }
 
   protected node(options: CloudNodeOptions) {
+    const { db, handler } = this.sharing.witness
     const observers = Layer.mergeAll(
-      this.sharing.layer,
+      Layer.succeed(Witness, { handler, db: this.unrun.around(db) }),
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)

@@ -12,7 +12,7 @@ export type Intermediary = (
   args: ReadonlyArray<unknown>
 ) => Run
 
-/** `handler` gets Distri's calls of the program, and `db` the program's calls of `db` and `publish`. */
+/** `handler` gets Distri's calls of the program, and `db` the program's calls of `db`, `publish` and `offer`. */
 export const Witness = Context.Reference<Record<"handler" | "db", Intermediary> | undefined>(
   "@distri/core/functions/Witness",
   { defaultValue: () => undefined }
