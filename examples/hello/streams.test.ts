@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
 
-it("the streams of docs/guides/streams.md run over TCP", () => {
+it("the streams of docs/guides/streams.md run over TCP @long", () => {
   const printed = execFileSync(process.execPath, [`${import.meta.dirname}/streams.ts`])
   assert.include(String(printed), "5000050000 sheep\n100000 items\n")
 })

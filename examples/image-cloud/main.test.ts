@@ -33,7 +33,7 @@ const runs = <A, E, R extends Layer.Success<typeof platform>>(
 ) => it.live(name, () => test().pipe(Effect.scoped, Effect.provide(platform)) as never, 120_000)
 
 describe("input that cannot be used", () => {
-  runs("is reported in one line with the fix, and a failing exit status", () =>
+  runs("is reported in one line with the fix, and a failing exit status @long", () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem
       const folder = yield* fs.makeTempDirectoryScoped()
@@ -72,7 +72,7 @@ describe("input that cannot be used", () => {
     )
   )
 
-  runs("names the port when the address of a server is in use", () =>
+  runs("names the port when the address of a server is in use @long", () =>
     Effect.gen(function* () {
       const transport = yield* Transport
       const { address } = yield* transport.listen(Address.Address.make("127.0.0.1:0"))
@@ -82,7 +82,7 @@ describe("input that cannot be used", () => {
     })
   )
 
-  runs("says that a server is of another version", () =>
+  runs("says that a server is of another version @long", () =>
     Effect.gen(function* () {
       const transport = yield* Transport
       const listener = yield* transport.listen(Address.Address.make("127.0.0.1:0"))

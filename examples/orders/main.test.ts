@@ -34,7 +34,7 @@ describe("the shop", () => {
     Sim.passes({ ...options(false), seeds: [seed] })
   )
 
-  it.effect("[WF31] pays once after a crash, and twice if the payment is no step", () =>
+  it.effect("[WF31] pays once after a crash, and twice if the payment is no step @long", () =>
     Effect.gen(function* () {
       assert.deepEqual(yield* crashAfterPayment(false), [])
       assert.include(JSON.stringify(yield* crashAfterPayment(true)), "paid,paid")

@@ -15,7 +15,7 @@ import { bearer, emailAndPassword, live, Me, start, test, visitorOf, Who } from 
 
 const ada = "ada@example.com"
 
-test("[AC24] a cookie or a signed token is the user, until the logout", function* () {
+test("[AC24] a cookie or a signed token is the user, until the logout @long", function* () {
   const session = { cookieCache: { enabled: true } }
   const node = yield* start(BetterAuth.make(Me, { emailAndPassword, session }))
   const { headers, login } = yield* node.signUp("ada")

@@ -37,7 +37,7 @@ it.effect("[AC22] whatever crashes, an address is free or its password works @lo
   }).pipe(Effect.map(() => assert.isAbove(broken, 0)))
 })
 
-it.effect("[AC24] without a majority, a login is not called invalid", () =>
+it.effect("[AC24] without a majority, a login is not called invalid @long", () =>
   runOnce({
     ...cloud,
     seed: 1,

@@ -157,7 +157,7 @@ test("[AC23] [AC29] three nodes make one account of twenty sign-ups, and share t
 live("[AC23] and so they do over sockets @long", crowd)
 
 live(
-  "[AC28] neither the data folder nor the output has a password, or anything that logs in",
+  "[AC28] neither the data folder nor the output has a password, or anything that logs in @long",
   function* () {
     const data = yield* newFolder
     let link = ""

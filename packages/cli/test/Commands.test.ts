@@ -82,7 +82,7 @@ it.live("[CM2] shows nodes and services, calls each kind of service, and suggest
   })
 )
 
-it.live("[CM2] [CM8] reads and changes documents, and deletes many only when confirmed", () =>
+it.live("[CM2] [CM8] reads and changes documents, and deletes many only when confirmed @long", () =>
   Effect.gen(function* () {
     const { error, json, text } = yield* startNode()
     assert.strictEqual(yield* text('db add items {"_id":"a","n":1,"old":true}'), "a")

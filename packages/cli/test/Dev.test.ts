@@ -66,7 +66,7 @@ it.live(
   240_000
 )
 
-it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays", () =>
+it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays @long", () =>
   Effect.gen(function* () {
     const [main, data] = [join(yield* newFolder, "main.mjs"), yield* newFolder]
     fs.writeFileSync(main, "setInterval(() => console.log('has:', process.env.DISTRI_SECRET), 50)")

@@ -39,16 +39,23 @@ it("makes a client's key, and prints nothing else: it may go into a file @long",
   }
 })
 
-it.runIf(fs.existsSync("/dev/full"))("fails with a message if its output cannot be written", () => {
-  const full = fs.openSync("/dev/full", "w")
-  const { status, stderr } = spawnSync(process.execPath, [file, "db", "import", "a", "--dry-run"], {
-    input: "{}",
-    stdio: ["pipe", full, "pipe"]
-  })
-  fs.closeSync(full)
-  assert.match(String(stderr), /error: the output is incomplete: ENOSPC/)
-  assert.strictEqual(status, 1)
-})
+it.runIf(fs.existsSync("/dev/full"))(
+  "fails with a message if its output cannot be written @long",
+  () => {
+    const full = fs.openSync("/dev/full", "w")
+    const { status, stderr } = spawnSync(
+      process.execPath,
+      [file, "db", "import", "a", "--dry-run"],
+      {
+        input: "{}",
+        stdio: ["pipe", full, "pipe"]
+      }
+    )
+    fs.closeSync(full)
+    assert.match(String(stderr), /error: the output is incomplete: ENOSPC/)
+    assert.strictEqual(status, 1)
+  }
+)
 
 it("prints an error as one line, and exits with status 1 @long", async () => {
   const wrong: ReadonlyArray<readonly [line: string, says: RegExp]> = [

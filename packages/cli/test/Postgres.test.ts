@@ -25,7 +25,7 @@ const users = (
     Effect.map(run(`db get users ${id} --rev --json`), (text) => JSON.parse(text))
   )
 
-test("[PG24] engine copy moves a cloud to PostgreSQL and back", function* (postgres) {
+test("[PG24] engine copy moves a cloud to PostgreSQL and back @long", function* (postgres) {
   const url = `${postgres.url}?schema=moved`
   const before = yield* startNode()
   yield* before.succeed('db add users {"_id":"before"}')

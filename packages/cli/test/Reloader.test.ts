@@ -107,7 +107,7 @@ it.effect(
     }).pipe(Effect.scoped)
 )
 
-it.live("[DA7] keeps the old program running until the new one compiles and starts", () =>
+it.live("[DA7] keeps the old program running until the new one compiles and starts @long", () =>
   Effect.gen(function* () {
     const folder = yield* newFolder
     const write = (file: string, code: string) => {

@@ -235,7 +235,7 @@ simulated(
     })
 )
 
-simulated("[WF10] persisted streams that outlast keepFinished arrive whole", () =>
+simulated("[WF10] persisted streams that outlast keepFinished arrive whole @long", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
     const Feed = Entity.make("Feed", [

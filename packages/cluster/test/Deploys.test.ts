@@ -22,35 +22,37 @@ import {
 
 const untilWritten = (count: number) => eventually(written, (all) => all.length >= count)
 
-simulated("[WF12] runs of a workflow that only some nodes have wait, also through a rollback", () =>
-  Effect.gen(function* () {
-    const { deploy, logs, run, runners } = yield* makeCloud({
-      nodes: 3,
-      options: { sharding: { shardsPerGroup: 3, entityRegistrationTimeout: 1000 } }
+simulated(
+  "[WF12] runs of a workflow that only some nodes have wait, also through a rollback @long",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, logs, run, runners } = yield* makeCloud({
+        nodes: 3,
+        options: { sharding: { shardsPerGroup: 3, entityRegistrationTimeout: 1000 } }
+      })
+      const next = Flow.toLayer(({ id }) => Effect.andThen(nap(1000), step("greet", id)))
+      yield* deploy(Layer.empty)
+      yield* runners[0]!.deploy(next)
+      const ids = Array.makeBy(9, String)
+      yield* Effect.timeout(
+        run(Effect.forEach(ids, (id) => Flow.execute({ id }, { discard: true }))),
+        2000
+      )
+      yield* runners[0]!.deploy(Layer.empty)
+      yield* eventually(
+        run(summary),
+        ({ workflows: [flow] }) => flow!.runs.waiting + flow!.runs.completed === 9
+      )
+      yield* Effect.sleep("3 seconds")
+      assert.isAbove((yield* run(summary)).workflows[0]!.runs.waiting, 2)
+      assert.match(
+        logs.join("\n"),
+        /of Flow waits for a release that can read it: this release has no workflow Flow/
+      )
+      yield* deploy(next)
+      assert.deepEqual(yield* run(untilWritten(9)), ids)
+      yield* eventually(run(summary), ({ workflows }) => workflows[0]!.runs.completed === 9)
     })
-    const next = Flow.toLayer(({ id }) => Effect.andThen(nap(1000), step("greet", id)))
-    yield* deploy(Layer.empty)
-    yield* runners[0]!.deploy(next)
-    const ids = Array.makeBy(9, String)
-    yield* Effect.timeout(
-      run(Effect.forEach(ids, (id) => Flow.execute({ id }, { discard: true }))),
-      2000
-    )
-    yield* runners[0]!.deploy(Layer.empty)
-    yield* eventually(
-      run(summary),
-      ({ workflows: [flow] }) => flow!.runs.waiting + flow!.runs.completed === 9
-    )
-    yield* Effect.sleep("3 seconds")
-    assert.isAbove((yield* run(summary)).workflows[0]!.runs.waiting, 2)
-    assert.match(
-      logs.join("\n"),
-      /of Flow waits for a release that can read it: this release has no workflow Flow/
-    )
-    yield* deploy(next)
-    assert.deepEqual(yield* run(untilWritten(9)), ids)
-    yield* eventually(run(summary), ({ workflows }) => workflows[0]!.runs.completed === 9)
-  })
 )
 
 const signalOf = <S extends Schema.Codec<unknown, unknown>>(success: S) =>

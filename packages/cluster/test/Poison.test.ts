@@ -134,7 +134,7 @@ simulated(
 )
 
 simulated(
-  "[WF13] a job that ends its process is given up with that cause, and its neighbours are not",
+  "[WF13] a job that ends its process is given up with that cause, and its neighbours are not @long",
   () =>
     Effect.gen(function* () {
       const { call, run, state, untilWritten } = yield* supervised(300)

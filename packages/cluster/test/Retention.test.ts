@@ -131,7 +131,7 @@ simulated("[WF10] a late signal to a deleted run is deleted too", () =>
 )
 
 simulated(
-  "[WF10] a caller on another node gets the result of a long run, and does not start it again",
+  "[WF10] a caller on another node gets the result of a long run, and does not start it again @long",
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
@@ -165,7 +165,7 @@ simulated(
     })
 )
 
-simulated("[WF11] old cron runs go without keepFinished", () =>
+simulated("[WF11] old cron runs go without keepFinished @long", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     yield* deploy(

@@ -40,7 +40,7 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
   }
 })
 
-it("[DA18] builds the page without a warning", { timeout: 60_000 }, (context) => {
+it("[DA18] builds the page without a warning @long", { timeout: 60_000 }, (context) => {
   const build = ["build", "page", "--emptyOutDir", "--outDir", packed(context).cwd]
   const { status, stderr } = spawnSync(
     process.execPath,

@@ -7,7 +7,7 @@ import { accessibilityViolations } from "./accessibility.ts"
 import { markup, Notes, startDashboard, startNode, token } from "./support.ts"
 
 it.live(
-  "[DA5] logs in, queries and calls by keyboard, and shows markup as text",
+  "[DA5] logs in, queries and calls by keyboard, and shows markup as text @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

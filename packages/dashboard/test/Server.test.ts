@@ -6,7 +6,7 @@ import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
 import { Die, Echo, Notes, Reject, send, startDashboard, startNode, token } from "./support.ts"
 
-test("[DA4] no route gives data without the token, and none changes anything by default", function* () {
+test("[DA4] no route gives data without the token, and none changes anything by default @long", function* () {
   const client = yield* startNode
   const url = yield* startDashboard(client, { token })
   for (const line of ["GET status", "GET documents", "GET explain", "GET changes", "POST call"]) {

@@ -70,7 +70,7 @@ it.live(
 const deleteJob = (field: string) =>
   `distri/SteerJobs?payload={"queue":"q","action":"delete","${field}":"j1"}`
 
-test("[DA4] work is read only with the token, and steered only with allowCalls", function* () {
+test("[DA4] work is read only with the token, and steered only with allowCalls @long", function* () {
   const { actions, client } = yield* startRunner()
   const readOnly = yield* startDashboard(client, { token })
   const login = { authorization: `Bearer ${token}` }

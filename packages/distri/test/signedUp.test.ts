@@ -44,7 +44,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
   )
 
   it.effect(
-    "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address",
+    "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address @long",
     () => Sim.check(press(), { ...options, seeds: [2], coverageMin: 1 })
   )
 

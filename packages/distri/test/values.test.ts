@@ -192,11 +192,11 @@ it("[FN30] [FN31] the JSON of a value is read as a call reads it, and by release
   }
 })
 
-simulated("[FN30] each path in a cloud gives the value that a call gives", () =>
+simulated("[FN30] each path in a cloud gives the value that a call gives @long", () =>
   inCloud([allAtOnce])
 )
 
-it.live("[FN30] [FN33] each path through a gateway gives the value that a call gives", () =>
+it.live("[FN30] [FN33] each path through a gateway gives the value that a call gives @long", () =>
   throughGateway([allAtOnce, ...drawCases(seed, 2)])
 )
 

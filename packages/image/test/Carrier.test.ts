@@ -37,7 +37,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM1] opens for contents from 1 byte to 16 MiB", () =>
+  it.effect("[IM1] opens for contents from 1 byte to 16 MiB @long", () =>
     Effect.gen(function* () {
       for (const size of [1, 2, 3, 100, 4095, 80_000, 460_000, 470_000]) {
         const file = yield* roundTrip(noise(size, size))
@@ -134,7 +134,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM6] changes the cover in its low bits only, and not past the body", () =>
+  it.effect("[IM6] changes the cover in its low bits only, and not past the body @long", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.cover(200, 90)
       const original = (yield* Support.samplesOf(bytes)).data

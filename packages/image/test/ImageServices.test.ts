@@ -77,7 +77,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
     })
   )
 
-  it.effect("[IM1] takes 1 byte to 4 MiB, and every answer fits 16 MiB", () =>
+  it.effect("[IM1] takes 1 byte to 4 MiB, and every answer fits 16 MiB @long", () =>
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
       const encrypt = (size: number, options = {}) => client.Encrypt({ data: noise(size), options })

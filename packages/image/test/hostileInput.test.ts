@@ -159,25 +159,27 @@ layer(carrierLayer())("a hostile file to open", (it) => {
     })
   )
 
-  it.effect("[IM2] with one bit changed anywhere that counts never opens to other bytes", () =>
-    Effect.gen(function* () {
-      const carrier = yield* Carrier
-      const content = noise(40)
-      const sealed = yield* Envelope.seal(content)
-      const original = (yield* Support.samplesOf(yield* carrier.hide(sealed))).data
-      const size = { width: 64, height: 64 }
-      for (let at = 0; at < 256 + 68 * 4; at++) {
-        const samples = Uint8Array.from(original)
-        samples[at]! ^= 1
-        const file = Sliced.runSync(writeStoredPng(samples, size))
-        const found = yield* tagOf(openImage(file, sealed.key))
-        const expected = at < 32 ? "NotDistri" : at < 256 ? "HeaderDamaged" : "WrongKeyOrTampered"
-        assert.strictEqual(found, expected, `sample ${at}`)
-      }
-    })
+  it.effect(
+    "[IM2] with one bit changed anywhere that counts never opens to other bytes @long",
+    () =>
+      Effect.gen(function* () {
+        const carrier = yield* Carrier
+        const content = noise(40)
+        const sealed = yield* Envelope.seal(content)
+        const original = (yield* Support.samplesOf(yield* carrier.hide(sealed))).data
+        const size = { width: 64, height: 64 }
+        for (let at = 0; at < 256 + 68 * 4; at++) {
+          const samples = Uint8Array.from(original)
+          samples[at]! ^= 1
+          const file = Sliced.runSync(writeStoredPng(samples, size))
+          const found = yield* tagOf(openImage(file, sealed.key))
+          const expected = at < 32 ? "NotDistri" : at < 256 ? "HeaderDamaged" : "WrongKeyOrTampered"
+          assert.strictEqual(found, expected, `sample ${at}`)
+        }
+      })
   )
 
-  it.effect("[IM2] mutated 500 times opens to the content or to a typed error", () =>
+  it.effect("[IM2] mutated 500 times opens to the content or to a typed error @long", () =>
     Effect.gen(function* () {
       const carrier = yield* Carrier
       const content = noise(300)

@@ -71,18 +71,21 @@ withServer("[JS2] a reader continues from the time in the snapshot", function* (
   assert.deepInclude(yield* Effect.flip(Stream.runDrain(oldest)), { reason: "SnapshotGone" })
 })
 
-withServer("[JS2] a stalled reader fetches the entries that it had to drop", function* (options) {
-  const { log } = yield* openEngine(options)
-  const pull = yield* Stream.toPull(log.entries(yield* append(log, "a")))
-  yield* pull
-  yield* Effect.replicateEffect(
-    withRetry(log.append(new Uint8Array(entryMaxBytes), { id: "id" })),
-    10
-  )
-  const indexes: Array<number> = []
-  while (indexes.length < 10) indexes.push(...(yield* pull).map(({ index }) => index))
-  assert.deepStrictEqual(indexes.slice(0, 10), [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
-})
+withServer(
+  "[JS2] a stalled reader fetches the entries that it had to drop @long",
+  function* (options) {
+    const { log } = yield* openEngine(options)
+    const pull = yield* Stream.toPull(log.entries(yield* append(log, "a")))
+    yield* pull
+    yield* Effect.replicateEffect(
+      withRetry(log.append(new Uint8Array(entryMaxBytes), { id: "id" })),
+      10
+    )
+    const indexes: Array<number> = []
+    while (indexes.length < 10) indexes.push(...(yield* pull).map(({ index }) => index))
+    assert.deepStrictEqual(indexes.slice(0, 10), [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
+  }
+)
 
 it.effect("[JS3] barriers share a marker, but none that was sent before their call", () =>
   Effect.gen(function* () {

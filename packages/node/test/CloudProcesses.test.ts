@@ -17,7 +17,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
   "three processes of one cloud",
   (it) => {
     it.effect(
-      "[CL17] the leader stops on SIGTERM under load, and no call fails",
+      "[CL17] the leader stops on SIGTERM under load, and no call fails @long",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes

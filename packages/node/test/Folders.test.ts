@@ -89,7 +89,7 @@ const { collections } = JSON.parse(
 const people = collections.people.length
 
 simulated(
-  "[SE12] folders of the first release open at other addresses, and with their addresses swapped",
+  "[SE12] folders of the first release open at other addresses, and with their addresses swapped @long",
   () =>
     Effect.gen(function* () {
       yield* copyAll(yield* unpacked)

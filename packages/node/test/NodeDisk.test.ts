@@ -22,7 +22,7 @@ const machine = Effect.gen(function* () {
 diskStorageContract("DiskStorage on this machine's disk", machine)
 
 it.live(
-  "[WA1] [WA10] acknowledged entries survive kill -9, and the folder lock is released",
+  "[WA1] [WA10] acknowledged entries survive kill -9, and the folder lock is released @long",
   () =>
     Effect.gen(function* () {
       const place = yield* machine

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 it.live(
-  "[CL29] an unhandled rejection fails only the request that caused it",
+  "[CL29] an unhandled rejection fails only the request that caused it @long",
   () =>
     Effect.gen(function* () {
       const messages: Array<unknown> = []

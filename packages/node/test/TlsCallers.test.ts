@@ -180,28 +180,30 @@ it.effect("[SE6] disconnects only the callers that send invalid bytes or nothing
   })
 )
 
-it.effect("[SE6] handshakes that are never finished delay no other, nor the end of the node", () =>
-  Effect.gen(function* () {
-    const test = yield* Effect.scope
-    const first = yield* hello
-    const answered = yield* Queue.unbounded<void>()
-    const speak = (socket: net.Socket) => {
-      socket.write(first)
-      socket.once("data", () => void Queue.offerUnsafe(answered, undefined))
-    }
-    const hundred = Array.from({ length: 100 })
-    yield* Effect.scoped(
-      Effect.gen(function* () {
-        const { address, proofs } = yield* node()
-        const unfinished = stranger(address, net.connect, speak)
-        yield* Effect.forEach(hundred, () => Effect.forkIn(unfinished, test))
-        yield* Queue.takeN(answered, 100)
-        const { dial } = yield* transportOf(ours!)
-        yield* Effect.forEach(hundred, () => dial(address), { concurrency: "unbounded" })
-        assert.lengthOf(yield* Queue.takeN(proofs, 100), 100)
-      })
-    )
-  })
+it.effect(
+  "[SE6] handshakes that are never finished delay no other, nor the end of the node @long",
+  () =>
+    Effect.gen(function* () {
+      const test = yield* Effect.scope
+      const first = yield* hello
+      const answered = yield* Queue.unbounded<void>()
+      const speak = (socket: net.Socket) => {
+        socket.write(first)
+        socket.once("data", () => void Queue.offerUnsafe(answered, undefined))
+      }
+      const hundred = Array.from({ length: 100 })
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const { address, proofs } = yield* node()
+          const unfinished = stranger(address, net.connect, speak)
+          yield* Effect.forEach(hundred, () => Effect.forkIn(unfinished, test))
+          yield* Queue.takeN(answered, 100)
+          const { dial } = yield* transportOf(ours!)
+          yield* Effect.forEach(hundred, () => dial(address), { concurrency: "unbounded" })
+          assert.lengthOf(yield* Queue.takeN(proofs, 100), 100)
+        })
+      )
+    })
 )
 
 it.effect("[TR9] a connection far over the limit is cut without a handshake", () =>

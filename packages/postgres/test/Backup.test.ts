@@ -20,7 +20,7 @@ const failureOf = <A, R>(effect: Effect.Effect<A, Error, R>) =>
 
 const test = withSharedServer()
 
-test("[PG20] a backup has the embedded store's state, with builds, sessions and keys", function* ({
+test("[PG20] a backup has the embedded store's state, with builds, sessions and keys @long", function* ({
   url
 }) {
   const { backup, bytes, commit } = yield* Sample.open(url, "whole")
@@ -78,7 +78,9 @@ test("[PG21] rows that were written by SQL fail a backup, which names them", fun
   assert.include(yield* failure, 'the documents of "building" do not add up')
 })
 
-test("[PG22] a copy has all but the sessions, and goes on like its source", function* ({ url }) {
+test("[PG22] a copy has all but the sessions, and goes on like its source @long", function* ({
+  url
+}) {
   const summary = yield* PostgresBackup.restore({ url, schema: "first" }, encode(sample))
   assert.deepInclude(summary, { cluster: "shop", version: sample.index, digest: digest(sample) })
   // In this backup, the builds come before the documents.

@@ -76,7 +76,7 @@ const start = Effect.fnUntraced(function* (url: string, options?: Engine.Options
   return { begin, calls, commit, engine, server }
 })
 
-test("[PG80] a node that commits alone reads once and writes once, and finds the result of a retry", function* ({
+test("[PG80] a node that commits alone reads once and writes once, and finds the result of a retry @long", function* ({
   url
 }) {
   const { calls, commit } = yield* start(url)

@@ -51,7 +51,9 @@ const remove = (filter: Fields): Operation => ({ _tag: "DeleteDocuments", collec
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const indexesOn = (...paths: ReadonlyArray<string>) => paths.map((name) => ({ name, keys: [name] }))
 
-test("[PG1] [PG81] random commands and reads end as in the embedded store", function* ({ url }) {
+test("[PG1] [PG81] random commands and reads end as in the embedded store @long", function* ({
+  url
+}) {
   const tally = new Tally()
   for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
   assert.includeMembers(
@@ -233,7 +235,7 @@ test("[PG4] a page ends by the size of its text, in which a number may have 309 
   assert.lengthOf(page!, 1)
 })
 
-test("[TX1] [TX6] [TX7] searches, folded sorts and sparse keys end as in the embedded store", function* ({
+test("[TX1] [TX6] [TX7] searches, folded sorts and sparse keys end as in the embedded store @long", function* ({
   url
 }) {
   const { node, read, write } = yield* start(url)

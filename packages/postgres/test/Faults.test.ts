@@ -52,7 +52,9 @@ const open = (url: string, schema: string) =>
 const until = <E>(holds: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(holds, 10), { until: (held) => held })
 
-test("[PG40] a write or mutation whose reply is lost takes effect once", function* ({ address }) {
+test("[PG40] a write or mutation whose reply is lost takes effect once @long", function* ({
+  address
+}) {
   const proxy = yield* Proxy.make(() => address)
   const { count, increment, mutate } = yield* startCloud(proxy.url, "replies")
   const withLoss = <A, E>(write: Effect.Effect<A, E>) =>
@@ -92,7 +94,7 @@ test("[PG41] [PG60] a crash of the server loses nothing, and a watch continues",
   assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e9)
 })
 
-test("[PG42] after a failover that loses commits, a node stops and says what to do", function* (postgres) {
+test("[PG42] after a failover that loses commits, a node stops and says what to do @long", function* (postgres) {
   let primary = postgres
   const proxy = yield* Proxy.make(() => primary.address)
   const outer = yield* Effect.context<Scope.Scope>()
@@ -173,7 +175,7 @@ test("[PG44] a mutation is replayed only once the synchronous standby has its ou
   assert.strictEqual(yield* Fiber.join(replay), 1)
 })
 
-test("[PG45] a standby, to which a pooler may lead, answers no read", function* (postgres) {
+test("[PG45] a standby, to which a pooler may lead, answers no read @long", function* (postgres) {
   const server = yield* open(postgres.url, "behind")
   const head = (yield* Engine.make(server)).follower.head()
   yield* postgres.sql("alter function behind.since_2 set search_path = behind")

@@ -39,7 +39,7 @@ function* byIndex() {
 }
 
 test(
-  "[PG30] a query that could not read goes elsewhere, even if it catches the defect",
+  "[PG30] a query that could not read goes elsewhere, even if it catches the defect @long",
   inShop(
     function* (shop) {
       yield* shop.stored.add(tea)

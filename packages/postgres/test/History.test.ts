@@ -44,7 +44,7 @@ const withServer = (
       )
 
 withServer(
-  "[PG5] a resume token outlives all nodes, until its changes are pruned",
+  "[PG5] a resume token outlives all nodes, until its changes are pruned @long",
   function* ({ url }) {
     const token = yield* withCloud(
       url,
@@ -81,7 +81,7 @@ withServer(
 )
 
 withServer(
-  "[PG6] the leader deletes what is old or dropped, and nothing else",
+  "[PG6] the leader deletes what is old or dropped, and nothing else @long",
   function* ({ sql, url }) {
     const server = yield* Server.open({ url }, "distri")
     const tables = [
@@ -134,7 +134,7 @@ withServer(
   }
 )
 
-withServer("[PG7] builds an index beyond the budget of the heap", function* ({ url }) {
+withServer("[PG7] builds an index beyond the budget of the heap @long", function* ({ url }) {
   const spare = { bytes: Infinity }
   const memory = { heapBytes: 16 * 1024 ** 2, spare: () => spare, collect: () => {} }
   const load = Effect.map(Load, (idle) => ({ ...idle, memory }))

@@ -55,7 +55,7 @@ const startEngine = Effect.fnUntraced(function* (url: string, turnWaitMs: number
   return { runner, sort }
 })
 
-test("[PG70] reads that find no room wait for their turn, and have the same results", function* ({
+test("[PG70] reads that find no room wait for their turn, and have the same results @long", function* ({
   url
 }) {
   const { runner, sort } = yield* startEngine(url, 60_000)

@@ -67,7 +67,11 @@ const start = Effect.gen(function* () {
 const until = (holds: () => boolean) =>
   Effect.repeat(Effect.void, { until: holds, schedule: Schedule.spaced("10 millis") })
 
-test("[UI1] counts each write once, also while a node stops", function* ({ add, shown, stops }) {
+test("[UI1] counts each write once, also while a node stops @long", function* ({
+  add,
+  shown,
+  stops
+}) {
   const stopping = yield* Effect.forkChild(Effect.delay(stops[0]!, "200 millis"))
   const calls = []
   for (let count = 1; count <= 40; count++) {

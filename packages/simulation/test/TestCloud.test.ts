@@ -87,7 +87,7 @@ it("names a wrong argument, and requires every handler", () => {
 })
 
 it.effect(
-  "in the simulator, a retried call makes its nested mutation once",
+  "in the simulator, a retried call makes its nested mutation once @long",
   () =>
     Sim.passes({
       seeds: [1, 2],

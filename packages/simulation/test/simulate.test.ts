@@ -23,13 +23,13 @@ describe("simulate", () => {
     assert.include(stdout, "voteTwice")
   })
 
-  it("runs seeds in several processes, and succeeds if no rule is violated", () => {
+  it("runs seeds in several processes, and succeeds if no rule is violated @long", () => {
     const { status, stdout } = simulate("raft", "--seeds", "12", "--seconds", "3", "--jobs", "2")
     assert.strictEqual(status, 0, stdout)
     assert.match(stdout, /^12 of 12 seeds, .* simulated hours, /m)
   })
 
-  it("[SIM9] reports the first violation, with a command that reproduces it", () => {
+  it("[SIM9] reports the first violation, with a command that reproduces it @long", () => {
     const found = simulate("raft", "--seeds", "3", "--break", "voteTwice")
     assert.strictEqual(found.status, 1)
     const line = found.stdout

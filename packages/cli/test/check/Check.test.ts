@@ -22,7 +22,7 @@ const add = Add.toLayer(() => Effect.sync(function adding() { ${handler} }))
 export const app = (options) => CloudNode.layer(RpcGroup.make(Add), options).pipe(Layer.provide(add))
 `
 
-it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON", () => {
+it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON @long", () => {
   const secret = `import { DistriNode } from "distri/node"; DistriNode.secret(); console.log("hello")`
   const folder = projectWith({
     "app.ts": program("", secret),

@@ -10,7 +10,7 @@ const compat = (...files: ReadonlyArray<string>) =>
     timeout: 50_000
   })
 
-it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and fails if old clients can", () => {
+it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and fails if old clients can @long", () => {
   const { status, stdout } = compat("before.ts", "after.ts")
   assert.include(
     readFileSync(`${cwd}/../../../../docs/guides/changing-a-service.md`, "utf8"),
@@ -22,7 +22,7 @@ it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and
   assert.strictEqual(back.status, 1)
 })
 
-it("[SC3] [SC4] distri compat compares kinds and users", () => {
+it("[SC3] [SC4] distri compat compares kinds and users @long", () => {
   const [{ oldClients, newClients }] = compat("kindsBefore.ts", "kindsAfter.ts", "--json")
     .stdout.split("\n", 1)
     .map((line) => JSON.parse(line))
@@ -43,7 +43,7 @@ it("[SC3] [SC4] distri compat compares kinds and users", () => {
   ])
 })
 
-it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good", () => {
+it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good @long", () => {
   const { status, stderr, stdout } = compat("workBefore.ts", "workAfter.ts")
   assert.include(
     readFileSync(`${cwd}/../../../../docs/guides/changing-workflows.md`, "utf8"),
@@ -53,7 +53,7 @@ it("[CM15] distri compat prints what the docs show for stored work, and fails if
   assert.strictEqual(status, 1)
 })
 
-it("[CM15] work that only old nodes cannot read does not fail distri compat", () => {
+it("[CM15] work that only old nodes cannot read does not fail distri compat @long", () => {
   const { status, stdout } = compat("before.ts", "workAdded.ts", "--json")
   const { newWork, oldClients, oldWork } = JSON.parse(stdout)
   assert.deepEqual(

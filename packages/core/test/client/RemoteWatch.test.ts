@@ -93,7 +93,7 @@ const settle = Effect.repeat(
 
 describe("a client's watch", () => {
   it.effect(
-    "[ST16] delivers every change once and in order, whichever calls fail and whichever node replies",
+    "[ST16] delivers every change once and in order, whichever calls fail and whichever node replies @long",
     () => {
       const operation = fc.oneof(
         fc.tuple(fc.constantFrom("1", "2", "3"), fc.nat({ max: 9 })).map(([id, n]) => put(id, n)),

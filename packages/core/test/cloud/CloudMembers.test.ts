@@ -53,7 +53,7 @@ describe("a starting cloud", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[LM3] [LM4] ends up with three voters when nodes join one by one", () =>
+  simulated("[LM3] [LM4] ends up with three voters when nodes join one by one @long", () =>
     Effect.gen(function* () {
       const { start } = yield* makeNetwork
       const first = yield* start(7401, [])
@@ -97,22 +97,24 @@ describe("a cloud under load", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[LM24] of two nodes each can be stopped and started again, one after the other", () =>
-    Effect.gen(function* () {
-      const { start, startAll } = yield* makeNetwork
-      const ports = [7401, 7402]
-      let nodes = yield* startAll(ports)
-      const load = yield* countUp(yield* startClient(ports, 2), 4)
-      for (const port of [...ports, 7401]) {
-        yield* load.goesOn(20)
-        yield* nodes.find((node) => node.port === port)!.stop
-        yield* load.goesOn(20)
-        const back = yield* start(port, ports)
-        nodes = [...nodes.filter((node) => node.port !== port), back]
-      }
-      const { acknowledged, there } = yield* load.finish
-      assert.deepStrictEqual(there, acknowledged)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  simulated(
+    "[LM24] of two nodes each can be stopped and started again, one after the other @long",
+    () =>
+      Effect.gen(function* () {
+        const { start, startAll } = yield* makeNetwork
+        const ports = [7401, 7402]
+        let nodes = yield* startAll(ports)
+        const load = yield* countUp(yield* startClient(ports, 2), 4)
+        for (const port of [...ports, 7401]) {
+          yield* load.goesOn(20)
+          yield* nodes.find((node) => node.port === port)!.stop
+          yield* load.goesOn(20)
+          const back = yield* start(port, ports)
+          nodes = [...nodes.filter((node) => node.port !== port), back]
+        }
+        const { acknowledged, there } = yield* load.finish
+        assert.deepStrictEqual(there, acknowledged)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated(
@@ -138,7 +140,7 @@ describe("a cloud under load", () => {
   )
 
   simulated(
-    "[RL6] [LM15] a node that was away for long is given a snapshot, while writes go on",
+    "[RL6] [LM15] a node that was away for long is given a snapshot, while writes go on @long",
     () =>
       Effect.gen(function* () {
         const { block, startAll } = yield* makeNetwork

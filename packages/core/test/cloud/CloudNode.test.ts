@@ -163,7 +163,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[CL8] a long queue of quick requests behind a slow one is answered whole", () =>
+  simulated("[CL8] a long queue of quick requests behind a slow one is answered whole @long", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { connectionMax: 2000, queueMax: 2000 } })
       const client = yield* startClient([7401])

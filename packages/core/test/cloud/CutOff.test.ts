@@ -70,7 +70,7 @@ test("[DB30][FN10] a client finds another seed if its node has never reached the
 })
 
 test(
-  "[DB31] without a majority, subscriptions warn once and wait, unless they have an outageTimeout",
+  "[DB31] without a majority, subscriptions warn once and wait, unless they have an outageTimeout @long",
   function* (cloud) {
     const { client, probe, set, stored } = cloud
     yield* followersOf(cloud)

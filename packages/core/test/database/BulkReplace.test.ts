@@ -36,7 +36,7 @@ simulated.each([
   })
 )
 
-simulated("[BK9] replace reaches any valid state, also if it fails and is resumed", () =>
+simulated("[BK9] replace reaches any valid state, also if it fails and is resumed @long", () =>
   Effect.gen(function* () {
     for (let seed = 1; seed <= 24; seed += 1) {
       const random = new Random(seed, "replace")

@@ -121,7 +121,7 @@ it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
   assert.strictEqual(state.keys.size, 0)
 })
 
-it.effect("[DB27] a clock that is ahead does not expire sessions or keys early", () =>
+it.effect("[DB27] a clock that is ahead does not expire sessions or keys early @long", () =>
   Effect.gen(function* () {
     let aheadMs = 0
     const jumping = yield* clockAhead(() => aheadMs)

@@ -129,7 +129,7 @@ it.effect("[DB19] a node pins 64 versions and never evicts an active cursor", ()
 )
 
 it.effect(
-  "[DB19] bytes replaced since the oldest snapshot are bounded",
+  "[DB19] bytes replaced since the oldest snapshot are bounded @long",
   () =>
     Effect.gen(function* () {
       const { database } = yield* filled

@@ -226,7 +226,7 @@ const take = (set: Map<string, Fields>, event: WatchedChange) => {
 
 describe("watches", () => {
   it.effect(
-    "[ST16] the rebuilt set is the real one, whatever happens and whichever node answers",
+    "[ST16] the rebuilt set is the real one, whatever happens and whichever node answers @long",
     () => {
       let compared = 0
       const run = Effect.fnUntraced(function* ({

@@ -172,7 +172,7 @@ test("[FN8] a node that restores a snapshot repeats its runs", function* ({ netw
   assert.deepEqual(yield* scrape("distri_live_streams", `:${follower.port}`), [1])
 })
 
-test("[FN7] a stream moves to a node that has its query, or waits for one", function* ({
+test("[FN7] a stream moves to a node that has its query, or waits for one @long", function* ({
   network
 }) {
   const options = { cluster: "rolling" }

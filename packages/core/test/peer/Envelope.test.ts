@@ -36,7 +36,7 @@ const tagOf = <A, E extends { readonly _tag: string }, R>(self: Effect.Effect<A,
   Effect.match(self, { onSuccess: () => "Opened", onFailure: (error) => error._tag })
 
 describe("sealing", () => {
-  it.effect("[IM1] round-trips content from 1 byte to 16 MiB", () =>
+  it.effect("[IM1] round-trips content from 1 byte to 16 MiB @long", () =>
     Effect.gen(function* () {
       for (const size of [1, 2, 15, 16, 17, 1000, 65_536, Envelope.contentMaxBytes]) {
         const content = bytes(size)

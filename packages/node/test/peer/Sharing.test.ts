@@ -40,7 +40,7 @@ it.live.each([
 )
 
 it.live(
-  "[PE3] a download over a socket that is cut at random places resumes, and costs one view",
+  "[PE3] a download over a socket that is cut at random places resumes, and costs one view @long",
   () =>
     Effect.gen(function* () {
       const { join } = yield* withoutRelay

@@ -16,7 +16,7 @@ const test = withSharedServer({ wal_level: "logical" })
 
 const { state } = Sample.applyAll(Sample.commands)
 
-test("[PG50] a copy of format 1 under another name leaves the original alone", function* (given) {
+test("[PG50] a copy of format 1 under another name leaves the original alone @long", function* (given) {
   const { sql, url } = yield* withFormat1(given)
   yield* sql("alter schema shop rename to yesterday")
   yield* load(url, 1)
@@ -77,7 +77,7 @@ test("[PG52] nodes that start at once migrate published tables to those of a new
   assert.strictEqual(yield* dump(url, "--schema-only"), yield* dump(created.url, "--schema-only"))
 })
 
-test("[PG52] a migration gives way to a dump and to a build, and goes on after a build has failed", function* (given) {
+test("[PG52] a migration gives way to a dump and to a build, and goes on after a build has failed @long", function* (given) {
   const { sql, url } = yield* withFormat1(given)
   const dumping = yield* connect(url)
   for (const each of ["begin", "select from shop.entries"]) yield* dumping.query(each)

@@ -61,7 +61,7 @@ const dump = Effect.fnUntraced(function* ({ url }: Postgres.Postgres, schema: st
 const truncate = (schema: string) =>
   `truncate ${[...names, "eras"].map((name) => `${schema}.${name}`)}`
 
-test("[PG60] [PG61] a dump that is restored without nodes is another history", function* ({
+test("[PG60] [PG61] a dump that is restored without nodes is another history @long", function* ({
   postgres,
   schema,
   url

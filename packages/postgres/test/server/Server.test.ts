@@ -61,7 +61,7 @@ test("[WR10] a node that starts while the leader is lost waits to meet the other
   assert.include(outdated.join(), "language: 3")
 })
 
-test("[WR10] a leader that restarts within its lease begins a new term", function* ({
+test("[WR10] a leader that restarts within its lease begins a new term @long", function* ({
   schema,
   url
 }) {

@@ -87,7 +87,7 @@ describe("runTrace", () => {
     )
   })
 
-  it("fails at the directive of any line that is changed, added or missing", () => {
+  it("fails at the directive of any line that is changed, added or missing @long", () => {
     let count = 0
     for (const { text } of [{ text: () => quorum }, { text: () => election }, ...own]) {
       for (const { line, text: changed } of spoiled(text())) {

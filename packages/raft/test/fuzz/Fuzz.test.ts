@@ -29,30 +29,34 @@ const problemOf = (schedule: Schedule): string | undefined => {
 }
 
 describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered messages", () => {
-  it("[RA1] [RA2] [RA3] [RA4] [RA5] [RA7] [RA8] [RA9] breaks no rule", { timeout: 1e9 }, () => {
-    const total = { leaders: 0, commits: 0, restores: 0, reads: 0, changes: 0, truncations: 0 }
-    for (const seed of seeds) {
-      const schedule = new Schedule(seed, {})
-      try {
-        schedule.run(steps)
-      } catch (error) {
-        const { message } = error as Error
-        throw new Error(`SEED=${seed}: ${message}\n${explain(seed)}`, { cause: error })
+  it(
+    "[RA1] [RA2] [RA3] [RA4] [RA5] [RA7] [RA8] [RA9] breaks no rule @long",
+    { timeout: 1e9 },
+    () => {
+      const total = { leaders: 0, commits: 0, restores: 0, reads: 0, changes: 0, truncations: 0 }
+      for (const seed of seeds) {
+        const schedule = new Schedule(seed, {})
+        try {
+          schedule.run(steps)
+        } catch (error) {
+          const { message } = error as Error
+          throw new Error(`SEED=${seed}: ${message}\n${explain(seed)}`, { cause: error })
+        }
+        for (const name of Object.keys(total) as Array<keyof typeof total>) {
+          total[name] += schedule.oracle.counts[name]
+        }
       }
-      for (const name of Object.keys(total) as Array<keyof typeof total>) {
-        total[name] += schedule.oracle.counts[name]
+      // Checks that the runs made progress. Otherwise passing would prove nothing.
+      if (seeds.length > 100) {
+        assert.isAbove(total.leaders, seeds.length)
+        assert.isAbove(total.commits, 5 * seeds.length)
+        assert.isAbove(total.changes, seeds.length)
+        assert.isAbove(total.reads, seeds.length / 2)
+        assert.isAbove(total.truncations, seeds.length / 20)
+        assert.isAbove(total.restores, seeds.length / 50)
       }
     }
-    // Checks that the runs made progress. Otherwise passing would prove nothing.
-    if (seeds.length > 100) {
-      assert.isAbove(total.leaders, seeds.length)
-      assert.isAbove(total.commits, 5 * seeds.length)
-      assert.isAbove(total.changes, seeds.length)
-      assert.isAbove(total.reads, seeds.length / 2)
-      assert.isAbove(total.truncations, seeds.length / 20)
-      assert.isAbove(total.restores, seeds.length / 50)
-    }
-  })
+  )
 
   it("[RA17] produces identical bytes from the same seed", () => {
     for (let seed = 0; seed < 20; seed++) {

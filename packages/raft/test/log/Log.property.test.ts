@@ -54,7 +54,7 @@ const marks = ({ firstIndex, commit, handedOut, applied }: Log) => [
 ]
 
 describe("Log, compared with a model of plain lists and a disk", () => {
-  it("[RA3] its entries, bounds and answers are those of the list", () => {
+  it("[RA3] its entries, bounds and answers are those of the list @long", () => {
     fc.assert(
       fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
         play(schedule, (model) => {

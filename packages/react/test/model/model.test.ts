@@ -18,7 +18,7 @@ const pass = Effect.fnUntraced(function* (seeds: ReadonlyArray<number>) {
 })
 
 it.effect(
-  "[UI1] [UI3] [UI5] [UI6] [UI7] a write takes effect as its user, in order and once, and its page shows it",
+  "[UI1] [UI3] [UI5] [UI6] [UI7] a write takes effect as its user, in order and once, and its page shows it @long",
   () => pass([3])
 )
 

@@ -66,7 +66,7 @@ describe("Sim.check", { timeout }, () => {
   )
 
   it.effect(
-    "[SIM36] passes a correct program under faults, with ids that only the database has",
+    "[SIM36] passes a correct program under faults, with ids that only the database has @long",
     () =>
       Effect.gen(function* () {
         const report = yield* Sim.check(shop(), { ...allAddsCount, seeds: [1, 2] })
@@ -89,7 +89,7 @@ describe("Sim.check", { timeout }, () => {
       })
   )
 
-  it.effect("[SIM37] draws the same script from one seed, with faults on three nodes", () =>
+  it.effect("[SIM37] draws the same script from one seed, with faults on three nodes @long", () =>
     Effect.gen(function* () {
       const options: Sim.CheckOptions = {
         invariants: {
@@ -106,7 +106,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM38] finds a read that writes, even if only the first time", () =>
+  it.effect("[SIM38] finds a read that writes, even if only the first time @long", () =>
     Effect.gen(function* () {
       const peek = Peek.toLayer(({ cartId }) =>
         Effect.tap(itemsOf(cartId), () =>
@@ -133,22 +133,24 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM39] finds a keyed call whose retry writes again, or gives another result", () =>
-    Effect.gen(function* () {
-      const adding = Touch.toLayer(
-        Effect.fnUntraced(function* () {
-          const idempotencyKey = String(yield* Random.nextInt)
-          yield* Effect.orDie((yield* carts).add({ owner: "", items: 0 }, { idempotencyKey }))
-          return 1
-        })
-      )
-      assert.include(yield* failureOf(shop({ touch: adding })), "RetryWrites: Touch")
-      const drawing = Touch.toLayer(() => Random.nextIntBetween(0, 1e9))
-      assert.include(yield* failureOf(shop({ touch: drawing })), "RetryDiffers: Touch")
-    })
+  it.effect(
+    "[SIM39] finds a keyed call whose retry writes again, or gives another result @long",
+    () =>
+      Effect.gen(function* () {
+        const adding = Touch.toLayer(
+          Effect.fnUntraced(function* () {
+            const idempotencyKey = String(yield* Random.nextInt)
+            yield* Effect.orDie((yield* carts).add({ owner: "", items: 0 }, { idempotencyKey }))
+            return 1
+          })
+        )
+        assert.include(yield* failureOf(shop({ touch: adding })), "RetryWrites: Touch")
+        const drawing = Touch.toLayer(() => Random.nextIntBetween(0, 1e9))
+        assert.include(yield* failureOf(shop({ touch: drawing })), "RetryDiffers: Touch")
+      })
   )
 
-  it.effect("[SIM40] shows the cause of a defect", () =>
+  it.effect("[SIM40] shows the cause of a defect @long", () =>
     Effect.gen(function* () {
       const peek = Peek.toLayer(({ cartId }) =>
         Effect.map(itemsOf(cartId), (items) =>
@@ -195,7 +197,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM41] finds a live result that a call does not give", () =>
+  it.effect("[SIM41] finds a live result that a call does not give @long", () =>
     Effect.gen(function* () {
       const text = yield* failureOf((node) => {
         let touches = 0

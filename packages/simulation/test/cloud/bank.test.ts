@@ -11,7 +11,7 @@ const run = {
   faults: { partitions: true, crashes: true, resets: true, fromMs: 4000 }
 }
 
-it.effect("[WR8] transactions are strictly serializable under faults", () =>
+it.effect("[WR8] transactions are strictly serializable under faults @long", () =>
   Effect.gen(function* () {
     const { history, violations } = yield* Sim.run(bankOptions(run))
     assert.deepStrictEqual(violations, [])

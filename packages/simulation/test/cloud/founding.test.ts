@@ -30,7 +30,7 @@ describe("when the founder of an in-memory cloud crashes", () => {
   )
 
   it.effect(
-    "[LM19] repeatedly, bootstrap still completes",
+    "[LM19] repeatedly, bootstrap still completes @long",
     () =>
       Effect.gen(function* () {
         const faults = [300, 3_000, 6_000, 6_600, 12_000, 15_000].map(dies)

@@ -90,7 +90,7 @@ describe("many reads in one client", () => {
   )
 
   it.effect(
-    "[SIM8] the check detects a node that serves stale local reads",
+    "[SIM8] the check detects a node that serves stale local reads @long",
     () =>
       Effect.gen(function* () {
         const { broken } = yield* run(1, yield* cloudOptionsWith("readLocally"))

@@ -95,7 +95,7 @@ const outcomes = Effect.fnUntraced(function* (seeds: number, build = DiskStorage
 })
 
 it.effect(
-  "[WA6] every flipped bit is either detected or harmless",
+  "[WA6] every flipped bit is either detected or harmless @long",
   () =>
     Effect.gen(function* () {
       const { same, anew, refused } = yield* outcomes(400)

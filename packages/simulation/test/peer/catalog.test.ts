@@ -44,7 +44,7 @@ it.effect("[PE11] a request is deleted only once its resource is withdrawn", () 
 )
 
 it.effect(
-  "[PE11] wherever the power fails while a peer publishes, each entry of the catalog can be read",
+  "[PE11] wherever the power fails while a peer publishes, each entry of the catalog can be read @long",
   () =>
     story(function* () {
       const ben = yield* join("ben")

@@ -34,7 +34,7 @@ describe("Sim.run", () => {
   )
 
   it.effect(
-    "[SIM1] gives the same run for the same seeds, and a different run for other seeds",
+    "[SIM1] gives the same run for the same seeds, and a different run for other seeds @long",
     () =>
       Effect.gen(function* () {
         const hashes = new Set<string>()
@@ -53,7 +53,7 @@ describe("Sim.run", () => {
   )
 
   it.effect(
-    "[SIM1] gives the same run in another process",
+    "[SIM1] gives the same run in another process @long",
     () =>
       Effect.gen(function* () {
         const file = fileURLToPath(new URL("hash.ts", import.meta.url))
@@ -362,7 +362,7 @@ describe("Sim.search", () => {
   )
 
   it.effect(
-    "[SIM9] prints a command that reproduces the failure",
+    "[SIM9] prints a command that reproduces the failure @long",
     () =>
       Effect.gen(function* () {
         const { report, text } = (yield* search())!

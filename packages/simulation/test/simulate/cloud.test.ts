@@ -40,7 +40,7 @@ describe("simulate cloud", () => {
     }
   })
 
-  it("ends with 2 when it refuses", () => {
+  it("ends with 2 when it refuses @long", () => {
     const stderr = "there is no option --sedes; --help lists all\n"
     assert.deepStrictEqual(simulate("--sedes", "3"), { status: 2, stdout: "", stderr })
   })

@@ -100,7 +100,7 @@ describe("advise", () => {
     assert.include(advice.reason, reason)
   })
 
-  it("[DB46] gives an index that can be created, and that serves the query", () => {
+  it("[DB46] gives an index that can be created, and that serves the query @long", () => {
     let served = 0
     fc.assert(
       fc.property(queries, (asked) => {

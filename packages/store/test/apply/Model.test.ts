@@ -21,7 +21,7 @@ const runs = Number(RUNS ?? 150)
 
 describe("apply", () => {
   it(
-    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21][LI10] a naive model, batches of any size, and a node restored from a snapshot agree",
+    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21][LI10] a naive model, batches of any size, and a node restored from a snapshot agree @long",
     { timeout: 60 * 60 * 1000 },
     () => {
       const sizes = fc.array(fc.nat({ max: 12 }), { minLength: 1 })

@@ -101,7 +101,7 @@ describe("random writes between the steps", () => {
     .tuple(fc.subarray([email, tags]), fc.constantFrom({}, { expires: "at" }, { expires: "until" }))
     .map(([indexes, expiry]) => ({ indexes, ...expiry }))
 
-  it("[IB1][IB2][IB4] the result equals a collection built from nothing, and no write notices the build", () => {
+  it("[IB1][IB2][IB4] the result equals a collection built from nothing, and no write notices the build @long", () => {
     const ends = { Failed: 0, whole: 0 }
     const run = (from: object, to: object, before: Array<Op>, during: Array<Op>) => {
       const node = new Node3(create(from), ...before, alter(to))

@@ -45,7 +45,7 @@ const live = fc
   }))
 
 describe("live pages", () => {
-  it("[ST14] a live cursor returns every unchanged document exactly once", () => {
+  it("[ST14] a live cursor returns every unchanged document exactly once @long", () => {
     fc.assert(
       fc.property(live, ({ documents, indexes, limit, query, steps }) => {
         const first = collectionOf(documents, indexes, { expires: "until" })

@@ -15,7 +15,7 @@ const asked = fc.record({
 })
 
 describe("plan", () => {
-  it("[ST11][LI10] an index, a full scan and a naive reader return the same documents", () => {
+  it("[ST11][LI10] an index, a full scan and a naive reader return the same documents @long", () => {
     fc.assert(
       fc.property(asked, ({ budget, documents, indexes, limit, queries }) => {
         const collection = collectionOf(documents, indexes)

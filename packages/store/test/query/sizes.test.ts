@@ -26,7 +26,7 @@ const firstSeed = Number(process.env["SEED"] ?? 1)
 const nowMs = 100
 const collection = "things"
 
-it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan", () => {
+it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan @long", () => {
   const seen = new Set<string>()
   forEachCase((state, query, live, random) => {
     const expected = idsOf(naive(live, query))
@@ -90,7 +90,7 @@ it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan"
     )
 })
 
-it("[QA1] [QA13] distinct values and counts by group are those of a scan", () => {
+it("[QA1] [QA13] distinct values and counts by group are those of a scan @long", () => {
   forEachCase((state, { filter }, live, random, paths) => {
     const bare = stateOf(collectionOf(live, []))
     const fields = { n: { $count: {} } }

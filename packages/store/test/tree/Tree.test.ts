@@ -13,7 +13,7 @@ const runs =
     : { numRuns: Number(process.env["RUNS"]) }
 
 describe("against sorted-btree", () => {
-  it("[ST3] a tree holds what was put into it, and older roots stay as they were", () => {
+  it("[ST3] a tree holds what was put into it, and older roots stay as they were @long", () => {
     fc.assert(
       fc.property(start, fc.array(step, { maxLength: 60 }), (size, steps) => {
         let tree = filled(size)

@@ -59,7 +59,7 @@ describe("CompactCodec", () => {
     assert.match(failure(decode(Uint8Array.of(...bytes, 0))), /compact form/)
   })
 
-  it.effect("malformed messages decode to a valid value or fail with a SchemaError", () =>
+  it.effect("malformed messages decode to a valid value or fail with a SchemaError @long", () =>
     forEachValue((schema, value) => {
       const { decode, encode } = compact(schema)
       const bytes = success(encode(value))

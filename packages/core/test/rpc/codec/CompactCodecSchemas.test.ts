@@ -75,7 +75,7 @@ describe("the schemas of CompactCodec", () => {
     }
   })
 
-  it.effect("a schema and its encoded side have the same layout", () =>
+  it.effect("a schema and its encoded side have the same layout @long", () =>
     forEachValue((schema, value) => {
       const encoded = Schema.toEncoded(schema)
       const encodedValue = success(

@@ -95,24 +95,26 @@ const shapeOf = memoize((payload: Schema.Top) => Shape.of(Service.make("Any", { 
 const severities = (written: Schema.Top, read: Schema.Top) =>
   compare(shapeOf(written), shapeOf(read)).map(({ severity }) => severity)
 
-it.effect("[SC3] decoding agrees with `compare` when it reports that all or no values match", () =>
-  Effect.gen(function* () {
-    const all = fc.sample(schemas, { numRuns: Number(process.env["RUNS"] ?? 40), seed: 1 })
-    for (const written of all) {
-      const arbitrary = Arbitrary.schema(written as Schema.Codec<unknown>)
-      const values = yield* Arbitrary.sampleEffect(arbitrary, { count: 4, size: 3, seed: 1 })
-      // A schema accepts an empty `Uint8Array` as an object without fields, but `compare` does not.
-      const hasBytes = shapeOf(written).types.some(({ kind }) => kind === "Uint8Array")
-      for (const read of all) {
-        const found = severities(written, read)
-        if (found.includes("all") ? hasBytes : found.includes("some")) continue
-        for (const value of values)
-          assert.strictEqual(
-            exitOf(through(written, read, value))._tag,
-            found.includes("all") ? "Failure" : "Success",
-            `schema ${all.indexOf(written)} read by ${all.indexOf(read)}`
-          )
+it.effect(
+  "[SC3] decoding agrees with `compare` when it reports that all or no values match @long",
+  () =>
+    Effect.gen(function* () {
+      const all = fc.sample(schemas, { numRuns: Number(process.env["RUNS"] ?? 40), seed: 1 })
+      for (const written of all) {
+        const arbitrary = Arbitrary.schema(written as Schema.Codec<unknown>)
+        const values = yield* Arbitrary.sampleEffect(arbitrary, { count: 4, size: 3, seed: 1 })
+        // A schema accepts an empty `Uint8Array` as an object without fields, but `compare` does not.
+        const hasBytes = shapeOf(written).types.some(({ kind }) => kind === "Uint8Array")
+        for (const read of all) {
+          const found = severities(written, read)
+          if (found.includes("all") ? hasBytes : found.includes("some")) continue
+          for (const value of values)
+            assert.strictEqual(
+              exitOf(through(written, read, value))._tag,
+              found.includes("all") ? "Failure" : "Success",
+              `schema ${all.indexOf(written)} read by ${all.indexOf(read)}`
+            )
+        }
       }
-    }
-  })
+    })
 )

@@ -81,7 +81,7 @@ it("[TR13] packs small parts into one buffer, and does not copy large ones", () 
 })
 
 it.prop(
-  "[TR1] writes a large frame to the receiver's buffer, however it is split",
+  "[TR1] writes a large frame to the receiver's buffer, however it is split @long",
   [Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 50_000 })))],
   ([cuts]) => {
     const sent = Uint8Array.from({ length: 200_000 }, (_, index) => (index * 31) & 255)
