@@ -25,7 +25,7 @@ const visit = Visit.toLayer(function* (id) {
 })
 
 const feed = Feed.toLayer(
-  () => Me.use(({ id }) => nameOf(id)),
+  () => Me.use(({ id }) => db(People).getOrFail(id)),
   function* (room) {
     const latest = yield* db(Messages).find({ filter: { room }, sort: [["number", -1]], limit: 10 })
     const rows = []
