@@ -1,7 +1,5 @@
 import { Collection, db, Query } from "distri"
-import { Schema } from "effect"
-
-const { Array, optionalKey, String, Struct } = Schema
+import { Array, optionalKey, String, Struct } from "effect/Schema"
 
 class Tickets extends Collection.make("tickets", {
   document: Struct({ _id: String, orgId: String, subject: String, body: String }),
