@@ -7,7 +7,7 @@ import { exact, forgetful } from "./visits.ts"
 const seeds = Sim.seeds({ fresh: 3 })
 
 describe("a counter of visits", () => {
-  it.effect("counts every visit once @long", () => Sim.passes(options(exact, seeds)), 60_000)
+  it.effect("counts every visit once", () => Sim.passes(options(exact, seeds)), 60_000)
 
   it.effect(
     "that loses visits is detected, and the smallest failing run needs no fault @long",
