@@ -32,7 +32,7 @@ it.live(
 )
 
 it.live(
-  "every section of the guide runs, and prints what the page shows @long",
+  "every section of the guide runs, and prints its results @long",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("guide.ts")

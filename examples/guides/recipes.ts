@@ -6,7 +6,10 @@ const Wallets = Collection.make("wallets", { document: Struct({ _id, cents: Int 
 const Transfers = Collection.make("transfers", {
   document: Struct({ _id, from: _id, to: _id, cents: Schema.Natural })
 })
-const Players = Collection.make("players", { document: Struct({ _id, best: Int }) })
+const Players = Collection.make("players", {
+  document: Struct({ _id, best: Int }),
+  indexes: [{ name: "best", keys: ["best"] }]
+})
 const Locks = Collection.make("locks", {
   document: Struct({ _id, owner: _id, until: Schema.Date }),
   expires: "until"

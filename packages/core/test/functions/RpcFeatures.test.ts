@@ -1,4 +1,4 @@
-/** The table of Effect's RPC features in docs/guides/services.md, row by row. Middleware has a file of its own. */
+/** The list of Effect's RPC features in docs/guides/services.md, item by item. Middleware has a file of its own. */
 import { assert, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
