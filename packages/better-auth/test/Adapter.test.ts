@@ -8,7 +8,7 @@ import { runSuites } from "./suites.ts"
 
 describe("on the built-in log @long", () => runSuites(Effect.undefined))
 
-describe("on PostgreSQL @long", () =>
+describe("on PostgreSQL @long @repeat", () =>
   Postgres.installed === undefined
     ? it("runs", (context) => skipOrFail(context, Postgres.notInstalled))
     : runSuites(Effect.map(Postgres.start(), ({ url }) => PostgresEngine.layer({ url }))))

@@ -18,6 +18,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Result, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { SeededRandom } from "../../harness/seededRandom.ts"
+import { markOfSeed } from "../../harness/repeats.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { type Case, type Codec, day, drawCases, show } from "./values/draw.ts"
 import * as Paths from "./values/paths.ts"
@@ -201,15 +202,15 @@ it.live("[FN30] [FN33] each path through a gateway gives the value that a call g
 )
 
 const batches = [
-  { batch: "known", cases: () => knownCases },
+  { batch: "known @long", cases: () => knownCases },
   ...Array.from({ length: Math.ceil(runs / 10) }, (_, at) => ({
-    batch: `seed ${seed + 1 + at}`,
+    batch: `seed ${seed + 1 + at} ${markOfSeed(at)}`,
     cases: () => drawCases(seed + 1 + at, 10)
   }))
 ]
 
-simulated.each(batches)("@long [FN30] in a cloud: $batch", ({ cases }) => inCloud(cases()))
+simulated.each(batches)("[FN30] in a cloud: $batch", ({ cases }) => inCloud(cases()))
 
-it.live.each(batches)("@long [FN30] [FN33] through a gateway: $batch", ({ cases }) =>
+it.live.each(batches)("[FN30] [FN33] through a gateway: $batch", ({ cases }) =>
   throughGateway(cases())
 )

@@ -21,6 +21,7 @@ import {
   Tickets,
   tickets
 } from "./tenants.ts"
+import { markOfSeed } from "../../../harness/repeats.ts"
 
 type Ticket = Collection.Type<typeof Tickets>
 type Seat = { readonly _id: string; readonly orgs: ReadonlyArray<string> }
@@ -218,7 +219,13 @@ const compare = Effect.fnUntraced(function* (seed: number) {
   }
 })
 
+/** Each round of seeds has every rule once. */
+const markOf = (seed: number) => {
+  const round = Math.floor(seed / rules.length)
+  return round === 0 ? "" : ` ${markOfSeed(round - 1)}`
+}
+
 for (let seed = 0; seed < 6 * rules.length; seed += 1)
-  test(`[AC3] [AC4] [AC6] db behaves as if only the visible documents existed, seed ${seed}${seed < rules.length ? "" : " @long"}`, function* () {
+  test(`[AC3] [AC4] [AC6] db behaves as if only the visible documents existed, seed ${seed}${markOf(seed)}`, function* () {
     yield* compare(seed)
   })

@@ -16,14 +16,15 @@ import {
   Save,
   Send
 } from "../../../harness/albums.ts"
+import { markOfSeed } from "../../../harness/repeats.ts"
 import * as Sim from "../../src/program/Sim.ts"
 
 const { RUNS = 8, SEED = 1 } = process.env
 const keepMs = 6000
 
-it.effect.each(Array.makeBy(Number(RUNS), (at) => Number(SEED) + at))(
-  "[FI1] [FI2] no reference lacks its bytes, and in the end no bytes lack a reference (seed %d) @long",
-  Effect.fnUntraced(function* (seed) {
+it.effect.each(Array.makeBy(Number(RUNS), (at) => [Number(SEED) + at, markOfSeed(at)] as const))(
+  "[FI1] [FI2] no reference lacks its bytes, and in the end no bytes lack a reference (seed %d) %s",
+  Effect.fnUntraced(function* ([seed]) {
     const uploaded: Array<StoredFile> = []
     const { violations } = yield* Sim.run({
       seed,

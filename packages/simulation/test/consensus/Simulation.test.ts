@@ -76,7 +76,7 @@ describe("Simulation", () => {
   it.each([
     [0, ""],
     [1, "@long"],
-    [2, "@long"]
+    [2, "@long @repeat"]
   ])(
     "[RA17] [RA18] stays safe under faults and recovers afterwards, part %i %s",
     (number) => {
