@@ -27,7 +27,7 @@ const resolves = (subpath: string) => {
   }
 }
 
-describe.each(["2026-12-26", "2026-12-27"])("the release of %s", (release) => {
+describe.each(["2026-12-26", "2026-12-27", "2026-12-30"])("the release of %s", (release) => {
   it("every name is still exported", async () => {
     assert.match(await lastLine(join(release, "api/names.ts")), /^ok /)
   })

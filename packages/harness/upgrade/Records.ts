@@ -1,4 +1,4 @@
-/** Finds the packages of the earlier releases: in $DISTRI_DATA/releases/RECORD/packages, or else by their commits. */
+/** Finds the packages of the earlier releases: in releases/RECORD/packages, here or in $DISTRI_DATA, or else by their commits. */
 import * as Effect from "effect/Effect"
 import { execFile } from "node:child_process"
 import { existsSync, globSync } from "node:fs"
@@ -14,8 +14,10 @@ export interface Record {
 
 /** Release 0.1.0. */
 export const third = { name: "2026-12-27", commit: "77817488a2233e03dd85b436040ea8dcbce365bb" }
-export const latest = third
+/** Release 0.2.0. */
+export const latest = { name: "2026-12-30", commit: "a2cee1167f14248fb47269ea1c26cbf61f03102e" }
 export const all: ReadonlyArray<Record> = [
+  latest,
   third,
   { name: "2026-12-26", commit: "fe3841e2fefc65d86d26d5fd9139f9b37e9913cf" },
   { name: "2026-12" }
@@ -36,8 +38,10 @@ const build = Effect.fnUntraced(function* (commit: string, say: Say) {
 
 /** Undefined if the release is neither stored nor can be built. */
 export const packagesOf = Effect.fnUntraced(function* ({ commit, name }: Record, say: Say) {
-  const stored = join(process.env["DISTRI_DATA"] ?? "data", "releases", name, "packages")
-  const folder = existsSync(stored) ? stored : commit && (yield* build(commit, say))
-  if (folder === undefined) return void say(`left out: there is no ${stored}`)
+  const places = [root, process.env["DISTRI_DATA"] ?? "data"].map((place) =>
+    join(place, "releases", name, "packages")
+  )
+  const folder = places.find(existsSync) ?? (commit && (yield* build(commit, say)))
+  if (folder === undefined) return void say(`left out: there is no ${places.at(-1)}`)
   return globSync("*.tgz", { cwd: folder }).map((file) => resolve(folder, file))
 })

@@ -96,6 +96,7 @@ export const install = Effect.fnUntraced(function* (
   const version = single ?? versionOf(copied, "@distri/core")
   if (version === undefined)
     return yield* refuse(`${packages.join(", ")} is not a release of Distri`)
+  // 0.2.0 has language 4, but the programs of the upgrade need no more than 3.
   const language = single === undefined ? 1 : single === "0.0.0" ? 2 : 3
   return make(folder, { side: "old", programs: copied, version, language })
 })
