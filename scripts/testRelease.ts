@@ -1,21 +1,23 @@
 /**
  * Checks what ships: the second stage of CI. Needs the npm registry, and the ports that the README uses.
  *
- *   pnpm test-release             all checks
- *   pnpm test-release upgrade     only the named ones
+ *   pnpm test-release             each kind of check once, as in CI
+ *   pnpm test-release --all       and its repeats on further releases, runtimes, engines and seeds
+ *   pnpm test-release upgrade     only the named checks
  *
- *   commands      the commands of the READMEs and docs/start/installing.md, in fresh clones on Node.js 20
- *   tutorial      the steps of docs/start/tutorial.md, with its page in Chromium
- *   packages      the separate packages, and the tarball with the oldest and the newest Effect
- *   template      the packed create-distri, and the PostgreSQL guide in its project
- *   runtimes      an esbuild bundle, Bun and Deno
- *   releases      the programs, names and archives of earlier releases, against the tarball
- *   upgrade       a rolling upgrade from each release, and its rollback
- *   handover      a rolling upgrade from 0.1.0 with workflows under way, with disks and on PostgreSQL
+ *   check         runs                                                             --all adds
+ *   long          the tests that "pnpm test" leaves out                            those marked @repeat
+ *   postgres      the tests of the database, functions and workflows on it         the examples
+ *   commands      the commands of the READMEs and installing.md, in fresh clones   the installations by pnpm
+ *   tutorial      the steps of the tutorial, with its page in Chromium
+ *   packages      the separate packages, and the tarball                           the oldest and newest Effect
+ *   template      the packed create-distri, and the PostgreSQL guide in it         the newest Effect
+ *   runtimes      an esbuild bundle                                                two more, Bun and Deno
+ *   releases      the programs, names and archives of every release                the newest Effect
+ *   upgrade       a rolling upgrade from the newest release, and its rollback      each release; in memory
+ *   handover                                                                       from 0.1.0 with workflows
  *   proxy         two gateways behind nginx, restarted in turn under load
- *   postgres      the tests of the database, functions and workflows, and the examples, on PostgreSQL
- *   long          the tests marked @long
- *   conformance   the traces of etcd, the histories of Porcupine, and the suites of RealWorld and MongoDB, if DISTRI_DATA has them
+ *   conformance   the suites of etcd, Porcupine, RealWorld and MongoDB, if DISTRI_DATA has them
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -23,7 +25,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { answerHelp } from "./help.ts"
-import { shared } from "./release/projects.ts"
+import { shared, withRepeats } from "./release/projects.ts"
 
 answerHelp()
 
@@ -54,20 +56,23 @@ const withData = async (name: string, check: (path: string) => Promise<boolean>)
 
 const smallHandover = ["--runs", "50", "--seconds", "1"]
 
+const all = withRepeats ? ["--all"] : []
+
 const checks: Record<string, (run: Run) => Promise<boolean>> = {
-  commands: (run) => run("node", "scripts/release/checkCommands.ts"),
+  long: async (run) =>
+    (await run("pnpm", "test-long")) && (!withRepeats || run("pnpm", "test-repeats")),
+  postgres: (run) => run("pnpm", "check-on-postgres", ...(withRepeats ? [] : ["existing", "load"])),
+  commands: (run) => run("node", "scripts/release/checkCommands.ts", ...all),
   tutorial: (run) => run("node", "scripts/release/checkTutorial.ts"),
-  packages: (run) => run("pnpm", "check-packages"),
-  template: (run) => run("node", "scripts/release/checkTemplate.ts"),
-  runtimes: (run) => run("node", "scripts/release/checkRuntimes.ts"),
-  releases: (run) => run("node", "scripts/release/checkReleases.ts"),
-  upgrade: (run) => run("node", "packages/node/test/upgrade/allReleases.ts"),
+  packages: (run) => run("pnpm", "check-packages", ...all),
+  template: (run) => run("node", "scripts/release/checkTemplate.ts", ...all),
+  runtimes: (run) => run("node", "scripts/release/checkRuntimes.ts", ...all),
+  releases: (run) => run("node", "scripts/release/checkReleases.ts", ...all),
+  upgrade: (run) => run("node", "packages/node/test/upgrade/allReleases.ts", ...all),
   handover: async (run) =>
     (await run("pnpm", "check-handover", ...smallHandover)) &&
     run("pnpm", "check-handover", ...smallHandover, "--postgres"),
   proxy: (run) => run("pnpm", "check-proxy"),
-  postgres: (run) => run("pnpm", "check-on-postgres"),
-  long: (run) => run("pnpm", "test-long"),
   conformance: async (run) =>
     (await withData("etcd-raft", (path) => run("pnpm", "conformance:raft", path))) &&
     (await withData("porcupine", () => run("pnpm", "unit", "Porcupine"))) &&
@@ -85,10 +90,13 @@ const rounds = [
     ["packages", "template", "runtimes", "releases"]
   ],
   // These load real clouds, and need the machine.
-  [["upgrade", "handover", "proxy", "postgres", "long", "conformance"]]
+  [["upgrade", "long", "postgres", "handover", "proxy", "conformance"]]
 ]
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(checks)
+const named = process.argv.slice(2).filter((argument) => argument !== "--all")
+/** The handover is a rolling upgrade from a further release. */
+const usual = Object.keys(checks).filter((name) => withRepeats || name !== "handover")
+const names = named.length > 0 ? named : usual
 const unknown = names.find((name) => !Object.hasOwn(checks, name))
 if (unknown !== undefined) {
   console.error(`there is no check "${unknown}"; choose from ${Object.keys(checks).join(", ")}`)

@@ -1,16 +1,19 @@
 /**
  * Types the commands of README.md, examples/README.md and docs/start/installing.md as a newcomer does, on Node.js 20.
  *
- *   node scripts/release/checkCommands.ts [PAGE...]
+ *   node scripts/release/checkCommands.ts [--all] [PAGE...]
  *
  * Each `sh` block starts in an empty folder, unless it begins with a script of the project that the block
  * before it has made. Each pnpm command of the repository gets a fresh clone beside it, with the changes that are
  * not committed yet. The folder has the page's program as `shop.mjs`.
+ *
+ * An installation that pnpm repeats after npm runs only with `--all`.
  */
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { answerHelp } from "../help.ts"
 import { env, origin, root } from "./newcomer.ts"
+import { withRepeats } from "./projects.ts"
 import { run, start, type Terminal } from "./shell.ts"
 
 answerHelp()
@@ -70,10 +73,11 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
   for (const server of servers.toReversed()) await server.stop()
 }
 
+const isRepeat = (block: string) => block.startsWith("npx -y pnpm@12 add ")
+
+const named = process.argv.slice(2).filter((argument) => argument !== "--all")
 const pages =
-  process.argv.length > 2
-    ? process.argv.slice(2)
-    : ["README.md", "examples/README.md", "docs/start/installing.md"]
+  named.length > 0 ? named : ["README.md", "examples/README.md", "docs/start/installing.md"]
 for (const page of pages) {
   const text = readFileSync(page, "utf8")
   const blocks: Array<string> = []
@@ -81,5 +85,6 @@ for (const page of pages) {
     blocks.push((/^npm (run|test)/.test(block!) ? blocks.pop()! : "") + block!)
   if (blocks.length === 0) throw new Error(`${page} has no commands`)
   const [, program] = /^```js\n([^]*?)^```/m.exec(text) ?? []
-  for (const block of blocks) await typeBlock(commandsOf(block), program)
+  for (const block of blocks)
+    if (withRepeats || !isRepeat(block)) await typeBlock(commandsOf(block), program)
 }

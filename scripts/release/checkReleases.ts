@@ -1,8 +1,8 @@
 /**
  * Checks the packed `distri` against the records in `releases`: runs their programs, imports the promised names,
- * checks the types, and opens the archives. The latest release is checked with the newest Effect too.
+ * checks the types, and opens the archives. With `--all`, releases from 0.1.0 on get the newest Effect too.
  *
- *   node scripts/release/checkReleases.ts [TEXT]      only the checks that have TEXT in their name
+ *   node scripts/release/checkReleases.ts [--all] [TEXT]      only the checks that have TEXT in their name
  *
  * An archive whose server is not installed is left out, or fails if `CI` is set. The first record imports the
  * separate packages, so `pnpm test-long` runs it.
@@ -10,20 +10,22 @@
 import { execFile } from "node:child_process"
 import * as fs from "node:fs"
 import { homedir } from "node:os"
-import { delimiter, join } from "node:path"
+import { delimiter, dirname, join } from "node:path"
 import { promisify } from "node:util"
 import { answerHelp } from "../help.ts"
-import { effectIn, project, shared } from "./projects.ts"
+import { effectIn, project, shared, withRepeats } from "./projects.ts"
 
 answerHelp()
 
 /** Each record, with its archives that need a server. */
 const records = {
+  "2026-12-30": ["postgres"],
   "2026-12-27": ["postgres", "postgres-workflows"],
   "2026-12-27-supplement": ["jetstream"],
   "2026-12-26": ["jetstream"]
 }
-const latest = "2026-12-27"
+/** From this record on, programs also run with the newest Effect. */
+const firstWithNewest = "2026-12-27"
 
 /** Nodes and simulations would read these variables as their settings. */
 const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
@@ -48,10 +50,14 @@ const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
       )
   )
 
+/** For a program that tells its result by its exit status alone. */
+const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
+  lastLine(cwd, ...args).then(() => "ok")
+
 const checks = new Map<string, () => Promise<string>>()
 
 const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
-  const [only = ""] = process.argv.slice(2)
+  const [only = ""] = process.argv.slice(2).filter((argument) => argument !== "--all")
   const add = (file: string, check: () => Promise<string>) =>
     file.includes(only) && checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
   fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {
@@ -67,15 +73,15 @@ const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>)
   })
   for (const file of fs.globSync(`${record}/api/{[0-9]*,names}.ts`, { cwd }))
     add(file, () => lastLine(cwd, file))
-  add(`${record}/api/tsconfig.json`, async () => {
-    await lastLine(cwd, "node_modules/typescript/bin/tsc", "--project", `${record}/api`)
-    return "ok"
-  })
+  for (const file of fs.globSync(`${record}/*/tsconfig.json`, { cwd }))
+    add(file, () => passes(cwd, "node_modules/typescript/bin/tsc", "--project", file))
+  for (const file of fs.globSync(`${record}/*/*.test.ts`, { cwd }))
+    add(file, () => passes(cwd, "node_modules/vitest/vitest.mjs", "run", "--root", dirname(file)))
 }
 
 for (const [record, archives] of Object.entries(records)) {
   addRecord(project("recorded"), record, archives)
-  if (record.startsWith(latest)) addRecord(project("newest"), record, archives)
+  if (withRepeats && record >= firstWithNewest) addRecord(project("newest"), record, archives)
 }
 
 const failed: Array<string> = []

@@ -1,7 +1,8 @@
 /**
  * Runs nodes, a gateway and the dashboard from esbuild bundles, under Bun and under Deno.
  *
- *   node scripts/release/checkRuntimes.ts
+ *   node scripts/release/checkRuntimes.ts          one bundle
+ *   node scripts/release/checkRuntimes.ts --all    each bundle and runtime
  *
  * Exits with 1 if `runtimesProgram.ts` fails anywhere. Needs the npm registry, so it is not part of the tests.
  */
@@ -14,9 +15,11 @@ import * as Projects from "./projects.ts"
 answerHelp()
 
 const bundles = {
-  "main.mjs": ["--format=esm"],
   "minified.mjs": ["--format=esm", "--minify"],
-  "minified.cjs": ["--format=cjs", "--minify"]
+  ...(Projects.withRepeats && {
+    "main.mjs": ["--format=esm"],
+    "minified.cjs": ["--format=cjs", "--minify"]
+  })
 }
 
 /** A bundle must not need the optional peers, which this project has. */
@@ -30,7 +33,7 @@ const withoutPeers = [
   "react"
 ].map((name) => `--alias:${name}=not-installed`)
 
-const project = Projects.project("newest")
+const project = Projects.project(Projects.withRepeats ? "newest" : "recorded")
 /** Outside the project, so that a bundle cannot reach `node_modules`. */
 const deployed = join(Projects.shared, "deployed")
 const tool = (name: string) => join(project, "node_modules/.bin", name)
@@ -60,5 +63,7 @@ for (const [file, flags] of Object.entries(bundles)) {
   execFileSync(tool("esbuild"), args, { cwd: project, stdio: "inherit" })
   check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
 }
-check("bun", project, tool("bun"), ["main.ts"])
-check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])
+if (Projects.withRepeats) {
+  check("bun", project, tool("bun"), ["main.ts"])
+  check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])
+}

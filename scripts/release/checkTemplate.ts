@@ -1,8 +1,8 @@
 /**
  * Creates a project with the packed `create-distri`, and follows docs/operating/postgres.md in it: first with
- * the release of Effect that the template pins, and then with the newest.
+ * the release of Effect that the template pins, and with `--all` then with the newest.
  *
- *   node scripts/release/checkTemplate.ts
+ *   node scripts/release/checkTemplate.ts [--all]
  *
  * Without PostgreSQL it only installs, or fails if `CI` is set.
  */
@@ -12,7 +12,7 @@ import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Postgres from "../../packages/harness/postgres/Postgres.ts"
 import { answerHelp } from "../help.ts"
-import { effectIn, packed, project, shared } from "./projects.ts"
+import { effectIn, packed, project, shared, withRepeats } from "./projects.ts"
 import { run, start, usersEnvironment as env } from "./shell.ts"
 
 answerHelp()
@@ -55,8 +55,10 @@ for (const file of ["postgres.ts", "services.ts", "client.ts"])
   cpSync(join("examples/hello", file), join(terminal.cwd, "hello", file))
 await followGuide()
 
-await run("npm uninstall @effect/sql-pg", terminal)
-await run(moveToNewest, terminal)
-assert.equal(effectIn(terminal.cwd), effectIn(project("newest")))
-await followGuide()
-await run("npx tsc && npx vitest run", terminal)
+if (withRepeats) {
+  await run("npm uninstall @effect/sql-pg", terminal)
+  await run(moveToNewest, terminal)
+  assert.equal(effectIn(terminal.cwd), effectIn(project("newest")))
+  await followGuide()
+  await run("npx tsc && npx vitest run", terminal)
+}

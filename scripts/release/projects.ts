@@ -18,6 +18,9 @@ export const shared = (process.env["DISTRI_RELEASE_FOLDER"] ??= (() => {
   return folder
 })())
 
+/** With `--all`, a check is repeated on each further release of Effect, runtime or installer. */
+export const withRepeats = process.argv.includes("--all")
+
 /** Returns what the command prints. */
 export const run = (command: string, args: ReadonlyArray<string>, cwd = repository) => {
   console.log(`${cwd === repository ? "" : "(outside) "}${command} ${args.join(" ")}`)
@@ -62,14 +65,20 @@ const withDriverAt = (release: string) => [
   ...effectAt(release),
   `@effect/sql-pg@${release}`,
   ...reactAt(19),
-  "react-test-renderer@19"
+  "react-test-renderer@19",
+  // What the record of 0.2.0 has used.
+  "better-auth@1.7.30",
+  "@better-auth/api-key@1.7.29",
+  "vitest@5.1.1",
+  peer("@aws-sdk/client-s3"),
+  // docs/guides/runtimes.md names this version, and those of Bun and Deno.
+  "esbuild@0.28.2"
 ]
 
 const packagesByProject = {
   oldest: [...effectAt(range.replace("^", "")), ...reactAt(18)],
   recorded: withDriverAt(recorded),
-  // docs/guides/runtimes.md names these versions.
-  newest: [...withDriverAt(range), "esbuild@0.28.2", "bun@1.5.0", "deno@2.9.6"]
+  newest: [...withDriverAt(range), "bun@1.5.0", "deno@2.9.6"]
 }
 
 /** A project with the tarball of `distri`, its optional peers, and that release of Effect. */

@@ -1,10 +1,11 @@
 /**
- * Upgrades a cloud of each earlier release to this checkout and rolls it back, under load, as `pnpm check-upgrade`
- * does: once in memory with the `language` of that release, and once with data folders and without that option.
+ * Upgrades a cloud of an earlier release to this checkout and rolls it back, under load, as `pnpm check-upgrade`
+ * does: with data folders, and in memory with the `language` of that release.
  *
- *   pnpm test-release upgrade
+ *   pnpm test-release upgrade          the newest release, with data folders
+ *   pnpm test-release upgrade --all    each release, in both ways
  *
- * A release comes from $DISTRI_DATA/releases/RECORD/packages, or else is built from its commit. The first
+ * A release comes from releases/RECORD/packages, here or in $DISTRI_DATA, or else is built from its commit. The first
  * release is checked only if it is there, and only with data folders.
  * Needs the npm registry. The exit status is 0 if every run passed.
  */
@@ -16,6 +17,8 @@ import * as Records from "../../../harness/upgrade/Records.ts"
 import * as Release from "../../../harness/upgrade/Release.ts"
 import * as Report from "../../../harness/upgrade/Report.ts"
 import * as Upgrade from "./Upgrade.ts"
+
+const withRepeats = process.argv.includes("--all")
 
 const say = (line: string) => void process.stdout.write(`${line}\n`)
 
@@ -54,12 +57,13 @@ const program = Effect.gen(function* () {
     const packages = yield* Records.packagesOf(record, say)
     if (packages === undefined) return
     const earlier = yield* Release.install(packages, yield* newFolder, Upgrade.programs)
-    const modes = earlier.language === 1 ? [true] : [false, true]
+    const modes = earlier.language === 1 || !withRepeats ? [true] : [false, true]
     yield* Effect.forEach(modes, (hasData) => upgrade(record.name, [earlier, later], hasData), {
       concurrency: "unbounded"
     })
   })
-  yield* Effect.forEach(Records.all, check, { concurrency: "unbounded" })
+  const records = withRepeats ? Records.all : [Records.latest]
+  yield* Effect.forEach(records, check, { concurrency: "unbounded" })
 })
 
 const stop = new AbortController()
