@@ -44,7 +44,8 @@ try {
   const pnpm = (...args: ReadonlyArray<string>) =>
     spawnSync("npx", ["-y", "pnpm@12", ...args], { cwd: folder, stdio: "inherit" }).status ?? 1
   // `fix` renews the API reports, which quote Effect's types.
-  process.exitCode = pnpm("install", "--no-frozen-lockfile") || pnpm("fix") || pnpm("test")
+  process.exitCode =
+    pnpm("install", "--no-frozen-lockfile") || pnpm("fix") || pnpm("test") || pnpm("test-long")
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

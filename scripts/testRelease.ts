@@ -24,8 +24,9 @@ import { once } from "node:events"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import { named, withRepeats } from "../packages/harness/repeats.ts"
 import { answerHelp } from "./help.ts"
-import { shared, withRepeats } from "./release/projects.ts"
+import { shared } from "./release/projects.ts"
 
 answerHelp()
 
@@ -61,7 +62,8 @@ const all = withRepeats ? ["--all"] : []
 const checks: Record<string, (run: Run) => Promise<boolean>> = {
   long: async (run) =>
     (await run("pnpm", "test-long")) && (!withRepeats || run("pnpm", "test-repeats")),
-  postgres: (run) => run("pnpm", "check-on-postgres", ...(withRepeats ? [] : ["existing", "load"])),
+  postgres: (run) =>
+    run("pnpm", "check-on-postgres", ...(withRepeats ? [] : ["--exclude", "**/examples.check.ts"])),
   commands: (run) => run("node", "scripts/release/checkCommands.ts", ...all),
   tutorial: (run) => run("node", "scripts/release/checkTutorial.ts"),
   packages: (run) => run("pnpm", "check-packages", ...all),
@@ -93,7 +95,6 @@ const rounds = [
   [["upgrade", "long", "postgres", "handover", "proxy", "conformance"]]
 ]
 
-const named = process.argv.slice(2).filter((argument) => argument !== "--all")
 /** The handover is a rolling upgrade from a further release. */
 const usual = Object.keys(checks).filter((name) => withRepeats || name !== "handover")
 const names = named.length > 0 ? named : usual

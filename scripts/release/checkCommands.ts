@@ -11,9 +11,9 @@
  */
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
+import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
 import { env, origin, root } from "./newcomer.ts"
-import { withRepeats } from "./projects.ts"
 import { run, start, type Terminal } from "./shell.ts"
 
 answerHelp()
@@ -75,7 +75,6 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
 
 const isRepeat = (block: string) => block.startsWith("npx -y pnpm@12 add ")
 
-const named = process.argv.slice(2).filter((argument) => argument !== "--all")
 const pages =
   named.length > 0 ? named : ["README.md", "examples/README.md", "docs/start/installing.md"]
 for (const page of pages) {

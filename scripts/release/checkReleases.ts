@@ -12,8 +12,9 @@ import * as fs from "node:fs"
 import { homedir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { promisify } from "node:util"
+import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
-import { effectIn, project, shared, withRepeats } from "./projects.ts"
+import { effectIn, project, shared } from "./projects.ts"
 
 answerHelp()
 
@@ -57,7 +58,7 @@ const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
 const checks = new Map<string, () => Promise<string>>()
 
 const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
-  const [only = ""] = process.argv.slice(2).filter((argument) => argument !== "--all")
+  const [only = ""] = named
   const add = (file: string, check: () => Promise<string>) =>
     file.includes(only) && checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
   fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {

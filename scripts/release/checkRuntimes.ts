@@ -9,6 +9,7 @@
 import { execFileSync, spawnSync } from "node:child_process"
 import { copyFileSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
+import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
 import * as Projects from "./projects.ts"
 
@@ -16,7 +17,7 @@ answerHelp()
 
 const bundles = {
   "minified.mjs": ["--format=esm", "--minify"],
-  ...(Projects.withRepeats && {
+  ...(withRepeats && {
     "main.mjs": ["--format=esm"],
     "minified.cjs": ["--format=cjs", "--minify"]
   })
@@ -33,7 +34,7 @@ const withoutPeers = [
   "react"
 ].map((name) => `--alias:${name}=not-installed`)
 
-const project = Projects.project(Projects.withRepeats ? "newest" : "recorded")
+const project = Projects.project(withRepeats ? "newest" : "recorded")
 /** Outside the project, so that a bundle cannot reach `node_modules`. */
 const deployed = join(Projects.shared, "deployed")
 const tool = (name: string) => join(project, "node_modules/.bin", name)
@@ -63,7 +64,7 @@ for (const [file, flags] of Object.entries(bundles)) {
   execFileSync(tool("esbuild"), args, { cwd: project, stdio: "inherit" })
   check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
 }
-if (Projects.withRepeats) {
+if (withRepeats) {
   check("bun", project, tool("bun"), ["main.ts"])
   check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])
 }

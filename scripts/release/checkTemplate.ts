@@ -11,8 +11,9 @@ import assert from "node:assert/strict"
 import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Postgres from "../../packages/harness/postgres/Postgres.ts"
+import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
-import { effectIn, packed, project, shared, withRepeats } from "./projects.ts"
+import { effectIn, packed, project, shared } from "./projects.ts"
 import { run, start, usersEnvironment as env } from "./shell.ts"
 
 answerHelp()

@@ -18,9 +18,6 @@ export const shared = (process.env["DISTRI_RELEASE_FOLDER"] ??= (() => {
   return folder
 })())
 
-/** With `--all`, a check is repeated on each further release of Effect, runtime or installer. */
-export const withRepeats = process.argv.includes("--all")
-
 /** Returns what the command prints. */
 export const run = (command: string, args: ReadonlyArray<string>, cwd = repository) => {
   console.log(`${cwd === repository ? "" : "(outside) "}${command} ${args.join(" ")}`)

@@ -36,7 +36,6 @@ const callIn = Effect.fnUntraced(function* <E, R>(place: Place, own: Layer.Layer
 
 const onPlatform = Effect.provide([Platform, Logger.layer([])])
 
-// Some places have @long in their names.
 for (const place of places)
   simulated(`[WF35] ${place.name} calls a service for nodes with the Client`, () =>
     Effect.gen(function* () {

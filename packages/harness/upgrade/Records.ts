@@ -14,8 +14,8 @@ export interface Record {
 
 /** Release 0.1.0. */
 export const third = { name: "2026-12-27", commit: "77817488a2233e03dd85b436040ea8dcbce365bb" }
-/** Release 0.2.0. */
-export const latest = { name: "2026-12-30", commit: "a2cee1167f14248fb47269ea1c26cbf61f03102e" }
+/** Release 0.2.0, whose record has its package. */
+export const latest = { name: "2026-12-30" }
 export const all: ReadonlyArray<Record> = [
   latest,
   third,

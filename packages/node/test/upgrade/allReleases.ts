@@ -13,12 +13,11 @@ import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { availableParallelism } from "node:os"
 import { newFolder } from "../../../harness/newFolder.ts"
+import { withRepeats } from "../../../harness/repeats.ts"
 import * as Records from "../../../harness/upgrade/Records.ts"
 import * as Release from "../../../harness/upgrade/Release.ts"
 import * as Report from "../../../harness/upgrade/Report.ts"
 import * as Upgrade from "./Upgrade.ts"
-
-const withRepeats = process.argv.includes("--all")
 
 const say = (line: string) => void process.stdout.write(`${line}\n`)
 
