@@ -17,7 +17,7 @@ const startNodes = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>, po
   const args = [...process.execArgv, join(import.meta.dirname, "node.ts")]
   return yield* Processes.start(seeds, (address) => {
     const env = {
-      NODE_COMPILE_CACHE: join(folder, "cache"),
+      NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] ?? join(folder, "cache"),
       DISTRI_NODES: seeds.join(),
       DISTRI_SELF: address,
       ...(postgres === undefined

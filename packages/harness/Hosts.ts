@@ -91,7 +91,7 @@ export interface Network {
 
 /** Not the settings of the tests themselves. */
 const inherited = Object.fromEntries(
-  ["PATH", "NODE_COMPILE_CACHE"].map((name) => [name, process.env[name]])
+  ["PATH", "NODE_COMPILE_CACHE", "NODE_OPTIONS"].map((name) => [name, process.env[name]])
 )
 
 let made = 0

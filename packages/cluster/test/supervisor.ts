@@ -50,7 +50,9 @@ export const start = Effect.fnUntraced(function* <Settings>(file: string, first:
   }))
   /** A node is down from the end of its process until the next one is ready. */
   const counts = { crashes: 0, downMax: 0 }
-  const environment = { NODE_COMPILE_CACHE: join(folder, "cache") }
+  const environment = {
+    NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] ?? join(folder, "cache")
+  }
 
   const runOnce = Effect.fnUntraced(function* (node: (typeof nodes)[number]) {
     const { ended, signal } = yield* ProgramProcess.start({
