@@ -24,6 +24,8 @@ import { once } from "node:events"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import type { Readable } from "node:stream"
+import { text } from "node:stream/consumers"
 import { named, withRepeats } from "../packages/harness/repeats.ts"
 import { answerHelp } from "./help.ts"
 import { shared } from "./release/projects.ts"
@@ -36,14 +38,33 @@ process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "../node_modules
 /** Runs a command, and tells whether it has passed. */
 type Run = (command: string, ...args: ReadonlyArray<string>) => Promise<boolean>
 
+/** Of each check, with all processes that it has waited for. */
+const processorSeconds = new Map<string, number>()
+
+/** Node.js cannot tell the processor time of its children, but a shell can. */
+const timed = '"$@" 3>&-; status=$?; times >&3; exit $status'
+
+/** The sum of what `times` prints, such as `1m2.500s 0m3.100s`. */
+const secondsIn = (times: string) =>
+  [...times.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
+    (sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds),
+    0
+  )
+
 /** Two checks may run at a time, so each line begins with the name of its own. */
 const runAs =
   (name: string): Run =>
-  async (command, ...args) => {
-    const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] })
-    for (const input of [child.stdout, child.stderr])
+  async (...command) => {
+    const child = spawn("sh", ["-c", timed, "sh", ...command], {
+      stdio: ["ignore", "pipe", "pipe", "pipe"]
+    })
+    for (const input of [child.stdout!, child.stderr!])
       createInterface({ input }).on("line", (line) => console.log(`${name.padEnd(12)}| ${line}`))
-    const [status] = await once(child, "close")
+    const [[status], times] = await Promise.all([
+      once(child, "close"),
+      text(child.stdio[3] as Readable)
+    ])
+    processorSeconds.set(name, (processorSeconds.get(name) ?? 0) + secondsIn(times))
     return status === 0
   }
 
@@ -111,7 +132,8 @@ const runInTurn = async (selected: ReadonlyArray<string>) => {
     const hasPassed = await checks[name]!(runAs(name))
     if (!hasPassed) process.exitCode = 1
     const seconds = Math.round((performance.now() - startMs) / 1000)
-    summary.push(`${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`)
+    const times = `${seconds} s, ${Math.round(processorSeconds.get(name) ?? 0)} s of processor`
+    summary.push(`${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${times}`)
   }
 }
 
