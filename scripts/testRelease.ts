@@ -6,7 +6,7 @@
  *   pnpm test-release upgrade     only the named checks
  *
  *   check         runs                                                             --all adds
- *   long          the tests that "pnpm test" leaves out                            those marked @repeat
+ *   long          the tests of "pnpm test-long"                                    those of "pnpm test-repeats"
  *   postgres      the tests of the database, functions and workflows on it         the examples
  *   commands      the commands of the READMEs and installing.md, in fresh clones   the installations by pnpm
  *   tutorial      the steps of the tutorial, with its page in Chromium
@@ -15,7 +15,7 @@
  *   runtimes      an esbuild bundle                                                two more, Bun and Deno
  *   releases      the programs, names and archives of every release                the newest Effect
  *   upgrade       a rolling upgrade from the newest release, and its rollback      each release; in memory
- *   handover                                                                       from 0.1.0 with workflows
+ *   handover      only if named: a rolling upgrade from 0.1.0 with workflows       it
  *   proxy         two gateways behind nginx, restarted in turn under load
  *   conformance   the suites of etcd, Porcupine, RealWorld and MongoDB, if DISTRI_DATA has them
  */
@@ -121,7 +121,8 @@ const usual = Object.keys(checks).filter((name) => withRepeats || name !== "hand
 const names = named.length > 0 ? named : usual
 const unknown = names.find((name) => !Object.hasOwn(checks, name))
 if (unknown !== undefined) {
-  console.error(`there is no check "${unknown}"; choose from ${Object.keys(checks).join(", ")}`)
+  const known = Object.keys(checks).join(", ")
+  console.error(`there is no check "${unknown}"; choose from ${known}. The only option is --all`)
   process.exit(2)
 }
 

@@ -15,3 +15,8 @@ it.for([
 ] as const)("the first stage has %s", ([, file, names, expected]) =>
   assert.deepEqual(stagesOf(file, names), [...expected])
 )
+
+it.each(["[CL1] slow @Long", "again @Repeat", "[CL1] @longpoll", "[cl1] a rule", "[CL1, CL2] two"])(
+  "refuses the slip %#",
+  (name) => assert.throws(() => stagesOf("packages/core/test/A.test.ts", [name]), "has a slip")
+)

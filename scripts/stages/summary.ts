@@ -21,6 +21,15 @@ export default class implements Reporter {
   }
 
   onTestRunEnd(modules: ReadonlyArray<TestModule>) {
+    const hasRun = ({ children }: TestModule) =>
+      [...children.allTests()].some((test) => test.result().state !== "skipped")
+    if (!modules.some(hasRun)) {
+      console.error(
+        `No test of this stage was chosen. "pnpm unit FILE -t ." runs those of all stages`
+      )
+      process.exitCode = 1
+      return
+    }
     console.log("The slowest files:")
     for (const module of modules.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, 5))
       console.log(`${secondsOf(module).toFixed(0).padStart(5)} s  ${module.relativeModuleId}`)
