@@ -85,7 +85,7 @@ const decidingFieldsOf = (value: unknown): ReadonlyArray<unknown> => {
 }
 
 const plainNo =
-  "that is a no. To say no, fail with an error; to say yes whatever the value is, return nothing"
+  "that is a no. To say no, fail with an error; to say yes whatever the value is, return true"
 
 /** Whether the callback has answered no, such as by `false` or `Option.none`, and made no mistake. @category guards */
 export const isPlainNo = (no: No | undefined): boolean => no?.cure === plainNo

@@ -18,6 +18,7 @@ import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
@@ -76,15 +77,15 @@ export const layer: {
 
 /**
  * A collection of the cloud's database, to arrange and to assert. Creates it if it is missing. Unlike
- * `client.collection`, this works with `database: "nodes"` too.
+ * `client.collection`, this knows no rules, and works with `database: "nodes"` too.
  *
  * @category getters
  */
 export const collection = <S extends Collection.DocumentSchema>(
   definition: Collection.Collection<string, S>
 ) =>
-  Database.use(({ documents }) => {
-    const stored = Collection.over(documents, definition)
+  Database.use((database) => {
+    const stored = Collection.over(withoutGate(database).documents, definition)
     return Effect.as(Effect.orDie(stored.create), stored)
   })
 

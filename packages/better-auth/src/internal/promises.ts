@@ -4,6 +4,7 @@
  * **Gotcha**: better-auth keeps its request and its transaction in `AsyncLocalStorage`, and a fiber runs in the
  * storage of whoever has woken it. So each crossing goes `outside` first, or a request could join another's.
  */
+import { inBackground } from "@distri/core/rpc/Actor"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -48,12 +49,13 @@ export const noteFault = (error: Error): void => {
     call.fault = new AccountsUnavailable({ message: error.message })
 }
 
-/** Runs `effect` with the services of the fiber that has called better-auth. */
+/** Runs `effect` with the services of the fiber that has called better-auth, but not as its actor. */
 export const run = <A, E>(effect: Effect.Effect<A, E, any>): Promise<A> => {
   const call = calls.getStore()
   if (call === undefined)
     throw new Error(
       "BetterAuth.run and BetterAuth.send work only in a hook or callback of better-auth"
     )
-  return outside(() => Effect.runPromiseWith(call.context)(effect as Effect.Effect<A, E>))
+  const context = inBackground(call.context, "a hook of better-auth")
+  return outside(() => Effect.runPromiseWith(context)(effect as Effect.Effect<A, E>))
 }

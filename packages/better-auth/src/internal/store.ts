@@ -6,6 +6,7 @@
  * until the commit.
  */
 import { Database } from "@distri/core/database/node/Database"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
@@ -36,7 +37,7 @@ export class RunEnded extends Error {
 
 export const make = Effect.gen(function* () {
   const mutate = yield* LocalMutations.make
-  const reader = readerOf((yield* Database).documents)
+  const reader = readerOf(withoutGate(yield* Database).documents)
   const runPromise = yield* FiberSet.makeRuntimePromise()
   const run = <A>(step: Step<A>) =>
     outside(() => runPromise(step as Effect.Effect<A>)).catch((error) => {

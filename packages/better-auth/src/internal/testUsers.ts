@@ -7,6 +7,7 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type { Settings } from "./settings.ts"
+import { asSystem } from "@distri/core/functions/System"
 
 type Given = { readonly name: string; readonly [field: string]: unknown }
 type Row = readonly [model: string, id: string, fields: object]
@@ -35,7 +36,7 @@ export const makeTestUsers = ({ decodeUser, models }: Settings) => {
         upsert: true
       } as const
     })
-    yield* (yield* Database).documents.execute({ _tag: "Batch", operations })
+    yield* asSystem((yield* Database).documents.execute({ _tag: "Batch", operations }))
     return decodeUser(JSON.stringify({ ...operations[0]!.replace, id, sessionId }))
   })
   return {
@@ -51,7 +52,7 @@ export const makeTestUsers = ({ decodeUser, models }: Settings) => {
           collection: "auth-session",
           filter: { _id: String(sessionId) }
         })
-      )
+      ).pipe(asSystem)
   }
 }
 

@@ -8,6 +8,7 @@ import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { isTransient } from "./collections.ts"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 
 export interface Write {
   /** Operations that change nothing, but can refuse the batch. Equal objects are sent once. */
@@ -30,7 +31,7 @@ const inFlightMax = 2
 export type Commit = (write: Write) => Effect.Effect<void, WriteError>
 
 export const make = Effect.gen(function* () {
-  const { documents } = yield* Database
+  const { documents } = withoutGate(yield* Database)
   const fork = yield* FiberSet.makeRuntime()
   const waiting: Array<Waiting> = []
   let inFlight = 0

@@ -50,7 +50,7 @@ export const provided = Effect.contextWith((context: Context.Context<never>) => 
  */
 export const makeForWork = Effect.gen(function* () {
   const home = Context.getUnsafe(yield* Effect.context<never>(), Home)
-  const built = yield* Layer.build(handlerClient(home)).pipe(
+  const built = yield* Layer.build(handlerClient({ ...home, isForWork: true })).pipe(
     Effect.provideService(NodeTable, home.table),
     Effect.provideService(Transport, home.platform)
   )

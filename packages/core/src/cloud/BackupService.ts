@@ -1,6 +1,5 @@
 /** The service that streams a backup to a client. */
 import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Database } from "../database/node/Database.ts"
@@ -8,6 +7,7 @@ import { Unavailable } from "../log/ReplicatedLog.ts"
 import type { Callers } from "../rpc/Access.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+import { withoutGate } from "../database/node/internal/gatedDatabase.ts"
 
 /** When a cloud puts a backup into its storage. The first is taken at once. @category models */
 export interface BackupSchedule {
@@ -45,7 +45,10 @@ export class TakeBackup extends Service.make("distri/TakeBackup", {
 
 export const layer = TakeBackup.toLayer(({ local }) =>
   Stream.unwrap(
-    Effect.map(Database, ({ backup, localBackup = backup }) => (local ? localBackup : backup))
+    Database.useSync((database) => {
+      const { backup, localBackup = backup } = withoutGate(database)
+      return local ? localBackup : backup
+    })
   ).pipe(
     Stream.catchCause((cause) => {
       const error = Cause.squash(cause)

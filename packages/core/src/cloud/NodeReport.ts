@@ -34,6 +34,7 @@ import {
   type NodeState,
   UpdateInfo
 } from "../rpc/UpdateInfo.ts"
+import { CurrentRequest } from "../rpc/RequestContext.ts"
 
 /**
  * Supplies the Stats handler with its data, once the node is assembled.
@@ -56,10 +57,15 @@ interface StatsReaders {
  * Here an anonymous caller is always local: a node that authenticates callers rejects anonymous Stats calls,
  * and a node that does not authenticate listens on loopback only.
  */
-const currentCaller = Effect.map(CallerIdentity, (identity) => ({
-  identity,
-  isLocal: identity._tag === "Anonymous"
-}))
+const currentCaller = Effect.zipWith(
+  CallerIdentity,
+  CurrentRequest,
+  (identity, { isOperator }) => ({
+    identity,
+    isOperator: isOperator === true,
+    isLocal: identity._tag === "Anonymous"
+  })
+)
 
 const readers = Effect.flatMap(StatsSource, Deferred.await)
 const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)

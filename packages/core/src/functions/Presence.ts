@@ -125,7 +125,9 @@ export const make = <
 /** The query judges what the guard returns. */
 const toGuard = (tag: string, body: (room: unknown) => unknown) => {
   if (typeof body !== "function")
-    throw new TypeError(`toLayer of ${tag} takes a guard; to admit every user: () => Effect.void`)
+    throw new TypeError(
+      `toLayer of ${tag} takes a guard; to admit every user: () => Effect.succeed(true)`
+    )
   const guard = toHandler(body, `the guard of ${tag}`)
   const refusal = deny("its user may not be in this room")
   return (room: unknown) => Effect.catchEager(guard(room), () => refusal)

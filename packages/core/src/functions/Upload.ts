@@ -118,7 +118,7 @@ export const make = <
   const toLayer = (guard: () => Effect.Effect<void>, second?: unknown) => {
     if (typeof guard !== "function" || second !== undefined)
       throw new TypeError(
-        `toLayer of ${tag} takes only a guard; to admit all, write () => Effect.void`
+        `toLayer of ${tag} takes only a guard; to admit all, write () => Effect.succeed(true)`
       )
     const guarded = Query.make(`${tag}/guard`, {
       payload: Parts.of(service).payload,

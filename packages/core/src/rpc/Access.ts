@@ -110,6 +110,8 @@ export interface Principal {
   readonly identity: Identity
   /** True if the cloud has no key, so callers are on this machine and not authenticated. Default: false. */
   readonly isLocal?: boolean
+  /** True for a tool of the operator that could join as a node: it has the cloud key, or the cloud has none. */
+  readonly isOperator?: boolean
 }
 
 /**

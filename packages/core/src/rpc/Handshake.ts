@@ -46,6 +46,7 @@ const firstReleaseLimits: ConnectionLimits = { requests: 256, bytes: 64 * 1024 *
  *   the receiver ignores it. See `DenyList`.
  * - `relay`: the id of a relayed connection between two peers. The sender asks the node to forward its frames
  *   to the other peer.
+ * - `operator`: the sender is a tool of the operator. The node believes it only from a holder of the cloud key.
  *
  * @category schemas
  * @since 0.1.0
@@ -59,7 +60,8 @@ export const Hello = Schema.Struct({
   limits: Schema.optionalKey(ConnectionLimits),
   tellsPart: Schema.optionalKey(Schema.Boolean),
   seen: Schema.optionalKey(Schema.Struct({ log: Schema.String, version: Schema.Number })),
-  relay: Schema.optionalKey(Schema.String)
+  relay: Schema.optionalKey(Schema.String),
+  operator: Schema.optionalKey(Schema.Boolean)
 })
 /** @category models */
 export type Hello = typeof Hello.Type
@@ -149,7 +151,10 @@ export interface Negotiated {
   readonly earlyFrames: ReadonlyArray<Uint8Array>
 }
 
-type OwnHelloFields = Pick<Hello, "cluster" | "limits" | "node" | "relay" | "seen" | "tellsPart">
+type OwnHelloFields = Pick<
+  Hello,
+  "cluster" | "limits" | "node" | "operator" | "relay" | "seen" | "tellsPart"
+>
 
 const helloOf = (fields: OwnHelloFields): Hello => ({ distri: 1, protocol, release, ...fields })
 

@@ -54,12 +54,3 @@ export type LayerOf<Yielded, User> = [
 ] extends [never]
   ? Layer.Layer<never, never, Exclude<Effect.Services<Yielded>, Named<"DbRead"> | User>>
   : "a lookup or a rule only reads, and only by db"
-
-/** For whom a fiber uses the database (`functions/access/actors.ts`). Undefined: for no user. */
-export const Acting = Context.Reference<
-  | {
-      /** Takes the name of a collection, or a request, that would pass by `db`. Returns a defect if it must not. */
-      readonly refuse?: (subject: unknown) => Effect.Effect<never> | undefined
-    }
-  | undefined
->("@distri/core/Acting", { defaultValue: () => undefined })

@@ -152,7 +152,9 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   if (typeof identity === "string") return
   const name = denyListName(identity)
   const disconnect = cut(connection)
-  const caller = { connection: connectionId, disconnect, identity, isLocal: proof._tag === "Local" }
+  const isLocal = proof._tag === "Local"
+  const isOperator = negotiated.remoteHello.operator === true && (isLocal || proof._tag === "Node")
+  const caller = { connection: connectionId, disconnect, identity, isLocal, isOperator }
   const { relay: relaySession } = negotiated.remoteHello
   const serving =
     relaySession !== undefined && identity._tag === "Client"

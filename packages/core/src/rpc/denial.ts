@@ -9,18 +9,22 @@ import { shownToCaller } from "./RequestContext.ts"
 import { NotAuthorized } from "./RpcError.ts"
 
 const prefix = "NotAuthorized: "
+/** The journal of a workflow keeps only the name and the message of a defect. */
+const name = "DistriDenial"
 
 /** The `reason` after a lookup has failed. A gateway answers it with status 401. */
 export const sessionEnded = "the session of its user has ended; log in again"
 
 export const denialOf = (reason: string): Error =>
-  Object.assign(new Error(reason), { [shownToCaller]: prefix + reason })
+  Object.assign(new Error(reason), { name, [shownToCaller]: prefix + reason })
 
 export const deny = (reason: string): Effect.Effect<never> => Effect.die(denialOf(reason))
 
 /** Undefined unless `cause` is a denial. */
 export const deniedFor = (cause: Cause.Cause<unknown>): string | undefined => {
-  const shown = String(Object(Cause.squash(cause))[shownToCaller])
+  const defect = Object(Cause.squash(cause))
+  if (defect.name === name) return defect.message
+  const shown = String(defect[shownToCaller])
   return shown.startsWith(prefix) ? shown.slice(prefix.length) : undefined
 }
 

@@ -16,6 +16,7 @@ import { Oracle, type Parts } from "./Oracle.ts"
 import type { Again, Burst, Call, SignOut, SignUp, Step, Wait } from "./Script.ts"
 import { signUp } from "./signUps.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
+import { asSystem } from "@distri/core/functions/System"
 
 type Playing = Effect.Effect<void, Violation, Scope.Scope | SecureRandom>
 
@@ -58,7 +59,7 @@ export class Player {
 
   /** Runs the code of an option. It may fail only after a fault. */
   runOption(name: string, code: () => Effect.Effect<unknown, unknown, Client | Database>) {
-    return Effect.suspend(code).pipe(
+    return asSystem(Effect.suspend(code)).pipe(
       Effect.provideService(Client, this.parts.client),
       Effect.provideService(Database, this.oracle.database),
       Effect.catchCause((cause) => {

@@ -34,6 +34,7 @@ import { misfits, missingIndexes, refusedDefinitions } from "./rehearsalData.ts"
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
+import { asSystem } from "@distri/core/functions/System"
 
 type Side = "old" | "new"
 
@@ -231,7 +232,7 @@ class Rehearsal extends Director {
     const { world } = this
     const node = world.nodes[0]!
     if (world.hasFailed) return undefined
-    const fiber = node.fork(use(databaseOf(node)))!
+    const fiber = node.fork(asSystem(use(databaseOf(node))))!
     yield* world.advance(inspectionMs, () => fiber.pollUnsafe() !== undefined)
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && Exit.isSuccess(exit)) return exit.value

@@ -1,4 +1,5 @@
 /** Runs the handler of `Queue.consume` for each job that this node takes. */
+import { Acting } from "@distri/core/rpc/Actor"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -56,7 +57,9 @@ export const startWorkers = Effect.fnUntraced(function* (
   })
 
   const workers = Array.from({ length: concurrency }, () => ({ isBusy: false }))
-  const fibers = yield* Effect.forEach(workers, (worker) => Effect.forkScoped(work(worker)))
+  const fibers = yield* Effect.forEach(workers, (worker) =>
+    Effect.forkScoped(Effect.provideService(work(worker), Acting, undefined))
+  )
   yield* Effect.addFinalizer(() => {
     isStopping = true
     const idle = fibers.filter((_, at) => !workers[at]!.isBusy)

@@ -24,6 +24,7 @@ import type { Ownership } from "../runnerStorage.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 
 type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
 
@@ -136,7 +137,7 @@ const describeTimes = (times: ReadonlyArray<Date>): string => {
 }
 
 const makeWriter = Effect.fnUntraced(function* ({ fence }: Ownership) {
-  const { documents } = yield* Database
+  const { documents } = withoutGate(yield* Database)
   const replies = yield* open(Replies)
   // A run may make the same write several times, so each takes a receipt that this attempt has not.
   return ({ id: request, shard, used: taken }: Message): Write =>

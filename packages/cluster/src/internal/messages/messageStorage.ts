@@ -40,6 +40,7 @@ import type { MessageReads } from "./messageReads.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type * as Screening from "./screening.ts"
 import { guardReads } from "./unreadable.ts"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded
 
@@ -54,7 +55,7 @@ export type Messages = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { deletion, reads } = options
-  const { documents } = yield* Database
+  const { documents } = withoutGate(yield* Database)
   // An operator on another node may have ended it. A caller on this node then has to look into the storage.
   const onHeldEnded = (id: string): Effect.Effect<void> =>
     base.unregisterReplyHandler(Snowflake.Snowflake(id))

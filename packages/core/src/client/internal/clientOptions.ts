@@ -9,6 +9,7 @@ export const checkLayerOptions = Options.checker<Parameters<typeof Client.layer>
     cluster: Options.text,
     warm: Options.nonNegative,
     timeCalls: Options.boolean,
+    operator: Options.boolean,
     placement: true
   },
   { synonyms: { nodes: "seeds", cloud: "cluster", clusterName: "cluster" } }

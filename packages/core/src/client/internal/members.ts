@@ -54,7 +54,10 @@ export const layer = <I, A>(
 ): Layer.Layer<I, Address.InvalidAddress, Transport | SecureRandom.SecureRandom> => {
   // A JavaScript caller may omit `options`. `Address.seeds` then reports the missing seeds.
   const { cluster, placement = Placement.layer, seeds, timeCalls = false, warm = 2 } = options ?? {}
-  const hello = cluster === undefined ? {} : { cluster }
+  const hello = {
+    ...(cluster !== undefined && { cluster }),
+    ...(options?.operator === true && { operator: true })
+  }
   const poolLayer = Layer.unwrap(
     Effect.gen(function* () {
       checkKey("Client.layer", options, yield* transportOf("a Client"))

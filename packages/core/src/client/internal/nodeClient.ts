@@ -10,6 +10,7 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import type { Home } from "../../cloud/internal/handlerClient.ts"
+import { outside } from "../../database/caller/internal/gated.ts"
 import * as Collection from "../../database/collection/Collection.ts"
 import { onUseOf, withOnUse } from "../../database/collection/internal/uses.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
@@ -20,6 +21,7 @@ import type { Address } from "../../transport/Address.ts"
 import { Transport } from "../../transport/Transport.ts"
 import type { Client, FullClient } from "../Client.ts"
 import { makeRunCall, type RunCall } from "./call.ts"
+import { gatedClient } from "./gatedClient.ts"
 import { asNestedCall } from "./nestedCall.ts"
 import { Link } from "./nodeLink.ts"
 import { OwnNode } from "./nodeSelector.ts"
@@ -46,16 +48,26 @@ export const layer = <R>(
       const built = Effect.suspend(() =>
         Fiber.join((building ??= Effect.runForkWith(context)(build)))
       )
+      const gate = home.gate.isGuarding ? home.gate : undefined
       const link = Context.make(Link, {
+        gate,
         transport: yield* Transport,
         addresses: [home.address, toDialled(home.listener.address)],
         runCall: Effect.map(built, ({ runCall }) => runCall)
       })
       // A client that the program has provided stays, with its identity.
       if (Context.getOrUndefined(context, key) !== undefined) return link
-      return Context.add(link, key, deferred(Effect.map(built, ({ client }) => client)))
+      const client = deferred(Effect.map(built, ({ client }) => client))
+      const place = home.isForWork ? outside : lostHandler
+      const entrance = { gateIn: () => gate, place, narrows: true }
+      return Context.add(link, key, gate ? gatedClient(entrance, client) : client)
     })
   )
+
+const lostHandler = {
+  name: "code that has lost the context of its handler, such as a callback of a promise,",
+  isBackground: false
+}
 
 /** The address that a program dials for a node that listens on all interfaces. */
 const toDialled = (address: Address) =>

@@ -1,6 +1,7 @@
 /** Lets a program's own client, inside a handler, call as the node (`nodeClient.ts`). */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { Gate } from "../../database/caller/Gate.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import type { Address } from "../../transport/Address.ts"
 import { Transport } from "../../transport/Transport.ts"
@@ -11,6 +12,8 @@ export const Link = Context.Service<{
   readonly transport: Transport["Service"]
   readonly addresses: ReadonlyArray<Address>
   readonly runCall: Effect.Effect<RunCall>
+  /** Undefined if it refuses nothing. */
+  readonly gate: Gate | undefined
 }>("@distri/core/client/NodeLink")
 
 /**

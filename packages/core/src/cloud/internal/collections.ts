@@ -9,6 +9,7 @@ import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 import * as NodePart from "../NodePart.ts"
+import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
 
 /** After this long, a node starts serving even if its collections are not created. */
 const createTimeout = "30 seconds"
@@ -40,7 +41,7 @@ export const createCollections = Effect.fnUntraced(function* (
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
-  const { documents, missingIndexes } = yield* Database
+  const { documents, missingIndexes } = withoutGate(yield* Database)
   return yield* Effect.forEach(
     collections,
     (collection) =>

@@ -1,4 +1,5 @@
 /** The access rules that the options of a node set for its built-in services. */
+import type { Gate } from "../../database/caller/Gate.ts"
 import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import * as BackupService from "../BackupService.ts"
@@ -7,12 +8,13 @@ import * as NodePart from "../NodePart.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
 
 /** Clients of the database pass by rules, so a node that has some admits only those that it is told of (AC8). */
-export const databaseCallers = (given: Callers | undefined, [ruled]: ReadonlySet<string>) => {
+export const databaseCallers = (given: Callers | undefined, { options }: Gate) => {
+  const [ruled] = options.ruled
   if (given === undefined && NodePart.provided().some((part) => part.isPrivate)) return "nodes"
-  if (ruled === undefined || typeof given === "function") return given
+  if ((ruled === undefined && !options.isClosed) || typeof given === "function") return given
   if (given === undefined || given === "nodes") return "nodes"
   throw new TypeError(
-    `database: "${given}" would let them skip the rules of ${ruled}; remove the option, or give a function that admits only the keys that may use all documents`
+    `database: "${given}" would let them skip ${ruled ? `the rules of ${ruled}` : "the gate of this closed node"}; remove the option, or give a function that admits only the keys that may use all documents`
   )
 }
 
@@ -37,3 +39,10 @@ export const configuredCallers = (
   if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
   return callers
 }
+
+/** The services to which the operator is admitted in any case (AC11). Only the option `backup` can refuse that one. */
+export const forOperator = (backup: Callers | undefined): ReadonlySet<string> =>
+  new Set([
+    ...DatabaseServices.merge(WorkflowServices, ConsumerServices).requests.keys(),
+    ...(backup === undefined ? [BackupService.TakeBackup._tag] : [])
+  ])

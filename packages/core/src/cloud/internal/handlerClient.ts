@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Layer from "effect/Layer"
+import type { Gate } from "../../database/caller/Gate.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
@@ -23,6 +24,9 @@ export interface Home {
   /** The transport that the program has provided. */
   readonly platform: Transport["Service"]
   readonly database: Callers | undefined
+  readonly gate: Gate
+  /** Whether the client is for background work, and not for handlers. */
+  readonly isForWork?: boolean
 }
 
 /** `CloudNode.layer` provides it, beside the services in its type. */

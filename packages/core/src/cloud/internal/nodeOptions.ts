@@ -30,6 +30,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     capacity: true,
     collections: true,
     drainTimeout: true,
+    closed: Options.boolean,
     database: true,
     backup: true,
     storage: true,

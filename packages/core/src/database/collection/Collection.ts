@@ -108,6 +108,8 @@ export interface Options<S extends DocumentSchema> {
   readonly bytesMax?: number
   /** How to read documents of earlier schemas, oldest first; see `upgrade`. */
   readonly upgrades?: ReadonlyArray<Upgrade>
+  /** Says that it needs no rules, since every handler may use all its documents. A closed node demands one of both. */
+  readonly open?: boolean
 }
 
 /** The name, schema, indexes and limits of a collection. @category models @since 0.1.0 */
@@ -119,6 +121,7 @@ export interface Definition<S extends DocumentSchema> {
   readonly documentsMax?: number
   readonly bytesMax?: number
   readonly upgrades?: ReadonlyArray<Upgrade>
+  readonly open?: boolean
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
@@ -177,7 +180,8 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
     expires: Checked.text,
     documentsMax: Checked.nonNegative,
     bytesMax: Checked.nonNegative,
-    upgrades: Checked.list
+    upgrades: Checked.list,
+    open: Checked.boolean
   },
   {
     synonyms: {
@@ -188,6 +192,8 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
       expiresAt: "expires",
       expireAfter: "expires",
       migrations: "upgrades",
+      public: "open",
+      isOpen: "open",
       unique: `write indexes: [{ name: "email", keys: ["email"], unique: true }]`
     }
   }

@@ -67,6 +67,7 @@ import * as Watch from "./internal/watch.ts"
 import * as Writes from "./internal/writes.ts"
 import type { RunTransaction } from "../collection/Transaction.ts"
 import type { WatchPoll, WatchReply } from "../protocol/WatchPoll.ts"
+import { withGate } from "./internal/gatedDatabase.ts"
 
 /**
  * @category models
@@ -239,7 +240,10 @@ export class Database extends Context.Service<
   static readonly layer = (
     options: Options = {}
   ): Layer.Layer<Database, never, ReplicatedLog | Halt | SecureRandom.SecureRandom> =>
-    Layer.effect(Database, make(options).pipe(Effect.flatMap(withSpans), Effect.map(withCopies)))
+    Layer.effect(
+      Database,
+      make(options).pipe(Effect.flatMap(withSpans), Effect.map(withCopies), Effect.map(withGate))
+    )
 }
 
 const withSpans = (database: Database["Service"]) =>

@@ -28,6 +28,7 @@ import {
 import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
 import { withoutCopies } from "./internal/copies.ts"
+import { withoutGate } from "./internal/gatedDatabase.ts"
 import { isListed, isSystemCollection } from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../../rpc/Access.ts"
@@ -65,7 +66,7 @@ export class DatabaseServices extends RpcGroup.make(
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
-      const database = hideSystemCollections(withoutCopies(yield* Database))
+      const database = hideSystemCollections(withoutCopies(withoutGate(yield* Database)))
       const { documents, getAll, getNow, poll: pollWatch } = database
       const { execute, executeAll, openSession } = makeWriteHandlers(database)
 

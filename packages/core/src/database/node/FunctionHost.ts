@@ -7,6 +7,7 @@ import type { ExternalDocuments, Run } from "../../log/ExternalDocuments.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
+import type { Gate } from "../caller/Gate.ts"
 import type { Pacer } from "../caller/internal/pacer.ts"
 import type { MissingIndexes } from "./internal/missingIndexes.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
@@ -51,8 +52,7 @@ export interface FunctionHost {
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly memory?: ExternalDocuments["memory"] | undefined
-  /** The collections for which this node has rules. */
-  readonly ruled: ReadonlySet<string>
+  readonly gate: Gate
   readonly observe: Observe
   readonly warn: Warn
   /** Notes that a handler uses the definition, whose indexes the database may lack. */

@@ -7,17 +7,17 @@ import * as Effect from "effect/Effect"
 import { equals } from "effect/Equal"
 import * as Exit from "effect/Exit"
 import * as Base64 from "@distri/store/value/Base64"
+import { copy } from "@distri/store/value/Copy"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
+import { Acting, type Named, type Resolved } from "../../rpc/Actor.ts"
 import { deniedFor, deny } from "../../rpc/denial.ts"
-import { Acting } from "../../rpc/Policy.ts"
 import { DbRead } from "../DbRead.ts"
-import type { Kind, UserPolicy } from "./policies.ts"
+import type { Kind, Policies, UserPolicy } from "./policies.ts"
 import { Restriction } from "./restriction.ts"
 
-export interface Actor {
-  readonly refuse?: never
+export interface Actor extends Resolved {
   /** Undefined if the collection has no rules for its kind of user. */
   restrictionOf(
     collection: string,
@@ -27,7 +27,7 @@ export interface Actor {
 }
 
 export class UserActor implements Actor {
-  declare readonly refuse?: never
+  readonly _tag = "Resolved"
   readonly policy: UserPolicy
   /** Returns a copy. */
   readonly user: () => unknown
@@ -84,6 +84,23 @@ export class UserActor implements Actor {
   }
 }
 
+/** Like `Actor.restrictionOf`, for any user. One that code has named passes its lookups here. */
+export const restrictionFor = (
+  actor: Named | Resolved,
+  policies: Policies,
+  ...[collection, kind, reader]: Parameters<Actor["restrictionOf"]>
+): Effect.Effect<Restriction> | undefined => {
+  if (actor._tag === "Resolved") return (actor as Actor).restrictionOf(collection, kind, reader)
+  const policy = policies.get(actor.kind)
+  const rule = policy?.rules.get(collection)?.[kind]
+  if (rule === undefined) return undefined
+  const lookups = actor.lookup === "due" && actor.user !== undefined ? policy!.lookups : []
+  return Effect.andThen(
+    Effect.forEach(lookups, (lookup) => lookup(copy(actor.user), reader)),
+    () => rule(copy(actor.user), reader)
+  )
+}
+
 /** Whoever a skipped document would ban would be admitted. */
 const withReader = <A, E>(use: (reader: DbRead["Service"]) => Effect.Effect<A, E>) =>
   Effect.withFiber(({ context }) => use({ ...Context.getUnsafe(context, DbRead), skips: false }))
@@ -103,6 +120,7 @@ export const withGrant = (
     const granted = new Map<string, Fields | string>(value as never)
     let isComplete = true
     const actor: Actor = {
+      _tag: "Resolved",
       restrictionOf: (collection) => {
         const found = granted.get(collection)
         if (typeof found === "string") return deny(found)

@@ -10,15 +10,24 @@ import type { Restriction } from "./restriction.ts"
 interface Steps<A> {
   readonly get: (id: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
-  readonly abort: (error: Error) => Effect.Effect<never>
+  readonly deny: (error: Error) => Effect.Effect<never>
 }
 
 export class Permit {
+  /** Whether the run may go on after a denial, which has changed nothing. */
+  readonly mayBeRefused: boolean
+
   readonly #collection: string
   readonly #visible: Restriction
   readonly #writable: Restriction
 
-  constructor(collection: string, visible: Restriction, writable: Restriction) {
+  constructor(
+    collection: string,
+    visible: Restriction,
+    writable: Restriction,
+    mayBeRefused: boolean
+  ) {
+    this.mayBeRefused = mayBeRefused
     this.#collection = collection
     this.#visible = visible
     this.#writable = writable
@@ -51,7 +60,7 @@ export class Permit {
     )
   }
 
-  #applyById<A>(operation: DbOperation & { readonly id: string }, { abort, apply, get }: Steps<A>) {
+  #applyById<A>(operation: DbOperation & { readonly id: string }, { apply, deny, get }: Steps<A>) {
     const place = { collection: this.#collection, id: operation.id }
     return Effect.flatMap(get(operation.id), (stored): Effect.Effect<A, DbError> => {
       if (this.#hides(stored))
@@ -59,7 +68,7 @@ export class Permit {
           ? new DuplicateKey({ ...place, index: "_id" })
           : new DocumentNotFound(place)
       const denial = this.check([stored])
-      return denial === undefined ? apply(operation) : abort(denial)
+      return denial === undefined ? apply(operation) : deny(denial)
     })
   }
 

@@ -1,15 +1,18 @@
-/** Lookups and rules for the code of a request that has no `db`: a plain handler, or the middleware of a query (AC2, AC8). */
+/** Lookups and rules for code that has no `db`: a plain handler, middleware, a read through a client (AC2, AC8). */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { State } from "@distri/store/state/State"
+import { type Gate, lacksUser, type Visible } from "../../database/caller/Gate.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { Acting, CurrentPlace, type Named } from "../../rpc/Actor.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
 import type { UserCheck } from "../../rpc/internal/intercept.ts"
-import { Acting } from "../../rpc/Policy.ts"
 import { Redirect, redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import { freshUser } from "../internal/fresh.ts"
 import { type Queries, readAt } from "../internal/runQuery.ts"
+import { restrictionFor } from "./actors.ts"
 import type { Policies } from "./policies.ts"
 
 const streamCheckMs = 1000
@@ -20,14 +23,25 @@ export const userCheck =
     const { kind, user } = Service.optionsOf(service)
     // The built-in services have the option `database`.
     if (user === undefined && !offered.has(service._tag)) return undefined
+    // A query or a mutation sets its actor in each run.
+    if (kind !== undefined && service.middlewares.size === 0) return undefined
     // A middleware may answer in the place of a query. A mutation must first look for the outcome of its key.
-    if (kind === "mutation" || (kind === "query" && service.middlewares.size === 0))
-      return undefined
-    const hasLookup = Boolean(user && policies.get(user.key)?.lookups.length)
-    if (!hasLookup && host.ruled.size === 0) return undefined
-    const direct = Effect.provideService(Acting, { refuse: refuser(service._tag, host.ruled) })
-    return hasLookup ? (handler) => afterLookup(host, policies, service, direct(handler)) : direct
+    const looksUp = kind !== "mutation" && Boolean(user && policies.get(user.key)?.lookups.length)
+    if (!looksUp) return host.gate.isGuarding ? asCaller(service, "due") : undefined
+    const acting = asCaller(service, "passed")
+    return (handler) => afterLookup(host, policies, service, acting(handler))
   }
+
+const asCaller = (service: Service.Any, lookup: Named["lookup"]) => {
+  const { user } = Service.optionsOf(service)
+  const place = { name: service._tag, isBackground: false }
+  return (handler: Effect.Effect<unknown, unknown>) =>
+    Effect.updateContext(handler, (context: Context.Context<never>) => {
+      const caller: unknown = user && Context.getOrUndefined(context, user)
+      const actor = user && ({ _tag: "Named", kind: user.key, user: caller, lookup } as const)
+      return Context.add(Context.add(context, CurrentPlace, place), Acting, actor)
+    })
+}
 
 const afterLookup = (
   host: FunctionHost,
@@ -65,19 +79,18 @@ const afterLookup = (
     )
   })
 
-const refuser = (name: string, ruled: ReadonlySet<string>) => (subject: unknown) => {
-  const collection = collectionsOf(subject).find((each) => ruled.has(each))
-  if (collection === undefined) return undefined
-  return Effect.die(
-    new Error(
-      `${name} uses ${collection} through a client or a database, which would skip its rules; call a query or a mutation, or wrap the code in asSystem(...)`
+/** The rule runs on the latest state, and the read that it narrows follows at once. */
+export const visibleTo =
+  ({ host, policies }: Queries["Service"]): Gate["visibleTo"] =>
+  (actor, collection, place) =>
+    Effect.flatMap(
+      host.latest,
+      (state) =>
+        readAt(host, state, place.name, (reader) => {
+          const exact = { ...reader, skips: false }
+          return (
+            restrictionFor(actor, policies, collection, "read", exact) ??
+            Effect.die(lacksUser(place, collection, "read"))
+          )
+        }) as Effect.Effect<Visible>
     )
-  )
-}
-
-/** Of a name, a read, a write, a batch, or a step of a transaction. */
-const collectionsOf = (subject: unknown): ReadonlyArray<string> => {
-  if (typeof subject !== "object") return typeof subject === "string" ? [subject] : []
-  const { collection, operations, read, reads, write } = Object(subject)
-  return [collection, operations, read, reads, write].flat().flatMap(collectionsOf)
-}

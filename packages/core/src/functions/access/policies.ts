@@ -3,8 +3,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
+import type { Gate } from "../../database/caller/Gate.ts"
 import type { Any } from "../../database/collection/Collection.ts"
 import * as Options from "../../Options.ts"
+import { Acting, system } from "../../rpc/Actor.ts"
 import { deny, sessionEnded } from "../../rpc/denial.ts"
 import * as Policy from "../../rpc/Policy.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -12,8 +14,8 @@ import * as User from "../../rpc/User.ts"
 import * as Verdict from "../../Verdict.ts"
 import { DbRead } from "../DbRead.ts"
 import { toHandler } from "../internal/definition.ts"
-import { system } from "../System.ts"
 import { type Restriction, restrictionOf } from "./restriction.ts"
+import { admits } from "./yes.ts"
 
 export type Kind = "read" | "write"
 
@@ -35,7 +37,10 @@ type Confine = (context: Context.Context<never>, name: string) => Context.Contex
 
 export const nameOf = ({ key }: User.Any): string => key.slice("User/".length)
 
-export const make = (node: Context.Context<never>, confine: Confine): Policies => {
+/** Those of each node. */
+export const byGate = new WeakMap<Gate, Policies>()
+
+export const make = (node: Context.Context<never>, confine: Confine, gate: Gate): Policies => {
   const policies = new Map<string, UserPolicy>()
   for (const provided of Policy.providedIn(node)) {
     const user = User.requiredOf(provided.user) ?? provided.user
@@ -45,7 +50,7 @@ export const make = (node: Context.Context<never>, confine: Confine): Policies =
     const policy: UserPolicy = policies.get(user.key) ?? { lookups: [], rules: new Map() }
     policies.set(user.key, policy)
     const prepare = preparer(provided, user, confine)
-    if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare))
+    if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare, gate))
     else if (!policy.rules.has(name)) policy.rules.set(name, rulesOf(provided, user, prepare))
     else throw new TypeError(`${name} has two sets of rules for ${nameOf(user)}; join them by $or`)
   }
@@ -71,7 +76,7 @@ const preparer =
     if (typeof body !== "function")
       throw new TypeError(`${who} is a generator function, which gets the user`)
     const handler = toHandler(body as never, who)
-    const context = Context.add(confine(provided.context, who), Policy.Acting, system)
+    const context = Context.add(confine(provided.context, who), Acting, system)
     const toArgument = provided.user === definition ? identity : Option.fromUndefinedOr
     const refuse = () => deny(reason)
     return (user, reader) =>
@@ -84,14 +89,17 @@ const preparer =
 const lookupOf = (
   { body }: Policy.Provided,
   definition: User.Any,
-  prepare: Prepare
+  prepare: Prepare,
+  gate: Gate
 ): Evaluate<void> => {
   const who = `the lookup of ${nameOf(definition)}`
   const run = prepare(body, who, sessionEnded)
   const judge = (value: unknown) => {
     const slip = Verdict.slipOf(value)
     if (slip !== undefined) return Effect.die(Verdict.errorOf(who, slip))
-    return Verdict.refusalOf(value) === undefined ? Effect.void : deny(sessionEnded)
+    return Verdict.refusalOf(value) === undefined && admits(gate, who, value)
+      ? Effect.void
+      : deny(sessionEnded)
   }
   return (user, reader) => Effect.flatMap(run(user, reader), judge)
 }

@@ -1,13 +1,12 @@
 /** The filter that a rule has returned. */
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
-import type { Stored } from "@distri/store/state/State"
 import { isPlain } from "@distri/store/value/Compare"
 import { copy } from "@distri/store/value/Copy"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
-import { fieldsOf } from "../../database/collection/internal/replaceDocument.ts"
 import * as Verdict from "../../Verdict.ts"
+import { mistakeFinder } from "./filterCheck.ts"
 
 export class Restriction {
   readonly filter: Fields
@@ -24,8 +23,8 @@ export class Restriction {
     this.#node = parsed.node
   }
 
-  has({ document }: Stored): boolean {
-    return (this.#matches ??= compile(this.#node))(document)
+  has({ document }: { readonly document: Fields }): boolean {
+    return (this.#matches ??= compile(this.#node))(document as never)
   }
 
   /** The planner sees through the `$or`, while an upsert takes no values from it. */
@@ -37,36 +36,9 @@ export class Restriction {
 
 const nothing = new Restriction({ _id: { $in: [] } })
 
-const filtersIn = (path: string, operand: unknown): ReadonlyArray<unknown> => {
-  if (path === "$search")
-    return [Object(operand).fields ?? []].flat().map((name) => ({ [name]: "" }))
-  return /^\$(?:and|or|nor|not)$/.test(path) ? [operand].flat() : []
-}
-
-/** Completes "it returned ...", for a path that the schema does not declare, or the `null` of a user without a tenant. */
-const findMistake = (filter: unknown, fields: ReturnType<typeof fieldsOf>): string | undefined => {
-  for (const [path, operand] of Object.entries(Object(filter))) {
-    if (path === "_id") continue
-    if (operand === null)
-      return `null for "${path}", which matches every document that lacks the field; return false for no documents, or write { $eq: null } for those`
-    if (fields?.has(path)) continue
-    for (const inner of filtersIn(path, operand)) {
-      const found = findMistake(inner, fields)
-      if (found !== undefined) return found
-    }
-    let known = fields
-    for (const name of path.split(".")) {
-      if (known?.has(name) === false && !name.startsWith("$"))
-        return `a filter on "${path}"; the documents have ${[...fields!.keys()].join(", ")}`
-      known = known?.get(name)
-    }
-  }
-  return undefined
-}
-
-/** The result checks what the rule `who` has returned. A mistyped field under `$ne` would admit every document. */
+/** The result checks what the rule `who` has returned. */
 export const restrictionOf = (collection: Any, who: string) => {
-  const fields = fieldsOf(collection)
+  const findMistake = mistakeFinder(collection)
   return (value: unknown): Restriction => {
     if (value === false) return nothing
     if (typeof value !== "object" || value === null || !isPlain(value))
@@ -76,8 +48,9 @@ export const restrictionOf = (collection: Any, who: string) => {
       })
     // One alternative for each membership, of a user who has none.
     if (Object(value).$or?.length === 0) return nothing
-    const mistake = findMistake(value, fields)
+    const restriction = new Restriction(copy(value as Fields), who)
+    const mistake = findMistake(value)
     if (mistake !== undefined) throw new TypeError(`${who} returned ${mistake}`)
-    return new Restriction(copy(value as Fields), who)
+    return restriction
   }
 }

@@ -1,16 +1,16 @@
-/** Applies the rules of collections to the reads and writes of one run (AC3 to AC5). */
+/** Asks the gate for each read and write of one run, and applies the rules of collections to it (AC3 to AC5). */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
+import { lacksUser } from "../../database/caller/Gate.ts"
 import type { Any } from "../../database/collection/Collection.ts"
-import { Acting } from "../../rpc/Policy.ts"
+import { Acting, type Named, type Place, type Resolved } from "../../rpc/Actor.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Owner } from "../internal/ownRun.ts"
-import { system } from "../System.ts"
-import type { Actor } from "./actors.ts"
+import { restrictionFor } from "./actors.ts"
 import { Permit } from "./permit.ts"
-import type { Kind } from "./policies.ts"
+import { byGate, type Kind } from "./policies.ts"
 import type { Restriction } from "./restriction.ts"
 
 type Reader = DbRead["Service"]
@@ -21,8 +21,12 @@ export type Write = (
   permit?: Permit
 ) => ReturnType<DbWrite["Service"]>
 
+type User = Named | Resolved
+
+const knownMax = 256
+
 interface Known {
-  readonly actor: Actor
+  readonly actor: User
   readonly collection: string
   readonly kind: Kind
   readonly restriction: Restriction
@@ -31,6 +35,7 @@ interface Known {
 export class Ruled {
   readonly #owner: Owner
   readonly #reader: Reader
+  readonly #place: Place
   #known: Array<Known> = []
   /** In a run that may write: the collections that its rules have read. */
   #sources: Set<string> | undefined
@@ -39,6 +44,7 @@ export class Ruled {
   constructor(owner: Owner, reader: Reader) {
     this.#owner = owner
     this.#reader = reader
+    this.#place = { name: owner.name, isBackground: false }
   }
 
   reading(): Reader {
@@ -73,12 +79,14 @@ export class Ruled {
     return (definition, operation) => {
       const { collection } = definition
       const visible = this.#restrictionOf(definition, "read")
+      const actor = Fiber.getCurrent()!.getRef(Acting)
+      const mayBeRefused = actor?._tag === "Named" && actor.mayBeRefused === true
       const writing =
         visible === undefined
           ? write(definition, operation)
           : Effect.flatMap(
               Effect.all([visible, this.#restrictionOf(definition, "write")!]),
-              (both) => write(definition, operation, new Permit(collection, ...both))
+              (both) => write(definition, operation, new Permit(collection, ...both, mayBeRefused))
             )
       return Effect.map(writing, (written) => {
         if (sources.has(collection)) this.#known = []
@@ -89,26 +97,29 @@ export class Ruled {
 
   /** Undefined if the calling fiber may use all documents. */
   #restrictionOf(definition: Any, kind: Kind): Effect.Effect<Restriction> | undefined {
-    const { collection } = definition
-    if (!this.#owner.host.ruled.has(collection)) return undefined
     const fiber = Fiber.getCurrent()!
-    const actor = fiber.getRef(Acting) as Actor
-    if (actor === system) return undefined
-    const compute = () => this.#compute(actor, collection, kind)
+    const actor = fiber.getRef(Acting)
+    const decision = this.#owner.host.gate.decide(definition, "db", actor, this.#place)
+    if (decision === "all") return undefined
+    if (decision !== "ruled") return Effect.die(decision)
+    const compute = () => this.#compute(actor as User, definition.collection, kind)
     return fiber === this.#reader.meter!.fiber
       ? compute()
       : (this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(Effect.suspend(compute))
   }
 
-  #compute(actor: Actor | undefined, collection: string, kind: Kind): Effect.Effect<Restriction> {
+  #compute(actor: User, collection: string, kind: Kind): Effect.Effect<Restriction> {
+    // A loop over many users must not search what all the others have got.
+    if (this.#known.length >= knownMax) this.#known = []
     const known = this.#known
     for (const each of known)
       if (each.actor === actor && each.collection === collection && each.kind === kind)
         return Effect.succeed(each.restriction)
-    const computing = actor?.restrictionOf?.(collection, kind, this.#readerOfRules())
-    if (computing === undefined) return Effect.die(lacksUser(this.#owner.name, collection))
+    const policies = byGate.get(this.#owner.host.gate)!
+    const computing = restrictionFor(actor, policies, collection, kind, this.#readerOfRules())
+    if (computing === undefined) return Effect.die(lacksUser(this.#place, collection))
     return Effect.map(computing, (restriction) => {
-      known.push({ actor: actor!, collection, kind, restriction })
+      known.push({ actor, collection, kind, restriction })
       return restriction
     })
   }
@@ -126,8 +137,3 @@ export class Ruled {
     }
   }
 }
-
-const lacksUser = (name: string, collection: string) =>
-  new Error(
-    `${name} uses ${collection} without a user for whom that has rules; give a service the option user, or wrap the code in asSystem(...) if it may use all documents`
-  )

@@ -9,16 +9,13 @@ import {
   type FileRecord,
   hold,
   KeepFreeMs,
-  type Reference,
   referencesIn,
   unknownFile,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
 import { denialOf } from "../../rpc/denial.ts"
-import { Acting } from "../../rpc/Policy.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { type FreshUser, snapshotOf } from "../internal/fresh.ts"
-import { system } from "../System.ts"
 
 /** What the caller of a mutation has sent. */
 export interface Sent {
@@ -30,40 +27,48 @@ export interface Sent {
 /** As text, a payload shows its files whatever classes and maps it has. */
 const textOf = memoize(({ payload, service }: Sent) => snapshotOf(service.payloadSchema, payload()))
 
-/** The id of the user whose payload names this file: empty for a guest, and undefined if no payload does. */
-const senderOf = (sent: Sent, { fileId, isBare }: Reference) => {
-  const text = textOf(sent)
-  const name = isBare ? `"fileId":"${fileId}"` : fileId
-  const isNamed = text._tag === "Failure" || text.success.key.includes(name)
-  return isNamed ? (sent.user.id ?? "") : undefined
+/** Whether the payload has `text`, as a value or inside one. */
+const isIn = (sent: Sent | undefined, text: string) => {
+  const payload = sent && textOf(sent)
+  return payload !== undefined && (payload._tag === "Failure" || payload.success.key.includes(text))
 }
+
+const idsIn = (value: unknown) => new Set(referencesIn(value).map(({ fileId }) => fileId))
 
 interface Steps {
   readonly sent: Sent | undefined
+  /** What the handler has read. */
+  readonly seen: ReadonlyArray<unknown>
   readonly getRecord: (fileId: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: typeof UpdateDocument.Type) => Effect.Effect<unknown, unknown>
 }
 
 /** `draft` has the changes of that write. */
 export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
-  const isSystem = (yield* Acting) === system
+  const { seen, sent } = steps
+  let read: Set<string> | undefined
   // A restore may bring back an older record without its bytes.
   const oldestMs = draft.state.time - (yield* KeepFreeMs)
   for (const { after, before, collection, id } of draft.changes as ReadonlyArray<Change>) {
     const held = new Set(referencesIn(before?.document).map((file) => JSON.stringify(file)))
     for (const file of referencesIn(after?.document)) {
       if (held.has(JSON.stringify(file))) continue
-      const sender = isSystem ? undefined : steps.sent && senderOf(steps.sent, file)
-      const unknown = () => (sender === undefined ? new Error(unknownFile) : denialOf(unknownFile))
-      const record = (yield* steps.getRecord(file.fileId))?.document as FileRecord | undefined
+      const { fileId, isBare } = file
+      const isSent = isIn(sent, fileId)
+      const unknown = () => (isSent ? denialOf(unknownFile) : new Error(unknownFile))
+      const record = (yield* steps.getRecord(fileId))?.document as FileRecord | undefined
       if (record?.state !== "stored" || Number(record.freeAt) < oldestMs) {
-        if (file.isBare && sender === undefined) continue
+        if (isBare && !isIn(sent, `"fileId":"${fileId}"`)) continue
         return yield* Effect.fail(unknown())
       }
       const writes = hold(file, collection, id)
-      if (sender !== undefined && sender !== record.owner) {
-        if (record.owner !== undefined || !record.freeAt) return yield* Effect.fail(foreign())
-        writes.push(updateRecord(file.fileId, { set: { owner: sender } }))
+      // A guest has the empty id.
+      const sender = sent?.user.id ?? ""
+      if (isSent && sender !== record.owner) {
+        if (record.owner === undefined && record.freeAt)
+          writes.push(updateRecord(fileId, { set: { owner: sender } }))
+        else if (!idsIn(before?.document).has(fileId) && !(read ??= idsIn(seen)).has(fileId))
+          return yield* Effect.fail(foreign())
       }
       yield* Effect.mapError(Effect.forEach(writes, steps.apply), unknown)
     }
@@ -72,5 +77,5 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
 
 const foreign = () =>
   denialOf(
-    "its payload has a file that somebody else has uploaded; to share a file, let the handler read it from its document"
+    "its payload has a file that somebody else has uploaded; to share a file, let this handler read a document that has it"
   )

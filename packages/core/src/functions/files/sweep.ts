@@ -22,6 +22,7 @@ import type { Documents, Found } from "../../database/protocol/Documents.ts"
 import { idLength } from "../../database/protocol/StoredFile.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
+import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
 
 export const keyOf = (fileId: string) => `files/${fileId}`
 
@@ -47,7 +48,7 @@ const orLater = Effect.catch(({ message }: { readonly message: string }) =>
 
 /** Returns whether work is left. */
 const round = Effect.fnUntraced(function* (keepMs: number) {
-  const { documents } = yield* Database
+  const { documents } = withoutGate(yield* Database)
   const update = { _tag: "UpdateDocument", ...cursor, upsert: true } as const
   // Only a write tells the time of an idle log.
   const { found } = yield* documents.execute({

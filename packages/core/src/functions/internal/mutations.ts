@@ -9,10 +9,11 @@ import { Keyring } from "../Keyring.ts"
 import * as HotKeys from "./hotKeys.ts"
 import * as Secrecy from "./secrecy.ts"
 import * as SharedCommits from "./sharedCommits.ts"
+import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
 
 export class Mutations extends Context.Service<Mutations>()("@distri/core/functions/Mutations", {
   make: Effect.fnUntraced(function* (kind?: HotKeys.Kind) {
-    const database = yield* Database
+    const database = withoutGate(yield* Database)
     const host = database.host!
     const random = yield* SecureRandom.SecureRandom
     const clock = yield* Clock.Clock

@@ -125,7 +125,7 @@ export class Run {
         this.#refusal(definition, "grouping") ??
         Effect.map(read.group(definition, copy(query), grouping), (groups) => groups.map(copy))
     }
-    if (this.#owner.host.ruled.size === 0) return reader
+    if (!this.#owner.host.gate.options.hasUsers) return reader
     return (this.#ruled = new Ruled(this.#owner, reader)).reading()
   }
 
@@ -194,7 +194,7 @@ export class Run {
 
   #refusal(definition: Any, method: string): Effect.Effect<never> | undefined {
     const owner = this.#owner
-    if (isDeclared(definition) && !owner.host.ruled.has(definition.collection))
+    if (isDeclared(definition) && !owner.host.gate.options.ruled.has(definition.collection))
       return Effect.die(lacksRules(definition))
     if (this.#hasEnded && this.held === undefined) {
       // Nobody may be waiting for this fiber.

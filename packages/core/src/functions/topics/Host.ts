@@ -4,11 +4,12 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { SingleOperation } from "@distri/store/command/Command"
 import { Database } from "../../database/node/Database.ts"
+import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
 
 export type Host = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (node: string) {
-  const { documents, host } = yield* Database
+  const { documents, host } = withoutGate(yield* Database)
   const random = yield* SecureRandom.SecureRandom
   const clock = yield* Clock.Clock
   const context = yield* Effect.context<Database>()

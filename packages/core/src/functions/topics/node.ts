@@ -8,6 +8,7 @@ import * as Result from "effect/Result"
 import * as Tree from "@distri/store/tree/Tree"
 import { Halt } from "../../Halt.ts"
 import type { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { inBackground } from "../../rpc/Actor.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Tracing from "../../rpc/Tracing.ts"
 import { queriesFor, type Services } from "../internal/serve.ts"
@@ -38,7 +39,7 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     const own = Tracing.withoutSpan(yield* Effect.context<never>())
     const name = `the consumer ${definition.topic}/${definition.name}`
     const context = Context.merge(
-      own,
+      inBackground(own, name),
       yield* queriesFor(name, offered, Context.merge(host.context, own))
     )
     yield* Consumer.start({ ...definition, host, context }, wake, guard)

@@ -42,7 +42,7 @@ const isMismatch = (error: OpenError): boolean =>
 
 /** Returns the function that connects to an address. Concurrent callers share one dial. */
 export const makeDial = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "cluster" | "node">,
+  hello: Pick<Hello, "cluster" | "node" | "operator">,
   book: AddressBook,
   nowMs: () => number
 ) {
@@ -158,7 +158,7 @@ const makeDisconnect = Effect.fnUntraced(function* (book: AddressBook, nowMs: ()
 
 /** Returns the function that opens one connection, feeds its reports to the NodeTable, and watches it. */
 const makeOpen = Effect.fnUntraced(function* (
-  hello: Pick<Hello, "cluster" | "node">,
+  hello: Pick<Hello, "cluster" | "node" | "operator">,
   book: AddressBook,
   nowMs: () => number
 ) {

@@ -54,6 +54,7 @@ interface AdmitOptions {
   readonly state: Admission.State
   readonly endpoints: ReadonlyMap<string, Endpoint>
   readonly callers: (endpoint: Endpoint) => Callers
+  readonly forOperator: ReadonlySet<string>
   /** Called if a service's `callers` function throws or returns an invalid value. */
   readonly onCallersDefect: (service: string, defect: unknown) => void
   readonly table: RequestTable
@@ -77,6 +78,7 @@ export const makeAdmit = (
     return { refusal }
   }
   const denialReasonFor = (endpoint: Endpoint, caller: Principal) => {
+    if (caller.isOperator && options.forOperator.has(endpoint.name)) return undefined
     const rule = callers(endpoint)
     const reason = judgeCaller(rule, caller, (defect) => onCallersDefect(endpoint.name, defect))
     return reason && rule === "nodes" && isOfDatabase(endpoint) ? closedDatabase : reason
@@ -185,4 +187,4 @@ const toRpcError = (
 const isOfDatabase = ({ options }: Endpoint) =>
   options.access === "database" && callersOf(options) === "clients"
 
-const closedDatabase = `the database is for nodes of the cloud only; to admit the cloud key too, set their option database: ({ _tag }) => _tag === "Node" || _tag === "Cloud" ? undefined : "needs the cloud key"`
+const closedDatabase = `the database is for the nodes and the operator only; give the command line the cloud key in DISTRI_KEY, and a script also Client.layer({ operator: true }). To admit a client key, give the nodes a function as their option database`

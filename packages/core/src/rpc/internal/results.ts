@@ -31,11 +31,15 @@ export const slipOf = (service: Service.Any, value: unknown): Verdict.No | undef
 export const withoutSlip = (service: Service.Any, role: string, run: Run): Run =>
   Effect.flatMapEager(run, (value) => orDie(service, role, value, slipOf(service, value)))
 
-/** Ends `guard` unless its result is a yes: a no with a denial, and a mistake with a defect. */
-export const withYes = (service: Service.Any, guard: Run): Run =>
+/** Ends `guard` unless its result is a yes: a no with a denial, and a mistake with a defect. `admits` has the last word. */
+export const withYes = (
+  service: Service.Any,
+  guard: Run,
+  admits: (value: unknown) => boolean
+): Run =>
   Effect.flatMapEager(guard, (value) => {
     const no = Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
-    return Verdict.isPlainNo(no)
+    return Verdict.isPlainNo(no) || (no === undefined && !admits(value))
       ? deny("a guard does not admit this call")
       : orDie(service, "the guard", value, no)
   })
@@ -45,7 +49,7 @@ const reasonOf = (value: unknown) =>
   typeof value === "string" && value.includes(" ")
     ? {
         what: "a text like a reason to refuse",
-        cure: "to say no, fail with an error; to say yes, return nothing"
+        cure: "to say no, fail with an error; to say yes, return true"
       }
     : undefined
 

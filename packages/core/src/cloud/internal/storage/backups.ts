@@ -16,6 +16,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
 import type { Claim } from "./claim.ts"
+import { withoutGate } from "../../../database/node/internal/gatedDatabase.ts"
 
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
@@ -90,7 +91,7 @@ const take = Effect.fnUntraced(function* (storage: Storage["Service"], cloud: st
   const name = StoredBackups.nameOf(DateTime.formatIso(at), cloud)
   const keys = StoredBackups.keysOf(name)
   yield* Effect.logInfo(`taking the backup ${name}`)
-  const { version } = yield* storage.put(keys.bytes, (yield* Database).backup).pipe(
+  const { version } = yield* storage.put(keys.bytes, withoutGate(yield* Database).backup).pipe(
     Effect.andThen(Backup.verify(storage.get(keys.bytes), keys.bytes)),
     Effect.tapError(() => Effect.ignore(storage.delete(keys.bytes)))
   )

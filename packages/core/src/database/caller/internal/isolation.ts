@@ -8,7 +8,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { Acting } from "../../../rpc/Policy.ts"
 import type { Documents, Queries } from "../../protocol/Documents.ts"
 import { isWrite } from "../../protocol/serviceNames.ts"
 
@@ -56,25 +55,18 @@ export const guardRead = <A, E, R>(read: Effect.Effect<A, E, R>, what = "a read"
       : refuse(`${what} through a client or a database`, kind, "use db(Collection)")
   })
 
-/** Keeps a plain handler from the collections that have rules (AC8). */
-export const guardRules = <A, E, R>(subject: unknown, use: Effect.Effect<A, E, R>) =>
-  Effect.withFiber<A, E, R>((fiber) => fiber.getRef(Acting)?.refuse?.(subject) ?? use)
-
-const guard = <A, E>(subject: unknown, read: Effect.Effect<A, E>) =>
-  guardRules(subject, guardRead(read))
-
-const guardStream = <A, E2>(subject: unknown, stream: Stream.Stream<A, E2>) =>
-  Stream.unwrap(guard(subject, Effect.succeed(stream)))
+const guardStream = <A, E2>(stream: Stream.Stream<A, E2>) =>
+  Stream.unwrap(guardRead(Effect.succeed(stream)))
 
 export const guardReads = <E>(documents: Documents<E> & Queries<E>): Documents<E> & Queries<E> => ({
   ...documents,
-  read: (query, options) => guard(query, documents.read(query, options)),
-  get: (collection, id, options) => guard(collection, documents.get(collection, id, options)),
-  count: (...args) => guard(args[0], documents.count(...args)),
-  aggregate: (...args) => guard(args[0], documents.aggregate(...args)),
-  distinct: (...args) => guard(args[0], documents.distinct(...args)),
-  watch: (...args) => guardStream(args[0], documents.watch(...args)),
-  live: (...args) => guardStream(args[0], documents.live(...args))
+  read: (...args) => guardRead(documents.read(...args)),
+  get: (...args) => guardRead(documents.get(...args)),
+  count: (...args) => guardRead(documents.count(...args)),
+  aggregate: (...args) => guardRead(documents.aggregate(...args)),
+  distinct: (...args) => guardRead(documents.distinct(...args)),
+  watch: (...args) => guardStream(documents.watch(...args)),
+  live: (...args) => guardStream(documents.live(...args))
 })
 
 /** The refusal of a call from `context`, if any. */

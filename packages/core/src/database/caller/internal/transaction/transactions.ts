@@ -32,7 +32,7 @@ import {
 import { withoutOptions } from "../../../collection/internal/checkedDocuments.ts"
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { warnOfTextOrder } from "../../../collection/internal/textOrder.ts"
-import { guardRead, guardRules, guardWrite, Isolation, type Kind } from "../isolation.ts"
+import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
 import { traced } from "../tracedDocuments.ts"
@@ -101,34 +101,20 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       batch = { ...batch, previewed: outcome.hash }
     }
     return (timeout: Duration.Duration) =>
-      Effect.as(
-        unwrapBatchError(
-          guardRules(
-            batch,
-            guardWrite(() => backend.execute(batch, { timeout }))
-          )
-        ),
-        value
-      )
+      Effect.as(unwrapBatchError(guardWrite(() => backend.execute(batch, { timeout }))), value)
   })
 
   const execute: Documents<E>["execute"] = (operation, options) =>
     // It may be encoded much later, or again for a retry.
-    guardRules(
-      operation,
-      guardWrite(() =>
-        (hasValidator(operation) ? executeValidated : backend.execute)(copy(operation), options)
-      )
+    guardWrite(() =>
+      (hasValidator(operation) ? executeValidated : backend.execute)(copy(operation), options)
     )
   const transaction: RunTransaction<E> = (body, options) =>
     traced(
       guardRead(
         Effect.suspend(() => {
           checkOptions(options)
-          return runAttempts(
-            (preview) => prepare(body, (request) => guardRules(request, preview(request))),
-            options?.timeout
-          )
+          return runAttempts((preview) => prepare(body, preview), options?.timeout)
         }),
         "a transaction"
       ),

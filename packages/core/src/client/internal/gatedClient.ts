@@ -1,0 +1,64 @@
+/** Puts a node's `Gate` before a client: its members for the database, and its calls of built-in services (AC8). */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { CallRequest } from "../../database/caller/Gate.ts"
+import {
+  type Entrance,
+  gatedDocuments,
+  gatedTransaction,
+  outside,
+  passing
+} from "../../database/caller/internal/gated.ts"
+import * as Collection from "../../database/collection/Collection.ts"
+import type { FullClient } from "../Client.ts"
+import { Link } from "./nodeLink.ts"
+
+/** A program's own client meets a gate only in the handlers and the background work of a node. */
+export const ofOwnClient: Entrance = {
+  gateIn: (context) => Context.getOrUndefined(context, Link)?.gate,
+  place: outside,
+  narrows: false
+}
+
+export const gatedClient = (entrance: Entrance, client: FullClient): FullClient => {
+  /** `requestOf` takes the arguments of `method`. */
+  const gated = <F>(method: F, requestOf: RequestOf) =>
+    ((...args: Array<never>) =>
+      passing(
+        entrance,
+        (gate) => gate.options.usedBy(...requestOf(...args)),
+        () => (method as (...args: Array<never>) => Effect.Effect<unknown>)(...args)
+      )) as F
+  const streaming = <F>(method: F, requestOf: RequestOf) => {
+    const open = gated(
+      (...args: Array<never>) =>
+        Effect.succeed((method as (...args: Array<never>) => Stream.Stream<unknown>)(...args)),
+      requestOf
+    )
+    return ((...args: Array<never>) => Stream.unwrap(open(...args))) as F
+  }
+  const documents = gatedDocuments(entrance, client.documents)
+  return {
+    ...client,
+    documents,
+    collection: (collection) => Collection.over(documents, collection),
+    transaction: gatedTransaction(entrance, client.transaction),
+    call: gated(client.call, byType),
+    upload: gated(client.upload, byType),
+    stream: streaming(client.stream, byType),
+    sendData: gated(client.sendData, (data, service) => [service, { data, params: [] }]),
+    sendDataWithParams: gated(client.sendDataWithParams, (data, service, params) => [
+      service,
+      { data, params }
+    ]),
+    streamData: streaming(client.streamData, (data, service, options) => [
+      service,
+      { data, params: Object(options).params ?? [] }
+    ])
+  }
+}
+
+type RequestOf = (...args: Array<never>) => [service: string, request: CallRequest]
+
+const byType: RequestOf = (service, payload) => [Object(service)._tag, { payload }]

@@ -1,0 +1,80 @@
+/** Makes the `Gate` of a node from its options, its rules and its services. */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
+import {
+  anyCollection,
+  type CallRequest,
+  decideCure,
+  Gate,
+  type Used
+} from "../../database/caller/Gate.ts"
+import { collectionsOf } from "../../database/caller/internal/gated.ts"
+import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
+import { ruledIn } from "../../rpc/Policy.ts"
+import * as Service from "../../rpc/Service.ts"
+import type { CloudNodeOptions } from "../CloudNode.ts"
+import { GateService } from "../GateService.ts"
+
+type Services = ReadonlyMap<string, Rpc.Any>
+
+/** `guarded`: the built-in services that may show or change documents. */
+export const make = (
+  { closed = false, collections = [] }: CloudNodeOptions,
+  offered: Services,
+  guarded: Services,
+  context: Context.Context<never>
+): Gate => {
+  const ruled = ruledIn(context)
+  for (const { collection, open } of collections) {
+    if (open && ruled.has(collection))
+      throw new TypeError(`${collection} has rules, and so is not open; remove its option open`)
+    if (closed && !open && !ruled.has(collection))
+      throw new TypeError(`this node is closed, and ${collection} has no rules; ${decideCure}`)
+  }
+  const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).user !== undefined
+  return new Gate({
+    isClosed: closed,
+    ruled,
+    open: collections.flatMap(({ collection, open }) => (open ? [collection] : [])),
+    hasUsers: closed || ruled.size > 0 || [...offered.values()].some(hasUser),
+    warn: (message) => void Effect.runForkWith(context)(Effect.logWarning(message)),
+    usedBy: (name, request) => {
+      const service = DatabaseServices.requests.get(name) as Service.Any | undefined
+      if (service === undefined)
+        return guarded.has(name) ? Effect.succeed([anyCollection]) : undefined
+      // A request that does not say what it uses, such as one of encoded commands, may use anything.
+      return Effect.map(namedIn(service, request), (named) =>
+        named.length > 0 ? named : [...ruled, anyCollection]
+      )
+    }
+  })
+}
+
+const gateway = { name: "a gateway", isBackground: false }
+
+export const serve = (gate: Gate) =>
+  GateService.toLayer(({ collections }) =>
+    Effect.succeed({
+      isClosed: gate.options.isClosed,
+      refused: collections.filter(
+        (collection) => gate.decide({ collection }, "direct", undefined, gateway) !== "all"
+      )
+    })
+  )
+
+/** Decodes a call by name as the node will. */
+const namedIn = (service: Service.Any, request: CallRequest): Effect.Effect<Used> => {
+  if ("payload" in request) return Effect.succeed(collectionsOf(Object(request.payload)))
+  const { data, params } = request
+  if (!(data instanceof Uint8Array) || !Array.isArray(params)) return Effect.succeed([])
+  const decode = Service.optionsOf(service).bytes?.decode ?? decodeJson
+  return Effect.match(decode(data, params) as Effect.Effect<unknown, unknown>, {
+    onSuccess: (payload) => collectionsOf(Object(payload)),
+    onFailure: () => params.slice(0, 1)
+  })
+}
+
+const decodeJson = (data: Uint8Array) =>
+  Schema.decodeEffect(Schema.fromJsonString(Schema.Json))(new TextDecoder().decode(data))

@@ -1,0 +1,148 @@
+/**
+ * The one place that decides who may use the documents of a collection (AC7 to AC11).
+ *
+ * Every way to them on a node asks `decide`: `db` in `functions/access/ruled.ts`, a `Database` and a `Client` in
+ * `internal/gated.ts`, a gateway by `cloud/GateService.ts`. Programs outside the node have no actor. The option
+ * `database` admits them or not, and the operator always.
+ */
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type { Fields } from "@distri/store/value/Value"
+import type { Unavailable } from "../../log/ReplicatedLog.ts"
+import type { Actor, Named, Place, Resolved } from "../../rpc/Actor.ts"
+
+/**
+ * - `db`: in a run, which applies rules to reads and writes.
+ * - `read`: one read through a client or a database. A rule can narrow it.
+ * - `direct`: any other use of those. No rule could hold for it: only a commit validates what a rule has read.
+ */
+export type Door = "db" | "read" | "direct"
+
+/** All documents, those that the actor's rules allow, or none. */
+export type Decision = "all" | "ruled" | Error
+
+export interface Use {
+  readonly collection: string
+  /** Whether the definition in use says `open`. */
+  readonly open?: boolean | undefined
+}
+
+export interface Options {
+  readonly isClosed: boolean
+  /** The collections for which the node has rules. */
+  readonly ruled: ReadonlySet<string>
+  /** Those that the node lists as `open`. */
+  readonly open: Iterable<string>
+  /** Whether the node is closed, or has rules or a service with a user. If not, it has nobody to keep apart. */
+  readonly hasUsers: boolean
+  readonly warn: (message: string) => void
+  /** The collections that a call would use. Undefined for a service that gives no access to documents. */
+  readonly usedBy: (service: string, request: CallRequest) => Effect.Effect<Used> | undefined
+}
+
+export type Used = ReadonlyArray<string>
+
+export type CallRequest =
+  | { readonly payload: unknown }
+  | { readonly data: unknown; readonly params: ReadonlyArray<string> }
+
+/** What a user's rule `read` allows. */
+export interface Visible {
+  has(found: { readonly document: Fields }): boolean
+  narrow<A extends { readonly filter?: Fields | undefined }>(request: A): A
+}
+
+/** In the place of a collection, for a use that may show any: a backup, the log, the payloads of jobs. */
+export const anyCollection = "*"
+
+export class Gate {
+  readonly options: Options
+  /** Evaluates a rule outside of any run. The node's functions set it, once it has a database. */
+  visibleTo!: (
+    actor: Named | Resolved,
+    collection: string,
+    place: Place
+  ) => Effect.Effect<Visible, Unavailable>
+
+  readonly #open: ReadonlySet<string>
+  readonly #warned = new Set<string>()
+
+  constructor(options: Options) {
+    this.options = options
+    this.#open = new Set(options.open)
+  }
+
+  /** Whether it may refuse anything. If not, clients and databases need not ask. */
+  get isGuarding(): boolean {
+    return this.options.isClosed || this.options.ruled.size > 0
+  }
+
+  decide({ collection, open }: Use, door: Door, actor: Actor | undefined, place: Place): Decision {
+    const { isClosed, ruled } = this.options
+    if (actor?._tag === "System") return "all"
+    if (!ruled.has(collection)) {
+      if (open === true || this.#open.has(collection) || isOfDistri(collection)) return "all"
+      if (isClosed) return undecided(place, collection)
+      if (door === "db") this.warnOnce(collection, () => lacksDecision(place, collection))
+      return "all"
+    }
+    if (door !== "db" && place.isBackground && !isClosed) {
+      this.warnOnce(`${collection} ${place.name}`, () => skipsRules(place, collection))
+      return "all"
+    }
+    if (actor === undefined) return lacksUser(place, collection, door)
+    return door === "direct" ? cannotBeRuled(place, collection) : "ruled"
+  }
+
+  /** For a place at which it matters whether the node is closed. */
+  warnOnce(subject: string, message: () => string): void {
+    if (!this.options.hasUsers || this.#warned.has(subject)) return
+    this.#warned.add(subject)
+    this.options.warn(message())
+  }
+}
+
+/** `CloudNode.layer` gives its own to its database. */
+export const CurrentGate = Context.Reference("@distri/core/Gate", {
+  defaultValue: () =>
+    new Gate({
+      isClosed: false,
+      ruled: new Set(),
+      open: [],
+      hasUsers: false,
+      warn: () => {},
+      usedBy: () => undefined
+    })
+})
+
+/** Jobs, events and the like; the tables of caches and limits; and what a gateway's probe of writes names. */
+const isOfDistri = (collection: string) =>
+  /^distri-(-|(cache|rate-limiter|health)$)/.test(collection)
+
+const widen = "or wrap the code in asSystem(...) if it may use all documents"
+
+export const decideCure =
+  "provide its rules(...) to the layer of the node, or give it the option open: true if every handler may use all its documents"
+
+const undecided = ({ name }: Place, collection: string) =>
+  new Error(
+    collection === anyCollection
+      ? `${name} calls a built-in service that shows or changes the data of all users; on a closed node, wrap that in asSystem(...)`
+      : `${name} uses ${collection}, which has no rules on this closed node; ${decideCure}, and list it in collections`
+  )
+
+const lacksDecision = ({ name }: Place, collection: string) =>
+  `${name} uses ${collection}, which has no rules, so nothing keeps its users apart; ${decideCure}. A node with closed: true demands that`
+
+const skipsRules = ({ name }: Place, collection: string) =>
+  `${name} uses ${collection} through a client or a database, and so skips its rules; use db in transact under Me.as(user), ${widen}. A node with closed: true demands that`
+
+export const lacksUser = ({ name }: Place, collection: string, door: Door = "db") =>
+  new Error(
+    `${name} uses ${collection}${door === "db" ? "" : " through a client or a database,"} without a user for whom that has rules; give a service the option user, name one with Me.as(user), ${widen}`
+  )
+
+const cannotBeRuled = ({ name }: Place, collection: string) =>
+  new Error(
+    `${name} uses ${collection} through a client or a database in a way that would skip its rules, which hold only for the get, read, count, distinct and aggregate of the node's own; use db in a query, a mutation or transact, ${widen}`
+  )

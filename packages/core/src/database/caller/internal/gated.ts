@@ -1,0 +1,142 @@
+/** Puts the `Gate` before the reads, writes and transactions of a client or a database (AC8). */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Record from "effect/Record"
+import * as Stream from "effect/Stream"
+import { Acting, CurrentPlace, type Named, type Place } from "../../../rpc/Actor.ts"
+import type { RunTransaction, Transaction } from "../../collection/Transaction.ts"
+import type { Documents, Queries } from "../../protocol/Documents.ts"
+import type { Gate, Used, Visible } from "../Gate.ts"
+
+/** How one client or database finds its gate. */
+export interface Entrance {
+  readonly gateIn: (context: Context.Context<never>) => Gate | undefined
+  /** Of a fiber that has none. */
+  readonly place: Place
+  /** False for a program's own client, which may be of another cloud than the rules are. */
+  readonly narrows: boolean
+}
+
+/** Such as the code that starts a program, or a callback that a job has run without its context. */
+export const outside: Place = { name: "code outside of any handler", isBackground: true }
+
+/** Of a name, a read, a write, a batch, or the payload of a service of the database. */
+export const collectionsOf = (subject: unknown): Used => {
+  if (typeof subject !== "object") return typeof subject === "string" ? [subject] : []
+  const { collection, operation, operations, query, read, reads, write } = Object(subject)
+  return [collection, operation, operations, query, read, reads, write]
+    .flat()
+    .flatMap(collectionsOf)
+}
+
+/** Runs `use` if the fiber may use all documents of the collections that `usedAt` names. */
+export const passing = <A, E, R>(
+  entrance: Entrance,
+  usedAt: (gate: Gate) => Effect.Effect<Used> | undefined,
+  use: () => Effect.Effect<A, E, R>
+) =>
+  Effect.withFiber<A, E, R>((fiber) => {
+    const gate = entrance.gateIn(fiber.context)
+    const actor = fiber.getRef(Acting)
+    const used = gate && actor?._tag !== "System" ? usedAt(gate) : undefined
+    if (used === undefined) return use()
+    const place = fiber.getRef(CurrentPlace) ?? entrance.place
+    return Effect.flatMapEager(used, (collections) => {
+      for (const collection of collections) {
+        const decision = gate!.decide({ collection }, "direct", actor, place)
+        if (decision !== "all") return Effect.die(decision)
+      }
+      return use()
+    })
+  })
+
+type Method = (...args: Array<any>) => Effect.Effect<unknown, unknown, unknown>
+
+/** `method`, for those who may use all documents of what its first argument names, or else `subject`. */
+export const gatedMethod = <F extends Method>(entrance: Entrance, method: F, subject?: unknown) =>
+  ((...args: Parameters<F>) =>
+    passing(
+      entrance,
+      () => Effect.succeed(collectionsOf(subject ?? args[0])),
+      () => method(...args)
+    )) as unknown as F
+
+const gatedStream = <F extends (...args: Array<any>) => Stream.Stream<unknown, unknown>>(
+  entrance: Entrance,
+  method: F
+) => {
+  const open = gatedMethod(entrance, (...args: Parameters<F>) => Effect.succeed(method(...args)))
+  return ((...args: Parameters<F>) => Stream.unwrap(open(...args))) as unknown as F
+}
+
+const everything: Visible = { has: () => true, narrow: (request) => request }
+
+/** `describe` and `builds` show no document. `explain` would count those that a rule hides. */
+export const gatedDocuments = <E>(
+  entrance: Entrance,
+  documents: Documents<E> & Queries<E>
+): Documents<E> & Queries<E> => {
+  const reading = <A, E2>(collection: string, read: (visible: Visible) => Effect.Effect<A, E2>) =>
+    Effect.withFiber<A, E2>((fiber) => {
+      const gate = entrance.gateIn(fiber.context)
+      // The database itself refuses a request that names no collection.
+      if (gate === undefined || typeof collection !== "string") return read(everything)
+      const actor = fiber.getRef(Acting)
+      const place = fiber.getRef(CurrentPlace) ?? entrance.place
+      const door = entrance.narrows ? "read" : "direct"
+      const decision = gate.decide({ collection }, door, actor, place)
+      if (decision === "all") return read(everything)
+      if (decision !== "ruled") return Effect.die(decision)
+      // Every read may fail with `Unavailable`.
+      return Effect.flatMap(
+        gate.visibleTo(actor as Named, collection, place) as Effect.Effect<Visible>,
+        read
+      )
+    })
+  return {
+    ...documents,
+    get: (collection, id, options) =>
+      reading(collection, (visible) =>
+        Effect.mapEager(
+          documents.get(collection, id, options),
+          Option.filter((found) => visible.has(found))
+        )
+      ),
+    read: (query, options) =>
+      reading(query?.collection, (visible) => documents.read(visible.narrow(query), options)),
+    count: (collection, filter, options) =>
+      reading(collection, (visible) =>
+        documents.count(collection, visible.narrow({ filter }).filter, options)
+      ),
+    aggregate: (query, options) =>
+      reading(query?.collection, (visible) => documents.aggregate(visible.narrow(query), options)),
+    distinct: (collection, path, filter, options) =>
+      reading(collection, (visible) =>
+        documents.distinct(collection, path, visible.narrow({ filter }).filter, options)
+      ),
+    explain: gatedMethod(entrance, documents.explain),
+    execute: gatedMethod(entrance, documents.execute),
+    watch: gatedStream(entrance, documents.watch),
+    live: gatedStream(entrance, documents.live)
+  }
+}
+
+/** Asks at each step, since the actor may change inside the body. */
+export const gatedTransaction =
+  <E>(entrance: Entrance, transaction: RunTransaction<E>): RunTransaction<E> =>
+  (body, options) =>
+    transaction((tx) => body(gatedSteps(entrance, tx)), options)
+
+const gatedSteps = (entrance: Entrance, tx: Transaction): Transaction => ({
+  collection: (definition) => {
+    const methods = tx.collection(definition)
+    const gated = Record.map(methods as unknown as Record<string, Method>, (method) =>
+      gatedMethod(entrance, method, definition.collection)
+    )
+    return Object.assign(Object.create(methods), gated)
+  },
+  find: gatedMethod(entrance, tx.find),
+  count: gatedMethod(entrance, tx.count),
+  execute: gatedMethod(entrance, tx.execute)
+})
