@@ -14,7 +14,7 @@ import type { Services } from "../ClusterDistri.ts"
 import type { OperationsOfOffer } from "./jobs/queueStore.ts"
 
 /** A node's running Effect Cluster. */
-interface Runner {
+export interface Runner {
   readonly services: Context.Context<Services>
   /** All that the runner was built with. */
   readonly context: Context.Context<Services | Database | SecureRandom>

@@ -3,7 +3,6 @@ import { Database } from "@distri/core/database/node/Database"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { redirect } from "@distri/core/rpc/RequestContext"
-import type { SingleOperation } from "@distri/store/command/Command"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -14,8 +13,9 @@ import type { OfferOptions } from "../../Queue.ts"
 import { isTransient } from "../collections.ts"
 import { currentInstance, IsInActivity } from "../currentRun.ts"
 import { writeAll } from "../inMutation.ts"
-import { findRunner, runnerOfMutation } from "../runners.ts"
+import { findRunner, type Runner, runnerOfMutation } from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
+import { warnIfOther } from "./sharedIds.ts"
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
@@ -46,8 +46,9 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     deduplicate,
     isCustomId: givenId !== undefined
   }
-  if (write !== undefined) yield* addTo(write, yield* runner.operationsOfOffer(offer))
-  else yield* addAtOnce(Context.get(runner.services, PersistedQueueStore), offer)
+  if (write === undefined)
+    yield* addAtOnce(Context.get(runner.services, PersistedQueueStore), offer)
+  else yield* addTo(write, runner, offer)
   return id
 }, Effect.orDie)
 
@@ -62,8 +63,12 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
 })
 
 /** If the queue already has a job with this id, the offer has no effect. */
-const addTo = (write: DbWrite["Service"], operations: ReadonlyArray<SingleOperation>) =>
-  Effect.catchTag(writeAll(write, operations), "ConditionFailed", () => Effect.void)
+const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner, offer: Offer) =>
+  Effect.flatMap(operationsOfOffer(offer), (operations) =>
+    Effect.catchTag(writeAll(write, operations), "ConditionFailed", () =>
+      Effect.setContext(warnIfOther(Context.get(context, Database), offer), context)
+    )
+  )
 
 /** The id keeps a repetition from adding a second job. */
 const addAtOnce = (

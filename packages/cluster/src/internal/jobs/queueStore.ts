@@ -20,6 +20,7 @@ import { dueIn, makeClaims, makeWakeWaiting } from "./jobClaims.ts"
 import { keepLinesMoving } from "./jobKeys.ts"
 import type { JobRetention } from "./jobRetention.ts"
 import { makeTake } from "./jobTakers.ts"
+import { warnIfOther } from "./sharedIds.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
@@ -101,7 +102,8 @@ export const cancellationOf = (cause: string) => ({
 
 /** Builds the store's `offer`. Offers that come together share a log entry. */
 const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) {
-  const { barrier, documents, getAll } = yield* Database
+  const database = yield* Database
+  const { barrier, documents, getAll } = database
   const commit = yield* GroupCommit.make
   const isStored = ({ id, name }: Offer) =>
     Effect.map(getAll(collection, [hashOf(name, id)], fromLocalReplica), ([job]) => job !== null)
@@ -121,7 +123,7 @@ const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) 
       // If the queue already has a job with this id, the offer has no effect.
       Effect.catchIf(
         (error) => hasReason("ConditionFailed")(error as WriteError),
-        () => Effect.void
+        () => warnIfOther(database, offer)
       ),
       mapToQueueError
     )

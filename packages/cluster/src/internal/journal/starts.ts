@@ -1,4 +1,5 @@
 /** Starts runs and waits for their results: for a caller, and for a parent, whose journal records its children. */
+import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -12,7 +13,7 @@ import type * as Schedule from "effect/Schedule"
 import * as Workflow from "effect/workflow/Workflow"
 import type { Encoded } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable, RunCancelled, WorkDeleted } from "../../ClusterError.ts"
-import { isDuplicate, toJson } from "../collections.ts"
+import { isDuplicate } from "../collections.ts"
 import { Cancellation } from "../currentRun.ts"
 import { entityOfRun } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
@@ -20,6 +21,7 @@ import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
 import { retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
+import { hasOtherPayload, keyIsShared, textOfPayload } from "./sharedKeys.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { codecsOf } from "./values.ts"
@@ -29,6 +31,7 @@ export interface Options {
   readonly scheduler: Scheduler
   readonly checkQuota: CheckQuota
   readonly write: Write
+  readonly warn: FunctionHost["warn"]
   readonly getShardId: Sharding["Service"]["getShardId"]
   /** Those whose runs this node may execute. */
   readonly shardGroups: ReadonlyArray<string>
@@ -75,8 +78,7 @@ const additionOf = Effect.fnUntraced(function* (
   parents: ReadonlyArray<string>
 ) {
   const name = workflow._tag
-  const json = yield* Effect.orDie(codecsOf(workflow).payload.encode(payload))
-  const text = yield* Effect.orDie(toJson(`the request Workflow/${name}.run`, json))
+  const text = yield* Effect.orDie(textOfPayload(workflow, payload))
   const { entries, fields } = Store.placeText(_id, "payload", text)
   const group = Context.get(workflow.annotations, ShardGroup)(id as EntityId)
   const now = yield* Clock.currentTimeMillis
@@ -106,15 +108,32 @@ const add = Effect.fnUntraced(function* (options: Options, start: Start) {
   const room = yield* Effect.result(checkQuota(false))
   // Otherwise the write itself detects a duplicate.
   if (buffered !== undefined || room._tag === "Failure") {
-    if (isAddedBy(buffered, start) || (yield* exists)) return
+    if (isAddedBy(buffered, start)) return
+    if (yield* exists) return yield* checkKey(options, start)
     yield* orDie(Effect.fromResult(room))
   }
   const { length, operations } = yield* additionOf(options, start, [])
   const written = yield* Effect.result(write(operations, length))
-  if (written._tag === "Success" || isDuplicate(written.failure)) return
+  if (written._tag === "Success") return
   // A full database refuses even a duplicate.
-  if (written.failure._tag !== "DatabaseFull" || !(yield* exists))
-    yield* orDie(Effect.fail(written.failure))
+  const { failure } = written
+  if (isDuplicate(failure) || (failure._tag === "DatabaseFull" && (yield* exists)))
+    return yield* checkKey(options, start)
+  yield* orDie(Effect.fail(failure))
+})
+
+/** For a run that exists already. Whoever waits for it would get the result of another's payload. */
+const checkKey = Effect.fnUntraced(function* ({ store, warn }: Options, start: Start) {
+  const { _id, discard, executionId, payload, workflow } = start
+  const run = (yield* store.getRun(_id))?.document
+  if (run === undefined || !(yield* hasOtherPayload(store, run, workflow, payload))) return
+  if (!discard)
+    return yield* Effect.die(
+      new Error(keyIsShared(workflow, executionId, "its result is not for this caller"))
+    )
+  warn("workflow key", workflow._tag, () =>
+    keyIsShared(workflow, executionId, "nothing was started")
+  )
 })
 
 const isAddedBy = (writes: Effect.Success<typeof Transaction.bufferedWrites>, { _id }: Start) =>
@@ -170,6 +189,7 @@ const adopt = Effect.fnUntraced(function* (options: Options, place: Steps.Place,
   while (!replay.isHalted) {
     if (replay.steps.has(_id)) return true
     const found = (yield* store.getRun(child))?.document
+    if (found !== undefined && !found.parents?.includes(parent)) yield* checkKey(options, start)
     if (found === undefined && Steps.isCancelled(place)) break
     if (found === undefined && !discard) yield* Steps.refuseInTransaction(`the child ${name}`)
     if (found === undefined && !(yield* Effect.isSuccess(checkQuota(true)))) {
