@@ -1,6 +1,7 @@
 /** Runs better-auth on a node, and serves the gateways. */
 import * as NodePart from "@distri/core/cloud/NodePart"
 import { Simulator } from "@distri/core/cloud/Simulator"
+import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
 import { addressHeader } from "@distri/core/rpc/Limit"
 import type { AccountRequest, AccountResponse } from "@distri/gateway/Accounts"
@@ -31,7 +32,11 @@ export const layer = (settings: Settings) =>
     collections: Object.values(settings.models).map(({ definition }) => definition),
     // Whoever writes these collections can log in as anybody.
     isPrivate: true,
-    handlers: Layer.unwrap(Effect.map(start(settings), (call) => handlersOf(settings, call)))
+    handlers: Layer.unwrap(
+      Effect.zipWith(start(settings), Database, (call, { host }) =>
+        handlersOf(settings, call, host!.gate)
+      )
+    )
   })
 
 const start = Effect.fnUntraced(function* (settings: Settings) {
@@ -61,11 +66,11 @@ const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAut
     : Effect.void
 }
 
-const handlersOf = ({ origin, services }: Settings, call: Call) =>
+const handlersOf = ({ origin, services }: Settings, call: Call, gate: Gate) =>
   Layer.merge(
     services.Respond.toLayer((request) =>
       call(
-        (auth) => respond(auth, request, origin),
+        (auth) => respond(auth, gate.options.isClosed ? withoutKey(request) : request, origin),
         ({ status }) => status < 400
       ).pipe(
         Effect.timeoutOrElse({
@@ -78,11 +83,17 @@ const handlersOf = ({ origin, services }: Settings, call: Call) =>
     ),
     services.Identify.toLayer((credentials) =>
       Effect.flatMap(
-        call((auth) => identify(auth, credentials), Boolean),
+        call((auth) => identify(auth, gate, credentials), Boolean),
         (found) => (found instanceof KeyLimited ? Effect.fail(found) : Effect.succeed(found))
       )
     )
   )
+
+/** An API key that is a login could otherwise manage its account, and so make a key without its own `permissions`. */
+const withoutKey = (request: AccountRequest): AccountRequest => {
+  const { "x-api-key": _, ...headers } = request.headers
+  return { ...request, headers }
+}
 
 const respond = async (
   auth: Auth,

@@ -1,4 +1,5 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
+import type { Gate } from "@distri/core/database/caller/Gate"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
 import { constantTimeEqual, makeSignature } from "better-auth/crypto"
@@ -7,6 +8,7 @@ import * as Effect from "effect/Effect"
 import { parseHeader } from "effect/http/Cookies"
 import { unescape } from "node:querystring"
 import type { Login } from "../BetterAuth.ts"
+import { findKey } from "./apiKeys.ts"
 import type { Models } from "./models.ts"
 import { type Credentials, KeyLimited } from "./services.ts"
 
@@ -16,12 +18,16 @@ export const keyPrefix = "key:"
  * Returns the user as JSON. Not by `api.getSession`: that would run the hooks of all plugins at each call, such as
  * one that signs a JWT, and `customSession` replaces its result.
  */
-export const identify = async (auth: Auth, { cookie, token }: typeof Credentials.Type) => {
+export const identify = async (
+  auth: Auth,
+  gate: Gate,
+  { cookie, token }: typeof Credentials.Type
+) => {
   const { authCookies, internalAdapter, secret, sessionConfig } = await auth.$context
   const signed = unescape(token) || parseHeader(cookie)[authCookies.sessionToken.name]
   const [value = "", signature = ""] = signed?.split(".") ?? []
   if (!constantTimeEqual(signature, await makeSignature(value, secret)))
-    return token ? identifyKey(auth, token) : null
+    return token ? identifyKey(auth, gate, token) : null
   // The collection has no session that has expired.
   const found = await internalAdapter.findSession(value)
   if (found === null) return null
@@ -33,22 +39,10 @@ export const identify = async (auth: Auth, { cookie, token }: typeof Credentials
 
 const isPast = (time: Date | number) => DateTime.isPastUnsafe(DateTime.makeUnsafe(time))
 
-/** What is used of `@better-auth/api-key`, which a program need not have. */
-interface KeyApi {
-  verifyApiKey?(request: { body: { key: string } }): Promise<{
-    key: { id: string; referenceId: string; permissions: object | null } | null
-    error: { code: string; details?: { tryAgainIn: number } } | null
-  }>
-}
-
-const identifyKey = async ({ $context, api }: Auth, token: string) => {
-  const { error, key } = (await (api as KeyApi).verifyApiKey?.({ body: { key: token } })) ?? {}
-  if (error?.code === "RATE_LIMITED" || error?.code === "USAGE_EXCEEDED")
-    return new KeyLimited({
-      message: "this API key is beyond the rateLimit or the quota that the plugin apiKey gave it",
-      retryAfterMs: error.details?.tryAgainIn ?? 0
-    })
-  const { internalAdapter } = await $context
+const identifyKey = async (auth: Auth, gate: Gate, token: string) => {
+  const key = await findKey(auth, gate, token)
+  if (key instanceof KeyLimited) return key
+  const { internalAdapter } = await auth.$context
   let user = key && (await internalAdapter.findUserById(key.referenceId))
   const { banExpires, banned, id } = Object(user)
   // better-auth lifts a ban only at a login.

@@ -1,0 +1,82 @@
+/** Finds the API key of a request, if its configuration lets it stand for its user (AC24). */
+import type { Gate } from "@distri/core/database/caller/Gate"
+import type { Auth, BetterAuthPlugin } from "better-auth"
+import { isAPIError } from "better-auth/api"
+import { KeyLimited } from "./services.ts"
+
+interface Key {
+  readonly id: string
+  readonly referenceId: string
+  readonly permissions: object | null
+}
+
+interface Refusal {
+  readonly code?: string
+  readonly details?: { readonly tryAgainIn: number }
+}
+
+/** What is used of `@better-auth/api-key`, which a program need not have. */
+interface KeyApi {
+  verifyApiKey(request: {
+    body: { key: string }
+  }): Promise<{ key: Key | null; error: Refusal | null }>
+}
+
+type Found = Key | KeyLimited | null
+
+export const findKey = async (auth: Auth, gate: Gate, token: string): Promise<Found> => {
+  const plugins: ReadonlyArray<BetterAuthPlugin> = auth.options.plugins ?? []
+  const plugin = plugins.find(({ id }) => id === "api-key")
+  if (plugin === undefined) return null
+  const headers = headersOfLogins(plugin)
+  for (const header of headers) {
+    const found = await asSession(auth, header, token)
+    if (found !== null) return found
+  }
+  if (headers.size > 0) return null
+  const { error, key } = await (auth.api as unknown as KeyApi).verifyApiKey({
+    body: { key: token }
+  })
+  if (key === null) return limitOf(error)
+  const { isClosed } = gate.options
+  gate.warnOnce(
+    "API keys",
+    () =>
+      `an API key was ${isClosed ? "refused" : "taken"} as the login of its owner, and no configuration of apiKey() says enableSessionForAPIKeys: true; a node with closed: true demands that`
+  )
+  return isClosed ? null : key
+}
+
+/** The plugin hides its configurations, but its hook looks at the headers of those with `enableSessionForAPIKeys`. */
+const headersOfLogins = ({ hooks }: BetterAuthPlugin): ReadonlySet<string> => {
+  const names = new Set<string>()
+  const headers = { get: (name: string) => (names.add(name), null) }
+  for (const { matcher } of hooks?.before ?? []) matcher({ headers } as never)
+  return names
+}
+
+/** Counts one use of the key, unless it is of another configuration. */
+const asSession = async (auth: Auth, header: string, token: string): Promise<Found> => {
+  const found = await auth.api
+    .getSession({ headers: new Headers({ [header]: token }) })
+    .catch((error) => {
+      if (isAPIError(error) && error.statusCode < 500) return limitOf(error.body)
+      throw error
+    })
+  if (found === null || found instanceof KeyLimited) return found
+  const { adapter } = await auth.$context
+  const where = [{ field: "id", value: found.session.id }]
+  const key = await adapter.findOne<Key & { permissions: unknown }>({ model: "apikey", where })
+  const permissions: unknown = key?.permissions
+  return (
+    key && { ...key, permissions: typeof permissions === "string" ? JSON.parse(permissions) : null }
+  )
+}
+
+const limitOf = (error: Refusal | null | undefined) =>
+  error?.code === "RATE_LIMITED" || error?.code === "USAGE_EXCEEDED"
+    ? new KeyLimited({
+        message: "this API key is beyond the rateLimit or the quota that the plugin apiKey gave it",
+        retryAfterMs: error.details?.tryAgainIn ?? 0
+      })
+    : null
