@@ -108,6 +108,11 @@ export interface GatewayOptions<U extends User = User, E = never, R = never, Rou
    */
   readonly authorize?: (user: U, permission: Permission) => boolean
   /**
+   * The bearer token with which a scraper reads `/metrics`: at least 16 characters. If the nodes are closed, nothing
+   * else may. Default: `DISTRI_METRICS_TOKEN`.
+   */
+  readonly metricsToken?: string | undefined
+  /**
    * The request headers that reach the middleware of services, such as `accept-language`. Default: none, so
    * that tokens and cookies stay at the gateway. A page can choose their values, unless a proxy sets them.
    */

@@ -1,26 +1,11 @@
-/** Records a span and a duration for each request, by OpenTelemetry's conventions, and serves `/metrics`. */
-import * as Prometheus from "@distri/core/Prometheus"
+/** Records a span and a duration for each request, by OpenTelemetry's conventions. */
 import { boundaries } from "@distri/core/rpc/Instruments"
 import * as Tracing from "@distri/core/rpc/Tracing"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
 import type { Exchange } from "./http/exchange.ts"
-import type { ApiRoute, Route } from "./http/route.ts"
-
-export const metricsRoute: ApiRoute = {
-  method: "GET",
-  path: "/metrics",
-  permissions: [{ action: "monitor", name: "metrics" }],
-  handle: (exchange) =>
-    Effect.flatMap(Prometheus.text, (text) => exchange.send(200, Prometheus.contentType, text)),
-  operation: {
-    id: "metrics",
-    tag: "monitoring",
-    summary: "The metrics of this process, for Prometheus",
-    responses: { 200: { type: "text/plain" } }
-  }
-}
+import type { Route } from "./http/route.ts"
 
 const durationHistogram = Metric.histogram("http.server.request.duration", {
   description: "Time from the head of an HTTP request to the end of its response.",
@@ -53,7 +38,7 @@ export const makeTelemetryMiddleware = Effect.gen(function* () {
   return (exchange: Exchange, route: Route | undefined, serve: Effect.Effect<void>) => {
     const start = clock.monotonicTimeNanosUnsafe()
     // Scrapes and routes without `permissions`, such as health checks, would crowd out the other traces.
-    const isTraced = hasTracer && route?.permissions !== undefined && route !== metricsRoute
+    const isTraced = hasTracer && route?.permissions !== undefined && route.path !== "/metrics"
     return Effect.onExitPrimitive(isTraced ? withServerSpan(exchange, route, serve) : serve, () => {
       const seconds = Number(clock.monotonicTimeNanosUnsafe() - start) / 1e9
       seriesOf(route, statusOf(exchange)).updateUnsafe(seconds, context)

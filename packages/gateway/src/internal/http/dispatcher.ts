@@ -91,8 +91,18 @@ export const make = Effect.fnUntraced(function* (
  * A route without `permissions` is public, and its handler gets no payload.
  */
 const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
-  const { admitsGuests, decode, handle, permissions, receive } = route
+  const { admitsWithoutLogin, handle, permissions } = route
   if (permissions === undefined) return handle(exchange, undefined)
+  if (admitsWithoutLogin === undefined) return runWithLogin(auth, route, exchange)
+  return Effect.flatMap(admitsWithoutLogin(exchange), (isAdmitted) =>
+    isAdmitted ? handle(exchange, undefined) : runWithLogin(auth, route, exchange)
+  )
+}
+
+const runWithLogin = (auth: Auth, route: Route, exchange: Exchange) => {
+  const { admitsGuests, decode, handle, permissions = [], receive } = route
+  const isOfCollection = permissions.some(({ action }) => action === "read" || action === "write")
+  const asking = isOfCollection ? auth.askGate : Effect.void
   const { headers } = exchange.request
   return Effect.flatMapEager(auth.authenticate(headers, admitsGuests), (user) => {
     const readPayload = decode
@@ -114,9 +124,12 @@ const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
       }
       // A long-lived response, such as a stream, repeats both checks while it is open.
       exchange.recheck = Effect.suspend(() =>
-        Effect.flatMap(auth.authenticate(headers, user === guest), authorize)
+        Effect.flatMap(auth.authenticate(headers, user === guest), (current) =>
+          Effect.andThen(Effect.ignore(asking), () => authorize(current))
+        )
       )
-      return Effect.flatMapEager(authorize(user), () => handle(exchange, payload))
+      const authorized = Effect.flatMapEager(asking, () => authorize(user))
+      return Effect.flatMapEager(authorized, () => handle(exchange, payload))
     })
   })
 }

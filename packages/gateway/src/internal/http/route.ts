@@ -11,6 +11,8 @@ export interface Route {
   readonly path: string
   /** The user needs all of these permissions. If the field is absent, the route needs no login. */
   readonly permissions?: ReadonlyArray<Permission>
+  /** Whether the request has a proof of its own, and so needs no login and no permission. */
+  readonly admitsWithoutLogin?: (exchange: Exchange) => Effect.Effect<boolean, Failure>
   /** The route also serves requests without a login. */
   readonly admitsGuests?: boolean
   /** Skips the check of the `Host` header, so that health probes can use any host name. */

@@ -63,13 +63,18 @@ export const databaseForwarders = (
     (service) =>
       Service.optionsOf(service).repeat === "read" && !DatabaseServicesV2.requests.has(service._tag)
   )
-  return [
+  const forwarders = [
     ...reads.map((service) =>
       service._tag === ListBuilds._tag ? noBuilds : readForwarder(client, checkedWrites, service)
     ),
     ...transactionForwarders(client, checkedWrites, settings.auth),
     ...writeForwarders(checkedWrites)
   ]
+  if (settings.collections.length === 0) return forwarders
+  return forwarders.map(({ forward, service }) => ({
+    service,
+    forward: (...request) => Effect.andThen(settings.auth.askGate, () => forward(...request))
+  }))
 }
 
 /** A page cannot change a definition, so it has no builds to wait for. */
