@@ -34,9 +34,9 @@ export const seeds = Effect.flatMap(
       : Effect.fromResult(Address.list(given))
 )
 
-export const clientLayer = Layer.unwrap(Effect.map(seeds, (seeds) => Client.layer({ seeds }))).pipe(
-  Layer.provide(DistriNode.layer)
-)
+export const clientLayer = Layer.unwrap(
+  Effect.map(seeds, (seeds) => Client.layer({ seeds, operator: true }))
+).pipe(Layer.provide(DistriNode.layer))
 
 export const withClient = <Name extends string, Input, ContextInput, E, R>(
   command: Command.Command<Name, Input, ContextInput, E, R>

@@ -6,7 +6,7 @@
  * only while a page is open.
  *
  * ```ts
- * Dashboard.layer({ listen: "127.0.0.1:7300" }).pipe(Layer.provide(Client.layer({ seeds })))
+ * Dashboard.layer({ listen: "127.0.0.1:7300" }).pipe(Layer.provide(Client.layer({ seeds, operator: true })))
  * ```
  */
 import { Client } from "@distri/core/client/Client"

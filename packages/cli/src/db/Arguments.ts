@@ -81,10 +81,19 @@ export const streamDocuments = (query: Query, limit: number, options: PageOption
   ).pipe(Stream.take(limit))
 
 /** The collections, as reported by the node whose copy of the database is the newest. */
-export const collections = Effect.map(
-  discoverStats,
-  (all) => all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections ?? []
-)
+export const collections = Effect.gen(function* () {
+  const all = yield* discoverStats
+  const listed = all.filter(hasReplied).toSorted((a, b) => b.version - a.version)[0]?.collections
+  if (listed?.length) return listed
+  // A node also lists none to a caller that may not read them. Only a read tells why.
+  yield* (yield* Client).documents.count("any", {}, { consistency: "local" }).pipe(
+    Effect.catchIf(
+      ({ _tag }) => _tag !== "NotAuthorized",
+      () => Effect.void
+    )
+  )
+  return []
+})
 
 /** If a collection is not found, fails with a message that suggests the most similar name. */
 export const suggestCollection = <A, E, R>(command: Effect.Effect<A, E, R>) =>

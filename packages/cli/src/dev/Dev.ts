@@ -77,7 +77,7 @@ const run = Effect.fnUntraced(function* (given: Flags) {
   const openGateway = gateway && (yield* offerGateway(gateway, listen, problem))
   const url = yield* startDashboard(given, serves).pipe(
     Effect.provideService(Supervisor, supervisorOf(cloud, problem)),
-    Effect.provide(yield* Layer.build(Client.layer({ seeds: addresses })))
+    Effect.provide(yield* Layer.build(Client.layer({ seeds: addresses, operator: true })))
   )
   yield* report(
     { url, addresses, data },

@@ -14,7 +14,7 @@ export const until = (holds: () => boolean) =>
 /** Each call has a new client, because a client backs off after failures. */
 export const statsOf = (node: Address.Address) =>
   Client.use(({ call }) => call(StatsService, undefined, { node, timeout: "2 seconds" })).pipe(
-    Effect.provide(Client.layer({ seeds: [node], warm: 0 })),
+    Effect.provide(Client.layer({ seeds: [node], warm: 0, operator: true })),
     Effect.orElseSucceed(() => undefined)
   )
 
@@ -45,7 +45,9 @@ export const followLeader = Effect.fnUntraced(function* (
     onLeader((leader = found))
   })
   yield* Effect.repeat(check, often).pipe(
-    Effect.provide(Client.layer({ seeds: nodes.map(({ address }) => address), warm: 3 })),
+    Effect.provide(
+      Client.layer({ seeds: nodes.map(({ address }) => address), warm: 3, operator: true })
+    ),
     Effect.forkScoped
   )
   const survivesMin = nodes.length < 3 ? 0 : 1

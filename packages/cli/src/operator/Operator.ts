@@ -39,7 +39,7 @@ export const explainErrors = <A, E, R>(
       )
     if (error instanceof NotAuthorized)
       return failCommand(
-        `${error.reason}; if the cloud has a key, DISTRI_KEY must name it, and not a client key. Without a key, as under distri dev, database: "nodes" closes this too: see docs/reference/direct-access.md#connect`
+        `${error.reason}; if the cloud has a key, DISTRI_KEY must name it, and not a client key`
       )
     if (!(error instanceof WorkNotFound)) return Effect.void
     return Effect.all([
