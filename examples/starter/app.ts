@@ -7,7 +7,9 @@ import { auth } from "./auth.ts"
 
 export class Visitors extends Collection.make("visitors", {
   document: Schema.Struct({ _id: Schema.String, name: Schema.String, visits: Schema.Int }),
-  indexes: [{ name: "most", keys: ["visits"] }]
+  indexes: [{ name: "most", keys: ["visits"] }],
+  // Every handler may use all its documents. To keep users apart, give it rules instead.
+  open: true
 }) {}
 
 // One transaction, which takes effect once, however often the client has to retry.
@@ -27,8 +29,8 @@ export const app = <E = never>(options: CloudNodeOptions<E>) =>
     ...options,
     cluster: "my-app",
     collections: [Visitors],
-    // Only handlers reach the documents. Without this, every client key and `distri db` read and write them all.
-    database: "nodes"
+    // Refuses what the program has not allowed: clients reach no document, and a collection needs rules or `open`.
+    closed: true
   }).pipe(Layer.provide([auth.layer, greet, visits]))
 
 export const gateway = (options: { readonly listen: string }) =>
