@@ -14,7 +14,7 @@ import { escalation, tickets } from "./tickets.ts"
 import { delivery, inbound } from "./webhooks.ts"
 
 const backup = { cron: process.env["BACKUP_CRON"] ?? "0 3 * * *", zone: "UTC", keep: 7 }
-const own = { cluster: "helpdesk", collections: Object.values(Model), backup }
+const own = { cluster: "helpdesk", closed: true, collections: Object.values(Model), backup }
 export const app = <E = never>(options: CloudNodeOptions<E>) =>
   Layer.mergeAll(escalation, delivery, completion).pipe(
     Layer.provide([ClusterDistri.layer({ keepFinished: "1 day" }), FetchHttpClient.layer]),

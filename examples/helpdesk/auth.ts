@@ -6,7 +6,7 @@ import { Me } from "./api.ts"
 
 const { SSO_URL: discoveryUrl, SSO_ID: clientId = "", SSO_SECRET: clientSecret } = process.env
 const sso = { providerId: "sso", clientId, clientSecret, scopes: ["email", "profile"] }
-const keys = apiKey({ rateLimit: { enabled: false } })
+const keys = apiKey({ enableSessionForAPIKeys: true, rateLimit: { enabled: false } })
 
 export const auth = BetterAuth.make(Me, {
   emailAndPassword: { enabled: true, requireEmailVerification: true },

@@ -4,17 +4,20 @@ import { DateTime, Effect, Layer } from "effect"
 import { randomUUID } from "node:crypto"
 import * as Api from "./api.ts"
 import { Invitations, Members, Orgs, Tickets } from "./model.ts"
+import { asDeskOf } from "./rules.ts"
 
-/** As the system, since the caller is no member yet. */
+/** As the desk, since the caller is no member yet. */
 const join = (seat: Omit<typeof Api.Seat.Type, "_id">) =>
   Api.Me.use(({ id, name, email }) =>
-    asSystem(db(Members).add({ ...seat, userId: id, name, email }))
+    db(Members)
+      .add({ ...seat, userId: id, name, email })
+      .pipe(asDeskOf(seat.orgId))
   )
 
-/** As the system, since the caller may just have left. */
+/** As the desk, since the caller may just have left. */
 const keepOwner = Effect.fnUntraced(function* (orgId: string) {
-  if ((yield* asSystem(db(Members).count({ orgId, role: "owner" }))) === 0)
-    return yield* new Api.Refused({ message: "An organisation needs an owner." })
+  const owners = yield* db(Members).count({ orgId, role: "owner" }).pipe(asDeskOf(orgId))
+  if (owners === 0) return yield* new Api.Refused({ message: "An organisation needs an owner." })
 })
 
 export const orgs = Layer.mergeAll(
@@ -25,6 +28,7 @@ export const orgs = Layer.mergeAll(
   }),
   Api.Team.toLayer(({ orgId }) => db(Members).find({ filter: { orgId } })),
   Api.CreateOrg.toLayer(function* ({ name, slaSeconds }) {
+    // As the system, since no rule can name an organisation that has no id yet.
     const orgId = yield* asSystem(db(Orgs).add({ name, slaSeconds, secret: randomUUID() }))
     yield* join({ orgId, orgName: name, role: "owner" })
     return orgId
@@ -38,7 +42,7 @@ export const orgs = Layer.mergeAll(
   }),
   Api.Accept.toLayer(function* ({ invitationId }) {
     const { orgId, orgName, role, email } = yield* db(Invitations).getOrFail(invitationId)
-    yield* asSystem(db(Invitations).deleteAll({ email, orgId }))
+    yield* db(Invitations).deleteAll({ email, orgId }).pipe(asDeskOf(orgId))
     yield* join({ orgId, orgName, role }).pipe(
       Effect.catchTag("DuplicateKey", () => new Api.Refused({ message: "You are a member." }))
     )

@@ -1,6 +1,6 @@
 /** Who sees and changes what. `db` applies this in every handler. */
-import { db } from "distri"
-import { Effect, Layer } from "effect"
+import { db, User } from "distri"
+import { Effect, Layer, Schema } from "effect"
 import { Me, type Role } from "./api.ts"
 import { Comments, Invitations, Members, Orgs, Suggestions, Tickets } from "./model.ts"
 
@@ -12,7 +12,7 @@ const withRole = (...roles: Array<typeof Role.Type>) =>
 export const [owner, agent] = [withRole("owner"), withRole("owner", "agent")]
 const member = withRole("owner", "agent", "viewer")
 
-export const rules = Layer.mergeAll(
+const ofPeople = Layer.mergeAll(
   Tickets.rules(Me, { read: member, write: agent }),
   Comments.rules(Me, { read: member, write: agent }),
   Suggestions.rules(Me, { read: member, write: agent }),
@@ -28,3 +28,21 @@ export const rules = Layer.mergeAll(
     write: owner
   })
 )
+
+/** The desk itself, at work for the organisation `id`. No caller can be this user: only handlers and jobs make it. */
+class Desk extends User.make("Desk", Schema.Struct({ id: Schema.String })) {}
+
+/** For what no member does, such as a job or a signed request. It reaches no other organisation. */
+export const asDeskOf = (orgId: string) => Desk.as({ id: orgId })
+
+const itsOrg = ({ id }: { readonly id: string }) => Effect.succeed({ orgId: id })
+
+const ofDesk = Layer.mergeAll(
+  Tickets.rules(Desk, { read: itsOrg, write: itsOrg }),
+  Suggestions.rules(Desk, { read: itsOrg, write: itsOrg }),
+  Members.rules(Desk, { read: itsOrg, write: itsOrg }),
+  Invitations.rules(Desk, { read: itsOrg, write: itsOrg }),
+  Orgs.rules(Desk, { read: ({ id }) => Effect.succeed({ _id: id }) })
+)
+
+export const rules = Layer.merge(ofPeople, ofDesk)

@@ -1,12 +1,13 @@
 /** A model's reply is written into a document as it arrives, so it is live, and survives a reload. */
-import { asSystem, db } from "distri"
+import { db } from "distri"
 import { Queue, transact } from "distri/cluster"
 import { Config, Effect, Layer, Schema, Stream } from "effect"
 import { HttpBody, HttpClient } from "effect/http"
 import { Refused, Suggest, Suggestion } from "./api.ts"
 import { Suggestions, Tickets } from "./model.ts"
+import { asDeskOf } from "./rules.ts"
 
-const Prompt = Schema.Struct({ _id: Schema.String, body: Schema.String })
+const Prompt = Schema.Struct({ _id: Schema.String, orgId: Schema.String, body: Schema.String })
 class Prompts extends Queue.make("prompts", Prompt) {}
 const modelUrl = Config.String("MODEL_URL")
 
@@ -15,16 +16,18 @@ export const suggestions = Layer.mergeAll(
   Suggest.toLayer(function* ({ ticketId }) {
     yield* Effect.mapError(modelUrl, () => new Refused({ message: "Set MODEL_URL on the nodes." }))
     const { _id, orgId, body } = yield* db(Tickets).getOrFail(ticketId)
-    const job = yield* Prompts.offer({ _id, body })
+    const job = yield* Prompts.offer({ _id, orgId, body })
     yield* db(Suggestions).replace({ _id, orgId, job, text: "", done: false }, { upsert: true })
   })
 )
 
 export const completion = Prompts.consume(
-  function* ({ _id, body }, { id: job, attempts }) {
+  function* ({ _id, orgId, body }, { id: job, attempts }) {
     const save = (text: string, done: boolean) =>
       transact(`${attempts} ${text.length} ${done}`, function* () {
-        yield* asSystem(db(Suggestions).updateOne({ _id, job }, { set: { text, done } }))
+        yield* db(Suggestions)
+          .updateOne({ _id, job }, { set: { text, done } })
+          .pipe(asDeskOf(orgId))
       })
     const http = HttpClient.filterStatusOk(yield* HttpClient.HttpClient)
     const { stream } = yield* http.post(yield* modelUrl, { body: HttpBody.text(body) })

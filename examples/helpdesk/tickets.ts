@@ -1,13 +1,14 @@
 /** Tickets and comments. An open ticket that gets no comment in time is escalated. */
-import { asSystem, db } from "distri"
+import { db } from "distri"
 import { Queue, transact } from "distri/cluster"
 import { DateTime, Effect, Layer, Schema } from "effect"
 import * as Api from "./api.ts"
 import { Comments, Members, Orgs, Tickets } from "./model.ts"
-import { agent } from "./rules.ts"
+import { agent, asDeskOf } from "./rules.ts"
 import { notify, verified } from "./webhooks.ts"
 
-class Deadlines extends Queue.make("deadlines", Schema.String) {}
+const Deadline = Schema.Struct({ orgId: Schema.String, ticketId: Schema.String })
+class Deadlines extends Queue.make("deadlines", Deadline) {}
 const untouched = { status: "open", assignee: null, escalated: false, comments: 0 } as const
 
 const open = Effect.fnUntraced(function* (draft: typeof Api.OpenTicket.payloadSchema.Type) {
@@ -16,7 +17,7 @@ const open = Effect.fnUntraced(function* (draft: typeof Api.OpenTicket.payloadSc
   const [last] = yield* db(Tickets).find({ filter: { orgId }, sort: [["number", -1]], limit: 1 })
   const [number, createdAt] = [(last?.number ?? 0) + 1, yield* DateTime.nowAsDate]
   const ticketId = yield* db(Tickets).add({ ...draft, ...untouched, number, createdAt })
-  yield* Deadlines.offer(ticketId, { delay: `${slaSeconds} seconds` })
+  yield* Deadlines.offer({ orgId, ticketId }, { delay: `${slaSeconds} seconds` })
   yield* notify(ticketId, "opened")
   return { ticketId, number }
 })
@@ -27,11 +28,16 @@ const escalate = Effect.fnUntraced(function* (ticketId: string) {
   yield* db(Tickets).update(ticketId, { set: { escalated: true } })
   yield* notify(ticketId, "escalated")
 })
-export const escalation = Deadlines.consume((id) => transact(() => asSystem(escalate(id))))
+
+export const escalation = Deadlines.consume(({ orgId, ticketId }) =>
+  transact(() => escalate(ticketId).pipe(asDeskOf(orgId)))
+)
 
 export const tickets = Layer.mergeAll(
   Api.OpenTicket.toLayer(open),
-  Api.Inbound.toLayer((request) => asSystem(Effect.flatMap(verified(request), open))),
+  Api.Inbound.toLayer((request) =>
+    verified(request).pipe(Effect.flatMap(open), asDeskOf(request.orgId))
+  ),
   Api.SetStatus.toLayer(function* ({ ticketId, status }) {
     yield* db(Tickets).update(ticketId, { set: { status } })
     yield* notify(ticketId, "status")
@@ -51,7 +57,8 @@ export const tickets = Layer.mergeAll(
     yield* db(Comments).add({ ...comment, orgId, number: set.comments, author, at })
   }),
   Api.SendFile.toLayer(function* ({ ticketId }) {
-    return yield* db(Tickets).count({ _id: ticketId, ...(yield* agent(yield* Api.Me)) })
+    const writable = yield* agent(yield* Api.Me)
+    return (yield* db(Tickets).count({ _id: ticketId, ...writable })) > 0
   }),
   Api.Download.toLayer(function* ({ commentId }) {
     return (yield* db(Comments).getOrFail(commentId)).file ?? null

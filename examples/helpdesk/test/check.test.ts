@@ -10,17 +10,20 @@ import * as check from "../check.ts"
 const run = ({ app, options }: typeof check, except: Sim.CheckOptions["except"] = []) =>
   Sim.check(app, { ...options, except, seeds: [2], coverageMin: 0.5 })
 
+const allowAll =
+  "Tickets.rules(Me, { read: () => Effect.succeed({}), write: () => Effect.succeed({}) }),"
+
 it.live("the help desk keeps its invariants @long", () => run(check), 120_000)
 
 it.live(
-  "without the rule of the tickets, the check fails @long",
+  "with a rule that allows all tickets, the check fails @long",
   () =>
     Effect.gen(function* () {
       const [cwd, copy] = [join(import.meta.dirname, ".."), yield* newFolder]
       fs.symlinkSync(join(cwd, "node_modules"), join(copy, "node_modules"))
       for (const file of fs.globSync("*.{ts,json}", { cwd })) {
         const text = fs.readFileSync(join(cwd, file), "utf8")
-        fs.writeFileSync(join(copy, file), text.replace(/Tickets\.rules.*/, ""))
+        fs.writeFileSync(join(copy, file), text.replace(/Tickets\.rules\(Me.*/, allowAll))
       }
       const broken = yield* Effect.promise(() => import(`${copy}/check.ts`))
       // Its defect would fail the check before an invariant does.
