@@ -12,7 +12,7 @@ export const app = <E = never>(options: CloudNodeOptions<E>) => {
   const collections = Object.values(Model)
   const node = CloudNode.layer(Api, {
     cluster: "conduit",
-    database: "nodes",
+    closed: true,
     collections,
     ...options
   })

@@ -1,4 +1,4 @@
-/** The collections. */
+/** The collections. They are open: the site has no tenants, and its handlers check who may change what. */
 import { Collection } from "distri"
 import { Schema } from "effect"
 
@@ -18,13 +18,15 @@ export class Users extends Collection.make("users", {
   indexes: [
     { name: "username", keys: ["username"], unique: true },
     { name: "email", keys: ["login"], unique: true }
-  ]
+  ],
+  open: true
 }) {}
 
 /** `_id` is `follower/followee`. */
 export class Follows extends Collection.make("follows", {
   document: Struct({ _id: String, follower: String, followee: String }),
-  indexes: [{ name: "follower", keys: ["follower"] }]
+  indexes: [{ name: "follower", keys: ["follower"] }],
+  open: true
 }) {}
 
 export class Articles extends Collection.make("articles", {
@@ -45,7 +47,8 @@ export class Articles extends Collection.make("articles", {
     { name: "recent", keys: ["createdAt"] },
     { name: "author", keys: ["author", "createdAt"] },
     { name: "tag", keys: ["tagList", "createdAt"] }
-  ]
+  ],
+  open: true
 }) {}
 
 /** `_id` is `user/article`. */
@@ -54,7 +57,8 @@ export class Favorites extends Collection.make("favorites", {
   indexes: [
     { name: "user", keys: ["user"] },
     { name: "article", keys: ["article"] }
-  ]
+  ],
+  open: true
 }) {}
 
 /** `_id` is `article/id`. The API wants an integer as `id`: a random one, so that comments do not conflict. */
@@ -67,5 +71,6 @@ export class Comments extends Collection.make("comments", {
     body: String,
     createdAt: Date
   }),
-  indexes: [{ name: "article", keys: ["article", "createdAt"] }]
+  indexes: [{ name: "article", keys: ["article", "createdAt"] }],
+  open: true
 }) {}
