@@ -14,7 +14,8 @@ export class Posts extends Collection.make("posts", {
     { name: "title", keys: ["title"], unique: true },
     { name: "author", keys: ["author", "likes"] }
   ],
-  expires: "until"
+  expires: "until",
+  open: true // every handler may use all posts; otherwise, give it rules
 }) {}
 
 export const writes = Effect.gen(function* () {

@@ -8,7 +8,7 @@ class DeleteArticle extends Mutation.make("DeleteArticle", {
 }) {}
 
 const Api = RpcGroup.make(DeleteArticle)
-const options = { listen: "127.0.0.1:7400" }
+const options = { listen: "127.0.0.1:7400", closed: true, collections: [Articles, Comments] }
 
 class ArticleDeleted extends Topic.make("ArticleDeleted", Schema.Struct({ id: Schema.String })) {}
 

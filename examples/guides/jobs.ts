@@ -4,14 +4,15 @@ import { Effect, Layer, Schedule, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
 class Tickets extends Collection.make("tickets", {
-  document: Schema.Struct({ _id: Schema.String, title: Schema.String, reminders: Schema.Natural })
+  document: Schema.Struct({ _id: Schema.String, title: Schema.String, reminders: Schema.Natural }),
+  open: true
 }) {}
 class OpenTicket extends Mutation.make("OpenTicket", {
   payload: Schema.Struct({ title: Schema.String }),
   success: Schema.String
 }) {}
 const Api = RpcGroup.make(OpenTicket)
-const options = { listen: "127.0.0.1:7400", collections: [Tickets] }
+const options = { listen: "127.0.0.1:7400", closed: true, collections: [Tickets] }
 
 declare const sendMail: (text: string, options: { idempotencyKey: string }) => Effect.Effect<void>
 

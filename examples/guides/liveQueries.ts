@@ -20,6 +20,7 @@ const feed = Feed.toLayer(
   function* ({ room }) {
     const seat = yield* db(Seats).get(`${room}/${(yield* Me).id}`)
     if (Option.isNone(seat)) return yield* new NotInRoom()
+    return true
   },
   ({ room }) => db(Messages).find({ filter: { room }, sort: [["number", -1]], limit: 10 })
 )

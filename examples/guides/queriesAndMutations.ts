@@ -15,6 +15,8 @@ const like = Like.toLayer(function* (id) {
 const feed = Feed.toLayer((author) => db(Posts).find({ filter: { author } }))
 
 export const app = <E = never>(options: CloudNodeOptions<E>) =>
-  CloudNode.layer(RpcGroup.make(Like, Feed), { ...options, collections: [Posts] }).pipe(
-    Layer.provide([like, feed])
-  )
+  CloudNode.layer(RpcGroup.make(Like, Feed), {
+    ...options,
+    closed: true,
+    collections: [Posts]
+  }).pipe(Layer.provide([like, feed]))

@@ -23,9 +23,11 @@ export class Messages extends Collection.make("messages", {
   document: Schema.Struct({ _id, author: Schema.String, text: Schema.String })
 }) {}
 export class Articles extends Collection.make("articles", {
-  document: Schema.Struct({ _id, title: Schema.String })
+  document: Schema.Struct({ _id, title: Schema.String }),
+  open: true
 }) {}
 export class Comments extends Collection.make("comments", {
   document: Schema.Struct({ _id, article: Schema.String, text: Schema.String }),
-  indexes: [{ name: "article", keys: ["article"] }]
+  indexes: [{ name: "article", keys: ["article"] }],
+  open: true
 }) {}

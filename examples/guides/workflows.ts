@@ -5,7 +5,7 @@ import { RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 import { Order, Products } from "../orders/shop.ts"
 
-const options = { listen: "127.0.0.1:7400" }
+const options = { listen: "127.0.0.1:7400", closed: true, collections: [Products] }
 declare const chargeCard: (card: string, idempotencyKey: string) => Promise<void>
 
 class PlaceOrder extends Mutation.make("PlaceOrder", { payload: Order }) {}

@@ -25,7 +25,8 @@ export class PlaceOrder extends Service.make("PlaceOrder", {
 export class Services extends RpcGroup.make(PlaceOrder) {}
 
 export class Products extends Collection.make("products", {
-  document: Schema.Struct({ _id: Schema.String, stock: Schema.Int })
+  document: Schema.Struct({ _id: Schema.String, stock: Schema.Int }),
+  open: true
 }) {}
 
 /** Each entry gets a new id, so a step that is repeated shows twice. */

@@ -5,12 +5,14 @@ import { Effect, Layer, Schema } from "effect"
 import { AddPicture, Api, DeletePicture, GetPicture, NoPicture, SendFile } from "./api.ts"
 
 class Pictures extends Collection.make("pictures", {
-  document: Schema.Struct({ _id: Schema.String, file: StoredFile })
+  document: Schema.Struct({ _id: Schema.String, file: StoredFile }),
+  open: true
 }) {}
 
 const handlers = Layer.mergeAll(
   SendFile.toLayer(function* ({ file }) {
     if (!file.type.startsWith("image/")) return yield* new NoPicture()
+    return true
   }),
   AddPicture.toLayer(({ file }) => Effect.map(db(Pictures).add({ file }), (id) => ({ id }))),
   GetPicture.toLayer(({ id }) => Effect.map(db(Pictures).getOrFail(id), ({ file }) => file)),
@@ -18,7 +20,10 @@ const handlers = Layer.mergeAll(
 )
 
 export const app = (options: CloudNodeOptions) =>
-  Layer.provide(CloudNode.layer(Api, { collections: [Pictures], ...options }), handlers)
+  Layer.provide(
+    CloudNode.layer(Api, { closed: true, collections: [Pictures], ...options }),
+    handlers
+  )
 
 export const gateway = (options: { readonly listen: string }) =>
   Gateway.layer({ ...options, services: Api })
