@@ -13,13 +13,10 @@ import { type Steps, toEffect } from "./internal/definition.ts"
  *
  * @category combinators
  */
-export const asSystem: {
-  <A, Y extends Effect.Effect<any, any, any> = never>(
-    block: () => Steps<Y, A>
-  ): Effect.Effect<A, Effect.Error<Y>, Effect.Services<Y>>
-  // The last, because that is the one that TypeScript infers from where `asSystem` is an argument.
-  <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R>
-} = (block: unknown) => {
+export const asSystem = <A, E = never, R = never, Y extends Effect.Effect<any, any, any> = never>(
+  // No overloads: TypeScript would infer nothing where `asSystem` is an argument.
+  block: Effect.Effect<A, E, R> | (() => Steps<Y, A>)
+): Effect.Effect<A, E | Effect.Error<Y>, R | Effect.Services<Y>> => {
   const effect = Effect.isEffect(block)
     ? block
     : Effect.suspend(() =>

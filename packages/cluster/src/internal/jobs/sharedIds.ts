@@ -10,17 +10,17 @@ interface Offered {
   readonly element: unknown
 }
 
-export const warnIfOther = Effect.fnUntraced(function* (
-  database: Database["Service"],
-  { element, id, name }: Offered
-) {
-  const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
-  const item = yield* toJson(`an element of the queue ${name}`, { id, element })
-  if (stored === undefined || stored.document.item === item) return
-  database.host!.warn(
-    "job id",
-    name,
-    () =>
-      `the job ${JSON.stringify(id)} of the queue ${name} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them`
-  )
-}, (warning) => Effect.ignoreCause(warning))
+export const warnIfOther = Effect.fnUntraced(
+  function* (database: Database["Service"], { element, id, name }: Offered) {
+    const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
+    const item = yield* toJson(`an element of the queue ${name}`, { id, element })
+    if (stored === undefined || stored.document.item === item) return
+    database.host!.warn(
+      "job id",
+      name,
+      () =>
+        `the job ${JSON.stringify(id)} of the queue ${name} exists with another value, so an offer has had no effect; all users share the ids of a queue, so put the tenant into them`
+    )
+  },
+  (warning) => Effect.ignoreCause(warning)
+)

@@ -19,6 +19,8 @@ import { GateService } from "../GateService.ts"
 
 type Services = ReadonlyMap<string, Rpc.Any>
 
+const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).user !== undefined
+
 /** `guarded`: the built-in services that may show or change documents. */
 export const make = (
   { closed = false, collections = [] }: CloudNodeOptions,
@@ -27,17 +29,16 @@ export const make = (
   context: Context.Context<never>
 ): Gate => {
   const ruled = ruledIn(context)
-  for (const { collection, open } of collections) {
+  for (const { collection, needsNoRules: open } of collections) {
     if (open && ruled.has(collection))
       throw new TypeError(`${collection} has rules, and so is not open; remove its option open`)
     if (closed && !open && !ruled.has(collection))
       throw new TypeError(`this node is closed, and ${collection} has no rules; ${decideCure}`)
   }
-  const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).user !== undefined
   return new Gate({
     isClosed: closed,
     ruled,
-    open: collections.flatMap(({ collection, open }) => (open ? [collection] : [])),
+    open: collections.flatMap(({ collection, needsNoRules }) => (needsNoRules ? [collection] : [])),
     hasUsers: closed || ruled.size > 0 || [...offered.values()].some(hasUser),
     warn: (message) => void Effect.runForkWith(context)(Effect.logWarning(message)),
     usedBy: (name, request) => {

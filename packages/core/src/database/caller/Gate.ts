@@ -24,7 +24,7 @@ export type Decision = "all" | "ruled" | Error
 export interface Use {
   readonly collection: string
   /** Whether the definition in use says `open`. */
-  readonly open?: boolean | undefined
+  readonly needsNoRules?: boolean | undefined
 }
 
 export interface Options {
@@ -77,11 +77,16 @@ export class Gate {
     return this.options.isClosed || this.options.ruled.size > 0
   }
 
-  decide({ collection, open }: Use, door: Door, actor: Actor | undefined, place: Place): Decision {
+  decide(
+    { collection, needsNoRules }: Use,
+    door: Door,
+    actor: Actor | undefined,
+    place: Place
+  ): Decision {
     const { isClosed, ruled } = this.options
     if (actor?._tag === "System") return "all"
     if (!ruled.has(collection)) {
-      if (open === true || this.#open.has(collection) || isOfDistri(collection)) return "all"
+      if (needsNoRules || this.#open.has(collection) || isOfDistri(collection)) return "all"
       if (isClosed) return undecided(place, collection)
       if (door === "db") this.warnOnce(collection, () => lacksDecision(place, collection))
       return "all"
@@ -128,7 +133,7 @@ const undecided = ({ name }: Place, collection: string) =>
   new Error(
     collection === anyCollection
       ? `${name} calls a built-in service that shows or changes the data of all users; on a closed node, wrap that in asSystem(...)`
-      : `${name} uses ${collection}, which has no rules on this closed node; ${decideCure}, and list it in collections`
+      : `${name} uses ${collection}, which has no rules on this closed node; ${decideCure}, and list it in collections; ${widen}`
   )
 
 const lacksDecision = ({ name }: Place, collection: string) =>

@@ -121,7 +121,8 @@ export interface Definition<S extends DocumentSchema> {
   readonly documentsMax?: number
   readonly bytesMax?: number
   readonly upgrades?: ReadonlyArray<Upgrade>
-  readonly open?: boolean
+  /** The option `open`, under a name that no class of a program has for a member of its own. */
+  readonly needsNoRules?: boolean
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
@@ -226,13 +227,18 @@ export const make = <const Name extends string, S extends DocumentSchema>(
 ): Collection<Name, S> & WithRules<S> => {
   checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
-  const { indexes: given, ...rest } = options ?? {}
+  const { indexes: given, open, ...rest } = options ?? {}
   const indexes = (given ?? []).map((index) => {
     checkIndex(index)
     return pickDefined(index, Object.keys(indexFields))
   })
   // A function, so that a class can extend it and inherit these fields as static members.
-  const definition = Object.assign(function () {}, { ...rest, collection: name, indexes }) as never
+  const definition = Object.assign(function () {}, {
+    ...rest,
+    ...(open === true && { needsNoRules: true }),
+    collection: name,
+    indexes
+  }) as never
   chainOf(definition).check(definition)
   const rules = (user: unknown, body: unknown) =>
     Policy.declare(definition, { collection: definition, user, body })

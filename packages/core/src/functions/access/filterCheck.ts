@@ -3,6 +3,7 @@
  * of another type, would admit every document under `$ne`. So would a `null`, for those that lack the field.
  */
 import { memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isObject } from "@distri/store/value/Compare"
@@ -149,7 +150,7 @@ const inValue = (path: string, value: unknown, types: Types) => {
 
 const describe = (value: unknown) => {
   if (typeof value === "string") return "a text"
-  if (value instanceof Date) return "a date"
+  if (Predicate.isDate(value)) return "a date"
   return typeof value === "object" ? "an object or a list" : `a ${typeof value}`
 }
 

@@ -13,8 +13,9 @@ import {
   unknownFile,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
+import { Acting, type Actor } from "../../rpc/Actor.ts"
 import { denialOf } from "../../rpc/denial.ts"
-import type * as Service from "../../rpc/Service.ts"
+import * as Service from "../../rpc/Service.ts"
 import { type FreshUser, snapshotOf } from "../internal/fresh.ts"
 
 /** What the caller of a mutation has sent. */
@@ -33,6 +34,12 @@ const isIn = (sent: Sent | undefined, text: string) => {
   return payload !== undefined && (payload._tag === "Failure" || payload.success.key.includes(text))
 }
 
+/** Only the program's own code can have made this payload, and it says that it acts for no user. */
+const isOwnCall = (sent: Sent | undefined, actor: Actor | undefined) => {
+  const options = sent && Service.optionsOf(sent.service)
+  return actor?._tag === "System" && options?.callers === "nodes" && options.user === undefined
+}
+
 const idsIn = (value: unknown) => new Set(referencesIn(value).map(({ fileId }) => fileId))
 
 interface Steps {
@@ -45,7 +52,8 @@ interface Steps {
 
 /** `draft` has the changes of that write. */
 export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
-  const { seen, sent } = steps
+  const { seen } = steps
+  const sent = isOwnCall(steps.sent, yield* Acting) ? undefined : steps.sent
   let read: Set<string> | undefined
   // A restore may bring back an older record without its bytes.
   const oldestMs = draft.state.time - (yield* KeepFreeMs)
