@@ -2,6 +2,7 @@
 import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import {
+  asSystem,
   Collection,
   db,
   DocumentNotFound,
@@ -43,13 +44,17 @@ export class Note extends Mutation.make(
   takes({ note: Schema.Union([String, StoredFile]) })
 ) {}
 export class Copy extends Mutation.make("Copy", takes({ id: String, to: String })) {}
+export class Found extends Mutation.make(
+  "Found",
+  takes({ file: StoredFile, from: optionalKey(String) })
+) {}
 export class Clear extends Mutation.make("Clear", takes({ ids: Array(String) })) {}
 export class Cover extends Query.make("Cover", {
   http: "GET /covers/:id",
   ...takes({ id: String }),
   success: Schema.Option(StoredFile)
 }) {}
-export const Api = RpcGroup.make(Send, Save, Push, Note, Copy, Clear, Cover)
+export const Api = RpcGroup.make(Send, Save, Push, Note, Copy, Clear, Cover, Found)
 
 export const handlers = Layer.mergeAll(
   Send.toLayer(function* ({ file }) {
@@ -67,6 +72,10 @@ export const handlers = Layer.mergeAll(
   Copy.toLayer(function* ({ id, to }) {
     const { photos } = yield* db(Albums).getOrFail(id)
     yield* db(Albums).updateAll({ _id: to }, { set: { photos } }, { upsert: true })
+  }),
+  Found.toLayer(function* ({ file, from }) {
+    if (from !== undefined) yield* db(Albums).getOrFail(from)
+    yield* asSystem(db(Albums).add({ photos: [file] }))
   }),
   Clear.toLayer(({ ids }) => Effect.asVoid(db(Albums).deleteAll({ _id: { $in: ids } }))),
   Cover.toLayer(function* ({ id }) {

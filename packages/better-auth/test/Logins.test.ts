@@ -50,6 +50,59 @@ test("[AC24] an API key is its user, within its limit, and never beyond its perm
   assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
 })
 
+live("[AC24] only a key whose configuration says so is a login", function* () {
+  const keys = apiKey([
+    { configId: "default", enableSessionForAPIKeys: true, rateLimit: { maxRequests: 2 } },
+    { configId: "public" }
+  ])
+  const auth = BetterAuth.make(Me, { plugins: [keys] })
+  const { auth: post, onNode, who } = yield* start(auth, { closed: true })
+  const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+  const create = (body: object) =>
+    Effect.map(
+      onNode(auth.use(({ api }) => api.createApiKey({ body: { userId, ...body } }))),
+      ({ key }) => key
+    )
+  const [secret, open] = [yield* create({}), yield* create({ configId: "public" })]
+  const narrow = yield* create({ permissions: { files: ["read"] } })
+  assert.equal((yield* post("/api-key/create", {}, { "x-api-key": narrow })).status, 401)
+  const all = [secret, secret, secret, open, "other", narrow].map(bearer)
+  assert.deepEqual(yield* Effect.forEach(all, who), [ada, ada, 429, 401, 401, 403])
+})
+
+for (const [closed, expected] of [
+  [false, ada],
+  [true, 401]
+] as const)
+  test(`[AC24] if no configuration says so, a key gets ${expected} with closed: ${closed}`, function* () {
+    const auth = BetterAuth.make(Me, { plugins: [apiKey()] })
+    const { logs, onNode, who } = yield* start(auth, { closed })
+    const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+    const { key } = yield* onNode(auth.use(({ api }) => api.createApiKey({ body: { userId } })))
+    assert.deepEqual([yield* who(bearer(key)), yield* who(bearer(key))], [expected, expected])
+    assert.lengthOf(
+      logs.filter((line) => line.includes("enableSessionForAPIKeys")),
+      1
+    )
+  })
+
+live("[AC12] on closed nodes, the metrics are for the token and no login", function* () {
+  const metricsToken = "0123456789abcdef"
+  for (const [closed, ofLogin] of [
+    [false, 200],
+    [true, 401]
+  ] as const) {
+    const auth = BetterAuth.make(Me, { emailAndPassword })
+    const { signUp, url } = yield* start(auth, { closed }, { metricsToken })
+    const { login } = yield* signUp("ada")
+    const statusOf = (headers: Record<string, string>) =>
+      Effect.promise(async () => (await fetch(`${url}/metrics`, { headers })).status)
+    const all = [bearer(metricsToken), bearer(`${metricsToken}0`), {}, login]
+    assert.deepEqual(yield* Effect.forEach(all, statusOf), [200, 401, 401, ofLogin])
+    assert.equal((yield* Effect.promise(() => fetch(`${url}/health/writes`))).status, 200)
+  }
+})
+
 for (const [rateLimit, warnings] of [
   [{}, 1],
   [{ enabled: false }, 0],

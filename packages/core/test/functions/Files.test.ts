@@ -7,6 +7,7 @@ import {
   Clear,
   Copy,
   fileOf,
+  Found,
   handlers,
   Me,
   Note,
@@ -162,6 +163,15 @@ test("[FI4] a caller cannot take the file of another", function* () {
     yield* Effect.provide(Stream.mkString(Stream.decodeText(Files.read(file))), node),
     "of a job"
   )
+})
+
+test("[FI4] nor by its bare id, nor through asSystem, unless the handler has read it", function* () {
+  const { call, send } = yield* start()
+  const file = yield* send("of ada")
+  yield* call(Save, { _id: "a", photos: [file] })
+  yield* fails(asBob(call(Note, { note: file.fileId })), "somebody else has uploaded")
+  yield* fails(asBob(call(Found, { file })), "somebody else has uploaded")
+  yield* asBob(call(Found, { file, from: "a" }))
 })
 
 test("[FI8] an upload passes its guard and its limit first", function* () {

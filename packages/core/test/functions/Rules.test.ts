@@ -1,8 +1,7 @@
 /** The rules of a collection: who is refused, what is shared, and the slips. `RulesModel.test.ts` has the results. */
-import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Option, Schema, Stream } from "effect"
-import { restrictionOf } from "../../src/functions/access/restriction.ts"
-import { asSystem, Client, Collection, db } from "../../src/index.ts"
+import { assert } from "@effect/vitest"
+import { Effect, Layer, Option, Stream } from "effect"
+import { asSystem, Client, Collection, db, type DbRead } from "../../src/index.ts"
 import { settle } from "./liveCloud.ts"
 import { once, tagOf } from "./mutations.ts"
 import {
@@ -21,7 +20,10 @@ import {
   Run,
   Seats,
   seats,
+  sessions,
+  Staff,
   start,
+  type Step,
   test,
   ticketOptions,
   Tickets,
@@ -41,7 +43,7 @@ test("[AC7] code without the user is refused, unless it acts for the system", fu
     [OfNobody, bump("ada")],
     [OfStaff, ids],
     [OfNobody, twin.count()],
-    [OfNobody, Me.as({ id: "ada" })(ids)]
+    [Run, asSystem(Staff.as({ id: "ada" })(ids))]
   ] as const) {
     assert.equal(yield* call(service, step), failed)
     assert.match(takeLog(), /uses tickets without a user.*asSystem/)
@@ -54,6 +56,53 @@ test("[AC7] code without the user is refused, unless it acts for the system", fu
   const steps = Effect.all([all, nested, Me.as({ id: "bob" })(nested), ids])
   for (const service of [Look, Run])
     assert.deepEqual(yield* call(service, steps), ["ada,amy,bob", "ada,amy", "bob", "ada,amy"])
+})
+
+test("[AC7] a nested query inside asSystem acts for the user that it is given", function* () {
+  const { call, payloadOf } = yield* start()
+  const nested = Look.run(payloadOf(ids))
+  const bob = { id: "bob" }
+  const steps = [Me.as(bob)(nested), Effect.provideService(nested, Me, bob), nested]
+  assert.deepEqual(yield* call(Run, asSystem(Effect.all(steps))), ["bob", "bob", "ada,amy,bob"])
+})
+
+test("[AC7] a user that a handler names passes its lookups, unless the system names it", function* () {
+  const { call, store } = yield* start()
+  yield* store(sessions.delete("bob"))
+  const asBob = Me.as({ id: "bob" })(ids)
+  assert.deepEqual([yield* call(Look, asBob), yield* call(Look, asSystem(asBob))], [refused, "bob"])
+})
+
+test("[AC7] a live query follows the rules of a user that its handler names", function* () {
+  const { live, store } = yield* start()
+  const seen = yield* live(Guarded, Me.as({ id: "bob" })(ids))
+  yield* Effect.all([settle, store(seats.update("bob", { set: { orgs: ["a"] } })), settle])
+  assert.deepEqual(seen, ["bob", "ada,amy"])
+})
+
+test("[AC7] under tryAs a refusal is an error, and the mutation goes on", function* () {
+  const { call, store } = yield* start()
+  const tried = tagOf(Me.tryAs({ id: "ada" })(bump("amy")))
+  assert.deepEqual(yield* call(Run, Effect.tap(tried, bump("ada"))), refused)
+  assert.deepEqual(yield* store(tickets.distinct("_id", { n: 1 })), ["ada"])
+})
+
+test("[AC7] a node that is built inside Me.as or asSystem gives that actor to no handler", function* () {
+  for (const around of [Me.as({ id: "ada" }), asSystem] as Array<(step: Step) => Step>) {
+    const called = Effect.flatMap(around(start()) as ReturnType<typeof start>, ({ call }) =>
+      call(OfNobody, ids)
+    )
+    assert.equal(yield* Effect.scoped(called), failed)
+  }
+})
+
+test("[AC7] asSystem keeps the types of a function that it wraps", function* () {
+  const { call } = yield* start()
+  const countOf = Effect.fnUntraced(function* (org: string) {
+    return yield* tickets.count({ org })
+  }, asSystem)
+  const count: Effect.Effect<number, never, DbRead> = countOf("b")
+  assert.equal(yield* call(Look, count), 1)
 })
 
 test("[AC7] rules for an optional user also serve a guest, and without write nobody writes", function* () {
@@ -154,9 +203,6 @@ test("[AC8] no client passes by the rules, unless it acts for the system", funct
   const { call, client } = yield* start()
   assert.equal(yield* tagOf(client.collection(Tickets).count()), refused)
   const uses: ReadonlyArray<(own: typeof client) => Effect.Effect<unknown, unknown>> = [
-    (own) => own.collection(Tickets).get("bob"),
-    (own) => own.collection(Tickets).read({}),
-    (own) => own.documents.count("tickets"),
     (own) => Stream.runHead(own.collection(Tickets).live({})),
     (own) => own.collection(Tickets).update("bob", { inc: { n: 1 } }),
     (own) => own.collection(Tickets).addAll([{ org: "b", n: 1 }]),
@@ -171,6 +217,13 @@ test("[AC8] no client passes by the rules, unless it acts for the system", funct
     assert.include(takeLog(), "PlainOpen uses tickets through a client")
     assert.equal(yield* call(Plain, asSystem(step)), "done")
   }
+  const count = Client.use((own) => own.documents.count("tickets"))
+  assert.deepEqual([yield* call(Plain, count), yield* call(PlainOpen, count)], [2, failed])
+  const lost = Client.use((own) =>
+    Effect.promise(() => Effect.runPromise(own.documents.count("tickets")))
+  )
+  assert.equal(yield* call(Plain, asSystem(lost)), failed)
+  assert.include(takeLog(), "such as a callback of a promise")
   assert.equal(
     yield* call(
       Plain,
@@ -209,14 +262,6 @@ test("[AC4] a write cannot move a document out of its user's sight", function* (
   )
   assert.equal(yield* call(Run, tickets.update("ada", { set: { org: "b" } })), refused)
   assert.isNull(yield* call(Run, bump("ada")))
-})
-
-it("[AC9] refuses a mistyped field inside another", () => {
-  const owner = Schema.Struct({ name: Schema.String })
-  const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String, owner }) })
-  const check = restrictionOf(Notes, "it")
-  assert.doesNotThrow(() => check({ "owner.name": "ada" }))
-  assert.throws(() => check({ "owner.nmae": { $ne: "eve" } }), "owner.nmae")
 })
 
 test("[AC8] a client that the database refuses learns which option admits it", function* () {

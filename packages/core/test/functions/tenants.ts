@@ -72,7 +72,7 @@ const rules = Tickets.rules(Me, { read: inOrgs, write: ({ id }) => Effect.succee
 
 export const start = Effect.fnUntraced(function* (
   policy: Layer.Layer<never> = Layer.merge(lookup, rules),
-  { size = 1, ...options }: Record<string, any> = {}
+  { size = 1, guard = () => Effect.succeed(true), ...options }: Record<string, any> = {}
 ) {
   const steps: Array<Step> = []
   const handler = (at: number) =>
@@ -82,7 +82,7 @@ export const start = Effect.fnUntraced(function* (
     Layer.mergeAll(
       policy,
       ...services.map((service) => (service as typeof Run).toLayer(handler)),
-      Guarded.toLayer(() => Effect.void, handler),
+      Guarded.toLayer(guard as () => Effect.Effect<boolean>, handler),
       Endless.toLayer(() => Stream.never),
       Layer.succeed(Cache, () => Effect.succeed("cached" as never))
     )
