@@ -7,7 +7,7 @@ Effect.gen(function* () {
   const posts = (yield* Client).collection(Posts)
   yield* Stream.runForEach(posts.stream(), ({ document }) => Console.log(document.title))
 }).pipe(
-  Effect.provide(Client.layer(DistriNode.clientSettings())),
+  Effect.provide(Client.layer({ ...DistriNode.clientSettings(), operator: true })),
   Effect.provide(DistriNode.layer),
   DistriNode.runMain
 )

@@ -1,10 +1,12 @@
+import { Queue, transact } from "distri/cluster"
 import { asSystem, CloudNode, Collection, db, Mutation, Query, User } from "distri"
-import { Layer, Schema } from "effect"
+import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 
 const { Boolean, Date, Int, String, Struct } = Schema
 
-class Me extends User.make("Me", Struct({ id: String, sessionId: String })) {}
+const Login = Struct({ id: String, sessionId: String })
+class Me extends User.make("Me", Login) {}
 
 class Sessions extends Collection.make("sessions", {
   document: Struct({ _id: String, until: Date }),
@@ -15,13 +17,18 @@ class Members extends Collection.make("members", {
   indexes: [{ name: "user", keys: ["userId"] }]
 }) {}
 class Tickets extends Collection.make("tickets", {
-  document: Struct({ _id: String, orgId: String, isOpen: Boolean }),
-  indexes: [{ name: "org", keys: ["orgId", "isOpen"] }]
+  document: Struct({ _id: String, orgId: String, isOpen: Boolean, token: String }),
+  indexes: [
+    { name: "org", keys: ["orgId", "isOpen"] },
+    { name: "token", keys: ["token"] }
+  ]
 }) {}
 
 class Close extends Mutation.make("Close", { user: Me, payload: String }) {}
 class Solved extends Query.make("Solved", { success: Int }) {}
-const Api = RpcGroup.make(Close, Solved)
+class Status extends Query.make("Status", { payload: String, success: Schema.Array(Boolean) }) {}
+class Closings extends Queue.make("closings", Struct({ id: String, user: Login })) {}
+const Api = RpcGroup.make(Close, Solved, Status)
 
 const lookup = Me.toLayer(({ sessionId }) => db(Sessions).getOrFail(sessionId))
 
@@ -40,5 +47,29 @@ const close = Close.toLayer((id) => db(Tickets).update(id, { set: { isOpen: fals
 
 const solved = Solved.toLayer(() => asSystem(db(Tickets).count({ isOpen: false })))
 
+class Holder extends User.make("Holder", Struct({ id: String })) {}
+
+const ofHolder = Tickets.rules(Holder, { read: ({ id }) => Effect.succeed({ token: id }) })
+
+const status = Status.toLayer((token) =>
+  db(Tickets)
+    .distinct("isOpen")
+    .pipe(Holder.as({ id: token }))
+)
+
+export const closings = Closings.consume(({ id, user }) =>
+  transact("close", () =>
+    Effect.asVoid(db(Tickets).updateOne({ _id: id }, { set: { isOpen: false } }))
+  ).pipe(
+    Me.tryAs(user),
+    Effect.catchTag("NotAuthorized", () => Effect.log(`${user.id} may no longer close ${id}`))
+  )
+)
+
+const sessions = Sessions.rules(Me, { read: ({ sessionId }) => Effect.succeed({ _id: sessionId }) })
+const seats = Members.rules(Me, { read: ({ id }) => Effect.succeed({ userId: id }) })
+
 export const node = (listen: string) =>
-  CloudNode.layer(Api, { listen }).pipe(Layer.provide([lookup, rules, close, solved]))
+  CloudNode.layer(Api, { listen, closed: true, collections: [Sessions, Members, Tickets] }).pipe(
+    Layer.provide([lookup, rules, ofHolder, sessions, seats, close, solved, status])
+  )

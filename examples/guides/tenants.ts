@@ -44,6 +44,6 @@ const Api = RpcGroup.make(AddReport)
 export const app = (options: CloudNodeOptions) =>
   count.pipe(
     Layer.provide(ClusterDistri.layer({ keepFinished: "1 day" })),
-    Layer.provideMerge(CloudNode.layer(Api, { ...options, collections: [Reports] })),
+    Layer.provideMerge(CloudNode.layer(Api, { ...options, closed: true, collections: [Reports] })),
     Layer.provide([auth.layer, rules, addReport])
   )
