@@ -46,7 +46,7 @@ export class Note extends Mutation.make(
 export class Copy extends Mutation.make("Copy", takes({ id: String, to: String })) {}
 export class Found extends Mutation.make(
   "Found",
-  takes({ file: StoredFile, from: optionalKey(String) })
+  takes({ file: StoredFile, from: optionalKey(String), isSystem: optionalKey(Schema.Boolean) })
 ) {}
 export class Clear extends Mutation.make("Clear", takes({ ids: Array(String) })) {}
 export class Cover extends Query.make("Cover", {
@@ -73,8 +73,9 @@ export const handlers = Layer.mergeAll(
     const { photos } = yield* db(Albums).getOrFail(id)
     yield* db(Albums).updateAll({ _id: to }, { set: { photos } }, { upsert: true })
   }),
-  Found.toLayer(function* ({ file, from }) {
-    if (from !== undefined) yield* db(Albums).getOrFail(from)
+  Found.toLayer(function* ({ file, from, isSystem }) {
+    const read = db(Albums).get(from ?? "none")
+    yield* isSystem ? asSystem(read) : read
     yield* asSystem(db(Albums).add({ photos: [file] }))
   }),
   Clear.toLayer(({ ids }) => Effect.asVoid(db(Albums).deleteAll({ _id: { $in: ids } }))),

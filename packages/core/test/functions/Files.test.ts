@@ -174,6 +174,15 @@ test("[FI4] nor by its bare id, nor through asSystem, unless the handler has rea
   yield* asBob(call(Found, { file, from: "a" }))
 })
 
+test("[FI4] on a closed node, what the system has read is not its user's to attach", function* () {
+  const Open = Collection.make(Albums.collection, { document: Albums.document, open: true })
+  const { call, send } = yield* start({ closed: true, collections: [Open] })
+  const file = yield* send("of ada")
+  yield* call(Save, { _id: "a", photos: [file] })
+  yield* fails(asBob(call(Found, { file, from: "a", isSystem: true })), "somebody else has")
+  yield* asBob(call(Found, { file, from: "a" }))
+})
+
 test("[FI8] an upload passes its guard and its limit first", function* () {
   const { albums, client, send, texts } = yield* start()
   yield* albums.add({ _id: "ban bob", photos: [] })

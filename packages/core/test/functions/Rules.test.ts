@@ -105,6 +105,23 @@ test("[AC7] asSystem keeps the types of a function that it wraps", function* () 
   assert.equal(yield* call(Look, count), 1)
 })
 
+test("[AC7] a user that code makes has to fit its schema", function* () {
+  const { call, payloadOf } = yield* startWith(
+    Tickets.rules(Me, { read: ({ id }) => Effect.succeed({ by: id }) })
+  )
+  const asFilter = Me.as({ id: { $ne: "" } as never })
+  for (const step of [ids, Look.run(payloadOf(ids))])
+    assert.equal(yield* call(Look, asSystem(asFilter(step))), refused)
+})
+
+test("[AC7] another kind of user also narrows a nested query", function* () {
+  const { call, payloadOf } = yield* startWith(
+    Tickets.rules(Me, { read: inOrgs }),
+    Tickets.rules(Staff, { read: ({ id }) => Effect.succeed({ by: id }) })
+  )
+  assert.equal(yield* call(Look, Staff.as({ id: "amy" })(Look.run(payloadOf(ids)))), "amy")
+})
+
 test("[AC7] rules for an optional user also serve a guest, and without write nobody writes", function* () {
   const { call, client, payloadOf } = yield* startWith(
     Tickets.rules(Me.optional, {

@@ -12,6 +12,8 @@ interface Offered {
 
 export const warnIfOther = Effect.fnUntraced(
   function* (database: Database["Service"], { element, id, name }: Offered) {
+    // The value of such a job has the trace of the replay that offers it.
+    if (name.startsWith("DurableQueue/")) return
     const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
     if (stored === undefined || stored.document.item === item) return

@@ -23,12 +23,14 @@ const hasUser = (service: Rpc.Any) => Service.optionsOf(service as Service.Any).
 
 /** `guarded`: the built-in services that may show or change documents. */
 export const make = (
-  { closed = false, collections = [] }: CloudNodeOptions,
+  { closed = false, collections: given = [] }: CloudNodeOptions,
   offered: Services,
   guarded: Services,
   context: Context.Context<never>
 ): Gate => {
   const ruled = ruledIn(context)
+  // JavaScript may give one collection without a list.
+  const collections = [given].flat()
   for (const { collection, needsNoRules: open } of collections) {
     if (open && ruled.has(collection))
       throw new TypeError(`${collection} has rules, and so is not open; remove its option open`)

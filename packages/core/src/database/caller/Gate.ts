@@ -129,12 +129,19 @@ const widen = "or wrap the code in asSystem(...) if it may use all documents"
 export const decideCure =
   "provide its rules(...) to the layer of the node, or give it the option open: true if every handler may use all its documents"
 
-const undecided = ({ name }: Place, collection: string) =>
-  new Error(
-    collection === anyCollection
-      ? `${name} calls a built-in service that shows or changes the data of all users; on a closed node, wrap that in asSystem(...)`
-      : `${name} uses ${collection}, which has no rules on this closed node; ${decideCure}, and list it in collections; ${widen}`
+const undecided = ({ name }: Place, collection: string) => {
+  if (collection === anyCollection)
+    return new Error(
+      `${name} calls a built-in service that shows or changes the data of all users; on a closed node, wrap that in asSystem(...)`
+    )
+  // Those of accounts must never be open.
+  const cure = collection.startsWith("auth-")
+    ? "provide its rules(...) to the layer of the node"
+    : `${decideCure}, and list it in collections`
+  return new Error(
+    `${name} uses ${collection}, which has no rules on this closed node; ${cure}; ${widen}`
   )
+}
 
 const lacksDecision = ({ name }: Place, collection: string) =>
   `${name} uses ${collection}, which has no rules, so nothing keeps its users apart; ${decideCure}. A node with closed: true demands that`
@@ -142,12 +149,19 @@ const lacksDecision = ({ name }: Place, collection: string) =>
 const skipsRules = ({ name }: Place, collection: string) =>
   `${name} uses ${collection} through a client or a database, and so skips its rules; use db in transact under Me.as(user), ${widen}. A node with closed: true demands that`
 
-export const lacksUser = ({ name }: Place, collection: string, door: Door = "db") =>
-  new Error(
-    `${name} uses ${collection}${door === "db" ? "" : " through a client or a database,"} without a user for whom that has rules; give a service the option user, name one with Me.as(user), ${widen}`
+/** `kind` is the key of the user who acts, if code has named one. */
+export const lacksUser = ({ name }: Place, collection: string, door: Door, kind?: string) => {
+  const way = door === "db" ? "" : " through a client or a database,"
+  const cure =
+    kind === undefined
+      ? "give its service a user that has some, name one with Me.as(user)"
+      : `it acts as ${kind.replace("User/", "")}, so provide rules for that kind too`
+  return new Error(
+    `${name} uses ${collection}${way} without a user for whom that has rules; ${cure}, ${widen}`
   )
+}
 
 const cannotBeRuled = ({ name }: Place, collection: string) =>
   new Error(
-    `${name} uses ${collection} through a client or a database in a way that would skip its rules, which hold only for the get, read, count, distinct and aggregate of the node's own; use db in a query, a mutation or transact, ${widen}`
+    `${name} uses ${collection} through a client or a database in a way that would skip its rules, which hold only for the get, read, stream, count, distinct and aggregate of the node's own; use db in a query, a mutation or transact, ${widen}`
   )

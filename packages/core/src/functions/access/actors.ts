@@ -14,7 +14,7 @@ import type { Fields } from "@distri/store/value/Value"
 import { Acting, type Named, type Resolved } from "../../rpc/Actor.ts"
 import { deniedFor, deny } from "../../rpc/denial.ts"
 import { DbRead } from "../DbRead.ts"
-import type { Kind, Policies, UserPolicy } from "./policies.ts"
+import { denyMisfit, type Kind, type Policies, type UserPolicy } from "./policies.ts"
 import { Restriction } from "./restriction.ts"
 
 export interface Actor extends Resolved {
@@ -84,6 +84,8 @@ export class UserActor implements Actor {
   }
 }
 
+export const kindOf = (actor: Named | Resolved) => (actor._tag === "Named" ? actor.kind : undefined)
+
 /** Like `Actor.restrictionOf`, for any user. One that code has named passes its lookups here. */
 export const restrictionFor = (
   actor: Named | Resolved,
@@ -94,6 +96,7 @@ export const restrictionFor = (
   const policy = policies.get(actor.kind)
   const rule = policy?.rules.get(collection)?.[kind]
   if (rule === undefined) return undefined
+  if (!policy!.fits(actor.user)) return denyMisfit()
   const lookups = actor.lookup === "due" && actor.user !== undefined ? policy!.lookups : []
   return Effect.andThen(
     Effect.forEach(lookups, (lookup) => lookup(copy(actor.user), reader)),

@@ -12,7 +12,7 @@ import * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import { freshUser } from "../internal/fresh.ts"
 import { type Queries, readAt } from "../internal/runQuery.ts"
-import { restrictionFor } from "./actors.ts"
+import { kindOf, restrictionFor } from "./actors.ts"
 import type { Policies } from "./policies.ts"
 
 const streamCheckMs = 1000
@@ -90,7 +90,7 @@ export const visibleTo =
           const exact = { ...reader, skips: false }
           return (
             restrictionFor(actor, policies, collection, "read", exact) ??
-            Effect.die(lacksUser(place, collection, "read"))
+            Effect.die(lacksUser(place, collection, "read", kindOf(actor)))
           )
         }) as Effect.Effect<Visible>
     )

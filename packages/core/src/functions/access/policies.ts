@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
 import type { Gate } from "../../database/caller/Gate.ts"
 import type { Any } from "../../database/collection/Collection.ts"
 import * as Options from "../../Options.ts"
@@ -24,6 +25,8 @@ type Evaluate<A> = (user: unknown, reader: DbRead["Service"]) => Effect.Effect<A
 
 /** All that holds for one kind of user. */
 export interface UserPolicy {
+  /** A user that code has made comes from no codec, and an object in the place of its id would be a filter. */
+  readonly fits: (user: unknown) => boolean
   readonly lookups: Array<Evaluate<void>>
   /** By collection. */
   readonly rules: Map<string, Record<Kind, Evaluate<Restriction>>>
@@ -47,7 +50,11 @@ export const make = (node: Context.Context<never>, confine: Confine, gate: Gate)
     const name = provided.collection?.collection
     if (!User.isUser(user))
       throw new TypeError(`the rules of ${name} need a user: rules(Me, { read, write })`)
-    const policy: UserPolicy = policies.get(user.key) ?? { lookups: [], rules: new Map() }
+    const policy: UserPolicy = policies.get(user.key) ?? {
+      fits: fitsOf(user),
+      lookups: [],
+      rules: new Map()
+    }
     policies.set(user.key, policy)
     const prepare = preparer(provided, user, confine)
     if (name === undefined) policy.lookups.push(lookupOf(provided, user, prepare, gate))
@@ -56,6 +63,14 @@ export const make = (node: Context.Context<never>, confine: Confine, gate: Gate)
   }
   return policies
 }
+
+const fitsOf = ({ schema }: User.Any) => {
+  const is = Schema.is(schema)
+  return (user: unknown) => user === undefined || is(user)
+}
+
+export const denyMisfit = () =>
+  deny("the user that its code has named does not fit the schema of that kind")
 
 export const requireLookups = (policies: Policies, services: Iterable<Service.Any>): void => {
   for (const service of services) {

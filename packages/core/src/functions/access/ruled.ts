@@ -8,7 +8,7 @@ import { Acting, type Named, type Place, type Resolved } from "../../rpc/Actor.t
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Owner } from "../internal/ownRun.ts"
-import { restrictionFor } from "./actors.ts"
+import { kindOf, restrictionFor } from "./actors.ts"
 import { Permit } from "./permit.ts"
 import { byGate, type Kind } from "./policies.ts"
 import type { Restriction } from "./restriction.ts"
@@ -117,7 +117,8 @@ export class Ruled {
         return Effect.succeed(each.restriction)
     const policies = byGate.get(this.#owner.host.gate)!
     const computing = restrictionFor(actor, policies, collection, kind, this.#readerOfRules())
-    if (computing === undefined) return Effect.die(lacksUser(this.#place, collection))
+    if (computing === undefined)
+      return Effect.die(lacksUser(this.#place, collection, "db", kindOf(actor)))
     return Effect.map(computing, (restriction) => {
       known.push({ actor, collection, kind, restriction })
       return restriction

@@ -85,5 +85,5 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
 
 const foreign = () =>
   denialOf(
-    "its payload has a file that somebody else has uploaded; to share a file, let this handler read a document that has it"
+    "its payload has a file that somebody else has uploaded; to share a file, let this handler read a document that has it, as a user"
   )

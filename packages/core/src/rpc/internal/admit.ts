@@ -187,4 +187,4 @@ const toRpcError = (
 const isOfDatabase = ({ options }: Endpoint) =>
   options.access === "database" && callersOf(options) === "clients"
 
-const closedDatabase = `the database is for the nodes and the operator only; give the command line the cloud key in DISTRI_KEY, and a script also Client.layer({ operator: true }). To admit a client key, give the nodes a function as their option database`
+const closedDatabase = `the database is for the nodes and the operator only; an application calls a query or a mutation. Give the command line the cloud key in DISTRI_KEY, and a script also Client.layer({ operator: true }). To admit a client key, give the nodes a function as their option database`

@@ -39,7 +39,11 @@ export const withYes = (
 ): Run =>
   Effect.flatMapEager(guard, (value) => {
     const no = Verdict.refusalOf(value) ?? plainErrorOf(service, value) ?? reasonOf(value)
-    return Verdict.isPlainNo(no) || (no === undefined && !admits(value))
+    if (no === undefined && !admits(value))
+      return deny(
+        "a guard does not admit this call, since it has returned neither true nor a document"
+      )
+    return Verdict.isPlainNo(no)
       ? deny("a guard does not admit this call")
       : orDie(service, "the guard", value, no)
   })
