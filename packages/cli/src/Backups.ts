@@ -255,7 +255,7 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     Effect.catchTags({
       NotAuthorized: ({ message }) =>
         failCommand(
-          `${message}\nnodes with rules or accounts admit no client to the database; deploy them with an option database that admits this key, or restore a new cloud with --data`
+          `${message}\nnodes of release 0.2.0 with rules or accounts admit not even the cloud key; upgrade them, or restore a new cloud with --data`
         ),
       BackupError: ({ message }) =>
         failCommand(

@@ -48,6 +48,7 @@ it.live(
         "consumers"
       ])
         assert.include(yield* asClient(error(line)), "cloud key", line)
+      assert.include(yield* asClient(error("workflows")), "DISTRI_KEY must name it")
     })
 )
 

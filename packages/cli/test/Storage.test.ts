@@ -38,7 +38,8 @@ it.live("[BK13] [BK15] restore lists the verified backups of a storage, and take
       database: "nodes"
     })
     yield* Effect.repeat(empty.text("nodes"), { until: (text) => text.includes("lost its data") })
-    assert.include(yield* empty.error(`restore ${storage} --all --drop`), "option database")
+    yield* empty.succeed(`restore ${storage} --all --drop`)
+    yield* empty.succeed("db get users ada")
     writeFileSync(listed[0].file, "")
     assert.include(yield* error(`restore ${storage} --check`), `before it is ${listed[1].file}`)
   })

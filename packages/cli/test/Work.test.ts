@@ -256,8 +256,6 @@ it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () 
     )
 
     assert.include(yield* (yield* startNode()).error("queues"), "need ClusterDistri.layer()")
-    const closed = yield* startNode({ database: "nodes" })
-    assert.include(yield* closed.error("workflows"), "DISTRI_KEY must name it")
     const ofOldNode = new ServiceNotFound({ service: "distri/ListRuns", offered: [] })
     const explained = explainErrors(Effect.fail(ofOldNode)).pipe(
       Effect.provideService(Client, undefined as never)

@@ -38,6 +38,8 @@ export interface ConnectOptions {
   readonly key?: string | undefined
   /** Nodes: connect only to a cloud with this name. Default: any. */
   readonly cluster?: string | undefined
+  /** For a script with the cloud key: it may use all documents, whatever the rules. */
+  readonly operator?: boolean | undefined
   /** Nodes: the number of connections kept open. Default 2. */
   readonly warm?: number | undefined
 

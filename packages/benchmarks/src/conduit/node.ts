@@ -12,7 +12,7 @@ import { importExample } from "./example.ts"
 const { app, gateway } = await importExample("app.ts")
 
 // The benchmark's client fills the database, which the example keeps to its nodes.
-const node = app({ ...options, cluster: undefined, database: undefined })
+const node = app({ ...options, cluster: undefined, database: () => undefined })
 const layer = Layer.provideMerge(gateway({ listen: "127.0.0.1:0" }), node)
 
 DistriNode.runMain(

@@ -20,6 +20,7 @@ const checkOptions = Options.checker<ConnectOptions>(
     seeds: Options.list,
     key: Options.text,
     cluster: Options.text,
+    operator: Options.boolean,
     warm: Options.nonNegative,
     url: true,
     token: (value) => ["string", "function"].includes(typeof value) || "a string or a function",
@@ -34,7 +35,7 @@ const checkOptions = Options.checker<ConnectOptions>(
 
 /** The options of each kind of connection. */
 const kinds: ReadonlyArray<ReadonlyArray<keyof ConnectOptions>> = [
-  ["seeds", "key", "cluster", "warm"],
+  ["seeds", "key", "cluster", "operator", "warm"],
   ["url", "token", "ordered"],
   ["layer"]
 ]
