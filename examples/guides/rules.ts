@@ -20,13 +20,17 @@ class Tickets extends Collection.make("tickets", {
   document: Struct({ _id: String, orgId: String, isOpen: Boolean, token: String }),
   indexes: [
     { name: "org", keys: ["orgId", "isOpen"] },
-    { name: "token", keys: ["token"] }
+    { name: "token", keys: ["token"], unique: true }
   ]
 }) {}
 
 class Close extends Mutation.make("Close", { user: Me, payload: String }) {}
 class Solved extends Query.make("Solved", { success: Int }) {}
-class Status extends Query.make("Status", { payload: String, success: Schema.Array(Boolean) }) {}
+class Status extends Query.make("Status", {
+  user: Me.optional,
+  payload: String,
+  success: Schema.Array(Boolean)
+}) {}
 class Closings extends Queue.make("closings", Struct({ id: String, user: Login })) {}
 const Api = RpcGroup.make(Close, Solved, Status)
 

@@ -6,6 +6,9 @@ const secondsOf = (module: TestModule) => {
   return (collectDuration + duration) / 1000
 }
 
+const hasRun = ({ children }: TestModule) =>
+  [...children.allTests()].some((test) => test.result().state !== "skipped")
+
 export default class implements Reporter {
   private total = 0
   private ended = 0
@@ -21,8 +24,6 @@ export default class implements Reporter {
   }
 
   onTestRunEnd(modules: ReadonlyArray<TestModule>) {
-    const hasRun = ({ children }: TestModule) =>
-      [...children.allTests()].some((test) => test.result().state !== "skipped")
     if (!modules.some(hasRun)) {
       console.error(
         `No test of this stage was chosen. "pnpm unit FILE -t ." runs those of all stages`

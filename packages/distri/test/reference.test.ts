@@ -34,7 +34,7 @@ it.each<[string, Array<Check>, Array<string>]>([
 )
 
 it("the reference lists the environment variables", () => {
-  const used = matches("packages/{cli,node}/src/**/*.ts", /\b(DISTRI_[A-Z_]+)/g)
+  const used = matches("packages/{cli,gateway,node}/src/**/*.ts", /\b(DISTRI_[A-Z_]+)/g)
   used.delete("DISTRI_UNDER_DEV") // `distri dev` sets it for its own processes
   assert.sameMembers(namesIn(section("options", "The environment")), [...used])
 })
