@@ -87,14 +87,12 @@ test("[AC7] under tryAs a refusal is an error, and the mutation goes on", functi
   assert.deepEqual(yield* store(tickets.distinct("_id", { n: 1 })), ["ada"])
 })
 
-test("[AC7] a node that is built inside Me.as or asSystem gives that actor to no handler", function* () {
-  for (const around of [Me.as({ id: "ada" }), asSystem] as Array<(step: Step) => Step>) {
-    const called = Effect.flatMap(around(start()) as ReturnType<typeof start>, ({ call }) =>
-      call(OfNobody, ids)
-    )
-    assert.equal(yield* Effect.scoped(called), failed)
-  }
-})
+const wrappers: Record<string, (step: Step) => Step> = { "Me.as": Me.as({ id: "ada" }), asSystem }
+for (const [name, around] of Object.entries(wrappers))
+  test(`[AC7] a node that is built inside ${name} gives that actor to no handler`, function* () {
+    const { call } = yield* around(start()) as ReturnType<typeof start>
+    assert.equal(yield* call(OfNobody, ids), failed)
+  })
 
 test("[AC7] asSystem keeps the types of a function that it wraps", function* () {
   const { call } = yield* start()
