@@ -7,6 +7,7 @@ import { Schema } from "effect"
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 export class Blank extends Schema.TaggedError<Blank>()("Blank", {}) {}
 export class Notes extends Collection.make("notes", {
+  open: true,
   document: Schema.Struct({ _id: Schema.String, text: Schema.String })
 }) {}
 export class Write extends Mutation.make("Write", { user: Me, payload: Schema.String, error: Blank }) {}
