@@ -31,5 +31,5 @@ export const drawer = (seed: number) => {
     const sort = pick<Array<[string, 1 | -1]>>([[], [["$score", -1]], [["subject.$folded", 1]]])
     return { collection: "things", filter, sort }
   }
-  return { query, ticket }
+  return { below, query, ticket }
 }

@@ -16,8 +16,11 @@ import {
   Send
 } from "../../../harness/albums.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
+import { drawer } from "../../../harness/drawnTexts.ts"
+import { assertKept, hide, hideFiles } from "../../../harness/hiddenIds.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
+import { mentionedIds } from "../../src/functions/files/mentionedIds.ts"
 import {
   Backup,
   CloudNode,
@@ -32,6 +35,7 @@ import {
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { StandIn } from "../../src/storage/Storage.ts"
 
+const { RUNS = 2000, SEED = 1 } = process.env
 const keepMs = 4000
 const asBob = Me.as({ id: "bob" })
 type Body = Effect.fn.Return<void, unknown, Scope.Scope | Layer.Success<typeof Base>>
@@ -130,6 +134,54 @@ test("[FI3] an id alone keeps its file, and a text that looks like one stays a t
   yield* call(Note, { note: fileId })
   yield* albums.updateAll({}, { push: { notes: fileId } })
   yield* stay("taken apart", "sent alone", "of a client")
+})
+
+test("[FI11] no file is swept whose id a drawn document hides, and any other is", function* () {
+  const { node } = yield* start()
+  const keys = yield* hideFiles(node, 60, Number(SEED))
+  yield* Effect.provideService(assertKept(node, keys), KeepFreeMs, keepMs)
+})
+
+it("[FI11] an id is found wherever it is drawn", () => {
+  const { below } = drawer(Number(SEED))
+  for (let run = 0; run < Number(RUNS); run += 1) {
+    const fileId = `distri-${run.toString(16).padStart(8, "d")}-0a1b-4c2d-8e3f-0123456789ab`
+    const value = hide(fileId, below)
+    assert.isTrue(mentionedIds({ value }).has(fileId), JSON.stringify(value))
+  }
+})
+
+// In quadratic time, each of these would take minutes.
+it.each(["distri-", "%25", "\\", "&#1", "a", `${"a".repeat(56)} `])(
+  "[FI11] the largest document is searched at once, if it repeats %j",
+  (part) => assert.isEmpty(mentionedIds(`%${"25".repeat(99)}${part.repeat(500_000 / part.length)}`))
+)
+
+test("[FI11] an id that is written after the search still saves its file", function* () {
+  const { albums, send, texts } = yield* start()
+  const files = yield* Effect.replicateEffect(send("late"), 20, { concurrency: 20 })
+  const notes = files.map(({ fileId }) => `/files/${fileId}`)
+  const write = yield* Effect.cached(Effect.orDie(albums.add({ photos: [], notes })))
+  const { storage } = (yield* StandIn)!
+  const remove = storage.delete
+  Object.assign(storage, { delete: (key: string) => Effect.andThen(write, remove(key)) })
+  yield* Effect.sleep(4 * keepMs)
+  // The sweeper had condemned 16 at once.
+  assert.lengthOf(texts(), 4)
+})
+
+test("[FI11] a file that only a job has can be stored days later, by its first user", function* () {
+  const { call, documents, node, stay } = yield* start()
+  const file = yield* Effect.provide(Files.put(fileOf("of a job")), node)
+  const collection = "distri--cluster-any"
+  yield* documents.execute({ _tag: "CreateCollection", collection })
+  yield* documents.execute({
+    _tag: "AddDocument",
+    collection,
+    document: { result: JSON.stringify(file) }
+  })
+  yield* stay("of a job")
+  yield* call(Save, { _id: "a", photos: [file] })
 })
 
 it("[FI3] a schema that hides a file is refused", () => {

@@ -1,4 +1,4 @@
-/** Whether a collection has a `StoredFile`. Throws if it stores one in a form that the database would miss (FI3). */
+/** Whether a collection has a `StoredFile`. Throws if it stores one in a form that a write would miss (FI3). */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import type { Any } from "../../database/collection/Collection.ts"
@@ -18,7 +18,7 @@ export const declaresFiles = ({ collection, document }: Any): boolean => {
     const stored = ast.encoding?.at(-1)?.to
     if (has && stored !== undefined && !hasFile(stored))
       throw new TypeError(
-        `the schema of ${collection} encodes a StoredFile as something else, so its bytes would be deleted; store it as it is`
+        `the schema of ${collection} encodes a StoredFile as something else, so no write could check it; store it as it is`
       )
     known.set(ast, has)
     return has

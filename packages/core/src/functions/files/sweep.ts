@@ -2,8 +2,12 @@
  * Lets the leader release the holds of documents that no longer have their file, and delete the files that stay free
  * (FI2). Each write names the revisions that it has read, so a former leader does no harm.
  *
+ * Twice a day, if a file is free, it searches all documents for the ids of the free files (`mentions.ts`), and then
+ * deletes. So it looks for each file before its day is over.
+ *
  * It never lists the storage. So a cloud that has lost its records, or never had them, deletes nothing (FI5).
  */
+import * as Array from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
@@ -15,7 +19,6 @@ import {
   freeNow,
   Holds,
   KeepFreeMs,
-  referencesIn,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
 import type { Documents, Found } from "../../database/protocol/Documents.ts"
@@ -23,6 +26,8 @@ import { idLength } from "../../database/protocol/StoredFile.ts"
 import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { mentionedIds } from "./mentionedIds.ts"
+import * as Mentions from "./mentions.ts"
 
 export const keyOf = (fileId: string) => `files/${fileId}`
 
@@ -36,18 +41,21 @@ const cursor = { collection: Holds.collection, id: "cursor" }
 /** Never ends. */
 export const sweep = Effect.gen(function* () {
   const [{ leads }, keepMs] = [yield* ReplicatedLog, yield* KeepFreeMs]
+  const collect = collector(keepMs, yield* Mentions.make)
   for (let hasMore = true; ;) {
-    yield* Effect.sleep(hasMore ? Math.min(8000, keepMs / 24) : keepMs / 24)
-    hasMore = !(yield* leads) || (yield* orLater(round(keepMs)))
+    yield* Effect.sleep(hasMore ? pauseMs(keepMs) : keepMs / 24)
+    hasMore = !(yield* leads) || (yield* orLater(round(keepMs, collect)))
   }
 })
+
+const pauseMs = (keepMs: number) => Math.min(8000, keepMs / 24)
 
 const orLater = Effect.catch(({ message }: { readonly message: string }) =>
   Effect.as(Effect.logWarning(`unused files are deleted later: ${message}`), false)
 )
 
 /** Returns whether work is left. */
-const round = Effect.fnUntraced(function* (keepMs: number) {
+const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<typeof collector>) {
   const { documents } = withoutGate(yield* Database)
   const update = { _tag: "UpdateDocument", ...cursor, upsert: true } as const
   // Only a write tells the time of an idle log.
@@ -64,24 +72,36 @@ const round = Effect.fnUntraced(function* (keepMs: number) {
   const settled = page.found.filter(
     ({ document }) => Number(document["at"]) < Number(now) - keepMs / 2
   )
-  const stale = yield* Effect.filter(settled, (hold) => isStale(documents, hold), { concurrency })
+  // A document with many files is read once.
+  const byDocument = Array.groupBy(settled, ({ document }) =>
+    String(document["_id"]).slice(idLength)
+  )
+  const stale = yield* Effect.forEach(
+    Object.values(byDocument),
+    (holds) => staleOf(documents, holds),
+    { concurrency }
+  )
   // In turn, since they may be of one file.
-  for (const hold of stale) yield* release(documents, hold)
+  for (const hold of stale.flat()) yield* release(documents, hold)
   const id = page.next === undefined ? cursor.id : page.found.at(-1)!.document["_id"]!
   if (id !== last) yield* documents.execute({ ...update, set: { id } })
-  return (yield* orLater(deleteFree(Number(now), keepMs))) || page.next !== undefined
+  yield* orLater(collect(Number(now)))
+  return page.next !== undefined
 })
 
 const fileOf = ({ document }: Found) => String(document["_id"]).slice(0, idLength)
 
-const isStale = Effect.fnUntraced(
-  function* (documents: Documents, hold: Found) {
-    const { collection, id } = hold.document as Hold
-    const found = Option.getOrUndefined(yield* documents.get(collection, id))
-    return !referencesIn(found?.document).some(({ fileId }) => fileId === fileOf(hold))
-  },
-  Effect.catchTag("CollectionNotFound", () => Effect.succeed(true))
-)
+/** `holds` are those of one document. */
+const staleOf = Effect.fnUntraced(function* (documents: Documents, holds: ReadonlyArray<Found>) {
+  const { collection, id } = holds[0]!.document as Hold
+  const found = yield* Effect.catchTag(
+    documents.get(collection, id),
+    "CollectionNotFound",
+    () => Effect.succeedNone
+  )
+  const fileIds = mentionedIds(Option.getOrUndefined(found)?.document)
+  return holds.filter((hold) => !fileIds.has(fileOf(hold)))
+})
 
 const release = Effect.fnUntraced(
   function* (documents: Documents, hold: Found) {
@@ -105,25 +125,48 @@ const release = Effect.fnUntraced(
   Effect.catchTag("BatchRefused", () => Effect.void)
 )
 
-/** A backup that is older than a file's `freeAt` may refer to it (FI6). */
-const deleteFree = Effect.fnUntraced(function* (nowMs: number, keepMs: number) {
-  const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
-  const { collection } = FileRecords
-  const filter = { freeAt: { $lt: date(Math.min(nowMs, yield* storage.retainedSinceMs) - keepMs) } }
-  const { found, next } = yield* documents.read(
-    { collection, filter, sort: [["freeAt", 1]] },
-    { limit }
+const freeBefore = (documents: Documents, timeMs: number, count: number) =>
+  documents.read(
+    {
+      collection: FileRecords.collection,
+      filter: { freeAt: { $lt: date(timeMs) } },
+      sort: [["freeAt", 1]]
+    },
+    { limit: count }
   )
+
+/** Returns a function that searches and deletes, if it is time for that. */
+const collector = (keepMs: number, saveMentioned: Mentions.SaveMentioned) => {
+  let searchedMs = -Infinity
+  return Effect.fnUntraced(function* (nowMs: number) {
+    if (nowMs < searchedMs + keepMs / 2) return
+    const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
+    // Most uploads are free only for a moment, and need no search.
+    if ((yield* freeBefore(documents, nowMs - keepMs / 4, 1)).found.length === 0) return
+    const catchUp = yield* saveMentioned(nowMs)
+    searchedMs = nowMs
+    // A backup that is older than a file's `freeAt` may refer to it (FI6).
+    const dueMs = Math.min(nowMs, yield* storage.retainedSinceMs) - keepMs
+    while (yield* deleteFree(dueMs, catchUp)) yield* Effect.sleep(pauseMs(keepMs))
+  }, Effect.scoped)
+}
+
+/** Returns whether work is left. */
+const deleteFree = Effect.fnUntraced(function* (dueMs: number, catchUp: Mentions.CatchUp) {
+  const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
+  const { found, next } = yield* freeBefore(documents, dueMs, limit)
   const remove = Effect.fnUntraced(
     function* (record: Found) {
       const id = fileOf(record)
+      // If this saves the file, its record gets another revision.
+      yield* catchUp
       const { found: condemned } = yield* documents.execute(
         updateRecord(id, { ifRev: record.rev, set: { state: "condemned" }, returning: "after" })
       )
       yield* storage.delete(keyOf(id))
       yield* documents.execute({
         _tag: "DeleteDocument",
-        collection,
+        collection: FileRecords.collection,
         id,
         ifRev: condemned![0]!.rev
       })
@@ -132,6 +175,8 @@ const deleteFree = Effect.fnUntraced(function* (nowMs: number, keepMs: number) {
     // One object that cannot be deleted does not hold up the others.
     Effect.result
   )
-  yield* Effect.fromResult(Result.all(yield* Effect.forEach(found, remove, { concurrency })))
-  return next !== undefined
+  const results = yield* Effect.forEach(found, remove, { concurrency })
+  // The next page begins with those that have failed, until only such are left.
+  if (!results.some(Result.isSuccess)) yield* Effect.fromResult(Result.all(results))
+  return next !== undefined || results.some(Result.isFailure)
 })

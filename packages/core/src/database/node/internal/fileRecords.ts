@@ -3,7 +3,7 @@
  *
  * A file has a *record* from before its first byte until after its last. Each document that refers to it has a *hold*,
  * which is written with the document or before it. Nothing removes a hold but the sweeper, so no way of deleting a
- * document needs to know of files.
+ * document needs to know of files. An id inside a text or a key gets its hold later: `functions/files/mentions.ts`.
  *
  * ```
  *   uploading --> stored --free for a day--> condemned --> the bytes are deleted, then the record
