@@ -50,6 +50,24 @@ testBoth("[FI7] a download answers ranges, conditions and HEAD", function* (how)
     status: 200,
     text: ""
   })
+  assert.propertyVal(yield* send("GET /covers/a", "", { ...ada, range: "bytes=-5" }), "status", 200)
+  assert.propertyVal(yield* send("GET /covers/a", "", { ...ada, range: "bytes=0-" }), "status", 416)
+})
+
+test("[FI7] a cache that asks again learns the new name of a file", function* () {
+  const { send, store } = yield* start({})
+  const cover = yield* store("a", "text/plain")
+  const { etag } = (yield* send("GET /covers/a", "", ada)).headers
+  yield* send(
+    "POST /call/Save",
+    { _id: "a", cover: { ...cover, name: "new.txt" }, photos: [] },
+    ada
+  )
+  const { headers, status } = yield* send("GET /covers/a", "", { ...ada, "if-none-match": etag })
+  assert.deepStrictEqual(
+    [status, headers["content-disposition"]],
+    [304, "inline; filename*=UTF-8''new.txt"]
+  )
 })
 
 test("[FI7] a stored page does not run, whatever its name", function* () {

@@ -43,8 +43,12 @@ export const sendStoredFile = (
       .map((tag) => tag.trim())
   if (tagsOf("if-match")?.some((tag) => tag === "*" || tag === etag) === false)
     return Effect.fail(new Problem(412, "this is another file by now"))
+  // The name may have changed, and a cache takes it from this reply.
   if (tagsOf("if-none-match")?.some((tag) => ["*", etag, `W/${etag}`].includes(tag)))
-    return exchange.sendEmpty({ etag }, 304)
+    return exchange.sendEmpty(
+      { etag, "content-disposition": headersOf(file)["content-disposition"]! },
+      304
+    )
 
   const isGet = exchange.request.method === "GET"
   const isCurrent = (exchange.header("if-range") ?? etag) === etag
@@ -73,6 +77,8 @@ export const sendStoredFile = (
 /** Undefined for several ranges or a malformed one, which get the whole file. `end` is exclusive. */
 const rangeOf = (header: string, size: number) => {
   const [, first, last] = /^bytes=(\d*)-(\d*)$/i.exec(header) ?? []
+  // The end of an empty file is satisfiable, but no Content-Range can name it.
+  if (!first && size === 0 && Number(last) > 0) return undefined
   if (!first) return last ? { start: Math.max(0, size - Number(last)), end: size } : undefined
   const [start, end] = [Number(first), last ? Number(last) + 1 : Infinity]
   return start < end ? { start, end: Math.min(end, size) } : undefined
