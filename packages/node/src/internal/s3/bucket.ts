@@ -13,6 +13,7 @@ import { countPassing } from "../../passingBytes.ts"
 import type { S3Options } from "../../S3.ts"
 import * as Requests from "./requests.ts"
 import { type Target, upload } from "./upload.ts"
+import * as Versions from "./versions.ts"
 
 export const layer = (Client: typeof S3, options: S3Options): Layer.Layer<Storage> => {
   checkOptions(options)
@@ -71,6 +72,7 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
     )
   )
   const isOurs = (key = "") => ["files/", "backups/"].some((each) => key.startsWith(root + each))
+  const checkVersions = Versions.makeCheck(requests, Bucket, root)
   return {
     put: (key, bytes) =>
       Effect.flatMap(targetOf(key), (target) =>
@@ -81,9 +83,9 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
     delete: (key) =>
       targetOf(key).pipe(
         Effect.flatMap((target) => send((abort) => client.deleteObject(target, abort))),
+        Effect.flatMap(checkVersions),
         // Some servers report a missing object.
-        Effect.catchIf(isNotFound, () => Effect.void),
-        Effect.asVoid
+        Effect.catchIf(isNotFound, () => Effect.void)
       ),
     list: (folder) =>
       Stream.unwrap(Effect.map(targetOf(folder), objectsIn)).pipe(
@@ -97,17 +99,25 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
     removeAbandoned: (beforeMs) =>
       Stream.runForEach(uploads, ({ Initiated, Key, UploadId }) =>
         isOurs(Key) && Number(Initiated) < beforeMs
-          ? send((abort) => client.abortMultipartUpload({ Bucket, Key, UploadId }, abort))
+          ? // Another node has come first, or the reply to the first try was lost.
+            Requests.unless(
+              "NoSuchUpload",
+              send((abort) => client.abortMultipartUpload({ Bucket, Key, UploadId }, abort))
+            ).pipe(Effect.asVoid)
           : Effect.void
       )
   }
 }
 
-/** Goes on with a new request when a reply breaks off, as it does if its reader pauses for long. */
+/**
+ * Goes on with a new request when a reply breaks off, as it does if its reader pauses for long. It fails
+ * when two replies in a row have brought no byte.
+ */
 const download = (
   requests: Requests.Requests,
   target: Target & { readonly IfMatch?: string | undefined },
-  range: { readonly start: number; readonly end: number } | undefined
+  range: { readonly start: number; readonly end: number } | undefined,
+  isSecondTry = false
 ): Stream.Stream<Uint8Array, StorageError> =>
   Effect.gen(function* () {
     const { client, send, wait } = requests
@@ -126,9 +136,11 @@ const download = (
         return Effect.succeed(value)
       }
     )
-    return Stream.catchTag(Stream.fromEffectRepeat(next), "StorageError", (error) =>
-      first < rest.start && rest.start < rest.end
+    return Stream.catchTag(Stream.fromEffectRepeat(next), "StorageError", (error) => {
+      if (rest.start === rest.end) return Stream.empty
+      if (rest.start === first && !isSecondTry) return download(requests, target, range, true)
+      return first < rest.start && rest.start < rest.end
         ? download(requests, { ...target, IfMatch: ETag }, rest)
         : Stream.fail(error)
-    )
+    })
   }).pipe(Stream.unwrap)

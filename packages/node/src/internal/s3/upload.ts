@@ -6,9 +6,10 @@ import { refused, type StorageError } from "@distri/core/storage/StorageError"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { countPassing } from "../../passingBytes.ts"
-import type { Requests } from "./requests.ts"
+import { type Requests, unless } from "./requests.ts"
 
 export interface Target {
   readonly Bucket: string
@@ -17,7 +18,6 @@ export interface Target {
 
 const partsMax = 10_000
 const sendingMax = 2
-const weightOf = ({ length }: Uint8Array) => 1 + length / 2 ** 20
 
 export const upload = Effect.fnUntraced(function* <E, R>(
   requests: Requests,
@@ -48,18 +48,20 @@ export const upload = Effect.fnUntraced(function* <E, R>(
   yield* Stream.runForEach(bytes, append)
   const Body = part.subarray(0, size)
   if (multipart !== undefined) return yield* Effect.andThen(multipart.add(Body), multipart.complete)
-  const { client, send } = requests
-  yield* send((abort) => client.putObject({ ...target, Body }, abort), weightOf(Body))
+  const { client, sendBody } = requests
+  yield* sendBody(Body, (body, abort) => client.putObject({ ...target, ...body }, abort))
 }, Effect.scoped)
 
 /** The upload is aborted unless its scope ends well. */
-const begin = Effect.fnUntraced(function* ({ client, send, wait }: Requests, target: Target) {
+const begin = Effect.fnUntraced(function* (requests: Requests, target: Target) {
+  const { client, send, sendBody, wait } = requests
   const { UploadId } = yield* send((abort) => client.createMultipartUpload(target, abort))
   const id = { ...target, UploadId }
   const cancel = Effect.ignore(wait((abort) => client.abortMultipartUpload(id, abort)))
   yield* Effect.addFinalizer((exit) => (Exit.isSuccess(exit) ? Effect.void : cancel))
   const Parts: Array<{ PartNumber: number; ETag?: string | undefined }> = []
   const sending: Array<Fiber.Fiber<Uint8Array, StorageError>> = []
+  let size = 0
   return {
     /** Returns the buffer of an earlier part, if that is free again. */
     add: Effect.fnUntraced(function* (Body: Uint8Array) {
@@ -67,8 +69,10 @@ const begin = Effect.fnUntraced(function* ({ client, send, wait }: Requests, tar
         return yield* refused(`${target.Key} has too many parts; raise partBytes of S3.layer`)
       const free = sending.length < sendingMax ? undefined : yield* Fiber.join(sending.shift()!)
       const PartNumber = Parts.push({ PartNumber: Parts.length + 1 })
-      const request = { ...id, PartNumber, Body }
-      const sent = send((abort) => client.uploadPart(request, abort), weightOf(Body)).pipe(
+      size += Body.length
+      const sent = sendBody(Body, (body, abort) =>
+        client.uploadPart({ ...id, PartNumber, ...body }, abort)
+      ).pipe(
         Effect.map(({ ETag }) => (Parts[PartNumber - 1]!.ETag = ETag)),
         Effect.as(Body)
       )
@@ -80,7 +84,30 @@ const begin = Effect.fnUntraced(function* ({ client, send, wait }: Requests, tar
       const request = { ...id, MultipartUpload: { Parts } }
       // S3 may take minutes to join many parts.
       const weight = Math.min(Parts.length, 60)
-      yield* send((abort) => client.completeMultipartUpload(request, abort), weight)
+      const complete = send((abort) => client.completeMultipartUpload(request, abort), weight)
+      yield* unlessStored(requests, target, size, complete)
     })
   }
+})
+
+/** If the reply to `complete` is lost, its repeat finds no upload. It has succeeded if a new object of `size` is there. */
+const unlessStored = Effect.fnUntraced(function* (
+  { client, send }: Requests,
+  target: Target,
+  size: number,
+  complete: Effect.Effect<unknown, StorageError>
+) {
+  // The reply to a HEAD has no body, so a missing object has this code.
+  const head = Effect.option(
+    unless(
+      "NotFound",
+      send((abort) => client.headObject(target, abort))
+    )
+  )
+  const before = yield* head
+  const completed = yield* Effect.result(complete)
+  if (completed._tag === "Success") return
+  const after = Option.getOrUndefined(yield* head)
+  const isNew = Option.isSome(before) && before.value?.ETag !== after?.ETag
+  if (!isNew || after?.ContentLength !== size) return yield* completed.failure
 })
