@@ -16,6 +16,11 @@ export const IsInActivity = Context.Reference<boolean>("@distri/cluster/IsInActi
   defaultValue: () => false
 })
 
+/** Annotates the activity that stands for a block of `transact`. */
+export const IsBlock = Context.Reference<boolean>("@distri/cluster/IsBlock", {
+  defaultValue: () => false
+})
+
 export const currentInstance = Effect.map(
   Effect.serviceOption(WorkflowInstance),
   Option.getOrUndefined

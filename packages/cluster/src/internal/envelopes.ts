@@ -1,6 +1,7 @@
 /** The hashes, names and texts by which work is stored and shown. The prefixes are Effect's. */
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
+import { toWellFormed } from "@distri/store/value/Text"
 import * as Cause from "effect/Cause"
 import type * as Envelope from "effect/cluster/Envelope"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -45,9 +46,11 @@ export const racePrefix = "raceAll/"
 export const entityOfRun = (workflow: string, executionId: string): string =>
   hashOf(workflowPrefix + workflow, executionId)
 
-/** Cuts a text that an operator reads, or that is stored as a cause. */
+/** Makes a text fit for an operator and for the database, which refuses half a character. */
 export const shorten = (text: string): string =>
-  text.length <= 2000 ? text : `${text.slice(0, 1999).replace(/[\uD800-\uDBFF]$/, "")}…`
+  text.length <= 2000
+    ? toWellFormed(text)
+    : `${toWellFormed(text.slice(0, 1999).replace(/[\uD800-\uDBFF]$/, ""))}…`
 
 /** Returns a test that holds once for each of the first thousand causes, so that a log is not flooded. */
 export const makeIsNew = () => {

@@ -25,6 +25,8 @@ export class Witness {
   readonly stored = new Map<string, string>()
   /** What each step has given to the steps after it. */
   readonly values = new Map<string, string>()
+  /** The signals and groups of trees that a body has got past. */
+  readonly passed = new Set<string>()
   /** The runs that the journal has had before their end. */
   readonly journaled = new Set<string>()
   #executions = 0
@@ -57,6 +59,10 @@ export class Witness {
     if (this.begun.has(step)) this.count("steps that ran again without a stored result")
     this.begun.add(step)
     return `<${step}#${++this.#executions}>`
+  }
+
+  passes(step: string): void {
+    this.passed.add(step)
   }
 
   gave(step: string, value: string): void {

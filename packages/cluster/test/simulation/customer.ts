@@ -2,17 +2,30 @@
 import { Client, SummarizeWork } from "@distri/core"
 import { Array as Arr, Effect, Schedule } from "effect"
 import { readSteps, settle } from "../ledger.ts"
-import { childOf, type Plan, type PlannedRun, type Script, stepName } from "./plan.ts"
+import { undoneIn } from "./Branch.ts"
+import {
+  childOf,
+  type Plan,
+  type PlannedRun,
+  type PlannedTree,
+  type Script,
+  stepName
+} from "./plan.ts"
 import {
   Await,
   Cancel,
+  CancelTree,
   Offer,
   type Outcome,
   Poll,
+  PollTree,
   Signal,
+  SignalTree,
   Start,
-  StartInMutation
+  StartInMutation,
+  StartTree
 } from "./program.ts"
+import * as Trees from "./trees.ts"
 import type { Witness } from "./Witness.ts"
 
 type Ledger = Readonly<Record<string, ReadonlyArray<string>>>
@@ -59,6 +72,38 @@ const steer = Effect.fnUntraced(function* (run: PlannedRun, witness: Witness) {
     { concurrency: "unbounded" }
   )
   return answer
+})
+
+const steerTree = Effect.fnUntraced(function* ({ cancelAt, startAt, tree }: PlannedTree) {
+  const { call } = yield* Client
+  const start = surely(call(StartTree, tree.name))
+  const signals = Trees.signalsOf(tree).map(({ run: { name: id }, step: { kind, ms, name } }) =>
+    Effect.delay(
+      surely(call(SignalTree, { id, step: name, isVeto: kind === "veto" })),
+      startAt + ms
+    )
+  )
+  const cancel = Effect.andThen(start, surely(call(CancelTree, tree.name)))
+  const cancels = cancelAt === undefined ? [] : [Effect.delay(cancel, cancelAt)]
+  yield* Effect.all([Effect.delay(start, startAt), ...signals, ...cancels], {
+    concurrency: "unbounded"
+  })
+})
+
+const judgeTree = Effect.fnUntraced(function* (tree: Trees.Tree, ledger: Ledger, witness: Witness) {
+  const { call } = yield* Client
+  const states = new Map<Trees.Tree, string>()
+  for (const run of Trees.runsOf(tree))
+    states.set(run, (yield* surely(call(PollTree, run.name))).state)
+  witness.count(`trees ${states.get(tree)}`)
+  const undone = undoneIn(ledger, tree)
+  for (const _ of undone) witness.count("compensations in trees")
+  // An activity that has lost its node has no result to compensate.
+  const hasHappened = ({ name }: Trees.Tree) =>
+    name in ledger || witness.stored.has(name) || witness.passed.has(name)
+  witness.problems.push(
+    ...Trees.judge(tree, { hasHappened, stateOf: (run) => states.get(run)!, undone })
+  )
 })
 
 const offer = Effect.fnUntraced(function* ({ delayMs, errand }: Plan["errands"][number]) {
@@ -129,12 +174,13 @@ const judge = Effect.fnUntraced(function* (
 
 /** Tells `witness` what has ended wrong. Fails if something does not end. */
 export const run = Effect.fnUntraced(function* (plan: Plan, witness: Witness) {
-  const { errands, runs } = plan
+  const { errands, runs, trees } = plan
   const steering = Effect.forEach(runs, (each) => steer(each, witness), {
     concurrency: "unbounded"
   })
-  const [answers] = yield* Effect.all([steering, Effect.forEach(errands, offer)], {
-    concurrency: 2
+  const steeringTrees = Effect.forEach(trees, steerTree, { concurrency: "unbounded" })
+  const [answers] = yield* Effect.all([steering, steeringTrees, Effect.forEach(errands, offer)], {
+    concurrency: 3
   }).pipe(
     Effect.timeoutOrElse({
       duration: patienceSeconds * 1000,
@@ -144,6 +190,7 @@ export const run = Effect.fnUntraced(function* (plan: Plan, witness: Witness) {
   yield* settle(patienceSeconds, findUnfinished(runs))
   const ledger = yield* surely(readSteps)
   witness.problems.push(...judgeErrands(plan, ledger))
+  for (const { tree } of trees) yield* judgeTree(tree, ledger, witness)
   for (const [index, { cancelAt, script }] of runs.entries()) {
     const outcome = yield* judge(script, cancelAt !== undefined, ledger, witness)
     const [answer, stored] = [answers[index] ?? outcome, outcome].map((one) => JSON.stringify(one))

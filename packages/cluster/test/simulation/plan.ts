@@ -1,6 +1,7 @@
 /** Draws all that happens in one seed: the runs, what their callers do and when, the deploy, and the faults. */
 import { Random, type Sim } from "@distri/simulation"
 import { Schema } from "effect"
+import { drawTree, type Tree } from "./trees.ts"
 
 export const nodes = ["n1", "n2", "n3"]
 export const leaseMs = 2000
@@ -40,11 +41,19 @@ export interface PlannedRun {
 export const Errand = Schema.Struct({ key: Schema.String, turn: Schema.Int, workMs: Schema.Int })
 export type Errand = typeof Errand.Type
 
+export interface PlannedTree {
+  readonly tree: Tree
+  readonly startAt: number
+  readonly cancelAt: number | undefined
+}
+
 export interface Plan {
   readonly beginsOnOldEngine: boolean
   /** When each node stops, to come back with the next release. */
   readonly deployAt: Readonly<Record<string, number>>
   readonly runs: ReadonlyArray<PlannedRun>
+  /** Only on the journal, because Effect's engine misses compensations in branches. */
+  readonly trees: ReadonlyArray<PlannedTree>
   /** They are offered one after the other, each after its delay. */
   readonly errands: ReadonlyArray<{ readonly errand: Errand; readonly delayMs: number }>
   readonly faults: ReadonlyArray<Sim.Fault>
@@ -96,6 +105,13 @@ const drawErrands = (random: Random): Plan["errands"] =>
     delayMs: index === 0 ? random.integer(firstMs, 4000) : random.pick([0, 0, 500])
   }))
 
+const drawTrees = (random: Random): Plan["trees"] =>
+  Array.from({ length: 3 }, (_, index) => {
+    const startAt = random.integer(firstMs, lastMs - 1000)
+    const cancelAt = random.chance(0.2) ? startAt + random.integer(0, 1000) : undefined
+    return { tree: drawTree(random, `t${index}`), startAt, cancelAt }
+  })
+
 const drawStop = (random: Random, node: string, at: number, crashChance: number): Sim.Fault => {
   const stop = { at, node, downMs: random.integer(50, 400) }
   return random.chance(crashChance)
@@ -136,6 +152,7 @@ export const planOf = (seed: number): Plan => {
     beginsOnOldEngine,
     deployAt: Object.fromEntries(deployed.map((node, index) => [node, deploy[index]!.at])),
     runs: Array.from({ length: runCount }, (_, index) => drawRun(random, `r${index}`, moment)),
+    trees: beginsOnOldEngine ? [] : drawTrees(new Random(seed, "trees")),
     errands: drawErrands(random),
     faults: [...deploy, ...crashes, ...disturbances]
   }

@@ -6,7 +6,8 @@ import { RpcGroup } from "effect/rpc"
 import { Activity, DurableClock, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { ClusterDistri, Queue, transact } from "../../src/index.ts"
 import { Ledger, record } from "../ledger.ts"
-import { childOf, Errand, leaseMs, Script, type Step, stepName } from "./plan.ts"
+import { Branch, layerOf, sendSignal } from "./Branch.ts"
+import { childOf, Errand, leaseMs, type Plan, Script, type Step, stepName } from "./plan.ts"
 import type { Witness } from "./Witness.ts"
 
 /** The values of its steps, joined. */
@@ -47,14 +48,47 @@ export class Signal extends Service.make("Signal", {
   repeat: "keyed"
 }) {}
 
-const outcomeOf = (exit: Exit.Exit<string, string>): Outcome => {
-  if (Exit.isSuccess(exit)) return { state: "completed", text: exit.value }
+const ofTree = { payload: Schema.String, repeat: "keyed" } as const
+export class StartTree extends Service.make("StartTree", ofTree) {}
+export class CancelTree extends Service.make("CancelTree", ofTree) {}
+export class PollTree extends Service.make("PollTree", { ...ofTree, success: Outcome }) {}
+export class SignalTree extends Service.make("SignalTree", {
+  payload: Schema.Struct({ id: Schema.String, step: Schema.String, isVeto: Schema.Boolean }),
+  repeat: "keyed"
+}) {}
+
+const outcomeOf = (exit: Exit.Exit<string | void, string>): Outcome => {
+  if (Exit.isSuccess(exit)) return { state: "completed", text: exit.value ?? "" }
   if (Cause.hasInterruptsOnly(exit.cause)) return { state: "cancelled", text: "" }
   if (Cause.hasDies(exit.cause)) return { state: "died", text: Cause.pretty(exit.cause) }
   return { state: "failed", text: String(Cause.squash(exit.cause)) }
 }
 
+const outcomeOfPoll = (polled: Option.Option<Workflow.Result<string | void, string>>): Outcome => {
+  const result = Option.getOrUndefined(polled)
+  return result?._tag === "Complete" ? outcomeOf(result.exit) : { state: "open", text: "" }
+}
+
+const treeHandlers = Layer.mergeAll(
+  StartTree.toLayer((id) =>
+    ClusterDistri.provide(Effect.asVoid(Branch.execute({ id }, { discard: true })))
+  ),
+  CancelTree.toLayer((id) =>
+    ClusterDistri.provide(
+      Effect.flatMap(Branch.executionId({ id }), (run) => Branch.interrupt(run))
+    )
+  ),
+  PollTree.toLayer((id) =>
+    Effect.flatMap(Branch.executionId({ id }), (run) => Branch.poll(run)).pipe(
+      Effect.map(outcomeOfPoll),
+      ClusterDistri.provide
+    )
+  ),
+  SignalTree.toLayer(({ id, isVeto, step }) => ClusterDistri.provide(sendSignal(id, step, isVeto)))
+)
+
 const handlers = Layer.mergeAll(
+  treeHandlers,
   StartInMutation.toLayer((script) => Effect.asVoid(ClusterDistri.start(Play, script))),
   Offer.toLayer((errand) => Effect.asVoid(Errands.offer(errand, { key: errand.key }))),
   Start.toLayer((script) =>
@@ -65,10 +99,7 @@ const handlers = Layer.mergeAll(
   ),
   Poll.toLayer((script) =>
     Effect.flatMap(Play.executionId(script), (id) => Play.poll(id)).pipe(
-      Effect.map(Option.getOrUndefined),
-      Effect.map((result): Outcome =>
-        result?._tag === "Complete" ? outcomeOf(result.exit) : { state: "open", text: "" }
-      ),
+      Effect.map(outcomeOfPoll),
       ClusterDistri.provide
     )
   ),
@@ -213,16 +244,26 @@ const sharding = {
   entityReplyPollInterval: 100
 }
 
-export const layer = (node: CloudNodeOptions, witness: Witness) =>
-  Layer.mergeAll(workflow(witness), worker(witness), errands).pipe(
+const Api = RpcGroup.make(StartInMutation, Offer, Start, Cancel, Poll, Await, Signal).add(
+  StartTree,
+  CancelTree,
+  PollTree,
+  SignalTree
+)
+
+export const layer = (node: CloudNodeOptions, { trees }: Plan, witness: Witness) =>
+  Layer.mergeAll(
+    workflow(witness),
+    layerOf(
+      trees.map(({ tree }) => tree),
+      witness
+    ),
+    worker(witness),
+    errands
+  ).pipe(
     Layer.provide(ClusterDistri.layer({ lease: leaseMs, sharding })),
     Layer.provide(Layer.effectDiscard(witness.watch)),
-    Layer.provideMerge(
-      CloudNode.layer(RpcGroup.make(StartInMutation, Offer, Start, Cancel, Poll, Await, Signal), {
-        ...node,
-        collections: [Ledger]
-      })
-    ),
+    Layer.provideMerge(CloudNode.layer(Api, { ...node, collections: [Ledger] })),
     Layer.provide(handlers),
     Layer.provide(Layer.succeed(References.TracerEnabled, false))
   )

@@ -17,7 +17,11 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     const elapsedMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
     const language = beginsOnOldEngine && elapsedMs < deployAt[name]! ? 3 : undefined
     const log = { segmentBytes: 64 * 1024 }
-    return Program.layer({ listen: address, seeds: others, data: "/data", log, language }, witness)
+    return Program.layer(
+      { listen: address, seeds: others, data: "/data", log, language },
+      plan,
+      witness
+    )
   })
   const report = yield* Sim.run({
     seed,

@@ -6,22 +6,29 @@ import { WithTransaction } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import { MaxOpsBeforeYield } from "effect/Scheduler"
 import type * as Schema from "effect/Schema"
+import type { Mutable } from "effect/Types"
 import type * as Activity from "effect/workflow/Activity"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { toJson } from "../collections.ts"
-import { IsInActivity } from "../currentRun.ts"
-import { hashOfWrites } from "../envelopes.ts"
+import { IsBlock, IsInActivity } from "../currentRun.ts"
+import { hashOfWrites, sleepPrefix } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import * as Transaction from "../transaction.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
+import { graceMs } from "./underWay.ts"
 import { encodeExit, parseExit } from "./values.ts"
 
 type AnyActivity = Activity.Activity<Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>>
+
+/** The entry of an activity that runs. */
+type Start = Mutable<Store.Step>
 
 interface Options {
   readonly store: Store.Store
@@ -44,35 +51,91 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
   const execute = Effect.fnUntraced(function* (
     place: Steps.Place,
     activity: AnyActivity,
-    attempt: number
+    attempt: number,
+    _id: string
   ) {
-    const { replay } = place
+    const { isInActivity, replay } = place
     const { name } = activity
-    const _id = Store.stepId(replay.run._id, "a", `${attempt}/${name}`)
     const kind = Steps.isCompensating(replay) ? "compensation" : "activity"
+    yield* awaitTurn(place, _id)
     while (!replay.isHalted) {
       const text = replay.steps.get(_id)?.exit
       if (text !== undefined) {
         const exit = yield* replay.orHalt(`the step ${name}`, parseExit(activity, text))
         return exit === undefined ? Steps.suspended : new Workflow.Complete({ exit })
       }
+      if (replay.pass !== undefined) return yield* replay.pass.park
       if (Steps.isCancelled(place)) break
       yield* Steps.refuseInTransaction(`the activity "${name}"`)
       if (!ownership.isLeaseLive() || !(yield* Effect.isSuccess(checkQuota(true)))) {
         yield* Effect.sleep(retryMs)
         continue
       }
+      // A suspension runs the finalizers of the body, and a step among them is not due yet.
+      if (replay.instance.suspended || place.instance.suspended)
+        yield* Effect.interruptible(Effect.void)
       const startedAt = yield* Clock.currentTimeMillis
-      const start = { _id, kind, name, attempt, from: version(), startedAt } as const
-      const suspension = yield* replay.asActivity(perform(store, place, activity, start))
+      const start: Start = { _id, kind, name, attempt, from: version(), startedAt }
+      if (isInActivity) start.isNested = true
+      const suspension = yield* runApart(store, place, activity, start)
       if (suspension !== undefined) return suspension
     }
     return Steps.suspended
   })
 
   return (activity: AnyActivity, attempt: number) =>
-    Steps.inPlace((place) =>
-      Steps.once(place, activity.name, attempt, execute(place, activity, attempt))
+    Steps.inPlace((place) => {
+      const { run, underWay } = place.replay
+      const _id = Store.stepId(run._id, "a", `${attempt}/${activity.name}`)
+      const step = underWay.during(execute(place, activity, attempt, _id))
+      return Effect.tap(Steps.once(place, activity.name, attempt, step), (result) =>
+        result._tag === "Complete"
+          ? Steps.hand(place, _id, Exit.isFailure(result.exit))
+          : Effect.void
+      )
+    })
+}
+
+/** Waits until the body may have the stored result of the activity `id`, or may start it. */
+const awaitTurn = (place: Steps.Place, id: string): Effect.Effect<void> => {
+  const { interrupted, pass, steps, underWay } = place.replay
+  if (pass !== undefined) return pass.admit(id)
+  // The body asks again, as after a timeout, and so has given up the earlier execution.
+  if (interrupted.has(id)) {
+    underWay.interrupt((running) => running.id === id && !running.isBlock)
+    return underWay.awaitEnd(id)
+  }
+  const step = steps.get(id)
+  if (step === undefined) return Steps.beforeNewStep(place)
+  if (step.isLate !== true || place.replay.run.cancel === "now") return Effect.void
+  return Effect.onInterrupt(Steps.hesitate, () => Effect.sync(() => interrupted.add(id)))
+}
+
+/** Performs the activity in a fiber that an interruption of this branch does not reach (WF77). */
+const runApart = (store: Store.Store, place: Steps.Place, activity: AnyActivity, start: Start) => {
+  const { instance, isInActivity, replay } = place
+  const isBlock = Context.get(activity.annotations, IsBlock)
+  const leave = (fiber: Fiber.Fiber<unknown>) => {
+    const isSuspending = replay.instance.suspended
+    if (replay.isHalted || (isSuspending && instance === replay.instance)) return Effect.void
+    if (isInActivity || start.name.startsWith(sleepPrefix)) return Fiber.interrupt(fiber)
+    start.isLate = !isSuspending
+    replay.interrupted.add(start._id)
+    const giveUp = Effect.logWarning(
+      `in ${describe(replay.run)}, "${start.name}" is interrupted ${graceMs / 1000} s after its branch has ended, and nothing compensates it; let it end sooner, as with Effect.timeout inside the activity`
+    ).pipe(Effect.andThen(Fiber.interrupt(fiber)))
+    const watch = Effect.flatMap(Effect.timeoutOption(Fiber.await(fiber), graceMs), (exit) =>
+      exit._tag === "None" ? giveUp : Effect.void
+    )
+    return isBlock ? Effect.void : Effect.asVoid(Effect.forkDetach(watch))
+  }
+  return replay.underWay
+    .start({ id: start._id, isBlock }, perform(store, place, activity, start))
+    .pipe(
+      Effect.flatMap((fiber) =>
+        Effect.onInterrupt(Effect.interruptible(Fiber.join(fiber)), () => leave(fiber))
+      ),
+      Effect.uninterruptible
     )
 }
 
@@ -90,7 +153,8 @@ const perform = Effect.fnUntraced(function* (
   const context = WorkflowInstance.context(own).pipe(
     Context.add(Transaction.CurrentTransaction, buffer),
     Context.add(CurrentStep, start),
-    Context.add(IsInActivity, true)
+    Context.add(IsInActivity, true),
+    Context.add(MaxOpsBeforeYield, replay.opsBeforeYield)
   )
   const result = yield* Workflow.intoResult(activity.execute).pipe(
     Effect.provideContext(context),

@@ -6,21 +6,12 @@ import * as Exit from "effect/Exit"
 import * as Workflow from "effect/workflow/Workflow"
 import { toJson } from "../collections.ts"
 import { messageOf, shorten } from "../envelopes.ts"
+import { execute } from "./execution.ts"
 import { outcomeOfResult } from "./outcomes.ts"
+import type { Owner } from "./owner.ts"
 import { describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 import { codecsOf } from "./values.ts"
-import { withdraw } from "./withdrawal.ts"
-
-/** The node that plays. */
-export interface Owner {
-  readonly store: Store.Store
-  readonly version: () => number
-  /** Null if its lease is not live. */
-  readonly nextClaim: () => string | null
-  /** The changes which store that this process cannot read the run. */
-  readonly waiting: (run: Store.Run, cause: string) => Store.Changes
-}
 
 type Result = Workflow.Result<unknown, unknown>
 
@@ -40,8 +31,8 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
   if (Exit.isFailure(payload))
     replay.halt(`its payload does not fit the schema of this release: ${messageOf(payload.cause)}`)
   else if (!replay.isHalted) {
-    const onCancel = Effect.andThen(sealCancellation(replay), withdraw(store, replay))
-    const exit = yield* Effect.exit(replay.execute(payload.value, onCancel))
+    replay.isUndoing = [...replay.steps.values()].some(Store.isUndoing)
+    const exit = yield* Effect.exit(execute(owner, replay, payload.value))
     if (!replay.isHalted) return yield* settle(owner, replay, yield* resultOf(replay, exit))
   }
   const { claim, run, unreadable } = replay
@@ -50,14 +41,6 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
     unreadable === undefined ? { set: { claim: null } } : owner.waiting(run, unreadable)
   yield* Effect.ignore(replay.write([], 0, release))
 })
-
-/** Otherwise a later replay could complete a run that has begun to compensate, since it no longer has to wait (WF65). */
-const sealCancellation = (replay: Replay) =>
-  Effect.suspend(() =>
-    replay.run.cancel === "now"
-      ? Effect.void
-      : Effect.orElseSucceed(replay.write([], 0, { set: { cancel: "now" } }), () => replay.cut())
-  )
 
 const resultOf = Effect.fnUntraced(function* (replay: Replay, exit: Exit.Exit<Result>) {
   if (Exit.isSuccess(exit)) return exit.value

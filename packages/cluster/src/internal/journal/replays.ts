@@ -9,7 +9,8 @@ import * as Latch from "effect/Latch"
 import type { Commit } from "../groupCommit.ts"
 import { leaseOf } from "../pure/Claim.ts"
 import type { Ownership } from "../runnerStorage.ts"
-import { type Owner, play } from "./play.ts"
+import type { Owner } from "./owner.ts"
+import { play } from "./play.ts"
 import { type Definition, describe, Replay } from "./replay.ts"
 import type * as Store from "./store.ts"
 
@@ -87,7 +88,7 @@ const makeListeners = (active: Map<string, Replay>, later: Options["later"]) => 
     if (replay.run.claim !== replay.claim) {
       active.delete(id)
       later(() => replay.cut())
-    } else if (replay.run.cancel === "now" && cancel !== "now") later(() => replay.preempt())
+    } else if (replay.run.cancel === "now" && cancel !== "now") later(() => replay.abort())
   },
   /** `id` is that of a signal, or of a child that has ended. */
   onArrival: (run: string, id: string): void => {
@@ -95,8 +96,7 @@ const makeListeners = (active: Map<string, Replay>, later: Options["later"]) => 
     if (replay?.missed.has(id) !== true) return
     replay.isWoken = true
     const name = replay.missed.get(id)
-    if (name !== undefined && replay.instance.awaitedDeferreds.has(name))
-      later(() => replay.preempt())
+    if (name !== undefined) later(() => replay.wake(id, name))
   },
   /** Changes were skipped. */
   onReset: (): void => {

@@ -1,4 +1,5 @@
 /** Stores a signal in the journal of its run, and wakes that. The first signal of a name wins. */
+import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
@@ -6,11 +7,13 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import { hasReason, retryTransient, toJson } from "../collections.ts"
-import { entityOfRun, interruptSignal } from "../envelopes.ts"
+import { entityOfRun, interruptSignal, racePrefix } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
-import { CurrentReplay, retryMs } from "./replay.ts"
+import type { Pass } from "./pass.ts"
+import { CurrentReplay, type Replay, retryMs } from "./replay.ts"
+import { hand, inPlace } from "./steps.ts"
 import * as Store from "./store.ts"
 import { encodeExit } from "./values.ts"
 
@@ -36,9 +39,11 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
   Effect.fnUntraced(function* (deferred: DurableDeferred.AnyWithProps, signal: Signal) {
     const { deferredName: name, executionId, workflowName } = signal
     const run = entityOfRun(workflowName, executionId)
+    const _id = Store.stepId(run, "s", name)
+    const replay = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))
+    if (replay?.pass !== undefined) return yield* inPass(replay, replay.pass, _id, deferred, signal)
     if (name === interruptSignal)
       return yield* retryTransient(write(Store.cancellationOf(run, "safe")))
-    const _id = Store.stepId(run, "s", name)
     if ((yield* store.getStep(_id)) !== undefined) return
     const json = yield* Effect.orDie(encodeExit(deferred, signal.exit))
     const exit = yield* Effect.orDie(toJson(`the signal ${name}`, json))
@@ -46,15 +51,17 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     const setOnInsert = { kind: "signal", name, exit, from: version(), startedAt } as const
     const writes = [Store.putStep({ _id, ...setOnInsert }, { setOnInsert }), Store.wake([run])]
 
-    const replay = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))
     const isBuffered = (yield* Transaction.bufferedWrites) !== undefined
     if (replay?.run._id === run) {
       if (isBuffered) return yield* write(writes)
       const isAwaited = replay.missed.delete(_id)
       replay.isWoken ||= isAwaited
       // The outcome of a race is a step of its run, which a stale owner must not store.
-      yield* Effect.orElseSucceed(replay.write(writes, exit.length), () => replay.cut())
-      return isAwaited ? yield* replay.preemptFor(name, headStartMs) : undefined
+      const written = replay.underWay.during(replay.write(writes, exit.length))
+      yield* Effect.orElseSucceed(written, () => replay.cut())
+      if (isAwaited) yield* replay.wakeAfter(headStartMs, _id, name)
+      if (name.startsWith(racePrefix)) yield* inPlace((place) => hand(place, _id))
+      return
     }
     yield* Effect.retry(checkQuota(true), Schedule.spaced(retryMs))
     // The run may start later, or never.
@@ -69,3 +76,19 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
       () => asOrphan
     )
   }, orDie)
+
+/** A pass stores nothing. It ends if a race has another outcome than it had. */
+const inPass = Effect.fnUntraced(function* (
+  replay: Replay,
+  pass: Pass,
+  id: string,
+  deferred: DurableDeferred.AnyWithProps,
+  { deferredName, exit }: Signal
+) {
+  if (!deferredName.startsWith(racePrefix)) return
+  const stored = replay.steps.get(id)?.exit
+  const text = JsonMarks.stringify(yield* Effect.orDie(encodeExit(deferred, exit)))
+  if (stored === undefined || stored === text) return yield* inPlace((place) => hand(place, id))
+  pass.end()
+  return yield* pass.park
+})

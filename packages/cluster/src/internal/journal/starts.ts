@@ -19,7 +19,8 @@ import { entityOfRun } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
-import { retryMs } from "./replay.ts"
+import type { Pass } from "./pass.ts"
+import { type Replay, retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
 import { hasOtherPayload, keyIsShared, textOfPayload } from "./sharedKeys.ts"
 import * as Steps from "./steps.ts"
@@ -158,24 +159,67 @@ const awaitResult = Effect.fnUntraced(function* ({ scheduler, store }: Options, 
   return new Workflow.Complete({ exit: Exit.failCause(Cause.annotate(Cause.interrupt(), why)) })
 })
 
+const entryOf = (replay: Replay, { _id: child, detached = false }: Start) =>
+  Store.stepId(replay.run._id, "c", detached ? Store.detached(child) : child)
+
 const executeChild = Effect.fnUntraced(function* (
   options: Options,
   place: Steps.Place,
   start: Start
 ) {
-  const { _id, discard, executionId, workflow } = start
   const { instance, replay } = place
-  const isAdopted = yield* adopt(options, place, start)
-  if (discard) return isAdopted ? undefined : yield* Workflow.suspend(instance)
+  const { pass, underWay } = replay
+  const entry = entryOf(replay, start)
+  if (pass !== undefined) yield* pass.admit(entry)
+  else if (!replay.steps.has(entry)) yield* underWay.during(Steps.beforeNewStep(place))
+  if (!start.discard) {
+    const result = yield* underWay.during(awaitChild(options, place, start))
+    if (result._tag === "Suspended") return result
+    yield* Steps.hand(place, entry)
+    replay.awaitedChildren.delete(entry)
+    return result
+  }
+  const isAdopted = yield* underWay.during(adopt(options, place, start))
+  return yield* isAdopted ? Steps.hand(place, entry) : Workflow.suspend(instance)
+})
+
+const awaitChild = Effect.fnUntraced(function* (
+  options: Options,
+  place: Steps.Place,
+  start: Start
+) {
+  const { _id, executionId, workflow } = start
+  const { isInActivity, replay } = place
+  const { pass } = replay
+  const entry = entryOf(replay, start)
   // Effect then lets the activities beside the child end.
-  if (!isAdopted) return Steps.suspended
+  if (!(yield* adopt(options, place, start))) return Steps.suspended
+  if (pass !== undefined) yield* recallChild(options, replay, pass, start)
+  else if (!isInActivity && !Steps.isCompensating(replay)) replay.awaitedChildren.add(entry)
   replay.missed.set(_id, undefined)
   const child = yield* options.scheduler.awaitRun(_id, ({ state }) => state !== "running")
   if (child === undefined) return yield* dieOfDeletion(workflow, executionId)
   if (!hasEnded(child)) return Steps.suspended
   replay.missed.delete(_id)
+  if (replay.steps.get(entry)?.isLate && replay.run.cancel === undefined && pass === undefined)
+    yield* Steps.hesitate
   const result = resultOf(options.store, workflow, child)
   return (yield* replay.orHalt(`the child ${workflow._tag}`, result)) ?? Steps.suspended
+})
+
+/** Returns when a pass may have the result of the child. Only one that has completed is worth a pass of its own. */
+const recallChild = Effect.fnUntraced(function* (
+  { store }: Options,
+  replay: Replay,
+  pass: Pass,
+  start: Start
+) {
+  const entry = entryOf(replay, start)
+  const child = (yield* store.getRun(start._id))?.document
+  if (child?.state !== "completed") pass.reach(entry)
+  if (child !== undefined && hasEnded(child)) return yield* pass.admit(entry, child)
+  replay.awaitedChildren.add(entry)
+  return yield* pass.park
 })
 
 /** Starts or joins the child, and records that in the parent's journal, in one write. False if the parent stops. */
@@ -184,7 +228,7 @@ const adopt = Effect.fnUntraced(function* (options: Options, place: Steps.Place,
   const { replay } = place
   const { _id: child, detached = false, discard, executionId, workflow } = start
   const parent = detached ? Store.detached(replay.run._id) : replay.run._id
-  const _id = Store.stepId(replay.run._id, "c", detached ? Store.detached(child) : child)
+  const _id = entryOf(replay, start)
   const name = `${workflow._tag}/${executionId}`
   while (!replay.isHalted) {
     if (replay.steps.has(_id)) return true
@@ -204,7 +248,8 @@ const adopt = Effect.fnUntraced(function* (options: Options, place: Steps.Place,
       child,
       from,
       startedAt,
-      ...(Steps.isCompensating(replay) && { isCompensation: true })
+      ...(Steps.isCompensating(replay) && { isCompensation: true }),
+      ...(place.isInActivity && { isNested: true })
     } as const
     const { length, operations } =
       found === undefined ? yield* additionOf(options, start, [parent]) : joiningOf(found, parent)
@@ -214,9 +259,13 @@ const adopt = Effect.fnUntraced(function* (options: Options, place: Steps.Place,
       if (!isAddedBy(buffered, start)) buffered.push(...writes)
       return true
     }
-    const written = yield* Effect.result(replay.write(writes, length))
-    if (written._tag === "Success") replay.steps.set(_id, step)
-    else if (!isDuplicate(written.failure)) yield* Effect.sleep(retryMs)
+    // Otherwise the child could start after its parent has looked for it.
+    const written = yield* replay.write(writes, length).pipe(
+      Effect.map(() => replay.steps.set(_id, step)),
+      Effect.result,
+      Effect.uninterruptible
+    )
+    if (written._tag === "Failure" && !isDuplicate(written.failure)) yield* Effect.sleep(retryMs)
   }
   return false
 })

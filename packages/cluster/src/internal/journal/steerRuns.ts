@@ -15,7 +15,6 @@ type Run = Store.Run
 
 const nameOf = ({ id, workflow }: Run) => `the run ${id} of ${workflow}`
 const hasChanged = (run: Run) => refuse(`${nameOf(run)} has just changed; look at it again`)
-const isFailure = ({ exit }: Store.Step) => exit?.startsWith('{"_tag":"Failure"') === true
 
 export const make = Effect.fnUntraced(function* (store: Store.Store, retention: Retention) {
   const { documents } = yield* Database
@@ -111,7 +110,7 @@ const checkParents = Effect.fnUntraced(function* (store: Store.Store, run: Run) 
 const failedCompensationsOf = (store: Store.Store, run: Run) =>
   Effect.map(store.journalOf(run._id), (all) =>
     all.flatMap(({ document }) =>
-      document.kind === "compensation" && isFailure(document) ? document._id : []
+      document.kind === "compensation" && Store.isFailure(document) ? document._id : []
     )
   )
 
@@ -122,7 +121,7 @@ const lastFailuresOf = Effect.fnUntraced(function* (store: Store.Store, run: Run
   if (run.isShrunk)
     return yield* refuseSince("has shrunk to its result, because space was short, and has no steps")
   const steps = yield* begunBy(store, run)
-  if (steps.some(({ document }) => Store.isCompensation(document)))
+  if (steps.some(({ document }) => Store.isUndoing(document)))
     return yield* refuseSince("has undone its steps, so it cannot go on after them")
   if (run.isLenient === true)
     return yield* refuseSince(
@@ -132,7 +131,7 @@ const lastFailuresOf = Effect.fnUntraced(function* (store: Store.Store, run: Run
     .filter(({ document }) => document.kind !== "signal")
     .reduce((latest, { document }) => Math.max(latest, document.from), 0)
   return steps
-    .filter(({ document, rev }) => isFailure(document) && rev > lastStart)
+    .filter(({ document, rev }) => Store.isFailure(document) && rev > lastStart)
     .map(({ document }) => document._id)
 })
 

@@ -1,4 +1,9 @@
-/** What a replay waits for: signals, which Effect calls deferreds, and durable sleeps. A sleep is one write. */
+/**
+ * What a replay waits for: signals, which Effect calls deferreds, and durable sleeps. A sleep is one write.
+ *
+ * A branch suspends its run only if no other is in a step. Until then it waits in memory, so that its signal or
+ * deadline needs no replay, which would start the activities of the others again (WF79).
+ */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -23,24 +28,45 @@ interface Options {
 
 /** Builds the engine's `deferredResult` and `scheduleClock`. */
 export const make = ({ store, version }: Options) => {
-  const read = Effect.fnUntraced(function* ({ instance, replay }: Steps.Place, deferred: Deferred) {
+  const readOnce = Effect.fnUntraced(function* (replay: Replay, deferred: Deferred, id: string) {
     const { name } = deferred
-    const id = Store.stepId(replay.run._id, "s", name)
     // Before the read, so that no signal falls in between.
     if (!name.startsWith(racePrefix)) replay.missed.set(id, name)
     const signal = yield* store.getStep(id)
     const exit = yield* signal === undefined
-      ? readSleep(replay, name)
+      ? Effect.succeed(deadlineOf(replay, name) <= replay.run.now ? Exit.void : undefined)
       : replay.orHalt(`the deferred ${name}`, parseExit(deferred, signal.exit!))
     if (exit !== undefined) replay.missed.delete(id)
-    return replay.isHalted ? yield* Workflow.suspend(instance) : Option.fromUndefinedOr(exit)
+    return exit
+  })
+
+  const read = Effect.fnUntraced(function* (place: Steps.Place, deferred: Deferred) {
+    const { instance, isInActivity, replay } = place
+    const { pass, underWay } = replay
+    const { name } = deferred
+    const id = Store.stepId(replay.run._id, "s", name)
+    const isRace = name.startsWith(racePrefix)
+    const entry = deadlineOf(replay, name) === Store.never ? id : sleepIdOf(replay, name)
+    if (isRace && pass?.reopens(id) === true) return Option.none()
+    if (pass !== undefined) yield* pass.admit(entry)
+    const once = underWay.during(readOnce(replay, deferred, id))
+    let exit = yield* once
+    if (exit === undefined && !isRace) {
+      if (pass !== undefined) return yield* pass.park
+      if (!isInActivity && (yield* awaitInMemory(replay, id, name))) exit = yield* once
+      if (exit === undefined) yield* park(replay, id, name)
+    }
+    if (replay.isHalted) return yield* Workflow.suspend(instance)
+    if (exit !== undefined) yield* Steps.hand(place, entry, true)
+    return Option.fromUndefinedOr(exit)
   })
 
   const sleep = Effect.fnUntraced(function* (replay: Replay, { deferred, duration }: DurableClock) {
     const transaction = yield* Transaction.CurrentTransaction
     if (transaction.isOpen) transaction.hasSlept = true
     const { name } = deferred
-    const _id = Store.stepId(replay.run._id, "t", name)
+    const _id = sleepIdOf(replay, name)
+    if (replay.pass !== undefined && !replay.steps.has(_id)) return yield* replay.pass.park
     const startedAt = yield* Clock.currentTimeMillis
     const endedAt = Math.min(Store.never, Math.ceil(startedAt + Duration.toMillis(duration)))
     const step = { _id, kind: "sleep", name, from: version(), startedAt, endedAt } as const
@@ -55,17 +81,47 @@ export const make = ({ store, version }: Options) => {
           : read(place, deferred)
       ),
     scheduleClock: (_: Workflow.Any, { clock }: { readonly clock: DurableClock }) =>
-      Steps.inPlace((place) => Steps.once(place, clock.name, "sleep", sleep(place.replay, clock)))
+      Steps.inPlace((place) =>
+        Steps.once(
+          place,
+          clock.name,
+          "sleep",
+          place.replay.underWay.during(sleep(place.replay, clock))
+        )
+      )
   }
 }
 
-/** Undefined if the deferred `name` is no sleep, or one that is not over. */
-const readSleep = Effect.fnUntraced(function* (replay: Replay, name: string) {
-  const deadline = replay.steps.get(Store.stepId(replay.run._id, "t", name))?.endedAt
-  if (deadline === undefined) return undefined
-  if (deadline <= replay.run.now) return Exit.void
+const sleepIdOf = (replay: Replay, name: string) => Store.stepId(replay.run._id, "t", name)
+
+/** `never` if the deferred `name` is no sleep. */
+const deadlineOf = (replay: Replay, name: string): number =>
+  replay.steps.get(sleepIdOf(replay, name))?.endedAt ?? Store.never
+
+/** True if the deferred is ready. False as soon as the run can suspend. */
+const awaitInMemory = Effect.fnUntraced(function* (replay: Replay, id: string, name: string) {
+  const { underWay } = replay
+  const deadline = deadlineOf(replay, name)
+  while (!replay.isHalted) {
+    // A branch that has just got a result needs a moment to ask for its next step.
+    for (let turn = 0; turn < 2 && underWay.isIdle; turn++) yield* Effect.yieldNow
+    const change = underWay.nextChange()
+    if (replay.arrived.has(id)) return true
+    if (underWay.isIdle) break
+    const now = yield* Clock.currentTimeMillis
+    // So that no replay finds the sleep pending again.
+    if (deadline <= now)
+      return yield* underWay.during(Effect.isSuccess(replay.write([], 0, { max: { now } })))
+    yield* deadline === Store.never ? change : Effect.timeoutOption(change, deadline - now)
+  }
+  return false
+})
+
+/** The branch suspends. Another may keep the run from doing so, and then the run is preempted. */
+const park = Effect.fnUntraced(function* (replay: Replay, id: string, name: string) {
+  const deadline = deadlineOf(replay, name)
+  replay.parked.add(id)
   replay.wakeAt = Math.min(replay.wakeAt, deadline)
-  // It may race with an activity, which keeps the run from suspending.
-  yield* replay.preemptFor(name, deadline - (yield* Clock.currentTimeMillis))
-  return undefined
+  if (deadline !== Store.never)
+    yield* replay.wakeAfter(deadline - (yield* Clock.currentTimeMillis), id, name)
 })

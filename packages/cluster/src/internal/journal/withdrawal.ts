@@ -26,11 +26,12 @@ export const entriesOf = (_id: string) =>
     return [Store.putStep({ _id: Store.stepId(run, "j", _id), ...entry })]
   })
 
-/** True if the body of a cancelled run offers the job `_id`, which is then not added. A running activity goes on. */
+/** True if a pass, or the body of a cancelled run, offers the job `_id`, which is then not added. A running activity goes on. */
 export const holdBack = (_id: string) =>
   Effect.map(Effect.context<never>(), (context) => {
     const replay = offererIn(context)
     const isInActivity = Context.getOrUndefined(context, CurrentStep) !== undefined
+    if (replay?.pass !== undefined) return true
     if (replay?.run.cancel === undefined || isInActivity) return false
     replay.heldBack.add(_id)
     return true

@@ -8,6 +8,7 @@ import { memoize } from "effect/Function"
 import * as Activity from "effect/workflow/Activity"
 import { WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable } from "../../ClusterError.ts"
+import { IsBlock } from "../currentRun.ts"
 import { type ClaimedJob, CurrentJob } from "../jobs/currentJob.ts"
 import { CurrentReplay } from "../journal/replay.ts"
 import { CurrentMessage } from "../messages/entities.ts"
@@ -29,6 +30,8 @@ export const makeBlocks = Effect.fnUntraced(function* (ownership: Ownership) {
 })
 
 type Ending = Effect.Effect<unknown, unknown>
+
+const annotations = Context.make(IsBlock, true) as Context.Context<never>
 
 const refuse = (issue: string) => Effect.die(new Error(issue))
 
@@ -69,7 +72,7 @@ export const runInWork = Effect.fnUntraced(function* (block: Block.Block) {
       "transact is refused inside an activity, since it is a step itself; return what it needs from the activity, and call it next"
     )
   const execute = toResult(root ? asStep(node, commit) : inMessage)
-  return yield* Activity.make({ name, success, error, execute }) as unknown as Ending
+  return yield* Activity.make({ name, success, error, execute, annotations }) as unknown as Ending
 })
 
 const refusedInBlock = () =>
