@@ -9,7 +9,7 @@ import * as Stream from "effect/Stream"
 import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import * as BackupSource from "./backupSource.ts"
-import { atNode, clientLayer, withClient } from "./Connection.ts"
+import { atNode, clientLayer, hasClientKey, withClient } from "./Connection.ts"
 import * as Files from "./Files.ts"
 import {
   argument,
@@ -254,8 +254,12 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
     Effect.scoped,
     Effect.catchTags({
       NotAuthorized: ({ message }) =>
-        failCommand(
-          `${message}\nnodes of release 0.2.0 with rules or accounts admit not even the cloud key; upgrade them, or restore a new cloud with --data`
+        Effect.flatMap(hasClientKey, (isClient) =>
+          failCommand(
+            isClient
+              ? "DISTRI_KEY names a client's key, to which the nodes do not open their database; set it to the cloud key, and repeat the command"
+              : `${message}\nnodes of release 0.2.0 with rules or accounts admit not even the cloud key; upgrade them, or restore a new cloud with --data`
+          )
         ),
       BackupError: ({ message }) =>
         failCommand(

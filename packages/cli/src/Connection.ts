@@ -3,6 +3,8 @@
  * stats of its nodes.
  */
 import { Address, type CallError, Client, type Stats, StatsService } from "@distri/core"
+import { CloudKeys } from "@distri/core/peer/PeerPlatform"
+import { Transport } from "@distri/core/transport/Transport"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as GlobalFlag from "effect/cli/GlobalFlag"
@@ -37,6 +39,11 @@ export const seeds = Effect.flatMap(
 export const clientLayer = Layer.unwrap(
   Effect.map(seeds, (seeds) => Client.layer({ seeds, operator: true }))
 ).pipe(Layer.provide(DistriNode.layer))
+
+/** Whether DISTRI_KEY names a key, and that is not the cloud key. */
+export const hasClientKey = Effect.gen(function* () {
+  return (yield* Transport).isProven === true && (yield* CloudKeys) === undefined
+}).pipe(Effect.provide(DistriNode.layer))
 
 export const withClient = <Name extends string, Input, ContextInput, E, R>(
   command: Command.Command<Name, Input, ContextInput, E, R>

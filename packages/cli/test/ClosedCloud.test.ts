@@ -29,7 +29,7 @@ const useAll = Effect.fnUntraced(function* () {
   yield* node.succeed("consumers")
   // It is admitted, and learns that no node runs jobs.
   assert.include(yield* node.error("queues"), "ClusterDistri")
-  return node
+  return { ...node, backup }
 })
 
 it.live(
@@ -37,7 +37,7 @@ it.live(
   () =>
     Effect.gen(function* () {
       const secret = newSecret()
-      const { error } = yield* withKey(secret)(useAll())
+      const { backup, error } = yield* withKey(secret)(useAll())
       const asClient = withKey(yield* KeyFile.makeClient("web", yield* cloudKeyOf(secret)))
       for (const line of [
         "db ls",
@@ -49,6 +49,9 @@ it.live(
       ])
         assert.include(yield* asClient(error(line)), "cloud key", line)
       assert.include(yield* asClient(error("workflows")), "DISTRI_KEY must name it")
+      const refusal = yield* asClient(error(`restore ${backup} --all --drop`))
+      assert.match(refusal, /names a client's key.*set it to the cloud key/)
+      assert.notInclude(refusal, "0.2.0")
     })
 )
 
