@@ -1,6 +1,16 @@
 /** What programs and callers may do wrong with files. `simulation/test/cloud/files.test.ts` has the crashes. */
 import { assert, it } from "@effect/vitest"
-import { DateTime, Context, Effect, Layer, Schedule, Schema, type Scope, Stream } from "effect"
+import {
+  Clock,
+  DateTime,
+  Context,
+  Effect,
+  Layer,
+  Schedule,
+  Schema,
+  type Scope,
+  Stream
+} from "effect"
 import {
   Albums,
   Api,
@@ -18,7 +28,10 @@ import {
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { drawer } from "../../../harness/drawnTexts.ts"
 import { assertKept, hide, hideFiles } from "../../../harness/hiddenIds.ts"
+import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
 import { mentionedIds } from "../../src/functions/files/mentionedIds.ts"
 import {
@@ -28,6 +41,7 @@ import {
   Collection,
   Database,
   db,
+  Disk,
   Files,
   StoredFile,
   Upload
@@ -272,6 +286,25 @@ test("[FI5] a cloud that starts empty deletes nothing", function* () {
   const { send, stay } = yield* start({ cluster: "second" })
   yield* Effect.ignore(send("of the second"))
   yield* stay("of the first")
+})
+
+test("[FI12] a leap of the log's time does not end the day of a free file", function* () {
+  const { clock, shift } = shiftedClock(yield* Clock.Clock)
+  const disk = SimDisk.make(new DiskImage())
+  const restart = start({ data: "/a", log: { segmentBytes: 65_536 }, leaveOnStop: false }).pipe(
+    Effect.provideService(Disk, disk),
+    Effect.provideService(Clock.Clock, clock)
+  )
+  yield* Effect.gen(function* () {
+    const { send, stay } = yield* restart
+    yield* Effect.andThen(send("forgotten"), stay())
+    yield* send("fresh")
+  }).pipe(Effect.scoped)
+  shift(365 * 86_400_000)
+  const { stay, texts } = yield* restart
+  yield* Effect.sleep(keepMs / 3)
+  assert.deepStrictEqual(texts(), ["fresh"])
+  yield* stay()
 })
 
 test("[FI6] a file stays while a backup has it, and can be restored @long", function* () {

@@ -6,6 +6,9 @@
  * deletes. So it looks for each file before its day is over.
  *
  * It never lists the storage. So a cloud that has lost its records, or never had them, deletes nothing (FI5).
+ *
+ * Log time leaps ahead if a cloud starts with a wrong clock (RL18). So the sweeper notes the time every three hours,
+ * and also wants to have seen a hold or a free file in several of those notes (FI12).
  */
 import * as Array from "effect/Array"
 import * as Effect from "effect/Effect"
@@ -38,6 +41,13 @@ const concurrency = 16
 /** This document among the holds sorts first. Its `id` is the last hold that was checked, so a new leader goes on. */
 const cursor = { collection: Holds.collection, id: "cursor" }
 
+/** `noted` has log times, the latest first. Release 0.2.0 leaves the field alone. */
+type Cursor = Hold & { readonly noted?: ReadonlyArray<number> }
+
+/** With one leap among them, four notes span at least six hours, and six notes twelve. */
+const notesOfHold = 4
+const notesOfFile = 6
+
 /** Never ends. */
 export const sweep = Effect.gen(function* () {
   const [{ leads }, keepMs] = [yield* ReplicatedLog, yield* KeepFreeMs]
@@ -64,14 +74,17 @@ const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<t
     currentDate: { at: true },
     returning: "after"
   })
-  const { at: now, id: last = cursor.id } = found![0]!.document as Hold
+  const { at, id: last = cursor.id, noted: before = [] } = found![0]!.document as Cursor
+  const nowMs = Number(at)
+  const isNoteDue = nowMs - (before[0] ?? 0) >= keepMs / 8
+  const noted = isNoteDue ? [nowMs, ...before].slice(0, notesOfFile) : before
+  const settledMs = Math.min(nowMs - keepMs / 2, noted[notesOfHold - 1] ?? 0)
+  const freeMs = Math.min(nowMs - keepMs, noted[notesOfFile - 1] ?? 0)
   const page = yield* documents.read(
     { collection: Holds.collection, filter: { _id: { $gt: last } } },
     { limit }
   )
-  const settled = page.found.filter(
-    ({ document }) => Number(document["at"]) < Number(now) - keepMs / 2
-  )
+  const settled = page.found.filter(({ document }) => Number(document["at"]) < settledMs)
   // A document with many files is read once.
   const byDocument = Array.groupBy(settled, ({ document }) =>
     String(document["_id"]).slice(idLength)
@@ -84,8 +97,8 @@ const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<t
   // In turn, since they may be of one file.
   for (const hold of stale.flat()) yield* release(documents, hold)
   const id = page.next === undefined ? cursor.id : page.found.at(-1)!.document["_id"]!
-  if (id !== last) yield* documents.execute({ ...update, set: { id } })
-  yield* orLater(collect(Number(now)))
+  if (id !== last || isNoteDue) yield* documents.execute({ ...update, set: { id, noted } })
+  yield* orLater(collect(nowMs, freeMs))
   return page.next !== undefined
 })
 
@@ -135,10 +148,10 @@ const freeBefore = (documents: Documents, timeMs: number, count: number) =>
     { limit: count }
   )
 
-/** Returns a function that searches and deletes, if it is time for that. */
+/** Returns a function that searches, and deletes what was free before `freeMs`, if it is time for that. */
 const collector = (keepMs: number, saveMentioned: Mentions.SaveMentioned) => {
   let searchedMs = -Infinity
-  return Effect.fnUntraced(function* (nowMs: number) {
+  return Effect.fnUntraced(function* (nowMs: number, freeMs: number) {
     if (nowMs < searchedMs + keepMs / 2) return
     const [{ documents }, storage] = [yield* Database, yield* NodeStorage]
     // Most uploads are free only for a moment, and need no search.
@@ -146,7 +159,7 @@ const collector = (keepMs: number, saveMentioned: Mentions.SaveMentioned) => {
     const catchUp = yield* saveMentioned(nowMs)
     searchedMs = nowMs
     // A backup that is older than a file's `freeAt` may refer to it (FI6).
-    const dueMs = Math.min(nowMs, yield* storage.retainedSinceMs) - keepMs
+    const dueMs = Math.min(freeMs, (yield* storage.retainedSinceMs) - keepMs)
     while (yield* deleteFree(dueMs, catchUp)) yield* Effect.sleep(pauseMs(keepMs))
   }, Effect.scoped)
 }
