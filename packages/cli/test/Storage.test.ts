@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
-import { writeFileSync } from "node:fs"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { commands, startNode } from "./inProcess.ts"
@@ -42,6 +42,41 @@ it.live("[BK13] [BK15] restore lists the verified backups of a storage, and take
     yield* empty.succeed("db get users ada")
     writeFileSync(listed[0].file, "")
     assert.include(yield* error(`restore ${storage} --check`), `before it is ${listed[1].file}`)
+  })
+)
+
+it.live("[BK18] restore goes by the history and not by dates, and says which backup it takes", () =>
+  Effect.gen(function* () {
+    const storage = yield* newFolder
+    mkdirSync(`${storage}/backups`)
+    const node = yield* startNode()
+    const save = Effect.fnUntraced(function* (year: number, cloud: string) {
+      const path = `${storage}/backups/${year}0101T000000Z-${cloud}`
+      yield* node.succeed(`db add users {"_id":"${year}"}`)
+      yield* node.succeed(`backup ${path}.backup`)
+      writeFileSync(`${path}.verified`, "")
+    })
+    const takes = Effect.fnUntraced(function* (year: number, ...remarks: Array<string>) {
+      const { stderr, stdout } = yield* commands().succeed(`restore ${storage} --check --json`)
+      assert.include(JSON.parse(stdout).file, `/${year}0101`)
+      const [choice, ...others] = stderr.split("\n")
+      assert.include(choice, `taking the newest backup, ${JSON.parse(stdout).file}`)
+      assert.lengthOf(others, remarks.length, stderr)
+      for (const remark of remarks) assert.include(stderr, remark)
+    })
+    const own = (record: object) => writeFileSync(`${storage}/owner.json`, JSON.stringify(record))
+
+    yield* save(2001, "restored")
+    yield* save(2999, "first")
+    yield* save(2002, "first")
+    own({ owner: "first", copies: [] })
+    yield* takes(2002, "earlier in the history")
+    own({ owner: "restored", copies: ["first"] })
+    yield* takes(2001, "earlier in the history")
+    own({ owner: "third", copies: ["first", "restored"] })
+    yield* takes(2001, "earlier in the history", "no backup of its own yet")
+    own({ damaged: true })
+    yield* takes(2002, "no owner.json tells their order")
   })
 )
 

@@ -9,16 +9,26 @@ import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
-import { type CloudNodeOptions, Disk, Storage, StorageStats, TakeBackup } from "../../src/index.ts"
+import { RenewalMs } from "../../src/cloud/internal/storage/claim.ts"
+import {
+  Backup,
+  type CloudNodeOptions,
+  Disk,
+  Storage,
+  StorageStats,
+  TakeBackup
+} from "../../src/index.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import { StoredFile } from "../../src/database/protocol/StoredFile.ts"
 import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { NodeStorage } from "../../src/storage/NodeStorage.ts"
+import * as Ownership from "../../src/storage/pure/Ownership.ts"
 import * as StoredBackups from "../../src/storage/pure/StoredBackups.ts"
 
 /** The log of the running test. */
@@ -44,7 +54,10 @@ test("[BK11] [BK13] [BK14] backups follow the schedule, and a missed one is made
   yield* Effect.sleep("31 seconds")
   const [newest, oldest, ...others] = yield* backupsIn(bucket)
   assert.deepStrictEqual([newest!.atMs - oldest!.atMs, others], [10_000, []])
-  assert.strictEqual(yield* node.storage.retainedSinceMs, oldest!.atMs)
+  const { time } = yield* Backup.verify(
+    bucket.storage.get(StoredBackups.keysOf(oldest!.name).bytes)
+  )
+  assert.strictEqual(yield* node.storage.retainedSinceMs, time)
   const ageMs = (yield* Clock.currentTimeMillis) - newest!.atMs
   assert.closeTo((yield* node.stats).backupAgeMs!, ageMs, 100)
 
@@ -120,15 +133,66 @@ test("[SO7] a restored copy leaves the storage to an original that runs", functi
 
 test("[SO7] [BK14] a restored cloud uploads at once, and takes the storage over later", function* (bucket) {
   yield* (yield* start(7401, bucket)).stop
-  const heir = yield* restore(bucket)
+  const heir = yield* Effect.provideService(restore(bucket), RenewalMs, 2000)
   assert.deepStrictEqual([yield* heir.put, yield* heir.storage.retainedSinceMs], ["done", 0])
   assert.include(lines.join(), "backups begin in ten minutes")
-  const record = JSON.parse(new TextDecoder().decode(bucket.objects.get("owner.json")!.bytes))
-  record.heir.sinceMs -= 9.5 * 60_000
-  yield* bucket.storage.put("owner.json", Stream.encodeText(Stream.make(JSON.stringify(record))))
-  yield* Effect.sleep("81 seconds")
+  yield* Effect.sleep("17 seconds")
+  assert.include(yield* heir.delete, "ten minutes")
+  yield* Effect.sleep("25 seconds")
   assert.strictEqual(yield* heir.delete, "done")
   assert.isAbove(yield* heir.storage.retainedSinceMs, 0)
+})
+
+it("[SO7] an heir waits by what it has seen, and not by a date or through an outage", () => {
+  const record = { owner: "a", heir: { cloud: "b", sinceMs: 0 }, copies: [] }
+  const after = (minutes: ReadonlyArray<number>, last = record) => {
+    let silence: Ownership.Silence | undefined
+    for (const minute of minutes)
+      silence = Ownership.look(silence, minute === minutes.at(-1) ? last : record, minute, 1)
+    return Ownership.step(last, "b", 1e15, silence)[0]
+  }
+  const eleven = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
+  assert.deepStrictEqual([after([0]), after([0, 1, 600]), after(eleven)], ["heir", "heir", "owner"])
+  assert.strictEqual(after(eleven, { ...record, heir: { cloud: "b", sinceMs: 1 } }), "heir")
+})
+
+test("[BK11] a restored cloud takes a backup of its own, long before its schedule", function* (bucket) {
+  const yearly = { backup: { cron: "0 3 1 6 *", zone: "UTC" } }
+  yield* (yield* start(7401, bucket, yearly)).stop
+  bucket.objects.delete("owner.json")
+  yield* restore(bucket, yearly)
+  assert.strictEqual(new Set((yield* backupsIn(bucket)).map(({ cloud }) => cloud)).size, 2)
+})
+
+test("[BK18] [BK14] a backup from the future holds its files, and is rotated in its turn", function* (bucket) {
+  const { clock, shift } = shiftedClock(yield* Clock.Clock)
+  const node = yield* Effect.provideService(start(7401, bucket), Clock.Clock, clock)
+  shift(365 * dayMs)
+  yield* Effect.sleep("20 seconds")
+  shift(0)
+  const nowMs = yield* Clock.currentTimeMillis
+  const future = Effect.map(backupsIn(bucket), (all) =>
+    all.filter(({ atMs }) => atMs > nowMs + dayMs)
+  )
+  assert.lengthOf(yield* future, 2)
+  assert.isBelow(yield* node.storage.retainedSinceMs, nowMs + 60_000)
+  yield* node.client.documents.execute({ _tag: "CreateCollection", collection: "a" })
+  yield* Effect.sleep("20 seconds")
+  assert.deepStrictEqual([yield* future, (yield* backupsIn(bucket)).length], [[], 2])
+})
+
+test("[SO9] uploads count as abandoned by the clock of the storage", function* (bucket) {
+  const real = yield* Clock.Clock
+  const { clock, shift } = shiftedClock(real)
+  shift(2 * dayMs)
+  const limits: Array<number> = []
+  const storage: Storage["Service"] = {
+    ...bucket.storage,
+    put: (key, bytes) => Effect.provideService(bucket.storage.put(key, bytes), Clock.Clock, real),
+    removeAbandoned: (beforeMs) => Effect.sync(() => limits.push(beforeMs))
+  }
+  yield* Effect.provideService(start(7401, { storage }), Clock.Clock, clock)
+  assert.closeTo(limits[0]!, real.currentTimeMillisUnsafe() - dayMs, 2000)
 })
 
 test("[BK6] [BK11] a schedule that cannot work stops the start, and its callers count", function* (bucket) {
@@ -150,17 +214,30 @@ test("[BK6] [BK11] a schedule that cannot work stops the start, and its callers 
   assert.strictEqual(_tag, "NotAuthorized")
 })
 
-it("[BK12] rotation counts only verified backups, and leaves later ones and other objects", () => {
+it("[BK12] rotation counts only verified backups, and leaves other objects and used names", () => {
   const names = ["1Z-a.backup", "1Z-a.verified", "1Z-mine.zip", "2Z-a.backup", "4Z-a.backup"]
   const all = StoredBackups.among(
     names.map((name) => ({ key: `backups/19700101T00000${name}`, size: 0, modifiedMs: 0 }))
   )
   assert.deepStrictEqual(
-    StoredBackups.outdated(all, 3000, 2).map(({ atMs }) => atMs),
-    [2000]
+    StoredBackups.outdated(all, 2).map(({ atMs }) => atMs),
+    [4000, 2000]
   )
+  assert.strictEqual(StoredBackups.freeSecondMs(all, 1500), 3000)
 })
 
+test("[BK12] rotation leaves a backup that another leader has stored meanwhile", function* (bucket) {
+  const other = "backups/20000101T000000Z-a.backup"
+  const put: Storage["Service"]["put"] = (key, bytes) =>
+    Effect.andThen(
+      bucket.storage.put(key, bytes),
+      key.endsWith(".backup") ? bucket.storage.put(other, Stream.empty) : Effect.void
+    )
+  yield* start(7401, { storage: { ...bucket.storage, put } }, { backup: { ...backup, keep: 1 } })
+  assert.lengthOf(yield* backupsIn(bucket), 2)
+})
+
+const dayMs = 86_400_000
 const backup = { cron: "*/10 * * * * *", zone: "UTC", keep: 2 }
 
 const backupsIn = ({ storage }: MemoryBucket) =>
@@ -193,10 +270,13 @@ const start = Effect.fnUntraced(function* (
   }
 })
 
-const restore = Effect.fnUntraced(function* (bucket: MemoryBucket) {
+const restore = Effect.fnUntraced(function* (
+  bucket: MemoryBucket,
+  options: Partial<CloudNodeOptions> = {}
+) {
   const disk = yield* Disk
   const key = StoredBackups.keysOf((yield* backupsIn(bucket))[0]!.name).bytes
   yield* disk.makeDirectory("/saved")
   yield* replaceFile({ disk, directory: "/saved" }, "backup", bucket.objects.get(key)!.bytes)
-  return yield* start(7411, bucket, { restore: "/saved/backup" })
+  return yield* start(7411, bucket, { ...options, restore: "/saved/backup" })
 })

@@ -145,6 +145,14 @@ export const makeVerifier = (
     (summary, header, digest) => ({ _tag: "Verified", ...summary, header, digest })
   )
 
+/** The version and log time of a snapshot, from its first bytes. Undefined if they have no valid header. @internal */
+export const headerOf = (start: Uint8Array): HeaderFields | undefined => {
+  let found: HeaderFields | undefined
+  const begin = (fields: HeaderFields) => Summary.makeBuilder((found = fields), {})
+  decoderOf(Sha256.make(), begin, () => {}).push(start)
+  return found
+}
+
 type Built = Omit<Summary.Summary, "keysSum">
 
 interface Builder<B> extends Pick<StateBuilder, "add"> {

@@ -1,6 +1,9 @@
 /**
- * Names the backups in a storage, and decides which of them stay. The names are a stored format:
+ * Names the backups in a storage, orders them, and decides which of them stay. The names are a stored format:
  * `backups/20270131T030000Z-CLOUD.backup`, and beside it an empty `.verified` once it has been read back.
+ *
+ * The date in a name is from some node's clock, and serves only people and the schedule. The order comes from the
+ * succession of the storage's owners, and from each backup's position in the log of its cloud (BK18).
  */
 import * as Schema from "effect/Schema"
 import type { StoredObject } from "../Storage.ts"
@@ -9,12 +12,20 @@ export const folder = "backups"
 
 export interface StoredBackup {
   readonly name: string
-  /** It has every write that was acknowledged before this time. */
+  /** When it was begun, by the clock of the node that took it. */
   readonly atMs: number
   /** Another one after each restore. */
   readonly cloud: string
   readonly size: number
   readonly isVerified: boolean
+  /** Of its last log entry. Absent if the backup's header has not been read, or cannot be. */
+  readonly position?: Position | undefined
+}
+
+export interface Position {
+  readonly index: number
+  /** Log time, which never decreases (RL7). */
+  readonly time: number
 }
 
 export const nameOf = (isoTime: string, cloud: string) =>
@@ -28,7 +39,7 @@ export const keysOf = (name: string) => ({
 const pattern = /^backups\/((\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)-(\w+))\.backup$/
 const parseTime = Schema.decodeOption(Schema.DateFromString)
 
-/** The newest first. Objects with other names are not ours. */
+/** The latest date first. Objects with other names are not ours. */
 export const among = (objects: ReadonlyArray<StoredObject>): ReadonlyArray<StoredBackup> => {
   const keys = new Set(objects.map(({ key }) => key))
   return objects
@@ -44,22 +55,76 @@ export const among = (objects: ReadonlyArray<StoredObject>): ReadonlyArray<Store
     .toSorted((a, b) => b.atMs - a.atMs)
 }
 
-/** What may go once the backup of `latestMs` is verified (BK12). Later ones may be another leader's, and under way. */
-export const outdated = (all: ReadonlyArray<StoredBackup>, latestMs: number, keep: number) => {
-  const earlier = all.filter(({ atMs }) => atMs < latestMs)
+/**
+ * The newest first. `owners` has the latest first, and a cloud that it lacks was before them all.
+ *
+ * Log time goes before the index, which is used again if the disk or the server of a cloud is set back.
+ */
+export const inHistory = (all: ReadonlyArray<StoredBackup>, owners: ReadonlyArray<string>) => {
+  const rank = ({ cloud }: StoredBackup) =>
+    owners.includes(cloud) ? owners.indexOf(cloud) : owners.length
+  const time = ({ atMs, position }: StoredBackup) => position?.time ?? atMs
+  const index = ({ position }: StoredBackup) => position?.index ?? 0
+  return all.toSorted(
+    (a, b) => rank(a) - rank(b) || time(b) - time(a) || index(b) - index(a) || b.atMs - a.atMs
+  )
+}
+
+/** The date of the newest verified backup, and that from which the schedule counts. */
+export interface Dates {
+  readonly newestMs?: number | undefined
+  readonly ownMs?: number | undefined
+}
+
+const aheadMaxMs = 3_600_000
+
+/**
+ * `all` has the newest first. A backup from a clock that was far ahead must not stop the schedule. The one that this
+ * node has `taken` counts in any case, so that no fault in the order lets it take backups without end.
+ */
+export const datesOf = (
+  all: ReadonlyArray<StoredBackup>,
+  cloud: string,
+  taken: string | undefined,
+  nowMs: number
+): Dates => {
+  const usable = all.filter(({ atMs, isVerified }) => isVerified && atMs < nowMs + aheadMaxMs)
+  const own = usable
+    .filter((backup) => backup.cloud === cloud)
+    .filter(({ name }, at) => at === 0 || name === taken)
+  const ownMs = own.length === 0 ? undefined : Math.max(...own.map(({ atMs }) => atMs))
+  return { newestMs: ownMs ?? usable[0]?.atMs, ownMs }
+}
+
+/** The first second from `atMs` on that no backup has in its name. A clock that was set back repeats them. */
+export const freeSecondMs = (all: ReadonlyArray<StoredBackup>, atMs: number): number => {
+  let secondMs = atMs - (atMs % 1000)
+  const taken = new Set(all.map((backup) => backup.atMs))
+  while (taken.has(secondMs)) secondMs += 1000
+  return secondMs
+}
+
+/**
+ * What may go once a new backup is verified (BK12). `earlier` was listed before that began, the newest first. So two
+ * leaders never delete each other's.
+ */
+export const outdated = (earlier: ReadonlyArray<StoredBackup>, keep: number) => {
   const kept = earlier.filter(({ isVerified }) => isVerified).slice(0, keep - 1)
   return earlier.filter((backup) => !kept.includes(backup))
 }
 
 /**
- * No backup points to a file that was deleted before this time (BK14). One from before a restore may point to any,
- * and so may the first of a schedule, which is not listed while it is written.
+ * No backup points to a file that was deleted before this log time (BK14). One from before a restore may point to
+ * any, and so may one that cannot be read, and the first of a schedule, which is not listed while it is written.
  */
 export const retainedSinceMs = (
   all: ReadonlyArray<StoredBackup>,
   cloud: string,
   isScheduled: boolean
 ): number => {
-  if (all.some((backup) => backup.cloud !== cloud)) return 0
-  return all.at(-1)?.atMs ?? (isScheduled ? 0 : Infinity)
+  if (all.length === 0) return isScheduled ? 0 : Infinity
+  return all.reduce(
+    (since, backup) => Math.min(since, backup.cloud === cloud ? (backup.position?.time ?? 0) : 0),
+    Infinity
+  )
 }

@@ -1,6 +1,7 @@
 /**
  * Takes backups on a schedule. The storage is the only record of them: a backup is due if the schedule has had a time
- * since the newest one there. So a missed time is made up once, by whichever node leads (BK11).
+ * since this cloud's newest one there. So a missed time is made up once, by whichever node leads, and a restored cloud
+ * takes one as soon as it owns the storage (BK11).
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -11,60 +12,68 @@ import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
 import { Database } from "../../../database/node/Database.ts"
 import { LogMember } from "../../../log/LogMember.ts"
+import type { History } from "../../../storage/History.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
-import type { Claim } from "./claim.ts"
+import { type Claim, monotonicMs } from "./claim.ts"
 import { withoutGate } from "../../../database/node/internal/gatedDatabase.ts"
 
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 
-export const list = (storage: Storage["Service"]) =>
-  Effect.map(Stream.runCollect(storage.list(StoredBackups.folder)), StoredBackups.among)
+const overdue = "a backup is overdue by more than an hour; see the log of the leader"
 
 /** `run` never ends. `status` is what it has last seen. */
 export const make = Effect.fnUntraced(function* (
   schedule: BackupSchedule,
   storage: Storage["Service"],
-  claimed: Effect.Effect<Claim, StorageError>
+  claimed: Effect.Effect<Claim, StorageError>,
+  history: Effect.Effect<History, StorageError>
 ) {
+  const clock = yield* Clock.Clock
   const cron = Cron.parseUnsafe(schedule.cron, schedule.zone)
   const leads = Effect.map((yield* LogMember).status, ({ role }) => role === "leader")
-  const startedMs = yield* Clock.currentTimeMillis
-  let newestMs: number | undefined
+  const startedMs = yield* monotonicMs
+  let dates: StoredBackups.Dates = {}
+  let taken: string | undefined
+  /** `retryAtMs` is monotonic time. */
   let failure: { problem: string; count: number; retryAtMs: number } | undefined
-  const dueMs = () => (newestMs === undefined ? startedMs : Cron.next(cron, newestMs).getTime())
+  /** For how long a backup has been due. Negative if none is. */
+  const dueForMs = () =>
+    dates.ownMs === undefined
+      ? Number(clock.monotonicTimeNanosUnsafe()) / 1e6 - startedMs
+      : clock.currentTimeMillisUnsafe() - Cron.next(cron, dates.ownMs).getTime()
 
   const attempt = Effect.fnUntraced(
-    function* (cloud: string) {
-      newestMs = yield* take(storage, cloud)
+    function* (cloud: string, earlier: History["backups"]) {
+      const atMs = StoredBackups.freeSecondMs(earlier, yield* Clock.currentTimeMillis)
+      taken = yield* take(storage, cloud, atMs)
+      dates = { newestMs: atMs, ownMs: atMs }
       failure = undefined
-      yield* rotate(storage, newestMs, schedule.keep ?? 7)
+      yield* remove(storage, StoredBackups.outdated(earlier, schedule.keep ?? 7))
     },
     Effect.catchCause(
       Effect.fnUntraced(function* (cause) {
         const problem = `a backup has failed: ${Cause.prettyErrors(cause)[0]?.message}`
         const count = (failure?.count ?? 0) + 1
         const waitMs = Math.min(hourMs, minuteMs * 2 ** (count - 1))
-        failure = { problem, count, retryAtMs: (yield* Clock.currentTimeMillis) + waitMs }
+        failure = { problem, count, retryAtMs: (yield* monotonicMs) + waitMs }
         yield* Effect.logWarning(problem)
       })
     )
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
-    const all = yield* Effect.tapError(list(storage), ({ issue }) =>
+    const { backups } = yield* Effect.tapError(history, ({ issue }) =>
       Effect.logWarning(`the backups cannot be listed: ${issue}`)
     )
-    const nowMs = yield* Clock.currentTimeMillis
-    // A backup from a clock that was far ahead must not stop the schedule.
-    const seenMs = all.find(({ atMs, isVerified }) => isVerified && atMs < nowMs + hourMs)?.atMs
-    if (seenMs !== newestMs) failure = undefined
-    newestMs = seenMs
-    const isDue = nowMs >= Math.max(dueMs(), failure?.retryAtMs ?? 0)
-    if (isDue && isOwner && (yield* leads)) yield* attempt(cloud)
+    const seen = StoredBackups.datesOf(backups, cloud, taken, yield* Clock.currentTimeMillis)
+    if (seen.ownMs !== dates.ownMs) failure = undefined
+    dates = seen
+    const isDue = dueForMs() >= 0 && (yield* monotonicMs) >= (failure?.retryAtMs ?? -Infinity)
+    if (isDue && isOwner && (yield* leads)) yield* attempt(cloud, backups)
   })
   const round = Effect.gen(function* () {
     const led = yield* leads
@@ -75,20 +84,25 @@ export const make = Effect.fnUntraced(function* (
       Effect.timeoutOption(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
     )
   })
-  const overdue = "a backup is overdue by more than an hour; see the log of the leader"
   return {
     run: Effect.forever(round),
-    status: (nowMs: number) => ({
-      backupAgeMs: newestMs === undefined ? null : Math.max(0, nowMs - newestMs),
-      problem: failure?.problem ?? (nowMs > dueMs() + hourMs ? overdue : undefined)
+    status: () => ({
+      backupAgeMs:
+        dates.newestMs === undefined
+          ? null
+          : Math.max(0, clock.currentTimeMillisUnsafe() - dates.newestMs),
+      problem: failure?.problem ?? (dueForMs() > hourMs ? overdue : undefined)
     })
   }
 })
 
-/** Stores a backup, and verifies what the storage gives back. Returns its time. */
-const take = Effect.fnUntraced(function* (storage: Storage["Service"], cloud: string) {
-  const at = DateTime.startOf(yield* DateTime.now, "second")
-  const name = StoredBackups.nameOf(DateTime.formatIso(at), cloud)
+/** Stores a backup, and verifies what the storage gives back. Returns its name. */
+const take = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  cloud: string,
+  atMs: number
+) {
+  const name = StoredBackups.nameOf(DateTime.formatIso(DateTime.makeUnsafe(atMs)), cloud)
   const keys = StoredBackups.keysOf(name)
   yield* Effect.logInfo(`taking the backup ${name}`)
   const { version } = yield* storage.put(keys.bytes, withoutGate(yield* Database).backup).pipe(
@@ -97,15 +111,14 @@ const take = Effect.fnUntraced(function* (storage: Storage["Service"], cloud: st
   )
   yield* storage.put(keys.verified, Stream.empty)
   yield* Effect.logInfo(`stored and verified the backup ${name}, of version ${version}`)
-  return at.epochMilliseconds
+  return name
 })
 
-const rotate = Effect.fnUntraced(function* (
+const remove = Effect.fnUntraced(function* (
   storage: Storage["Service"],
-  latestMs: number,
-  keep: number
+  backups: History["backups"]
 ) {
-  for (const { name } of StoredBackups.outdated(yield* list(storage), latestMs, keep)) {
+  for (const { name } of backups) {
     const keys = StoredBackups.keysOf(name)
     yield* storage.delete(keys.verified)
     yield* storage.delete(keys.bytes)

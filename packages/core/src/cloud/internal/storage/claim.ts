@@ -6,16 +6,17 @@
  * finds (SO6). A backup has the name too; `Ownership` decides among the clouds that share it.
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Database } from "../../../database/node/Database.ts"
 import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { hex } from "../../../log/storage/pure/SnapshotLayout.ts"
 import * as Sha256 from "../../../sha256.ts"
+import { readOwnership } from "../../../storage/History.ts"
 import * as Ownership from "../../../storage/pure/Ownership.ts"
 import { StandIn, Storage } from "../../../storage/Storage.ts"
 import { isNotFound, refused, StorageError } from "../../../storage/StorageError.ts"
@@ -27,24 +28,35 @@ export interface Claim {
 }
 
 const collection = `${systemPrefix}storage`
-const ownerKey = "owner.json"
+const ownerKey = Ownership.key
 
-export const claim = Effect.gen(function* () {
-  const storage = yield* Storage
-  yield* requireMark((yield* readMark) ?? (yield* makeMark))
-  const cloud = hex(Sha256.of(yield* (yield* ReplicatedLog).identity)).slice(0, 12)
-  const [role, changed] = Ownership.step(yield* readOwner, cloud, yield* Clock.currentTimeMillis)
-  if (changed !== undefined)
-    yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
-  if (role === "heir" && changed !== undefined)
-    yield* Effect.logInfo(
-      "backups begin in ten minutes, unless the cloud that had this storage still runs"
+/** How often a node repeats its claim. An heir waits ten times as long. Only tests change it. */
+export const RenewalMs = Context.Reference("@distri/core/RenewalMs", { defaultValue: () => 60_000 })
+
+export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
+
+/** `seen` is the node's own, and lasts from one claim to the next. */
+export const claim = Effect.fnUntraced(
+  function* (seen: { silence?: Ownership.Silence }) {
+    const [storage, renewalMs] = [yield* Storage, yield* RenewalMs]
+    yield* requireMark((yield* readMark) ?? (yield* makeMark))
+    const cloud = hex(Sha256.of(yield* (yield* ReplicatedLog).identity)).slice(0, 12)
+    const record = yield* readOwner
+    const [atMs, nowMs] = [yield* monotonicMs, yield* Clock.currentTimeMillis]
+    const silence = Ownership.look(seen.silence, record, atMs, renewalMs)
+    const [role, changed] = Ownership.step(record, cloud, nowMs, silence)
+    seen.silence = Ownership.look(silence, changed ?? record, atMs, renewalMs)
+    if (changed !== undefined)
+      yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
+    if (role === "heir" && changed !== undefined)
+      yield* Effect.logInfo(
+        "backups begin in ten minutes, unless the cloud that had this storage still runs"
+      )
+    if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
+    return yield* refused(
+      `another cloud owns this storage; give this one a copy of it without ${ownerKey}. If the other is gone for good, delete ${ownerKey}`
     )
-  if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
-  return yield* refused(
-    `another cloud owns this storage; give this one a copy of it without ${ownerKey}. If the other is gone for good, delete ${ownerKey}`
-  )
-}).pipe(
+  },
   Effect.mapError((error) =>
     error instanceof StorageError
       ? error
@@ -93,8 +105,6 @@ const requireMark = Effect.fnUntraced(function* (key: string) {
   )
 })
 
-const readOwner = Storage.use(({ get }) => Stream.mkString(Stream.decodeText(get(ownerKey)))).pipe(
-  Effect.flatMap(Schema.decodeEffect(Schema.fromJsonString(Ownership.Ownership))),
-  Effect.catchTag("SchemaError", () => refused(`${ownerKey} in the storage is damaged; delete it`)),
-  Effect.catchIf(isNotFound, () => Effect.undefined)
+const readOwner = Effect.catchTag(Storage.use(readOwnership), "SchemaError", () =>
+  refused(`${ownerKey} in the storage is damaged; delete it`)
 )

@@ -1,5 +1,4 @@
 /** Gives a node its storage, and runs what belongs to that in the background, so that no start waits for it (SO8). */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
@@ -9,6 +8,7 @@ import { Halt } from "../../../Halt.ts"
 import { makeWarnOnce } from "../../../Options.ts"
 import * as Instruments from "../../../rpc/Instruments.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
+import * as History from "../../../storage/History.ts"
 import { NodeStorage } from "../../../storage/NodeStorage.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
@@ -17,18 +17,20 @@ import type { BackupSchedule } from "../../BackupService.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
-import { type Claim, claim } from "./claim.ts"
+import { type Claim, claim, monotonicMs, RenewalMs } from "./claim.ts"
 import { isSchedule } from "./options.ts"
 
-const renewalMs = 60_000
 const dayMs = 24 * 3_600_000
 
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, { backup, data, engine, storage }: CloudNodeOptions) =>
-  Layer.provide(
+export const layer = (node: NodeId, options: CloudNodeOptions) => {
+  const { backup, data, engine } = options
+  const storage = options.storage
+  return Layer.provide(
     Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine)),
     Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
   )
+}
 
 const missing = Effect.suspend(() =>
   Effect.die(
@@ -44,15 +46,18 @@ const inMemory =
 const unrotated =
   "deleted files stay in the storage, since it has backups that no schedule replaces; set the option backup again, or delete the folder backups there"
 
+const unreadable = (name: string) =>
+  `deleted files stay in the storage while the backup ${name} cannot be read; if that lasts, delete it`
+
 const start = Effect.fnUntraced(function* (
   node: NodeId,
   schedule: BackupSchedule | undefined,
   isInMemory: boolean
 ) {
-  const clock = yield* Clock.Clock
   const warnOnce = makeWarnOnce()
   if (isInMemory && (yield* StandIn) === undefined) yield* Effect.logWarning(inMemory)
   const raw = yield* Storage
+  const history = History.reader(raw)
   const { claimed, problem, renew } = yield* keepClaim
   const owned = Effect.filterOrFail(
     claimed,
@@ -66,21 +71,21 @@ const start = Effect.fnUntraced(function* (
       Stream.tapError(raw.get(key, range), (error) => (isNotFound(error) ? claimed : Effect.void)),
     delete: (key) => Effect.andThen(owned, raw.delete(key)),
     list: (folder) => raw.list(folder),
-    retainedSinceMs: Effect.zipWith(claimed, Backups.list(raw), ({ cloud }, all) => {
+    retainedSinceMs: Effect.zipWith(claimed, history, ({ cloud }, { backups: all }) => {
       if (schedule === undefined && all.length > 0) warnOnce(unrotated)
+      const unread = all.find(({ position }) => position === undefined)
+      if (unread !== undefined) warnOnce(unreadable(unread.name))
       return StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
     })
   })
-  const backups = schedule && (yield* Backups.make(schedule, storage, claimed))
+  const backups = schedule && (yield* Backups.make(schedule, storage, claimed, history))
   const tidy = Effect.flatMap(owned, () =>
-    Effect.catchTag(
-      raw.removeAbandoned?.(clock.currentTimeMillisUnsafe() - dayMs) ?? Effect.void,
-      "StorageError",
-      ({ issue }) => Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
+    Effect.catchTag(removeAbandoned(raw), "StorageError", ({ issue }) =>
+      Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
     )
   )
   const loops = [
-    Effect.forever(Effect.delay(Effect.ignore(renew), renewalMs)),
+    Effect.forever(Effect.delay(Effect.ignore(renew), yield* RenewalMs)),
     Effect.repeat(Effect.ignore(tidy), Schedule.spaced("6 hours")),
     backups?.run ?? Effect.void
   ]
@@ -92,7 +97,7 @@ const start = Effect.fnUntraced(function* (
   )
 
   const status = () => {
-    const ofBackups = backups?.status(clock.currentTimeMillisUnsafe())
+    const ofBackups = backups?.status()
     return { ...ofBackups, problem: problem() ?? ofBackups?.problem }
   }
   const { gauge } = yield* Instruments.make(node)
@@ -108,14 +113,25 @@ const start = Effect.fnUntraced(function* (
   return Layer.merge(Layer.succeed(NodeStorage, storage), stats)
 })
 
+/** The storage dates its uploads, so it is asked for the time too, by writing an empty object (SO9). */
+const removeAbandoned = Effect.fnUntraced(function* (storage: Storage["Service"]) {
+  if (storage.removeAbandoned === undefined) return
+  const key = "marks/now"
+  yield* storage.put(key, Stream.empty)
+  const written = (yield* Stream.runCollect(storage.list("marks"))).find((each) => each.key === key)
+  if (written !== undefined) yield* storage.removeAbandoned(written.modifiedMs - dayMs)
+})
+
 /** `claimed` is the last claim while that is recent. A failure is not kept, so a cure takes effect at once. */
 const keepClaim = Effect.gen(function* () {
-  const context = yield* Effect.context<Effect.Services<typeof claim>>()
+  const context = yield* Effect.context<Effect.Services<ReturnType<typeof claim>>>()
+  const renewalMs = yield* RenewalMs
+  const seen = {}
   let last: (Claim & { readonly atMs: number }) | undefined
   let problem: string | undefined
   const renew = Effect.gen(function* () {
-    const atMs = yield* Clock.currentTimeMillis
-    last = { ...(yield* claim), atMs }
+    const atMs = yield* monotonicMs
+    last = { ...(yield* claim(seen)), atMs }
     problem = undefined
     return last
   }).pipe(
@@ -127,7 +143,7 @@ const keepClaim = Effect.gen(function* () {
     }),
     Effect.setContext(context)
   )
-  const claimed = Effect.flatMap(Clock.currentTimeMillis, (nowMs) =>
+  const claimed = Effect.flatMap(monotonicMs, (nowMs) =>
     last !== undefined && nowMs - last.atMs < 2 * renewalMs ? Effect.succeed(last) : renew
   )
   return { claimed, renew, problem: () => problem }

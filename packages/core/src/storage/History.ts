@@ -1,0 +1,56 @@
+/** Reads who has owned a storage, and its backups in the order of that history (BK18). */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import * as Ownership from "./pure/Ownership.ts"
+import * as StoredBackups from "./pure/StoredBackups.ts"
+import type { Storage } from "./Storage.ts"
+import { isNotFound, type StorageError } from "./StorageError.ts"
+
+export interface History {
+  /** Undefined if the record is missing or damaged. */
+  readonly ownership: Ownership.Ownership | undefined
+  /** The newest first. */
+  readonly backups: ReadonlyArray<StoredBackups.StoredBackup>
+}
+
+/** Returns the effect that reads the history. It reads the header of each backup once. */
+export const reader = (storage: Storage["Service"]): Effect.Effect<History, StorageError> => {
+  let known = new Map<string, StoredBackups.Position | undefined>()
+  const withPosition = Effect.fnUntraced(function* (backup: StoredBackups.StoredBackup) {
+    const position = known.get(backup.name) ?? (yield* readPosition(storage, backup))
+    return { ...backup, position }
+  })
+  return Effect.gen(function* () {
+    const listed = StoredBackups.among(yield* Stream.runCollect(storage.list(StoredBackups.folder)))
+    const all = yield* Effect.forEach(listed, withPosition, { concurrency: 8 })
+    known = new Map(all.map(({ name, position }) => [name, position]))
+    const ownership = yield* Effect.catchTag(
+      readOwnership(storage),
+      "SchemaError",
+      () => Effect.undefined
+    )
+    return { ownership, backups: StoredBackups.inHistory(all, Ownership.succession(ownership)) }
+  })
+}
+
+export const readOwnership = (storage: Storage["Service"]) =>
+  Stream.mkString(Stream.decodeText(storage.get(Ownership.key))).pipe(
+    Effect.flatMap(Schema.decodeEffect(Schema.fromJsonString(Ownership.Ownership))),
+    Effect.catchTag("StorageError", (error) =>
+      isNotFound(error) ? Effect.undefined : Effect.fail(error)
+    )
+  )
+
+const headerMaxBytes = 64 * 1024
+
+/** One backup that is damaged, or that the provider has archived, must not stop those after it. */
+const readPosition = (storage: Storage["Service"], { name, size }: StoredBackups.StoredBackup) => {
+  if (size === 0) return Effect.undefined
+  const range = { start: 0, end: Math.min(size, headerMaxBytes) }
+  return Stream.mkUint8Array(storage.get(StoredBackups.keysOf(name).bytes, range)).pipe(
+    Effect.map(Snapshot.headerOf),
+    Effect.catchTag("StorageError", () => Effect.undefined)
+  )
+}
