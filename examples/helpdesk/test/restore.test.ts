@@ -19,7 +19,12 @@ it.live(
     skipOrFail(context, missingMinio)
     return Effect.gen(function* () {
       const bucket = yield* startMinio
-      const env = { ...bucket.env, DISTRI_SECRET: "s".repeat(32), BACKUP_CRON: "*/2 * * * * *" }
+      const env = {
+        ...bucket.env,
+        DISTRI_DEV_STORAGE: bucket.env.DISTRI_STORAGE,
+        DISTRI_SECRET: "s".repeat(32),
+        BACKUP_CRON: "*/2 * * * * *"
+      }
       const headers = { cookie: "" }
       const old = yield* start(env, yield* newFolder, headers)
       const ada = { name: "Ada", email: "ada@example.test", password: "correct horse" }

@@ -9,6 +9,7 @@ import { randomUUID } from "node:crypto"
 import { createReadStream } from "node:fs"
 import * as fs from "node:fs/promises"
 import * as path from "node:path"
+import { folders } from "./internal/devStorage.ts"
 import * as NodeDisk from "./NodeDisk.ts"
 import { countPassing } from "./passingBytes.ts"
 
@@ -17,7 +18,9 @@ export const layer = (folder: string): Layer.Layer<Storage> => {
   if (typeof folder !== "string" || folder === "")
     throw new TypeError(`FolderStorage.layer takes a path: FolderStorage.layer("/srv/storage")`)
   const real = Disk.useSync((disk) => make(disk, path.resolve(folder)))
-  return Layer.effect(Storage, unlessSimulated(Effect.provide(real, NodeDisk.layer)))
+  const made = Layer.effect(Storage, unlessSimulated(Effect.provide(real, NodeDisk.layer)))
+  folders.add(made)
+  return made
 }
 
 const partial = ".partial"

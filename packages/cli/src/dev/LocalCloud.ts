@@ -84,6 +84,7 @@ export class LocalCloud {
   /** Stops the node's process, if it has one, and starts a new one. Does not wait until it is ready. */
   restart(node: LocalNode): Effect.Effect<unknown> {
     const { addresses, dataFolder, log, main, scope } = this.#options
+    const storage = process.env.DISTRI_DEV_STORAGE || join(dataFolder, "storage")
     const env = {
       ...this.#options.env,
       DISTRI_ROLE: "node",
@@ -92,7 +93,8 @@ export class LocalCloud {
       DISTRI_SELF: node.address,
       DISTRI_NAME: node.name,
       DISTRI_DATA: join(dataFolder, node.name),
-      DISTRI_STORAGE: process.env.DISTRI_STORAGE || join(dataFolder, "storage"),
+      DISTRI_STORAGE: process.env.DISTRI_STORAGE || storage,
+      DISTRI_DEV_STORAGE: storage,
       // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
       DASHBOARD_TOKEN: undefined
     }

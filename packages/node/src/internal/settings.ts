@@ -5,6 +5,7 @@
 import { dataIsOffered } from "@distri/core/log/LogEngine"
 import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import type { Storage } from "@distri/core/storage/Storage"
+import { storageUnderDev } from "@distri/core/storage/underDev"
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
@@ -14,6 +15,7 @@ import { randomBytes } from "node:crypto"
 import * as net from "node:net"
 import { resolve, sep } from "node:path"
 import * as StorageLocation from "../StorageLocation.ts"
+import * as DevStorage from "./devStorage.ts"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
@@ -89,7 +91,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
-    ...(yield* readStorage(data)),
+    ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
@@ -110,6 +112,16 @@ const readStorage = Effect.fnUntraced(
   },
   Effect.mapError((issue) => settingError("DISTRI_STORAGE", issue))
 )
+
+const readStorageUnderDev = Effect.fnUntraced(function* (data: string | undefined) {
+  const { DISTRI_DEV_STORAGE: location, DISTRI_STORAGE } = yield* Environment
+  if (!location) return yield* readStorage(data)
+  const own = yield* Effect.mapError(StorageLocation.open(location), (issue) =>
+    settingError("DISTRI_DEV_STORAGE", issue)
+  )
+  const given = DISTRI_STORAGE === location ? {} : yield* readStorage(data)
+  return { storage: own, ...given, [storageUnderDev]: DevStorage.choose(own, location) }
+})
 
 /** The settings of a client: all nodes are seeds, the addresses that it dials first. */
 export const readForClient: Effect.Effect<Pick<Settings, "seeds">, SettingRefused> = Effect.map(

@@ -13,6 +13,7 @@ import { NodeStorage } from "../../../storage/NodeStorage.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
 import { isNotFound, refused } from "../../../storage/StorageError.ts"
+import { storageUnderDev, type UnderDev } from "../../../storage/underDev.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
@@ -23,9 +24,9 @@ import { isSchedule } from "./options.ts"
 const dayMs = 24 * 3_600_000
 
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, options: CloudNodeOptions) => {
+export const layer = (node: NodeId, options: CloudNodeOptions & UnderDev) => {
   const { backup, data, engine } = options
-  const storage = options.storage
+  const storage = options[storageUnderDev]?.(options.storage) ?? options.storage
   return Layer.provide(
     Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine)),
     Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
