@@ -288,7 +288,7 @@ test("[FI5] a cloud that starts empty deletes nothing", function* () {
   yield* stay("of the first")
 })
 
-test("[FI12] a leap of the log's time does not end the day of a free file", function* () {
+test("[FI13] a leap of the log's time does not end the day of a free file", function* () {
   const { clock, shift } = shiftedClock(yield* Clock.Clock)
   const disk = SimDisk.make(new DiskImage())
   const restart = start({ data: "/a", log: { segmentBytes: 65_536 }, leaveOnStop: false }).pipe(
