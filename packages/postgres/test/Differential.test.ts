@@ -235,7 +235,7 @@ test("[PG4] a page ends by the size of its text, in which a number may have 309 
   assert.lengthOf(page!, 1)
 })
 
-test("[TX1] [TX6] [TX7] searches, folded sorts and sparse keys end as in the embedded store @long", function* ({
+test("[TX1] [TX6] [TX7] [TX10] searches, folded sorts and sparse keys end as in the embedded store @long", function* ({
   url
 }) {
   const { node, read, write } = yield* start(url)
@@ -246,13 +246,18 @@ test("[TX1] [TX6] [TX7] searches, folded sorts and sparse keys end as in the emb
   yield* write(create({ indexes: [wordIndex, sorted] }), ...tickets(0))
   yield* write(
     add("long", { org: 0, body: `打印机 ${range(5000).join()}` }),
-    add("bare", { org: 0 })
+    add("bare", { org: 0 }),
+    add("joined", { org: 0, body: "Wi\u2011Fi, hifi 바나나" })
   )
   const earlier = node.states.at(-1)!
   yield* write(...tickets(60), ...range(4).map(() => remove(draw.query().filter)))
   assert.isAbove(node.states.at(-1)!.documents, 30)
   const byName = { collection, filter: { org: 0 }, sort: [["subject.$folded", -1]] } as const
-  for (const query of [byName, ...range(25).map(draw.query)]) {
+  const variants = ["wifi", "hi-fi ㅂ", "wif 반", "wifi 반"].map((text) => ({
+    collection,
+    filter: { org: 0, $search: { text, fields: ["body"] } }
+  }))
+  for (const query of [byName, ...variants, ...range(25).map(draw.query)]) {
     yield* read(pageOf(query, { limit: 20 }))
     yield* read(explanationOf(query), earlier)
   }

@@ -75,6 +75,37 @@ test("[TX1] a mutation finds its own writes, and runs again after a new match", 
   assert.equal(yield* call(Run, step), 5)
 })
 
+test("[TX10] a query finds variants, also live, and a mutation only the plain words", function* () {
+  const { call, live, store } = yield* startFilled
+  const typed = { filter: { $search: { text: "wifi 반", fields: ["body"] } } } as const
+  const runs: Array<number> = []
+  yield* live(
+    Look,
+    Effect.map(notes.count(typed.filter), (count) => runs.push(count))
+  )
+  for (const [id, body] of ["Wi\u2011Fi 반", "wifi 바나나", "wifi 반"].entries())
+    yield* Effect.andThen(settle, store(Effect.asVoid(add(`v${id}`, body))))
+  yield* settle
+  assert.deepEqual(runs, [0, 1, 2, 3])
+  const read = Effect.gen(function* () {
+    const best = { ...typed, sort: [["$score", -1]], limit: 2 } as const
+    const { documents, next } = yield* notes.page(best)
+    const rest = next === undefined ? [] : (yield* notes.page({ ...best, cursor: next })).documents
+    const groups = yield* notes.distinct("body", typed.filter)
+    return [
+      documents[0]!._id,
+      documents.length + rest.length,
+      yield* notes.count(typed.filter),
+      groups.length
+    ]
+  })
+  assert.deepEqual(yield* call(Look, read), ["v2", 3, 3, 3])
+  // With a write, the log repeats the reads.
+  assert.deepEqual(yield* call(Run, Effect.andThen(add("other", "tray"), read)), ["v2", 1, 1, 1])
+  yield* call(Run, Effect.asVoid(notes.deleteAll(typed.filter)))
+  assert.equal(yield* call(Look, notes.count(typed.filter)), 2)
+})
+
 test("[TX8] before language 4, a query searches, and a mutation names the node", function* () {
   const { call, client, payloadOf } = yield* start(undefined, { language: 3 })
   const byAda = { $search: { text: "ADA", fields: ["by"] } } as const

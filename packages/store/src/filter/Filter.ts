@@ -48,14 +48,26 @@ export interface Filter {
 }
 
 /**
- * Parses `filter`. The result shares no mutable data with the input.
+ * Parses the filter of a read outside the log. The result shares no mutable data with the input.
  *
  * @category constructors
  */
-export const parse = (filter: unknown): Filter | FilterRefused => parseIn(undefined, filter)
+export const parse = (filter: unknown): Filter | FilterRefused => parseWith(undefined, true, filter)
 
-/** Like `parse`, in the given language. Undefined means the latest. @category constructors */
-export const parseIn = (language: number | undefined, filter: unknown): Filter | FilterRefused => {
+/**
+ * Like `parse`, for a command or its dry run, in the given language. Undefined means the latest. A `$search` has no
+ * variants there (TX10).
+ *
+ * @category constructors
+ */
+export const parseIn = (language: number | undefined, filter: unknown): Filter | FilterRefused =>
+  parseWith(language, false, filter)
+
+const parseWith = (
+  language: number | undefined,
+  hasVariants: boolean,
+  filter: unknown
+): Filter | FilterRefused => {
   // This also validates every value in the filter.
   const canonical = Canonical.ofFilter(filter)
   if (canonical._tag === "Issue") return toFilterError(canonical)
@@ -66,7 +78,7 @@ export const parseIn = (language: number | undefined, filter: unknown): Filter |
       : Issue.make(`a filter has at most ${filterMaxBytes} bytes`)
     if (issue !== undefined) return toFilterError(issue)
   }
-  const context = { clauses: 0, language, hasLongLists }
+  const context = { clauses: 0, language, hasLongLists, hasVariants }
   const node = readFilter(filter, 1, context)
   return node._tag === "Issue"
     ? toFilterError(node)
@@ -107,6 +119,7 @@ const toFilterError = ({ issue, path }: Issue.Issue): FilterRefused => ({
 
 interface Context {
   readonly language: number | undefined
+  readonly hasVariants: boolean
   /** Counts clauses: one per field operator, and one per field that has a plain value. */
   clauses: number
   hasLongLists: boolean
@@ -146,7 +159,7 @@ const readLogicalOperator = (
   context: Context
 ): Expression | Issue.Issue => {
   if (name === "$search" && allowsSearch(context))
-    return countClause(context) ?? Search.parse(filters)
+    return countClause(context) ?? Search.parse(filters, context.hasVariants)
   const tag = logicalOperatorTags.get(name)
   if (tag === undefined) return Issue.make("it is not an operator on filters")
   if (!Array.isArray(filters) || filters.length === 0)

@@ -36,12 +36,17 @@ export interface AccessPath {
    */
   readonly repeats: "never" | "adjacent" | "anywhere"
   /** For `$search`, whose rarest word these ranges have (`wordAccess.ts`). */
-  readonly words?: {
-    /** The other words, the rarer first. */
-    readonly others: ReadonlyArray<{ readonly access: AccessPath; readonly cost: number }>
-    readonly overflow: AccessPath
-  }
+  readonly words?: { readonly lookup: Lookup; readonly overflow: AccessPath }
 }
+
+/** The documents of a word's ranges, of all parts with the rarer first, or of any part. @category models */
+export type Lookup =
+  | { readonly _tag: "Ranges"; readonly access: AccessPath }
+  | {
+      readonly _tag: "All"
+      readonly parts: ReadonlyArray<{ readonly lookup: Lookup; readonly cost: number }>
+    }
+  | { readonly _tag: "Any"; readonly lookups: ReadonlyArray<Lookup> }
 
 /** The cost of one descent of a tree (see `Work.ts`). @category configuration */
 export const seekCost = 4 * Work.entryCost

@@ -26,9 +26,15 @@ export interface Prepared {
   readonly fingerprint: () => number
 }
 
-/** @category constructors */
-export const prepare = (query: Query): Prepared | ReadRefused => {
-  const filter = query.filter === undefined ? undefined : Filter.parse(query.filter)
+/** For a read outside the log. @category constructors */
+export const prepare = (query: Query): Prepared | ReadRefused => prepareWith(Filter.parse, query)
+
+/** For a read that a command validates (TX10). @category constructors */
+export const prepareForLog = (query: Query): Prepared | ReadRefused =>
+  prepareWith((filter) => Filter.parseIn(undefined, filter), query)
+
+const prepareWith = (parse: typeof Filter.parse, query: Query): Prepared | ReadRefused => {
+  const filter = query.filter === undefined ? undefined : parse(query.filter)
   if (filter?._tag === "FilterError") return filter
   const sort = query.sort === undefined ? Sort.byId : Sort.parse(query.sort, filter?.node)
   if (sort._tag !== "Sort") return sort

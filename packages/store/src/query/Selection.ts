@@ -13,7 +13,7 @@ import { sortFields as withSortedFieldNames } from "../value/Normal.ts"
 import * as Packed from "../value/Packed.ts"
 import * as Work from "../Work.ts"
 import { find, findPast } from "./find.ts"
-import { parseFilter, parseSort } from "./parse.ts"
+import { parseFilter, parseReadFilter, parseSort } from "./parse.ts"
 import type { Position } from "./Query.ts"
 import * as Sort from "./Sort.ts"
 
@@ -38,8 +38,18 @@ export interface Selection {
 }
 
 /** Parses `input` by the rules of `language`, by default the latest. @category constructors */
-export const parse = (input: Input, language?: number): Selection | OperationRefused => {
-  const filter = parseFilter(input.filter, language)
+export const parse = (input: Input, language?: number): Selection | OperationRefused =>
+  parseWith(parseFilter(input.filter, language), input, language)
+
+/** Like `parse`, for a read outside the log (TX10). @category constructors */
+export const parseRead = (input: Input): Selection | OperationRefused =>
+  parseWith(parseReadFilter(input.filter), input)
+
+const parseWith = (
+  filter: ReturnType<typeof parseFilter>,
+  input: Input,
+  language?: number
+): Selection | OperationRefused => {
   if (filter._tag !== "Filter") return filter
   const sort = parseSort(input.sort, filter.node, language)
   if (sort._tag !== "Sort") return sort

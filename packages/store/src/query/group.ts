@@ -22,6 +22,7 @@ import { locate, openMatches, type Search } from "./locate.ts"
 import * as OrderKey from "./OrderKey.ts"
 import { isTooLong, positionMaxBytes } from "./PageBuilder.ts"
 import { plan, type AccessPlan } from "./plan.ts"
+import { prepare, prepareForLog } from "./Prepared.ts"
 import * as Sort from "./Sort.ts"
 
 /** @category models */
@@ -41,18 +42,20 @@ export interface GroupQuery {
   readonly filter?: Fields | undefined
   readonly skip?: number | undefined
   readonly limit?: number | undefined
+  /** Whether a command validates the documents, so that they must be those that it finds (TX10). */
+  readonly isForLog?: boolean
 }
 
 /** @category getters */
 export const group = Work.fn(function* (
   state: State,
-  { collection, filter, limit, skip = 0 }: GroupQuery,
+  { collection, filter, isForLog, limit, skip = 0 }: GroupQuery,
   grouping: Grouping,
   memoryMaxBytes: number
 ): Work.Steps<Grouped | MemoryExceeded | ReadRefused> {
-  const located =
-    checkSkipAndLimit(skip, limit) ??
-    locate(state, { collection, ...(filter !== undefined && { filter }) })
+  const query = { collection, ...(filter !== undefined && { filter }) }
+  const prepared = checkSkipAndLimit(skip, limit) ?? (isForLog ? prepareForLog : prepare)(query)
+  const located = prepared._tag === "Prepared" ? locate(state, prepared) : prepared
   if (located._tag !== "Located") return located
   const { search } = located
   const rowsMax = skip + (limit ?? Infinity)

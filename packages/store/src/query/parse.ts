@@ -14,8 +14,13 @@ import * as Sort from "./Sort.ts"
 export const parseFilter = (
   filter: Fields,
   language?: number
-): Filter.Filter | Filter.FilterRefused => {
-  const parsed = Filter.parseIn(language, filter)
+): Filter.Filter | Filter.FilterRefused => charged(Filter.parseIn(language, filter))
+
+/** Like `parseFilter`, for a read outside the log. @category constructors */
+export const parseReadFilter = (filter: Fields): Filter.Filter | Filter.FilterRefused =>
+  charged(Filter.parse(filter))
+
+const charged = (parsed: Filter.Filter | Filter.FilterRefused) => {
   if (parsed._tag === "Filter") Work.spend(Work.entryCost * parsed.text.length)
   return parsed
 }

@@ -4,14 +4,18 @@
  * Each word of the search is a range of the index, and so an ordinary access path. The candidates are the documents
  * of the rarest word that the ranges of the others hold too. A range that is far longer than the list of candidates
  * is not read: the filter tests every candidate anyway.
+ *
+ * With variants, a word may also be two words of the document, with a hyphen between them that the index does not
+ * join. So it is looked up as each pair of which the index has the first.
  */
 import * as KeyText from "../state/KeyText.ts"
 import type { Collection, Index } from "../state/State.ts"
 import type { Search } from "../text/Search.ts"
 import { kindOf } from "../text/TextIndex.ts"
+import type { Term } from "../text/Variants.ts"
 import * as Words from "../text/Words.ts"
 import * as Work from "../Work.ts"
-import { estimateCost, type AccessPath } from "./AccessPath.ts"
+import { type AccessPath, countRange, estimateCost, type Lookup, rangeCount } from "./AccessPath.ts"
 import * as Clauses from "./Clauses.ts"
 
 /** Whether the index has the words of all searched paths, right after its first `fixed` paths. @category predicates */
@@ -29,26 +33,70 @@ const batchSize = 256
 
 /** `leading` fixes the paths before the words, in an index that `serves` the search. @category constructors */
 export const make = (collection: Collection, leading: AccessPath, search: Search): AccessPath => {
+  const { variants, words } = search
   const exactly = (key: string | boolean): AccessPath => ({
     ...leading,
     points: [...leading.points, [KeyText.of(key)]]
   })
   const startingWith = (key: string): AccessPath => ({ ...leading, bounds: [Clauses.prefix(key)] })
-  const [rarest, ...others] = search.words
-    .flatMap((word, at) => {
-      const keys = Words.keysOf(word)
-      const isPrefix = at === search.words.length - 1 || Words.isUnspaced(word)
-      // The last character of a run is in the last pair already.
-      return (keys.length > 1 ? keys.slice(0, -1) : keys).map(isPrefix ? startingWith : exactly)
-    })
+  const rangesOf = (word: string, isPrefix: boolean): ReadonlyArray<Lookup> => {
+    const keys = Words.keysOf(word)
+    // The last character of a run is in the last pair already.
+    return (keys.length > 1 ? keys.slice(0, -1) : keys)
+      .map(isPrefix || Words.isUnspaced(word) ? startingWith : exactly)
+      .map((access) => ({ _tag: "Ranges", access }))
+  }
+  /** A document that matches is in each of them. */
+  const lookupsOf = (term: Term): ReadonlyArray<Lookup> => {
+    if (term._tag !== "Word")
+      return term._tag === "All"
+        ? term.terms.slice(0, lookupsMax).flatMap(lookupsOf)
+        : [{ _tag: "Any", lookups: term.terms.map((each) => all(collection, lookupsOf(each))) }]
+    const whole = rangesOf(term.word, term.isPrefix)
+    const apart = Words.cutsOf(term.word)
+      .filter(([first]) => !isEmpty(collection, exactly(first)))
+      .map(([first, rest]) =>
+        all(collection, [...rangesOf(first, false), ...rangesOf(rest, term.isPrefix)])
+      )
+    return apart.length === 0 ? whole : [{ _tag: "Any", lookups: [...whole, ...apart] }]
+  }
+  const lookup = all(
+    collection,
+    variants === undefined
+      ? words.flatMap((word, at) => rangesOf(word, at === words.length - 1))
+      : lookupsOf(variants)
+  )
+  return { ...firstOf(lookup), words: { lookup, overflow: exactly(Words.overflow) } }
+}
+
+const all = (collection: Collection, lookups: ReadonlyArray<Lookup>): Lookup => {
+  if (lookups.length === 1) return lookups[0]!
+  const parts = lookups
     .slice(0, lookupsMax)
-    .map((access, _, all) => {
-      const cost = all.length === 1 ? 0 : estimateCost(collection, access, countedMax)
-      const isUnknown = collection.base !== undefined && cost > countedMax
-      return { access, cost: isUnknown ? Number.MAX_VALUE : cost }
-    })
-    .toSorted((a, b) => a.cost - b.cost)
-  return { ...rarest!.access, words: { others, overflow: exactly(Words.overflow) } }
+    .map((lookup) => ({ lookup, cost: Math.min(costOf(collection, lookup), Number.MAX_VALUE) }))
+  return { _tag: "All", parts: parts.toSorted((a, b) => a.cost - b.cost) }
+}
+
+const costOf = (collection: Collection, lookup: Lookup): number => {
+  if (lookup._tag === "All") return lookup.parts[0]!.cost
+  if (lookup._tag === "Any")
+    return lookup.lookups.reduce((sum, each) => sum + costOf(collection, each), 0)
+  const cost = estimateCost(collection, lookup.access, countedMax)
+  const isUnknown = collection.base !== undefined && cost > countedMax
+  return isUnknown ? Infinity : cost
+}
+
+/** False if it has too many ranges to tell. */
+const isEmpty = (collection: Collection, access: AccessPath): boolean => {
+  const length = rangeCount(access)
+  if (length > lookupsMax) return false
+  const counts = Array.from({ length }, (_, at) => countRange(collection, access, at, 1))
+  return counts.every((count) => count === 0)
+}
+
+const firstOf = (lookup: Lookup): AccessPath => {
+  if (lookup._tag === "Ranges") return lookup.access
+  return firstOf(lookup._tag === "All" ? lookup.parts[0]!.lookup : lookup.lookups[0]!)
 }
 
 /** Returns the next items, perhaps none, or undefined at the end. @category models */
@@ -56,7 +104,7 @@ export type Batches<A> = () => ReadonlyArray<A> | undefined
 
 /** Returns each candidate once. `open` reads the documents of a plain access path, or their ids. @category getters */
 export const intersect = <A>(
-  { words, ...rarest }: AccessPath,
+  { words }: AccessPath,
   open: (access: AccessPath) => Batches<A>
 ): Batches<A> => {
   function* collect(access: AccessPath, into: Set<A>, among?: Set<A>) {
@@ -68,12 +116,26 @@ export const intersect = <A>(
     }
     return into
   }
+  function* find(
+    lookup: Lookup,
+    into: Set<A>,
+    among?: Set<A>
+  ): Generator<ReadonlyArray<A>, Set<A>> {
+    if (lookup._tag === "Ranges") return yield* collect(lookup.access, into, among)
+    if (lookup._tag === "Any") {
+      for (const each of lookup.lookups) yield* find(each, into, among)
+      return into
+    }
+    const [rarest, ...others] = lookup.parts
+    let found = yield* find(rarest!.lookup, new Set(), among)
+    for (const { cost, lookup: other } of others)
+      if (cost <= entriesPerTest * found.size) found = yield* find(other, new Set(), found)
+    for (const item of found) into.add(item)
+    return into
+  }
   function* candidates(): Generator<ReadonlyArray<A>, undefined> {
-    let found = yield* collect(rarest, new Set())
-    for (const { access, cost } of words!.others)
-      if (cost <= entriesPerTest * found.size) found = yield* collect(access, new Set(), found)
-    const all = [...(yield* collect(words!.overflow, found))]
-    for (let at = 0; at < all.length; at += batchSize) yield all.slice(at, at + batchSize)
+    const found = [...(yield* collect(words!.overflow, yield* find(words!.lookup, new Set())))]
+    for (let at = 0; at < found.length; at += batchSize) yield found.slice(at, at + batchSize)
   }
   const batches = candidates()
   return () => batches.next().value

@@ -5,12 +5,16 @@
  * short field, such as a title, counts more than a long one. It leaves out how rare a word is in the collection, or
  * else every write would reorder every live result. It uses only arithmetic that IEEE 754 defines exactly, because
  * all nodes must agree on the order (TX3).
+ *
+ * A document that has the plain words scores the same with and without variants. So a cursor means the same in a query,
+ * in a mutation, and on a node of another release.
  */
 import { containsMax, indexPathsMax, searchWordsMax } from "../command/Limits.ts"
 import { parsePath, some, type Path } from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Fields } from "../value/Value.ts"
+import * as Variants from "./Variants.ts"
 import * as Words from "./Words.ts"
 
 /** Matches a document that has each of the `words` at one of the `paths`. @category models */
@@ -19,10 +23,12 @@ export interface Search {
   readonly paths: ReadonlyArray<Path>
   /** Folded. The last is a prefix. Without any, nothing matches. */
   readonly words: ReadonlyArray<string>
+  /** Only outside the log: a document that has these matches too (TX10). */
+  readonly variants?: Variants.Term
 }
 
 /** @category constructors */
-export const parse = (operand: unknown): Search | Issue.Issue => {
+export const parse = (operand: unknown, hasVariants = false): Search | Issue.Issue => {
   const { fields, text, ...others } = isObject(operand) ? operand : ({} as Fields)
   if (typeof text !== "string" || !isPathList(fields) || Object.keys(others).length > 0)
     return Issue.make(
@@ -39,7 +45,12 @@ export const parse = (operand: unknown): Search | Issue.Issue => {
     0,
     searchWordsMax
   )
-  return { _tag: "Search", paths, words: [...new Set(words.slice(0, -1)), ...words.slice(-1)] }
+  return {
+    _tag: "Search",
+    paths,
+    words: [...new Set(words.slice(0, -1)), ...words.slice(-1)],
+    ...(hasVariants && words.length > 0 && { variants: Variants.of(text) })
+  }
 }
 
 const isPathList = (fields: unknown): fields is ReadonlyArray<string> =>
@@ -76,17 +87,38 @@ export const score = (search: Search, document: Fields): number =>
     ? tested.score
     : computeScore(search, document)
 
-const computeScore = ({ paths, words }: Search, document: Fields): number => {
+const computeScore = ({ paths, variants, words }: Search, document: Fields): number => {
   const texts = paths.map((path) => textAt(document, path))
+  const plain = sumOfAll(words, (word, at) => scoreOfWord(texts, word, at === words.length - 1))
+  if (plain > 0 || variants === undefined) return plain
+  const joined = texts.map(Variants.withJoined)
+  if (Variants.isPlain(variants) && joined.every((text, at) => text === texts[at])) return 0
+  // As a prefix does, a variant counts half.
+  return scoreOfTerm(joined, variants) / 2
+}
+
+/** 0 if any part is 0. */
+const sumOfAll = <A>(parts: ReadonlyArray<A>, scoreOf: (part: A, at: number) => number): number => {
   let total = 0
-  for (let at = 0; at < words.length; at += 1) {
-    let ofWord = 0
-    for (const text of texts) {
-      const count = countIn(text, words[at]!, at === words.length - 1)
-      ofWord += count / (count + 1 + text.length / 100)
-    }
-    if (ofWord === 0) return 0
-    total += ofWord
+  for (let at = 0; at < parts.length; at += 1) {
+    const ofPart = scoreOf(parts[at]!, at)
+    if (ofPart === 0) return 0
+    total += ofPart
+  }
+  return total
+}
+
+const scoreOfTerm = (texts: ReadonlyArray<string>, term: Variants.Term): number => {
+  if (term._tag === "Word") return scoreOfWord(texts, term.word, term.isPrefix)
+  const scoreOf = (each: Variants.Term) => scoreOfTerm(texts, each)
+  return term._tag === "All" ? sumOfAll(term.terms, scoreOf) : Math.max(...term.terms.map(scoreOf))
+}
+
+const scoreOfWord = (texts: ReadonlyArray<string>, word: string, isPrefix: boolean): number => {
+  let total = 0
+  for (const text of texts) {
+    const count = countIn(text, word, isPrefix)
+    total += count / (count + 1 + text.length / 100)
   }
   return total
 }

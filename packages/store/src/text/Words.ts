@@ -70,9 +70,9 @@ const startOf = (folded: string, at: number): number => {
 export const isUnspaced = (word: string): boolean => classOf(word, 0) === unspaced
 
 /** Appends "wifi" for "wi-fi", and "dont" for "don't". @category combinators */
-export const withJoined = (folded: string): string => {
+export const withJoined = (folded: string, signs = joiners): string => {
   let text = folded
-  for (const joiner of joiners)
+  for (const joiner of signs)
     for (let at = folded.indexOf(joiner); at >= 0; at = folded.indexOf(joiner, at + 1)) {
       let [from, to] = [at, at + 1]
       while (isLetterAt(folded, from - 1)) from = startOf(folded, from - 1)
@@ -82,7 +82,8 @@ export const withJoined = (folded: string): string => {
   return text
 }
 
-const joiners = ["-", "'", "’"]
+/** The signs between two words that an index also has as one. @category configuration */
+export const joiners: ReadonlyArray<string> = ["-", "'", "’"]
 
 /** The words and the unspaced runs, in order. @category getters */
 export function* split(folded: string): Generator<string> {
@@ -94,6 +95,12 @@ export function* split(folded: string): Generator<string> {
     current = next
   }
 }
+
+/** The ways to cut a word in two, as far as the first part has another key than the whole. @category getters */
+export const cutsOf = (word: string): ReadonlyArray<readonly [string, string]> =>
+  Array.from({ length: suffixAt(word, 0).length }, (_, at) => at)
+    .filter((at) => at > 0 && classOf(word, at) === letter)
+    .map((at) => [word.slice(0, at), word.slice(at)])
 
 /** The start of a word. In an unspaced run, each character with the next, and the last one alone. @category getters */
 export const keysOf = (word: string): ReadonlyArray<string> => {

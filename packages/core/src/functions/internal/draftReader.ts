@@ -62,7 +62,7 @@ export class DraftReader extends Journal {
       this.open(definition) ??
       Effect.andThen(
         this.select({ collection: query.collection, filter: query.filter ?? {} }, Limits.grouped),
-        this.host.groupAt(this.draft.state, query, grouping).pipe(
+        this.host.groupAt(this.draft.state, { ...query, isForLog: true }, grouping).pipe(
           Effect.catchTag(["Unavailable", "Overloaded"], (error) => this.leave(error)),
           Effect.orDie,
           (groups) => this.meter.track(groups)
