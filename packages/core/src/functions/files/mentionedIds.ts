@@ -38,7 +38,7 @@ const addWithBase64 = (text: string, found: Set<string>) => {
     // Other letters may come before it, so it may begin at any place of a group of four.
     for (let start = 0; start < 4; start += 1) {
       const padding = "A".repeat(3 - ((standard.length - start + 3) % 4))
-      add(decoder.decode(Base64.decode(standard.slice(start) + padding)), found)
+      add(decoder.decode(Base64.decode(standard.slice(start) + padding)!), found)
     }
   }
 }

@@ -8,7 +8,7 @@ import type { S3Options } from "../../S3.ts"
 
 export type Requests = Effect.Success<ReturnType<typeof make>>
 
-interface Abort {
+export interface Abort {
   readonly abortSignal: AbortSignal
 }
 
