@@ -7,6 +7,7 @@ import type * as Envelope from "effect/cluster/Envelope"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
+import * as Result from "effect/Result"
 import type { Request } from "./collections.ts"
 
 export const hashOf = (...names: ReadonlyArray<string>): string =>
@@ -68,6 +69,15 @@ export const hashOfWrites = (operations: ReadonlyArray<unknown>): string =>
   hashOf(JSON.stringify(operations, (_, value) => (typeof value === "bigint" ? `${value}` : value)))
 
 export const asText = (value: unknown): string => shorten(JSON.stringify(value) ?? "null")
+
+/** A program may throw anything, also what throws when it is read. */
+export const textOfCause = (cause: Cause.Cause<unknown>): string =>
+  shorten(
+    Result.getOrElse(
+      Result.try(() => Cause.pretty(cause)),
+      () => "it has failed with a value that cannot be printed"
+    )
+  )
 
 export const messageOf = (cause: Cause.Cause<unknown>): string => {
   const error = Cause.squash(cause)

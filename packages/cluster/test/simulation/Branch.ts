@@ -100,7 +100,7 @@ const bodyOf = (root: Tree, run: Tree, observer: Observer) => {
       case "all":
         return all(tree)
       case "caught":
-        return Effect.catch(all(tree), () => Effect.void)
+        return Effect.orElseSucceed(all(tree), () => undefined)
       case "group":
         return passing(tree, all(tree))
       case "race": {

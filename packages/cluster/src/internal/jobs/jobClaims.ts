@@ -26,7 +26,7 @@ import {
   open,
   retryTransient
 } from "../collections.ts"
-import { dateOf, messageOf, shorten } from "../envelopes.ts"
+import { dateOf, messageOf, shorten, textOfCause } from "../envelopes.ts"
 import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
 import { monotonicMs } from "../runnerStorage.ts"
@@ -96,7 +96,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
     const delay = dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
     return { set: { cause }, inc: { attempts: -1, waits: 1 }, ...delay }
   }
-  const cause = shorten(Cause.pretty(exit.cause))
+  const cause = textOfCause(exit.cause)
   if (attempts >= options.maxAttempts) return yield* giveUp(job, options, cause)
   return { set: { cause }, unset: ["waits"], ...dueIn(yield* options.retryDelay(attempts)) }
 })

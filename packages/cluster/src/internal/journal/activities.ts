@@ -15,7 +15,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { toJson } from "../collections.ts"
 import { IsBlock, IsInActivity } from "../currentRun.ts"
-import { hashOfWrites, sleepPrefix } from "../envelopes.ts"
+import { hashOfWrites, shorten, sleepPrefix } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import * as Transaction from "../transaction.ts"
@@ -75,7 +75,7 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
       if (replay.instance.suspended || place.instance.suspended)
         yield* Effect.interruptible(Effect.void)
       const startedAt = yield* Clock.currentTimeMillis
-      const start: Start = { _id, kind, name, attempt, from: version(), startedAt }
+      const start: Start = { _id, kind, name: shorten(name), attempt, from: version(), startedAt }
       if (isInActivity) start.isNested = true
       const suspension = yield* runApart(store, place, activity, start)
       if (suspension !== undefined) return suspension

@@ -8,13 +8,15 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import type { Step } from "./store.ts"
+import { isSignalId, type Step } from "./store.ts"
 
 export type Finalizer = (exit: Exit.Exit<unknown, unknown>) => Effect.Effect<void>
 
 interface Group {
   /** The id of an entry. Empty at the start of the body. */
   readonly after: string
+  /** The last entry up to that which is no signal. A signal may be stored long before the body awaits it. */
+  readonly afterStep: string
   readonly finalizers: ReadonlyArray<Finalizer>
   /** This execution has got an entry by now that no earlier one has. */
   readonly mayBeNew: boolean
@@ -29,6 +31,7 @@ export class Compensations {
   /** Of the current execution. */
   readonly #groups: Array<Group> = []
   #last = ""
+  #lastStep = ""
   #mayBeNew = false
 
   constructor(scope: Scope.Scope) {
@@ -43,6 +46,7 @@ export class Compensations {
   meet(id: string): void {
     this.#takeGroup()
     this.#last = id
+    if (!isSignalId(id)) this.#lastStep = id
     this.#mayBeNew ||= !this.met.has(id)
     this.met.add(id)
   }
@@ -57,30 +61,24 @@ export class Compensations {
     const known = new Map<string, number>()
     for (const { after, finalizers } of [...this.#own, ...this.#recalled])
       known.set(after, (known.get(after) ?? 0) + finalizers.length)
-    return this.#takeGroups().flatMap(({ after, finalizers, mayBeNew }) => {
+    return this.#takeGroups().flatMap((group) => {
+      const { after, finalizers, mayBeNew } = group
       const count = known.get(after) ?? 0
       known.set(after, Math.max(0, count - finalizers.length))
       // A compensation of several steps together follows the last of them, which may be a known one.
       if (!mayBeNew || finalizers.length <= count) return finalizers
-      this.#recalled.push({ after, finalizers: finalizers.slice(count), mayBeNew })
+      this.#recalled.push({ ...group, finalizers: finalizers.slice(count) })
       return finalizers.slice(0, count)
     })
   }
 
   /** In the order of their steps. They run in the opposite one. */
   inOrder(journal: ReadonlyMap<string, Found<Step>>): ReadonlyArray<Finalizer> {
-    if (!this.hasRecalled) return this.#own.flatMap(({ finalizers }) => finalizers)
-    const revOf = ({ after }: Group) => journal.get(after)?.rev ?? 0
-    let previous = 0
-    const own = this.#own.map((group) => {
-      // A signal may be stored long before the body awaits it.
-      const isSignal = journal.get(group.after)?.document.kind === "signal"
-      previous = Math.max(revOf(group), isSignal ? previous : 0)
-      return { ...group, rev: previous }
-    })
-    return [...own, ...this.#recalled.map((group) => ({ ...group, rev: revOf(group) }))]
-      .toSorted((one, other) => one.rev - other.rev)
-      .flatMap(({ finalizers }) => finalizers)
+    const revOf = (id: string) => journal.get(id)?.rev ?? 0
+    const placeOf = ({ after, afterStep }: Group) => Math.max(revOf(after), revOf(afterStep))
+    const groups = [...this.#own, ...this.#recalled]
+    if (this.hasRecalled) groups.sort((one, other) => placeOf(one) - placeOf(other))
+    return groups.flatMap(({ finalizers }) => finalizers)
   }
 
   #takeGroup(): void {
@@ -88,12 +86,17 @@ export class Compensations {
     if (state._tag !== "Open") return
     this.#scope.state = Scope.makeUnsafe().state
     const finalizers = state.finalizer ? [state.finalizer] : [...state.finalizers!.values()]
-    this.#groups.push({ after: this.#last, finalizers, mayBeNew: this.#mayBeNew })
+    this.#groups.push({
+      after: this.#last,
+      afterStep: this.#lastStep,
+      finalizers,
+      mayBeNew: this.#mayBeNew
+    })
   }
 
   #takeGroups(): ReadonlyArray<Group> {
     this.#takeGroup()
-    this.#last = ""
+    this.#last = this.#lastStep = ""
     this.#mayBeNew = false
     return this.#groups.splice(0)
   }

@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { racePrefix, retryPrefix, sleepPrefix } from "../envelopes.ts"
-import { type Journal, Pass } from "./pass.ts"
+import { type Journal, Pass, type Search } from "./pass.ts"
 import { describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 
@@ -46,16 +46,17 @@ export const recall = Effect.fnUntraced(function* (
   const journal: Journal = new Map(entries.map((found) => [found.document._id, found]))
   for (const { document } of entries) replay.steps.set(document._id, document)
   const missed = missedOf(replay, journal)
-  const held = new Set<string>()
+  const search: Search = { journal, missed, held: new Set(), isRetry: false }
   let isPatient = true
   while (missed.size > 0 && !replay.isHalted) {
-    const pass = new Pass(journal, missed, held)
-    const [goal, count] = [pass.goal!, missed.size]
-    const hasWaitedInVain: boolean = yield* runPass(replay, pass, body, isPatient)
-    isPatient &&= !hasWaitedInVain
+    const pass = new Pass(search)
+    const [goal, count, { held, isRetry }] = [pass.goal!, missed.size, search]
+    if (yield* runPass(replay, pass, body, isPatient)) isPatient = false
     if (missed.size < count || replay.isHalted) continue
+    const { culprit } = pass
+    if (!isRetry) search.isRetry = true
     // A result that was stored before the goal began may have reached the body later.
-    if (pass.culprit !== undefined && !held.has(pass.culprit)) held.add(pass.culprit)
+    else if (culprit !== undefined && !held.has(culprit)) held.add(culprit)
     else if (goal.kind === "signal") break
     else {
       yield* Effect.logWarning(
@@ -102,5 +103,5 @@ const runPass = (
     replay.instance.abandoned = replay.isHalted
     replay.pass = undefined
   })
-  return Effect.acquireUseRelease(start, () => awaitRest, end)
+  return Effect.acquireUseRelease(start, () => Effect.raceFirst(awaitRest, pass.serve), end)
 }

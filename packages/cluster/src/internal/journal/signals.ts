@@ -7,7 +7,7 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import { hasReason, retryTransient, toJson } from "../collections.ts"
-import { entityOfRun, interruptSignal, racePrefix } from "../envelopes.ts"
+import { entityOfRun, interruptSignal, racePrefix, shorten } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
@@ -48,7 +48,13 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     const json = yield* Effect.orDie(encodeExit(deferred, signal.exit))
     const exit = yield* Effect.orDie(toJson(`the signal ${name}`, json))
     const startedAt = yield* Clock.currentTimeMillis
-    const setOnInsert = { kind: "signal", name, exit, from: version(), startedAt } as const
+    const setOnInsert = {
+      kind: "signal",
+      name: shorten(name),
+      exit,
+      from: version(),
+      startedAt
+    } as const
     const writes = [Store.putStep({ _id, ...setOnInsert }, { setOnInsert }), Store.wake([run])]
 
     const isBuffered = (yield* Transaction.bufferedWrites) !== undefined

@@ -12,7 +12,7 @@ import * as Option from "effect/Option"
 import type { DurableClock } from "effect/workflow/DurableClock"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
-import { racePrefix } from "../envelopes.ts"
+import { racePrefix, shorten } from "../envelopes.ts"
 import * as Transaction from "../transaction.ts"
 import type { Replay } from "./replay.ts"
 import * as Steps from "./steps.ts"
@@ -69,7 +69,14 @@ export const make = ({ store, version }: Options) => {
     if (replay.pass !== undefined && !replay.steps.has(_id)) return yield* replay.pass.park
     const startedAt = yield* Clock.currentTimeMillis
     const endedAt = Math.min(Store.never, Math.ceil(startedAt + Duration.toMillis(duration)))
-    const step = { _id, kind: "sleep", name, from: version(), startedAt, endedAt } as const
+    const step = {
+      _id,
+      kind: "sleep",
+      name: shorten(name),
+      from: version(),
+      startedAt,
+      endedAt
+    } as const
     while (!replay.steps.has(_id) && !replay.isHalted) yield* Steps.record(store, replay, step)
   })
 

@@ -1,0 +1,184 @@
+/** Steps side by side: what a failure, a race or a signal does to its neighbours. */
+import { Client, SteerRun } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Clock, Effect, Layer, Schema } from "effect"
+import { Activity, DurableDeferred } from "effect/workflow"
+import { simulated } from "../../harness/simulated.ts"
+import { Flow, makeCloud, nap, step, untilState, workflow, write, written } from "./runners.ts"
+
+const payload = { id: "one" }
+const Child = workflow("Child")
+const Verdict = DurableDeferred.make("verdict", { error: Schema.String })
+const tokenOf = (deferred: DurableDeferred.Any) =>
+  DurableDeferred.tokenFromPayload(deferred, { workflow: Flow, payload })
+const decline = Effect.flatMap(tokenOf(Verdict), (token) =>
+  DurableDeferred.fail(Verdict, { token, error: "declined" })
+)
+const verdict = DurableDeferred.await(Verdict)
+
+/** Has its effect at once, and its result after `ms`. */
+const call = (name: string, ms: number) =>
+  Activity.make({ name, execute: Effect.andThen(write(name), Effect.sleep(ms)) })
+const undoable = <A, E, R>(name: string, effect: Effect.Effect<A, E, R>) =>
+  Flow.withCompensation(effect, () => step(`undo ${name}`))
+const together = <const All extends ReadonlyArray<Effect.Effect<any, any, any>>>(...all: All) =>
+  Effect.all(all, { concurrency: "unbounded", discard: true })
+const race = (...effects: [Effect.Effect<void, string, any>, Effect.Effect<void, string, any>]) =>
+  DurableDeferred.raceAll({ name: "race", success: Schema.Void, error: Schema.String, effects })
+
+const start = Effect.fnUntraced(function* (
+  body: Effect.Effect<unknown, string, any>,
+  child: Effect.Effect<unknown, string, any> = Effect.void
+) {
+  const cloud = yield* makeCloud()
+  const program = Layer.merge(
+    Flow.toLayer(() => Effect.asVoid(body)),
+    Child.toLayer(() => Effect.asVoid(child))
+  )
+  yield* cloud.deploy(program)
+  const id = yield* cloud.run(Flow.execute(payload, { discard: true }))
+  yield* Effect.sleep("1 second")
+  /** The error of the run, and all that it has written. */
+  const outcome = Effect.all([Effect.flip(Flow.execute(payload)), written]).pipe(cloud.run)
+  return { ...cloud, id, outcome, program }
+})
+
+for (const [what, branch] of [
+  ["stored, in a later branch", undoable("book", call("book", 0))],
+  ["under way", undoable("book", call("book", 5000))],
+  ["under way, and shielded", undoable("book", Effect.uninterruptible(call("book", 5000)))],
+  ["the winner of a race", race(undoable("book", call("book", 0)), nap(9000))],
+  ["the loser of a race", race(undoable("book", call("book", 5000)), nap(100))]
+] as const)
+  simulated(`[WF77] a failure compensates a step that is ${what}`, () =>
+    Effect.gen(function* () {
+      const { logs, outcome, run } = yield* start(together(verdict, branch))
+      yield* run(decline)
+      assert.deepEqual(yield* outcome, ["declined", ["book", "undo book"]])
+      assert.deepEqual(logs, [])
+    })
+  )
+
+simulated("[WF77] compensations that are no steps run once, and in the opposite order", () =>
+  Effect.gen(function* () {
+    const undone: Array<string> = []
+    const noted = (name: string) =>
+      Flow.withCompensation(step(name), () => Effect.sync(() => void undone.push(name)))
+    const steps = [noted("a"), race(noted("b"), nap(9000)), noted("c"), verdict]
+    const { outcome, run } = yield* start(Effect.all(steps))
+    yield* run(decline)
+    yield* outcome
+    assert.deepEqual(undone, ["c", "b", "a"])
+  })
+)
+
+simulated("[WF77] a compensation from a race may sleep", () =>
+  Effect.gen(function* () {
+    const slow = Flow.withCompensation(step("book"), () =>
+      Effect.andThen(nap(5000, "slow"), step("undo"))
+    )
+    const { outcome, run } = yield* start(Effect.andThen(race(slow, nap(9000)), verdict))
+    yield* run(decline)
+    assert.deepEqual(yield* outcome, ["declined", ["book", "undo"]])
+  })
+)
+
+simulated("[WF77] an activity that a crash has cut short runs again before a stored failure", () =>
+  Effect.gen(function* () {
+    const body = together(verdict, undoable("book", call("book", 10_000)))
+    const { crash, deploy, outcome, program, run } = yield* start(body)
+    yield* run(decline)
+    yield* crash
+    yield* deploy(program)
+    assert.deepEqual(yield* outcome, ["declined", ["book", "book", "undo book"]])
+  })
+)
+
+simulated("[WF77] a branch that a caught failure has ended gets no further in a replay", () =>
+  Effect.gen(function* () {
+    const failing = Activity.make({ name: "no", error: Schema.String, execute: Effect.fail("no") })
+    const caught = Effect.ignore(together(Effect.andThen(call("a", 200), step("b")), failing))
+    const { outcome, run } = yield* start(Effect.andThen(caught, verdict))
+    yield* run(decline)
+    assert.deepEqual(yield* outcome, ["declined", ["a"]])
+  })
+)
+
+simulated(
+  "[WF77] an activity that never ends holds a failed run for 30 s, and that is logged",
+  () =>
+    Effect.gen(function* () {
+      const { logs, outcome, run } = yield* start(together(verdict, call("poll", 500_000)))
+      yield* run(decline)
+      const fromMs = yield* Clock.currentTimeMillis
+      yield* outcome
+      assert.closeTo((yield* Clock.currentTimeMillis) - fromMs, 30_000, 500)
+      assert.match(logs.join(), /"poll" is interrupted 30 s after its branch has ended/)
+    })
+)
+
+simulated("[WF77] a step that a deploy has removed is reported when its run fails", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, outcome, run } = yield* start(
+      Effect.andThen(undoable("old", step("old")), verdict)
+    )
+    yield* deploy(Flow.toLayer(() => verdict))
+    yield* run(decline)
+    assert.deepEqual(yield* outcome, ["declined", ["old"]])
+    assert.match(logs.join(), /cannot compensate its step "old"/)
+  })
+)
+
+const withChild = together(verdict, undoable("child", Child.execute(payload)))
+
+simulated("[WF78] a failed run lets its child end, and compensates it", () =>
+  Effect.gen(function* () {
+    const { outcome, run } = yield* start(withChild, call("ship", 5000))
+    yield* run(decline)
+    assert.deepEqual(yield* outcome, ["declined", ["ship", "undo child"]])
+  })
+)
+
+simulated("[WF78] a failed run cancels a child that waits, and ends after its compensations", () =>
+  Effect.gen(function* () {
+    const slowly = Effect.andThen(nap(5000, "slow"), step("undo ship"))
+    const child = Effect.andThen(
+      Child.withCompensation(step("ship"), () => slowly),
+      nap(500_000)
+    )
+    const { id, outcome, run } = yield* start(withChild, child)
+    yield* run(decline)
+    assert.deepEqual(yield* outcome, ["declined", ["ship", "undo ship"]])
+    const retry = Client.use(({ call: send }) =>
+      send(SteerRun, { workflow: "Flow", id, action: "retry" })
+    )
+    assert.include((yield* Effect.flip(run(retry))).message, "has undone its steps")
+  })
+)
+
+simulated("[WF78] a cancelled run compensates a child that completes all the same", () =>
+  Effect.gen(function* () {
+    const { id, run } = yield* start(withChild, call("ship", 5000))
+    yield* run(Flow.interrupt(id))
+    yield* run(untilState(id, "cancelled"))
+    assert.deepEqual(yield* run(written), ["ship", "undo child"])
+  })
+)
+
+for (const [what, wait] of [
+  ["signal", Effect.ignore(verdict)],
+  ["sleep", nap(1500)],
+  ["signal in a race", race(Effect.ignore(verdict), nap(500_000))]
+] as const)
+  simulated(`[WF79] a ${what} goes on beside an activity, which runs once`, () =>
+    Effect.gen(function* () {
+      const { id, run } = yield* start(
+        together(Effect.andThen(wait, step("next")), call("label", 5000))
+      )
+      yield* run(decline)
+      yield* Effect.sleep("1 second")
+      assert.deepEqual(yield* run(written), ["label", "next"])
+      yield* run(untilState(id, "completed"))
+      assert.deepEqual(yield* run(written), ["label", "next"])
+    })
+  )
