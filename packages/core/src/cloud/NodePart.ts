@@ -1,9 +1,11 @@
 /** Lets a library bring services and collections to a node, by one layer that the program provides to it. */
 import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import type * as Collection from "../database/collection/Collection.ts"
 import type { Database } from "../database/node/Database.ts"
+import type { NodeTable } from "../nodes/NodeTable.ts"
 import type * as Service from "../rpc/Service.ts"
 
 /** @category models */
@@ -13,8 +15,8 @@ export interface NodePart {
   readonly collections: ReadonlyArray<Collection.Any>
   /** Makes `database: "nodes"` the default. */
   readonly isPrivate: boolean
-  /** The node builds it once it has a database, which is before that can be read. */
-  readonly handlers: Layer.Layer<never, never, Database>
+  /** The node builds it once it has a database, which is before that can be read. `OwnClient` works in it. */
+  readonly handlers: Layer.Layer<never, never, Database | NodeTable | SecureRandom>
 }
 
 const prefix = "@distri/core/cloud/NodePart/"
