@@ -48,7 +48,7 @@ type Fixed = "database" | "secondaryStorage" | "telemetry"
 
 /** Those of better-auth, and `mail`. @category configuration */
 export interface Options extends Omit<BetterAuthOptions, Fixed> {
-  /** Sends a mail, in the background. A failure is logged. `distri dev` prints the mail instead. */
+  /** Sends a mail, in the background. After a failure or a crash it is called again, for about an hour. `distri dev` prints the mail instead. */
   readonly mail?:
     | ((
         mail: Mail

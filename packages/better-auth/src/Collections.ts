@@ -30,9 +30,7 @@ interface Core {
 
 type At<T, Key extends string> = T extends { readonly [K in Key]: infer A } ? A : {}
 
-type OfPlugins<O extends BetterAuthOptions> = UnionToIntersection<
-  At<At<O, "plugins"> extends ReadonlyArray<infer Plugin> ? Plugin : {}, "schema">
->
+type OfPlugins<O extends BetterAuthOptions> = UnionToIntersection<At<PluginOf<O>, "schema">>
 
 type FieldsOf<O extends BetterAuthOptions, Name extends string> = At<
   At<OfPlugins<O>, Name>,
@@ -41,7 +39,23 @@ type FieldsOf<O extends BetterAuthOptions, Name extends string> = At<
 
 type DocumentOf<O extends BetterAuthOptions, Name extends string> = Name extends keyof Core
   ? Omit<Core[Name], "id"> & Optional<FieldsOf<O, Name> & At<At<O, Name>, "additionalFields">>
-  : AsDeclared<FieldsOf<O, Name>>
+  : AsDeclared<Omit<FieldsOf<O, Name> & AddedTo<O, Name>, Unfilled<AddedTo<O, Name>>>> &
+      Optional<Pick<AddedTo<O, Name>, Unfilled<AddedTo<O, Name>>>>
+
+type PluginOf<O> = At<O, "plugins"> extends ReadonlyArray<infer Plugin> ? Plugin : {}
+
+type AddedTo<O, Name extends string> = UnionToIntersection<
+  At<At<At<At<PluginOf<O>, "options">, "schema">, Name>, "additionalFields">
+>
+
+/** The fields that an older document lacks, because no constant is their default. */
+type Unfilled<F> = {
+  [K in keyof F]: F[K] extends { type: "json" } | { defaultValue: Function | null }
+    ? K
+    : F[K] extends { defaultValue: {} }
+      ? never
+      : K
+}[keyof F]
 
 type AsDeclared<F> = Optional<Pick<F, NotRequired<F>>> & {
   [K in Exclude<keyof F, NotRequired<F>>]: ValueOf<F[K]>

@@ -218,8 +218,11 @@ test("[AC24] a user who does not fit the schema is told why", function* () {
     "Me",
     Schema.Struct({ id: Schema.String, sessionId: Schema.String, name })
   )
-  const { send, signUp } = yield* start(BetterAuth.make(Short, { emailAndPassword }))
-  const { json } = yield* send("/call/Who", "", (yield* signUp("ada")).login)
+  const { documents, send, signUp } = yield* start(BetterAuth.make(Short, { emailAndPassword }))
+  const { login } = yield* signUp("al")
+  const set = { name: "ada" }
+  yield* documents.execute({ _tag: "UpdateDocuments", collection: "auth-user", filter: {}, set })
+  const { json } = yield* send("/call/Who", "", login)
   assert.match(`${json.status} ${json.detail}`, /^403.*does not fit.*name/s)
 })
 
@@ -357,7 +360,10 @@ test("[AC27] mails verify an address, invite, and reset a password", function* (
     BetterAuth.make(Me, {
       emailAndPassword: { ...emailAndPassword, requireEmailVerification: true },
       plugins: [organization()],
-      mail: (mail) => Client.use(() => (mails.push(mail), Effect.fail("no stamp")))
+      mail: (mail) =>
+        Client.use(
+          () => (mails.push(mail), mail.kind === "reset" ? Effect.fail("no stamp") : Effect.void)
+        )
     })
   )
   yield* node.signUp("ada")

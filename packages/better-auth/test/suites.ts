@@ -2,7 +2,7 @@
 import * as Suites from "@better-auth/test-utils/adapter"
 import { CloudNode, type CloudNodeOptions, Collection, Database } from "@distri/core"
 import { TestCloud } from "@distri/simulation"
-import { Context, Effect, Layer, ManagedRuntime, type Scope } from "effect"
+import { Context, Effect, identity, Layer, ManagedRuntime, type Scope } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { afterAll, beforeAll, vi } from "vitest"
 import * as Adapter from "../src/internal/adapter.ts"
@@ -32,7 +32,7 @@ export const runSuites = async (
     prefixTests: "[AC20]",
     adapter: (given) => {
       if (!modelsOf.has(given)) modelsOf.set(given, withoutExpiry(Models.make(given)))
-      return (options) => Adapter.make(store, modelsOf.get(given)!, options)
+      return (options) => Adapter.make(store, modelsOf.get(given)!, options, guards)
     },
     runMigrations: (options) => runtime.runPromise(migrate(withoutExpiry(Models.make(options)))),
     tests: [
@@ -46,6 +46,8 @@ export const runSuites = async (
   })
   execute()
 }
+
+const guards: Adapter.Guards = { checkUser: () => {}, codes: { hide: identity, show: identity } }
 
 const modelsOf = new WeakMap<object, Models.Models>()
 

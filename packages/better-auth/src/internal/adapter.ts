@@ -1,8 +1,8 @@
 /** better-auth's database adapter. Each of its methods is one step on the `Store`, and so atomic (AC20). */
-import { DbRead } from "@distri/core/functions/DbRead"
-import { type DbError, type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
+import type { DbRead } from "@distri/core/functions/DbRead"
+import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
 import type { Fields } from "@distri/store/value/Value"
-import type { BetterAuthOptions } from "better-auth"
+import { BetterAuthError, type BetterAuthOptions } from "better-auth"
 import {
   type CleanedWhere,
   createAdapterFactory,
@@ -10,68 +10,125 @@ import {
   type DBAdapter,
   type ModelTarget
 } from "better-auth/adapters"
+import { APIError } from "better-auth/api"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
-import { filterOf, find } from "./filters.ts"
+import type { Codes } from "./codes.ts"
+import { searchOf } from "./filters.ts"
 import { keyOf, type Model, type Models, toDocument, toRow } from "./models.ts"
+import { noteFailedRead } from "./promises.ts"
+import { refusal } from "./refusals.ts"
+import { count, find, type Search } from "./search.ts"
 import type { Store } from "./store.ts"
+import type { CheckUser } from "./usable.ts"
+import { fitChanges, fitDocument } from "./values.ts"
 
-export const make = (store: Store, models: Models, options: BetterAuthOptions): DBAdapter =>
-  createAdapterFactory({
+export interface Guards {
+  readonly checkUser: CheckUser
+  readonly codes: Codes
+}
+
+export const make = (
+  store: Store,
+  models: Models,
+  options: BetterAuthOptions,
+  guards: Guards
+): DBAdapter => {
+  const { checkUser, codes } = guards
+  const { value: code } = models["verification"]!.fields
+  const table = options.verification?.modelName ?? "verification"
+  const onCode =
+    (change: (value: string) => string) =>
+    ({ data, field, model }: { data: unknown; field: string; model: string }) =>
+      model === table &&
+      (field === "value" || field === code!.fieldName) &&
+      typeof data === "string"
+        ? change(data)
+        : data
+  const adapter = createAdapterFactory({
     config: {
       adapterId: "distri",
       supportsArrays: true,
       // It stays text, because the keys of a document cannot have a dot.
       supportsJSON: false,
       supportsNumericIds: false,
-      transaction: (body) => store.transaction((inner) => body(make(inner, models, options)))
+      customTransformInput: onCode(codes.hide),
+      customTransformOutput: onCode(codes.show),
+      transaction: (body) =>
+        store.transaction((inner) => body(make(inner, models, options, guards)))
     },
-    adapter: () => methodsOf(store, models)
+    adapter: ({ transformOutput }) =>
+      methodsOf(store, models, (model, written, ...documents) => {
+        if (model.name !== "user") return Effect.void
+        const rows = documents.map((document) => transformOutput(toRow(model, document), "user"))
+        return Effect.promise(() =>
+          Promise.all(rows).then(([after, before]) =>
+            checkUser(after!, Object.keys(written), before)
+          )
+        )
+      })
   })(options)
+  return withWholeLists(adapter, options)
+}
+
+/** better-auth cuts a list at 100 in silence, also that of the sessions to end. Only users are read in pages (AC34). */
+const withWholeLists = (adapter: DBAdapter, { advanced }: BetterAuthOptions): DBAdapter => {
+  const limitOf = (model: string) =>
+    advanced?.database?.defaultFindManyLimit ?? (model === "user" ? 100 : Infinity)
+  return Object.assign(adapter, {
+    findMany: noting(adapter.findMany, (input) => ({
+      ...input,
+      limit: input.limit ?? limitOf(input.model)
+    })),
+    count: noting(adapter.count, (input) => input)
+  })
+}
+
+/** A visitor names the field and the operator of a list, which better-auth then refuses as a bug of its own. */
+const noting =
+  <Input, A>(method: (input: Input) => Promise<A>, complete: (input: Input) => Input) =>
+  (input: Input) =>
+    method(complete(input)).catch((cause) => {
+      const error =
+        cause instanceof BetterAuthError
+          ? new APIError("BAD_REQUEST", { code: "VALIDATION_ERROR", message: cause.message })
+          : cause
+      noteFailedRead(error)
+      throw error
+    })
 
 type Target = ModelTarget & { readonly where?: Array<CleanedWhere> | undefined }
-type Body<T> = (
-  model: Model,
-  filter: Fields,
-  input: T
-) => Effect.Effect<unknown, unknown, DbRead | DbWrite>
+type Step<A> = Effect.Effect<A, unknown, DbRead | DbWrite>
+type Body<T> = (model: Model, search: Search, input: T) => Step<unknown>
+/** Gets the fields that a write sets, the document after it, and the one before it. */
+type Check = (model: Model, written: Fields, ...documents: Array<Fields>) => Step<void>
 
-const methodsOf = ({ read, write }: Store, models: Models): CustomAdapter => {
+const methodsOf = ({ read, write }: Store, models: Models, check: Check): CustomAdapter => {
   const step =
     <T extends Target>(run: Store["write"], body: Body<T>) =>
     (input: T) => {
       const model = models[input.modelKey ?? input.model]!
-      const effect = Effect.flatMap(filterOf(model, input.where), (filter) =>
-        body(model, filter, input)
-      )
-      return run(effect) as Promise<never>
+      return run(
+        Effect.suspend(() => body(model, searchOf(model, input.where), input))
+      ) as Promise<never>
     }
-  const deleteAll: Body<Target> = (model, filter) =>
-    Effect.flatMap(find(model, { filter }), (found) => remove(models, model, found))
-  const deleteOne: Body<Target> = Effect.fnUntraced(function* (model, filter) {
-    const found = yield* find(model, { filter, limit: 1 })
+  const deleteAll: Body<Target> = (model, search) => removeAll(models, model, search)
+  const deleteOne: Body<Target> = Effect.fnUntraced(function* (model, search) {
+    const found = yield* find(model, search, { limit: 1 })
     yield* remove(models, model, found)
     return firstRow(model, found)
   })
   return {
     findOne: step(read, findOne),
     findMany: step(read, findMany),
-    count: step(read, ({ definition }, filter) =>
-      DbRead.use(({ count }) =>
-        count(definition, { collection: definition.collection, filter, count: true })
-      )
+    count: step(read, count),
+    create: step(write, (model, _, { data }) => create(check, model, data)),
+    update: step(write, (model, search, { update }) => updateOne(check, model, search, update)),
+    incrementOne: step(write, (model, search, { increment, set }) =>
+      updateOne(check, model, search, set ?? {}, increment)
     ),
-    create: step(write, (model, _, { data }) => {
-      const document = toDocument(model, data)
-      const adding = execute(model, { _tag: "AddDocument", document })
-      return Effect.map(adding, ({ id }) => toRow(model, { ...document, _id: id! }))
-    }),
-    update: step(write, (model, filter, { update }) => updateOne(model, filter, update)),
-    incrementOne: step(write, (model, filter, { increment, set }) =>
-      updateOne(model, filter, set ?? {}, increment)
-    ),
-    updateMany: step(write, (model, filter, { update }) =>
-      updateAll(model, filter, toDocument(model, update))
+    updateMany: step(write, (model, search, { update }) =>
+      updateAll(model, search, fitChanges(model, toDocument(model, update)))
     ),
     consumeOne: step(write, deleteOne),
     // Without a condition, it must not delete just any.
@@ -83,73 +140,109 @@ const methodsOf = ({ read, write }: Store, models: Models): CustomAdapter => {
 const firstRow = (model: Model, [first]: ReadonlyArray<Fields>) =>
   first ? toRow(model, first) : null
 
-const findOne = (model: Model, filter: Fields) =>
-  Effect.map(find(model, { filter, limit: 1 }), (found) => firstRow(model, found))
+const findOne = (model: Model, search: Search) =>
+  Effect.map(find(model, search, { limit: 1 }), (found) => firstRow(model, found))
 
 const findMany: Body<Parameters<CustomAdapter["findMany"]>[0]> = Effect.fnUntraced(function* (
   model,
-  filter,
+  search,
   { limit, offset = 0, select = [], sortBy }
 ) {
   if (limit === 0) return []
-  const order = sortBy && {
-    sort: [[keyOf(model, sortBy.field), sortBy.direction === "desc" ? -1 : 1] as const]
-  }
-  const found = yield* find(model, { filter, limit, skip: offset, ...order })
+  if (limit !== Infinity && !isNatural(limit)) throw refusal("limit", wholeNumber)
+  if (!isNatural(offset)) throw refusal("offset", wholeNumber)
+  const key = sortBy && keyOf(model, sortBy.field)
+  if (key !== undefined && key !== "_id" && !Object.hasOwn(model.fields, key))
+    throw refusal("sortBy", `must be a field of the ${model.name}`)
+  const order = key ? ([key, sortBy.direction === "desc" ? -1 : 1] as const) : undefined
+  const found = yield* find(model, search, { limit, skip: offset, order })
   const keys = select.map((column) => keyOf(model, column))
   const isSelected = (_: unknown, column: string) =>
     keys.length === 0 || keys.includes(keyOf(model, column))
   return found.map((document) => Record.filter(toRow(model, document), isSelected))
 })
 
+const isNatural = (value: number) => Number.isSafeInteger(value) && value >= 0
+const wholeNumber = "must be a whole number from 0"
+
 const execute = ({ definition }: Model, operation: Pick<DbOperation, "_tag"> & Fields) =>
   DbWrite.use((write) =>
     write(definition, { ...operation, collection: definition.collection } as DbOperation)
   )
 
+const create = Effect.fnUntraced(function* (check: Check, model: Model, row: unknown) {
+  const document = fitDocument(model, toDocument(model, row))
+  yield* check(
+    model,
+    Record.filter(document, (value) => value !== null),
+    document
+  )
+  const { id } = yield* execute(model, { _tag: "AddDocument", document })
+  return toRow(model, { ...document, _id: id! })
+})
+
 const updateOne = Effect.fnUntraced(function* (
+  check: Check,
   model: Model,
-  filter: Fields,
+  search: Search,
   changes: unknown,
   increments: Record<string, number> = {}
 ) {
-  const [before] = yield* find(model, { filter, limit: 1 })
+  const [before] = yield* find(model, search, { limit: 1 })
   if (before === undefined) return null
   const row = toRow(model, before)
   const sums = Record.map(increments, (amount, column) => Number(row[column]) + amount)
-  const { _id, ...set } = { ...toDocument(model, changes), ...toDocument(model, sums) }
+  const { _id, ...given } = { ...toDocument(model, changes), ...toDocument(model, sums) }
+  const set = fitChanges(model, given)
+  yield* check(model, set, { ...before, ...set }, before)
   if (!Record.isEmptyRecord(set))
     yield* execute(model, { _tag: "UpdateDocument", id: before["_id"]!, set })
   return toRow(model, { ...before, ...set })
 })
 
-const updateAll = (model: Model, filter: Fields, set: Fields) =>
-  Effect.map(execute(model, { _tag: "UpdateDocuments", filter, set }), ({ matched }) => matched)
+const among = (model: Model, documents: ReadonlyArray<Fields>, column = "id") => ({
+  $in: documents.flatMap((document) => document[keyOf(model, column)] ?? [])
+})
+
+const updateAll = Effect.fnUntraced(function* (model: Model, search: Search, set: Fields) {
+  const filter = search.test ? { _id: among(model, yield* find(model, search)) } : search.filter
+  return (yield* execute(model, { _tag: "UpdateDocuments", filter, set })).matched
+})
+
+/** Well within what one read or write of a mutation may match. */
+const deletesAtOnce = 2000
+
+const removeAll = Effect.fnUntraced(function* (
+  models: Models,
+  model: Model,
+  search: Search
+): Effect.fn.Return<number, unknown, DbRead | DbWrite> {
+  for (let total = 0; ;) {
+    const found = yield* find(model, search, { limit: deletesAtOnce })
+    // The ids of many would not fit into an entry of the log. Read and write take the same: those with the lowest.
+    const isFull = found.length === deletesAtOnce
+    yield* remove(models, model, found, isFull && !search.test ? search.filter : undefined)
+    total += found.length
+    if (!isFull) return total
+  }
+})
 
 /** better-auth leaves it to foreign keys that a user's memberships and second factors go with the user. */
 const remove = Effect.fnUntraced(function* (
   models: Models,
   model: Model,
-  documents: ReadonlyArray<Fields>
-): Effect.fn.Return<number, DbError | Error, DbRead | DbWrite> {
-  if (documents.length === 0) return 0
-  const among = (column: string) => ({
-    $in: documents.flatMap((document) => document[keyOf(model, column)] ?? [])
-  })
-  yield* execute(model, { _tag: "DeleteDocuments", filter: { _id: among("id") } })
+  documents: ReadonlyArray<Fields>,
+  filter: Fields = { _id: among(model, documents) }
+): Effect.fn.Return<void, unknown, DbRead | DbWrite> {
+  if (documents.length === 0) return
+  yield* execute(model, { _tag: "DeleteDocuments", filter, limit: documents.length })
   for (const other of Object.values(models))
-    for (const [key, { references }] of Object.entries(other.fields)) {
-      if (references?.model !== model.name) continue
-      const { field, onDelete = "cascade" } = references
-      const filter = { [key]: among(field) }
-      const found = yield* find(other, { filter })
-      if (found.length === 0) continue
-      if (onDelete === "cascade") yield* remove(models, other, found)
-      else if (onDelete === "set null") yield* updateAll(other, filter, { [key]: null })
-      else
-        return yield* Effect.fail(
-          new Error(`${other.name}.${key} refers to this ${model.name}; delete that first`)
-        )
+    for (const { field, key, model: target, onDelete = "cascade" } of other.references) {
+      if (target !== model.name) continue
+      const search = { filter: { [key]: among(model, documents, field) } }
+      if (onDelete === "cascade") yield* removeAll(models, other, search)
+      else if ((yield* find(other, search, { limit: 1 })).length === 0) continue
+      else if (onDelete === "set null") yield* updateAll(other, search, { [key]: null })
+      else throw refusal(`${other.name}.${key}`, `refers to this ${model.name}; delete that first`)
     }
-  return documents.length
 })

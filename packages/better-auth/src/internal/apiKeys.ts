@@ -2,7 +2,7 @@
 import type { Gate } from "@distri/core/database/caller/Gate"
 import type { Auth, BetterAuthPlugin } from "better-auth"
 import { isAPIError } from "better-auth/api"
-import { KeyLimited } from "./services.ts"
+import { KeyLimited, originsHeader } from "./services.ts"
 
 interface Key {
   readonly id: string
@@ -28,9 +28,13 @@ export const findKey = async (auth: Auth, gate: Gate, token: string): Promise<Fo
   const plugins: ReadonlyArray<BetterAuthPlugin> = auth.options.plugins ?? []
   const plugin = plugins.find(({ id }) => id === "api-key")
   if (plugin === undefined) return null
-  const headers = headersOfLogins(plugin)
+  const headers = loginHeaders.get(plugin) ?? headersOfLogins(plugin)
+  loginHeaders.set(plugin, headers)
   for (const header of headers) {
-    const found = await asSession(auth, header, token)
+    const found =
+      (await asSession(auth, header, token)) ??
+      // A `customAPIKeyGetter` that reads this header expects its scheme.
+      (header === "authorization" ? await asSession(auth, header, `Bearer ${token}`) : null)
     if (found !== null) return found
   }
   if (headers.size > 0) return null
@@ -47,15 +51,33 @@ export const findKey = async (auth: Auth, gate: Gate, token: string): Promise<Fo
   return isClosed ? null : key
 }
 
+const loginHeaders = new WeakMap<BetterAuthPlugin, ReadonlySet<string>>()
+
 /** The plugin hides its configurations, but its hook looks at the headers of those with `enableSessionForAPIKeys`. */
 const headersOfLogins = ({ hooks }: BetterAuthPlugin): ReadonlySet<string> => {
   const names = new Set<string>()
-  const headers = { get: (name: string) => (names.add(name), null) }
+  const headers = { get: (name: string) => (names.add(name.toLowerCase()), null) }
   for (const { matcher } of hooks?.before ?? []) matcher({ headers } as never)
   return names
 }
 
-/** Counts one use of the key, unless it is of another configuration. */
+/**
+ * For a closed node: no route takes an API key as a login, wherever a configuration finds it in the request. The key
+ * could otherwise manage its account, and so make a key without its own `permissions`.
+ */
+export const withoutKeysAtRoutes = (plugin: BetterAuthPlugin): BetterAuthPlugin => {
+  if (plugin.id !== "api-key") return plugin
+  const before = plugin.hooks?.before?.map((hook): typeof hook => ({
+    ...hook,
+    matcher: (context) => !context.request?.headers.has(originsHeader) && hook.matcher(context)
+  }))
+  return { ...plugin, hooks: { ...plugin.hooks, ...(before && { before }) } }
+}
+
+/**
+ * Counts one use of the key, unless it is of another configuration. The plugin's hook answers in place of the route,
+ * so neither `customSession` nor an `after` hook runs.
+ */
 const asSession = async (auth: Auth, header: string, token: string): Promise<Found> => {
   const found = await auth.api
     .getSession({ headers: new Headers({ [header]: token }) })

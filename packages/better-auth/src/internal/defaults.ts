@@ -1,8 +1,9 @@
 /** The options that fit better-auth to a cloud. Those of the program win (AC28, AC29). */
 import * as RateLimiterDistri from "@distri/core/client/RateLimiterDistri"
+import type { Gate } from "@distri/core/database/caller/Gate"
 import { addressHeader } from "@distri/core/rpc/Limit"
-import type { BetterAuthOptions, BetterAuthPlugin } from "better-auth"
-import { createAuthMiddleware, isAPIError } from "better-auth/api"
+import type { BetterAuthOptions } from "better-auth"
+import { isAPIError } from "better-auth/api"
 import { hashPassword, verifyPassword } from "better-auth/crypto"
 import { bearer } from "better-auth/plugins/bearer"
 import * as Context from "effect/Context"
@@ -15,14 +16,24 @@ import * as Predicate from "effect/Predicate"
 import * as Record from "effect/Record"
 import * as Semaphore from "effect/Semaphore"
 import * as Adapter from "./adapter.ts"
+import { withoutKeysAtRoutes } from "./apiKeys.ts"
+import * as Codes from "./codes.ts"
 import { addInvitations, senders } from "./mails.ts"
+import * as Plugins from "./plugins.ts"
 import { noteFault, run } from "./promises.ts"
 import type { Settings } from "./settings.ts"
 import * as Store from "./store.ts"
+import * as Usable from "./usable.ts"
 
-export const makeOptions = Effect.fnUntraced(function* (settings: Settings) {
+/** `isRoute`: whether better-auth has a route with exactly this path. */
+export const makeOptions = Effect.fnUntraced(function* (
+  settings: Settings,
+  gate: Gate,
+  isRoute: (path: string) => boolean
+) {
   const { isDev, isTest, models, options, origin, secret } = settings
   const store = yield* Store.make
+  const guards = { checkUser: Usable.make(settings), codes: yield* Codes.make(settings) }
   // Hashes share four threads with the disk, so a crowd of logins would hold up the log.
   const threads = Semaphore.makeUnsafe(2)
   const inTurn = <A>(work: () => Promise<A>) => run(threads.withPermit(Effect.promise(work)))
@@ -39,7 +50,7 @@ export const makeOptions = Effect.fnUntraced(function* (settings: Settings) {
     verification: { storeIdentifier: "hashed", disableCleanup: true },
     rateLimit: {
       enabled: !isDev && !isTest,
-      customStorage: { consume: yield* makeLimiter },
+      customStorage: { consume: yield* makeLimiter(isRoute) },
       // Each page asks for it, and a count is a write.
       customRules: { "/get-session": false }
     },
@@ -54,17 +65,23 @@ export const makeOptions = Effect.fnUntraced(function* (settings: Settings) {
   }
   const hasMail = isDev || options.mail !== undefined
   if (hasMail) addInvitations(settings)
+  const { plugins = [] } = options
   const complete: BetterAuthOptions = {
-    ...merge(hasMail ? merge(defaults, senders) : defaults, options),
+    ...merge(defaults, options),
     secret,
     baseURL: origin,
     telemetry: { enabled: false },
-    database: (all: BetterAuthOptions) => Adapter.make(store, models, all),
-    // The database has the token of a session, but not its signature.
+    database: (all: BetterAuthOptions) => Adapter.make(store, models, all, guards),
     plugins: [
-      ...(options.plugins ?? []),
-      gatewayOrigins,
-      keyLimitWarning(),
+      // First, so that a plugin of the program can replace that route too.
+      Plugins.otherSessions,
+      ...(gate.options.isClosed ? plugins.map(withoutKeysAtRoutes) : plugins),
+      ...(hasMail ? [senders] : []),
+      Plugins.gatewayOrigins,
+      Plugins.keyLimitWarning(),
+      Plugins.failedLists,
+      Plugins.pretendedSignUps(models["user"]!, guards.checkUser),
+      // The database has the token of a session, but not its signature.
       bearer({ requireSignature: true })
     ]
   }
@@ -76,40 +93,30 @@ const merge = (defaults: any, given: any): any =>
     ? Record.union(defaults, given, merge)
     : (given ?? defaults)
 
-/** The node sets it on each request. */
-export const originsHeader = "distri-origins"
-
-const gatewayOrigins: BetterAuthPlugin = {
-  id: "distri",
-  init: () => ({
-    options: { trustedOrigins: (request) => request?.headers.get(originsHeader)?.split(" ") ?? [] }
-  })
+interface Rule {
+  readonly max: number
+  readonly window: number
 }
 
-/** The plugin for API keys hides its options, so only a new key shows that it has the default limit (AC31). */
-const keyLimitWarning = (): BetterAuthPlugin => {
-  let hasWarned = false
-  const handler = createAuthMiddleware(async ({ context }) => {
-    const { rateLimitEnabled, rateLimitMax, rateLimitTimeWindow } = Object(context.returned)
-    const isDefault = rateLimitEnabled && rateLimitMax === 10 && rateLimitTimeWindow === 86_400_000
-    if (hasWarned || !isDefault) return
-    hasWarned = true
-    context.logger.warn(
-      "the default rateLimit locks an API key out for a day after ten calls; write apiKey({ rateLimit: { enabled: false } }), and give your services a limit"
-    )
-  })
-  return {
-    id: "distri-key-limit",
-    hooks: { after: [{ matcher: ({ path }) => path === "/api-key/create", handler }] }
-  }
+/**
+ * better-auth counts by `ADDRESS|PATH`, and each count is a document. So all paths that a visitor can make up, also
+ * those with a parameter, share the count of their rule.
+ */
+const countOf = (key: string, { max, window }: Rule, isRoute: (path: string) => boolean) => {
+  const at = key.indexOf("|") + 1
+  return isRoute(key.slice(at)) ? key : `${key.slice(0, at)}${max} in ${window}`
 }
 
-const makeLimiter = Effect.gen(function* () {
+const makeLimiter = Effect.fnUntraced(function* (isRoute: (path: string) => boolean) {
   const limiter = Context.get(yield* Layer.build(RateLimiterDistri.layer()), RateLimiter)
-  return (key: string, { max, window }: { max: number; window: number }) =>
+  return (key: string, rule: Rule) =>
     run(
       limiter
-        .consume({ key: `better-auth/${key}`, limit: max, window: Duration.seconds(window) })
+        .consume({
+          key: `better-auth/${countOf(key, rule, isRoute)}`,
+          limit: rule.max,
+          window: Duration.seconds(rule.window)
+        })
         .pipe(
           Effect.as({ allowed: true, retryAfter: null }),
           Effect.catchReason("RateLimiterError", "RateLimitExceeded", ({ retryAfter }) =>

@@ -1,35 +1,39 @@
-/** Turns better-auth's conditions into a filter. `contains` ignores case and accents, as it does on MySQL. */
-import { DbRead } from "@distri/core/functions/DbRead"
+/** Turns better-auth's conditions into a search. `contains` ignores case and accents, as it does on MySQL. */
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Fields } from "@distri/store/value/Value"
 import type { CleanedWhere } from "better-auth/adapters"
 import * as DateTime from "effect/DateTime"
-import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { fallbackOf, keyOf, type Model } from "./models.ts"
-
-type Query = Omit<Parameters<DbRead["Service"]["find"]>[1], "collection">
-
-export const find = ({ definition }: Model, query: Query) =>
-  Effect.map(
-    DbRead.use((read) => read.find(definition, { ...query, collection: definition.collection })),
-    (found) => found.map(({ document }) => document)
-  )
+import { forBetterAuth } from "./refusals.ts"
+import type { Search } from "./search.ts"
 
 /** As in better-auth's adapters for SQL: all conditions with `AND` hold, and one of those with `OR`. */
-export const filterOf = Effect.fnUntraced(function* (
-  model: Model,
-  where: ReadonlyArray<CleanedWhere> = []
-) {
-  const [all, some]: [Array<Fields>, Array<Fields>] = [[], []]
+export const searchOf = (model: Model, where: ReadonlyArray<CleanedWhere> = []): Search => {
+  const [all, some]: [Array<Search>, Array<Search>] = [[], []]
   for (const condition of where) {
     const group = condition.connector === "OR" ? some : all
-    group.push(yield* clauseOf(model, condition))
+    group.push(clauseOf(model, condition))
   }
-  if (some.length > 0) all.push({ $or: some })
-  return all.length > 1 ? { $and: all } : (all[0] ?? {})
-})
+  if (some.length > 0) all.push(joined("$or", some))
+  return all.length > 1 ? joined("$and", all) : (all[0] ?? { filter: {} })
+}
+
+const joined = (operator: "$and" | "$or", parts: ReadonlyArray<Search>): Search => {
+  const filter = { [operator]: parts.map((part) => part.filter) }
+  if (parts.every(({ test }) => test === undefined)) return { filter }
+  const tests = parts.map(testOf)
+  const method = operator === "$and" ? "every" : "some"
+  return { filter, test: (document) => tests[method]((test) => test(document)) }
+}
+
+const testOf = ({ filter, test }: Search): ((document: Fields) => boolean) => {
+  if (test) return test
+  const parsed = Filter.parse(filter)
+  if (parsed._tag !== "Filter") throw forBetterAuth(parsed)
+  return compile(parsed.node) as never
+}
 
 const renamed: Readonly<Record<string, string>> = { not_in: "$nin", starts_with: "$prefix" }
 
@@ -48,24 +52,25 @@ const comparison = ({ fields }: Model, key: string, operator: string, value: unk
     : { $and: [clause, { [key]: { $exists: true } }] }
 }
 
-const clauseOf = Effect.fnUntraced(function* (model: Model, condition: CleanedWhere) {
+const clauseOf = (model: Model, condition: CleanedWhere): Search => {
   const { field, mode, operator = "eq", value } = condition
   const key = keyOf(model, field)
   const texts = [value].flat().filter((each) => typeof each === "string")
   const ignoresCase = mode === "insensitive" && texts.length > 0
-  if (ignoresCase && operator === "starts_with") return { [key]: { $startsWith: value } } as Fields
+  if (ignoresCase && operator === "starts_with")
+    return { filter: { [key]: { $startsWith: value } } as Fields }
   if (operator !== "ends_with" && !(ignoresCase && ["eq", "ne", "in", "not_in"].includes(operator)))
-    return comparison(model, key, renamed[operator] ?? `$${operator}`, value)
+    return { filter: comparison(model, key, renamed[operator] ?? `$${operator}`, value) }
 
-  // No filter says these exactly, and `é` must not pass for `e` in a login. So they become a list of ids.
-  const normal = (text: unknown) => (ignoresCase ? String(text).toLowerCase() : String(text))
+  // No filter says these exactly, and `é` must not pass for `e` in a login.
+  const normal = (text: string) => (ignoresCase ? text.toLowerCase() : text)
   const isSuffix = operator === "ends_with"
+  const wanted = texts.map(normal)
+  const matches = ({ [key]: stored }: Fields) =>
+    typeof stored === "string" &&
+    wanted.some((text) => (isSuffix ? normal(stored).endsWith(text) : normal(stored) === text))
+  if (operator === "ne" || operator === "not_in")
+    return { filter: {}, test: (document) => !matches(document) }
   const search = isSuffix ? "$contains" : "$startsWith"
-  const filter = { $or: texts.map((text) => ({ [key]: { [search]: text } })) }
-  const matches = (stored: string) =>
-    texts.map(normal).some((text) => (isSuffix ? stored.endsWith(text) : stored === text))
-  const ids = (yield* find(model, { filter }))
-    .filter((document) => matches(normal(document[key])))
-    .map((document) => document["_id"])
-  return { _id: { [operator === "ne" || operator === "not_in" ? "$nin" : "$in"]: ids } } as Fields
-})
+  return { filter: { $or: texts.map((text) => ({ [key]: { [search]: text } })) }, test: matches }
+}

@@ -18,7 +18,11 @@ export interface Model {
   readonly name: string
   readonly fields: Table["fields"]
   readonly definition: Collection.Any
+  /** By field: whether a stored value fits the schema. */
+  readonly accepts: Readonly<Record<string, (value: unknown) => boolean>>
+  readonly references: ReadonlyArray<Reference>
 }
+type Reference = NonNullable<DBFieldAttribute["references"]> & { readonly key: string }
 export type Models = Readonly<Record<string, Model>>
 
 /** Other models have a use for what has expired, such as an invitation or a signing key. */
@@ -35,24 +39,44 @@ export const make = (options: BetterAuthOptions): Models => {
   const core = getAuthTables({})
   return Record.map(getAuthTables(options), (table, name) => {
     const { id: _, ...fields } = table.fields
-    // The plugin declares no reference, so a key would outlive its user.
-    if (name === "apikey")
-      fields["referenceId"] = {
-        ...fields["referenceId"]!,
-        references: { model: "user", field: "id" }
-      }
-    // Users and sessions are older than the plugin that adds a field to them.
+    // Documents may be older than a field that the program or another plugin adds to their model.
     const schemas = Record.map(fields, (field, key) =>
-      schemaOf(field, core[name] !== undefined && !(key in core[name].fields))
+      schemaOf(
+        field,
+        core[name]
+          ? !(key in core[name].fields)
+          : isAdded(options, name, key) && fallbackOf(field) === null
+      )
     )
     const definition = Collection.make(`auth-${name}`, {
       document: Schema.Struct({ _id: Schema.String, ...schemas }),
       indexes: indexesOf(fields, [...(undeclared[name] ?? []), ...(table.indexes ?? [])]),
       ...(expiring.includes(name) && { expires: "expiresAt" })
     } as never)
-    return { name, fields, definition }
+    const accepts = Record.map(schemas, (schema) => Schema.is(schema as Schema.Codec<unknown>))
+    return { name, fields, definition, accepts, references: referencesOf(name, fields) }
   })
 }
+
+/** Whether a plugin knows the model without this field, or has it from its option `additionalFields`. */
+const isAdded = ({ plugins = [] }: BetterAuthOptions, model: string, key: string) =>
+  plugins.some(
+    ({ options, schema }) =>
+      schema?.[model] !== undefined &&
+      (!(key in schema[model].fields) || options?.["schema"]?.[model]?.additionalFields?.[key])
+  )
+
+const referencesOf = (name: string, fields: Table["fields"]): Array<Reference> => [
+  ...Object.entries(fields).flatMap(([key, { references }]) =>
+    references ? [{ ...references, key }] : []
+  ),
+  // The plugin declares none, so a key would outlive its owner.
+  ...(name === "apikey" ? ["user", "organization"] : []).map((model) => ({
+    key: "referenceId",
+    model,
+    field: "id"
+  }))
+]
 
 const schemaByType: Readonly<Record<string, Schema.Codec<unknown>>> = {
   number: Schema.Finite,

@@ -11,10 +11,11 @@ import { betterAuth } from "better-auth/minimal"
 import * as Effect from "effect/Effect"
 import { constTrue } from "effect/Function"
 import * as Layer from "effect/Layer"
-import { makeOptions, originsHeader } from "./defaults.ts"
-import { makeOutbox, Outbox } from "./mails.ts"
+import { makeOptions } from "./defaults.ts"
+import * as Outbox from "./outbox.ts"
 import { enter } from "./promises.ts"
-import { AccountsUnavailable, KeyLimited } from "./services.ts"
+import { renewSignatures, type Secrets } from "./secrets.ts"
+import { AccountsUnavailable, KeyLimited, originsHeader } from "./services.ts"
 import type { Settings } from "./settings.ts"
 import { identify } from "./users.ts"
 
@@ -29,29 +30,35 @@ const byDatabase = new WeakMap<Database["Service"], Call>()
 export const layer = (settings: Settings) =>
   NodePart.layer("better-auth", {
     services: Object.values(settings.services),
-    collections: Object.values(settings.models).map(({ definition }) => definition),
+    collections: [
+      ...Object.values(settings.models).map(({ definition }) => definition),
+      ...(settings.options.mail ? [Outbox.Mails] : [])
+    ],
     // Whoever writes these collections can log in as anybody.
     isPrivate: true,
     handlers: Layer.unwrap(
-      Effect.zipWith(start(settings), Database, (call, { host }) =>
-        handlersOf(settings, call, host!.gate)
+      Database.use(({ host }) =>
+        Effect.map(start(settings, host!.gate), (call) => handlersOf(settings, call, host!.gate))
       )
     )
   })
 
-const start = Effect.fnUntraced(function* (settings: Settings) {
-  const options = yield* makeOptions(settings)
-  const outbox = yield* makeOutbox(settings)
+const start = Effect.fnUntraced(function* (settings: Settings, gate: Gate) {
   let auth: Auth | undefined
+  const isRoute = (path: string) =>
+    Object.values(auth!.api).some((endpoint) => endpoint.path === path)
+  const options = yield* makeOptions(settings, gate, isRoute)
+  const outbox = yield* Outbox.make(settings)
   const call: Call = (body, isSure = constTrue) =>
     enter(() => body((auth ??= betterAuth(options))), isSure).pipe(
-      Effect.provideService(Outbox, outbox)
+      Effect.provideService(Outbox.Outbox, outbox)
     )
   byDatabase.set(yield* Database, call)
   // A check starts thousands of nodes, and none of them gets a request for better-auth.
   if ((yield* Simulator) !== undefined) return call
-  if (!settings.isTest) yield* checkMail(options)
-  yield* Effect.orDie(call(({ $context }) => $context))
+  // Only these options have the senders that plugins supply.
+  const context = yield* Effect.orDie(call(({ $context }) => $context))
+  if (!settings.isTest) yield* checkMail(context.options)
   return call
 })
 
@@ -66,11 +73,12 @@ const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAut
     : Effect.void
 }
 
-const handlersOf = ({ origin, services }: Settings, call: Call, gate: Gate) =>
-  Layer.merge(
+const handlersOf = ({ origin, secrets, services }: Settings, call: Call, gate: Gate) =>
+  Layer.mergeAll(
+    services.ReadsSealedCodes.toLayer(() => Effect.void),
     services.Respond.toLayer((request) =>
       call(
-        (auth) => respond(auth, gate.options.isClosed ? withoutKey(request) : request, origin),
+        (auth) => respond(auth, request, secrets, origin),
         ({ status }) => status < 400
       ).pipe(
         Effect.timeoutOrElse({
@@ -83,21 +91,16 @@ const handlersOf = ({ origin, services }: Settings, call: Call, gate: Gate) =>
     ),
     services.Identify.toLayer((credentials) =>
       Effect.flatMap(
-        call((auth) => identify(auth, gate, credentials), Boolean),
+        call((auth) => identify(auth, gate, secrets, credentials), Boolean),
         (found) => (found instanceof KeyLimited ? Effect.fail(found) : Effect.succeed(found))
       )
     )
   )
 
-/** An API key that is a login could otherwise manage its account, and so make a key without its own `permissions`. */
-const withoutKey = (request: AccountRequest): AccountRequest => {
-  const { "x-api-key": _, ...headers } = request.headers
-  return { ...request, headers }
-}
-
 const respond = async (
   auth: Auth,
   { body, headers: given, method, origins, target }: AccountRequest,
+  secrets: Secrets,
   origin = `http://${given["host"]}`
 ): Promise<AccountResponse> => {
   // A `Request` would throw at these.
@@ -105,7 +108,9 @@ const respond = async (
     return { status: 400, headers: [], body: new Uint8Array() }
   const headers = new Headers(given)
   headers.set(addressHeader, given[addressHeader]?.replace("/64", "") ?? "")
-  headers.set(originsHeader, origins.join(" "))
+  // Without a `baseURL`, a plugin that calls a route does not know the request's own origin.
+  headers.set(originsHeader, [new URL(origin).origin, ...origins].join(" "))
+  renewSignatures(secrets, headers)
   const hasBody = body.length > 0 && method !== "GET" && method !== "HEAD"
   const response = await auth.handler(
     new Request(origin + target, { method, headers, body: hasBody ? new Uint8Array(body) : null })

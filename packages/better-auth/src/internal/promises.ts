@@ -16,6 +16,7 @@ export const outside = AsyncLocalStorage.snapshot()
 interface Call {
   readonly context: Context.Context<never>
   fault?: AccountsUnavailable
+  failedRead?: unknown
 }
 
 const calls = new AsyncLocalStorage<Call>()
@@ -47,6 +48,18 @@ export const noteFault = (error: Error): void => {
   const call = calls.getStore()
   if (call && faults.some((tag) => Predicate.isTagged(error, tag)))
     call.fault = new AccountsUnavailable({ message: error.message })
+}
+
+export const noteFailedRead = (error: unknown): void => {
+  const call = calls.getStore()
+  if (call) call.failedRead = error
+}
+
+/** The error of the last list or count that has failed in this call, once. */
+export const takeFailedRead = (): unknown => {
+  const error = calls.getStore()?.failedRead
+  noteFailedRead(undefined)
+  return error
 }
 
 /** Runs `effect` with the services of the fiber that has called better-auth, but not as its actor. */

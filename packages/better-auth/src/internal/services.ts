@@ -15,6 +15,9 @@ export class KeyLimited extends Schema.TaggedError<KeyLimited>()("TooManyCalls",
 
 export const Credentials = Schema.Struct({ token: Schema.String, cookie: Schema.String })
 
+/** The node sets it on each request that a gateway passes on. */
+export const originsHeader = "distri-origins"
+
 /** A caller names the visitor's address, so it must be one that may vouch for the user. */
 export const make = (trust: ReadonlyArray<string>) => {
   const callers = (caller: Identity) =>
@@ -48,6 +51,8 @@ export const make = (trust: ReadonlyArray<string>) => {
       // At worst, a retry counts one use of an API key twice.
       repeat: "read",
       callers
-    })
+    }),
+    /** Nobody calls it. By offering it, a node tells the others that they may encrypt codes. */
+    ReadsSealedCodes: Service.make("distri/AuthReadsSealedCodes", { callers })
   }
 }

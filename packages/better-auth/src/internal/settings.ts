@@ -8,6 +8,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import { createHmac } from "node:crypto"
 import type { Login, Options } from "../BetterAuth.ts"
 import * as Models from "./models.ts"
+import * as Secrets from "./secrets.ts"
 import * as Services from "./services.ts"
 
 export type Settings = ReturnType<typeof make>
@@ -20,20 +21,23 @@ export const make = (user: User.Any, options: Options) => {
   const models = Models.make(options)
   const { BETTER_AUTH_URL, DISTRI_UNDER_DEV, NODE_ENV } = process.env
   const url = (!DISTRI_UNDER_DEV && options.baseURL) || BETTER_AUTH_URL
+  // Derived, so that no token of `Jwt.make` passes for one of better-auth. Every cookie depends on this form.
+  const secret =
+    options.secret ??
+    createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
   return {
     options,
     models,
     services: Services.make(user.trust),
     decodeUser: decoderOf(user, models["user"]!),
+    userFields: [...typesOf(user).keys()],
     isDev: Boolean(DISTRI_UNDER_DEV),
     isTest: NODE_ENV === "test",
     origin: url ? originOf(url) : undefined,
     path: options.basePath ?? "/api/auth",
     sendsMail: options.mail !== undefined || hasSender(options),
-    // Derived, so that no token of `Jwt.make` passes for one of better-auth. Every cookie depends on this form.
-    secret:
-      options.secret ??
-      createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
+    secret,
+    secrets: Secrets.of(options, secret)
   }
 }
 
@@ -88,11 +92,15 @@ const issueOf = ({ advanced, plugins, rateLimit }: Options) => {
     : undefined
 }
 
-/** Refuses a schema that some user would not fit. better-auth has `null` for what is missing. */
-const decoderOf = ({ schema }: User.Any, { fields }: Models.Model) => {
+const typesOf = ({ schema }: User.Any) => {
   const ast = SchemaAST.toEncoded(schema.ast)
   const properties = ast._tag === "Objects" ? ast.propertySignatures : []
-  const types = new Map(properties.map(({ name, type }) => [String(name), type]))
+  return new Map(properties.map(({ name, type }) => [String(name), type]))
+}
+
+/** Refuses a schema that some user would not fit. better-auth has `null` for what is missing. */
+const decoderOf = (user: User.Any, { fields }: Models.Model) => {
+  const types = typesOf(user)
   if (!types.has("sessionId"))
     throw new TypeError(
       "the user of BetterAuth.make needs its session: Schema.Struct({ id: Schema.String, sessionId: Schema.String })"
@@ -109,10 +117,13 @@ const decoderOf = ({ schema }: User.Any, { fields }: Models.Model) => {
         `a user of better-auth may have no "${name}"; wrap its schema in Schema.optional`
       )
   }
-  const decode = Schema.decodeSync(Schema.toCodecJson(schema))
+  const decode = Schema.decodeSync(Schema.toCodecJson(user.schema))
   const isKept = (value: unknown, name: string) => value !== null || nullable.has(name)
-  return (json: string) =>
-    decode(Record.filter({ permissions: null, ...JSON.parse(json) }, isKept) as never) as Login
+  return (json: string, options?: SchemaAST.ParseOptions) =>
+    decode(
+      Record.filter({ permissions: null, ...JSON.parse(json) }, isKept) as never,
+      options
+    ) as Login
 }
 
 const originOf = (text: string) => {

@@ -12,8 +12,8 @@ import { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
 import * as LocalMutations from "@distri/core/functions/LocalMutations"
 import { asSystem } from "@distri/core/functions/System"
-import { matchesMax } from "@distri/store/command/Limits"
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
@@ -21,6 +21,8 @@ import * as Latch from "effect/Latch"
 import * as Predicate from "effect/Predicate"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { noteFault, outside } from "./promises.ts"
+import { forBetterAuth } from "./refusals.ts"
+import { pageSize, ReadPage } from "./search.ts"
 
 type Step<A> = Effect.Effect<A, unknown, DbRead | DbWrite>
 
@@ -37,7 +39,12 @@ export class RunEnded extends Error {
 
 export const make = Effect.gen(function* () {
   const mutate = yield* LocalMutations.make
-  const reader = readerOf(withoutGate(yield* Database).documents)
+  const { documents } = withoutGate(yield* Database)
+  const reads = Context.make(DbRead, readerOf(documents)).pipe(
+    Context.add(ReadPage, ({ definition: { collection } }, filter, cursor) =>
+      documents.read({ collection, filter, sort: [["_id", 1]] }, { cursor, limit: pageSize })
+    )
+  )
   const runPromise = yield* FiberSet.makeRuntimePromise()
   const run = <A>(step: Step<A>) =>
     outside(() => runPromise(step as Effect.Effect<A>)).catch((error) => {
@@ -61,7 +68,7 @@ export const make = Effect.gen(function* () {
     return run(Effect.flatMap(ended, (number) => exits[Number(number)]!))
   }
   const store: Store = {
-    read: (step) => run(Effect.provideService(step, DbRead, reader)),
+    read: (step) => run(Effect.provideContext(step, reads)),
     write,
     transaction: (body) => write(serve(AsyncLocalStorage.bind(body)))
   }
@@ -113,15 +120,11 @@ const serve = <A>(body: (store: Store) => Promise<A>): Step<A> =>
 
 const isDuplicate = Predicate.isTagged("DuplicateKey")
 
-/** better-auth knows a duplicate by these words. */
-const forBetterAuth = (error: unknown) =>
-  isDuplicate(error) ? new Error(`duplicate key: ${error}`) : error
-
 /** The two reads of the adapter, linearizable, and without an entry in the log. */
 const readerOf = (documents: Documents) => {
   type Reads = DbRead["Service"]
   const find = Effect.fnUntraced(function* (...[, read]: Parameters<Reads["find"]>) {
-    const { limit = matchesMax + 1, skip, ...query } = read
+    const { limit = Infinity, skip, ...query } = read
     const found: Array<Found> = []
     let cursor: string | undefined
     do {
@@ -129,10 +132,6 @@ const readerOf = (documents: Documents) => {
       found.push(...page.found)
       cursor = page.next
     } while (cursor !== undefined && found.length < limit)
-    if (read.limit === undefined && found.length > matchesMax)
-      throw new Error(
-        `a search of ${read.collection} has over ${matchesMax} candidates; use contains or starts_with`
-      )
     return found
   })
   const count: Reads["count"] = (_, { collection, filter }) =>

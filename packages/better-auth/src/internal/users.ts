@@ -2,7 +2,6 @@
 import type { Gate } from "@distri/core/database/caller/Gate"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
-import { constantTimeEqual, makeSignature } from "better-auth/crypto"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { parseHeader } from "effect/http/Cookies"
@@ -10,6 +9,7 @@ import { unescape } from "node:querystring"
 import type { Login } from "../BetterAuth.ts"
 import { findKey } from "./apiKeys.ts"
 import type { Models } from "./models.ts"
+import { type Secrets, sign, signedValue } from "./secrets.ts"
 import { type Credentials, KeyLimited } from "./services.ts"
 
 export const keyPrefix = "key:"
@@ -21,19 +21,21 @@ export const keyPrefix = "key:"
 export const identify = async (
   auth: Auth,
   gate: Gate,
+  secrets: Secrets,
   { cookie, token }: typeof Credentials.Type
 ) => {
-  const { authCookies, internalAdapter, secret, sessionConfig } = await auth.$context
+  const { authCookies, internalAdapter, sessionConfig } = await auth.$context
   const signed = unescape(token) || parseHeader(cookie)[authCookies.sessionToken.name]
-  const [value = "", signature = ""] = signed?.split(".") ?? []
-  if (!constantTimeEqual(signature, await makeSignature(value, secret)))
-    return token ? identifyKey(auth, gate, token) : null
+  const value = signedValue(secrets, signed ?? "")
+  if (value === undefined) return token ? identifyKey(auth, gate, token) : null
   // The collection has no session that has expired.
   const found = await internalAdapter.findSession(value)
   if (found === null) return null
   // Only better-auth's own response can renew a cookie, and it does so only together with the session.
   if (token && isPast(+found.session.updatedAt + sessionConfig.updateAge * 1000))
-    await auth.api.getSession({ headers: new Headers({ authorization: `Bearer ${token}` }) })
+    await auth.api.getSession({
+      headers: new Headers({ authorization: `Bearer ${sign(secrets, value)}` })
+    })
   return JSON.stringify({ ...found.user, sessionId: found.session.id })
 }
 

@@ -1,0 +1,98 @@
+/** Distri's own plugins, which better-auth gets after those of the program. */
+import type { BetterAuthPlugin } from "better-auth"
+import {
+  createAuthEndpoint,
+  createAuthMiddleware,
+  sensitiveSessionMiddleware
+} from "better-auth/api"
+import * as Arrays from "effect/Array"
+import * as Record from "effect/Record"
+import type { Model } from "./models.ts"
+import { takeFailedRead } from "./promises.ts"
+import { originsHeader } from "./services.ts"
+import type { CheckUser } from "./usable.ts"
+import { fitChanges } from "./values.ts"
+
+export const gatewayOrigins: BetterAuthPlugin = {
+  id: "distri",
+  init: () => ({
+    options: { trustedOrigins: (request) => request?.headers.get(originsHeader)?.split(" ") ?? [] }
+  })
+}
+
+const after = (
+  id: string,
+  route: string,
+  handler: ReturnType<typeof createAuthMiddleware>
+): BetterAuthPlugin => ({
+  id,
+  hooks: { after: [{ matcher: ({ path }) => path === route, handler }] }
+})
+
+/** The plugin for API keys hides its options, so only a new key shows that it has the default limit (AC31). */
+export const keyLimitWarning = (): BetterAuthPlugin => {
+  let hasWarned = false
+  const handler = createAuthMiddleware(async ({ context }) => {
+    const { rateLimitEnabled, rateLimitMax, rateLimitTimeWindow } = Object(context.returned)
+    const isDefault = rateLimitEnabled && rateLimitMax === 10 && rateLimitTimeWindow === 86_400_000
+    if (hasWarned || !isDefault) return
+    hasWarned = true
+    context.logger.warn(
+      "the default rateLimit locks an API key out for a day after ten calls; write apiKey({ rateLimit: { enabled: false } }), and give your services a limit"
+    )
+  })
+  return after("distri-key-limit", "/api-key/create", handler)
+}
+
+/** That route answers any failure with an empty list (AC34). */
+export const failedLists = after(
+  "distri-lists",
+  "/admin/list-users",
+  createAuthMiddleware(async ({ context }) => {
+    const error = takeFailedRead()
+    if (error !== undefined && Object(context.returned).total === 0) throw error
+  })
+)
+
+/** For a taken address, a sign-up may only pretend. It must refuse the same, or that would tell who has an account. */
+export const pretendedSignUps = (model: Model, checkUser: CheckUser) =>
+  after(
+    "distri-sign-ups",
+    "/sign-up/email",
+    createAuthMiddleware(async ({ body, context }) => {
+      const { token, user } = Object(context.returned)
+      if (token !== null || !user) return
+      const isAsStored = (_: unknown, key: string) => {
+        const field = model.fields[key]
+        return key in body && field?.input !== false && !field?.transform && field?.type !== "json"
+      }
+      const given = Record.filter(user, isAsStored)
+      const isNoDate = (_: unknown, key: string) => model.fields[key]?.type !== "date"
+      Object.assign(user, fitChanges(model, Record.filter(given, isNoDate) as never))
+      checkUser(user, Object.keys(given))
+    })
+  )
+
+const sessionsAtOnce = 2000
+
+/** In place of better-auth's route, which starts a write for each session, all at once (AC34). */
+export const otherSessions: BetterAuthPlugin = {
+  id: "distri-sessions",
+  endpoints: {
+    revokeOtherSessions: createAuthEndpoint(
+      "/revoke-other-sessions",
+      { method: "POST", requireHeaders: true, use: [sensitiveSessionMiddleware] },
+      async ({ context: { internalAdapter, session: own }, json }) => {
+        const others = async () =>
+          (await internalAdapter.listSessions(own.user.id))
+            .map(({ token }) => token)
+            .filter((token) => token !== own.session.token)
+        for (const tokens of Arrays.chunksOf(await others(), sessionsAtOnce))
+          await internalAdapter.deleteSessions(tokens)
+        // A hook that keeps one session has kept all that were to go with it.
+        for (const token of await others()) await internalAdapter.deleteSession(token)
+        return json({ status: true })
+      }
+    )
+  }
+}

@@ -1,0 +1,218 @@
+import { apiKey } from "@better-auth/api-key"
+import { Collection, User } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { admin } from "better-auth/plugins/admin"
+import { organization } from "better-auth/plugins/organization"
+import { Array as Arrays, Effect, Schema } from "effect"
+import { expectTypeOf } from "vitest"
+import { BetterAuth } from "../src/index.ts"
+import { emailAndPassword, Me, password, start, test } from "./program.ts"
+
+const long = "a".repeat(5000)
+const halfAnEmoji = "\ud83d"
+
+const person = (name: string, fields?: object) => ({
+  name,
+  email: `${name}@example.com`,
+  password,
+  ...fields
+})
+
+/** The status, and the field that a refusal names. */
+const outcome = Effect.map(({ json, status }: { readonly json: any; readonly status: number }) =>
+  status === 200 ? "200" : `${status} ${json.field}`
+)
+
+test("[AC32] what better-auth writes fits the schema, or is refused with its field", function* () {
+  const additionalFields = {
+    age: { type: "number", required: false },
+    born: { type: "date", required: false },
+    prefs: { type: "json", required: false }
+  } as const
+  const auth = BetterAuth.make(Me, {
+    emailAndPassword,
+    user: { additionalFields },
+    plugins: [organization()]
+  })
+  const { auth: post, documents, onNode } = yield* start(auth)
+  const { login } = yield* post("/sign-up/email", person("ada", { age: "42", prefs: 7 }))
+  for (const [path, body, field] of [
+    ["/sign-up/email", person("bo", { age: "old" }), "age"],
+    ["/sign-up/email", person("bo", { born: "soon" }), "born"],
+    ["/sign-up/email", person("bo", { name: halfAnEmoji }), "name"],
+    ["/sign-up/email", person("bo", { email: `${long}@example.com` }), "email"],
+    ["/update-user", { age: [] }, "age"],
+    ["/update-user", { name: null }, "name"],
+    ["/update-user", { name: halfAnEmoji }, "name"],
+    ["/organization/create", { name: "A", slug: long }, "slug"],
+    ["/organization/create", { name: "A", slug: halfAnEmoji }, "slug"]
+  ] as const)
+    assert.equal(yield* outcome(post(path, body, login)), `400 ${field}`)
+  const { found } = yield* Collection.over(documents, auth.collections.user).read({})
+  assert.deepEqual(
+    found.map(({ document: { age, name, prefs } }) => [name, age, prefs]),
+    [["ada", 42, "7"]]
+  )
+
+  const create = outcome(post("/organization/create", { name: "A", slug: "a" }, login))
+  const both = yield* Effect.all([create, create], { concurrency: 2 })
+  assert.sameMembers(
+    both.map((text) => text.slice(0, 3)),
+    ["200", "400"]
+  )
+  const again = auth.use(async ({ $context }) => {
+    const data = { name: "A", slug: "a", createdAt: new Date() }
+    await (await $context).adapter.create({ model: "organization", data })
+  })
+  assert.equal((yield* Effect.flip(onNode(again))).body?.["field"], "slug")
+})
+
+const Pictured = User.make(
+  "Me",
+  Schema.Struct({
+    id: Schema.String,
+    sessionId: Schema.String,
+    name: Schema.NonEmptyString,
+    image: Schema.optional(Schema.String),
+    emailVerified: Schema.Literal(true)
+  })
+)
+
+test("[AC33] no sign-up or change makes a user whose calls would fail", function* () {
+  const { auth: post, documents } = yield* start(BetterAuth.make(Pictured, { emailAndPassword }))
+  const { login } = yield* post("/sign-up/email", person("ada"))
+  for (const fields of [{ name: long }, { name: "" }, { image: `data:image/png;base64,${long}` }]) {
+    const expected = `400 ${Object.keys(fields)}`
+    assert.equal(yield* outcome(post("/sign-up/email", person("bo", fields))), expected)
+    assert.equal(yield* outcome(post("/update-user", fields, login)), expected)
+  }
+  const set = { name: long, image: long }
+  yield* documents.execute({ _tag: "UpdateDocuments", collection: "auth-user", filter: {}, set })
+  assert.equal(yield* outcome(post("/update-user", { name: "ada" }, login)), "200")
+
+  const other = yield* start(BetterAuth.make(Me, { emailAndPassword }))
+  assert.equal(yield* outcome(other.auth("/sign-up/email", person("bo", { image: long }))), "200")
+})
+
+test("[AC33] a refusal does not tell whether an address has an account", function* () {
+  const { auth: post, signUp } = yield* start(
+    BetterAuth.make(Pictured, {
+      emailAndPassword: { ...emailAndPassword, autoSignIn: false },
+      user: { additionalFields: { age: { type: "number", required: false } } }
+    })
+  )
+  assert.equal(yield* outcome(signUp("ada")), "200")
+  for (const fields of [{ name: long }, { age: "old" }])
+    for (const name of ["ada", "bo"])
+      assert.equal(
+        yield* outcome(post("/sign-up/email", person(name, fields))),
+        `400 ${Object.keys(fields)}`
+      )
+})
+
+test("[AC21] a plugin's model gains fields, from its options and from another plugin", function* () {
+  const old = yield* start(BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] }))
+  yield* old.auth(
+    "/organization/create",
+    { name: "A", slug: "a" },
+    (yield* old.signUp("ada")).login
+  )
+  const additionalFields = {
+    title: { type: "string" },
+    since: { type: "date", defaultValue: () => new Date() },
+    level: { type: "number", defaultValue: 1 }
+  } as const
+  const { collections } = BetterAuth.make(Me, {
+    plugins: [
+      { id: "billing", schema: { organization: { fields: { customer: { type: "string" } } } } },
+      organization({ schema: { member: { additionalFields } } })
+    ]
+  })
+  type Member = typeof collections.member.document.Type
+  expectTypeOf<Member["title"]>().toEqualTypeOf<string | null | undefined>()
+  expectTypeOf<Member["level"]>().toEqualTypeOf<number>()
+  const members = yield* Collection.over(old.documents, collections.member).read({})
+  assert.include(members.found[0]!.document, { role: "owner", level: 1 })
+  const { found } = yield* Collection.over(old.documents, collections.organization).read({})
+  assert.lengthOf(found, 1)
+})
+
+test("[AC22] an organisation goes with its API keys", function* () {
+  const plugins = [organization(), apiKey({ references: "organization" })]
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, plugins }))
+  const { login } = yield* node.signUp("ada")
+  const { json } = yield* node.auth("/organization/create", { name: "A", slug: "a" }, login)
+  const ofIt = { organizationId: json.id }
+  assert.equal((yield* node.auth("/api-key/create", ofIt, login)).status, 200)
+  yield* node.auth("/organization/delete", ofIt, login)
+  assert.equal(yield* node.documents.count("auth-apikey"), 0)
+})
+
+function* withAdmin() {
+  const links: Array<string> = []
+  const auth = BetterAuth.make(Me, {
+    emailAndPassword,
+    mail: ({ url }) => void links.push(url),
+    plugins: [admin({ defaultRole: "admin" })]
+  })
+  const node = yield* start(auth)
+  const { json, login } = yield* node.signUp("ada")
+  const createdAt = new Date()
+  const fill = (collection: string, count: number, make: (id: string) => object) =>
+    Effect.forEach(Arrays.chunksOf(Arrays.range(1, count), 100), (numbers) => {
+      const operations = numbers.map((n) => {
+        const _id = String(n).padStart(5, "0")
+        const document = { _id, createdAt, updatedAt: createdAt, ...make(_id) }
+        return { _tag: "AddDocument", collection, document } as const
+      })
+      return node.documents.execute({ _tag: "Batch", operations })
+    })
+  const expiresAt = new Date(+createdAt + 86_400_000)
+  return {
+    ...node,
+    links,
+    login,
+    list: (query: string) => node.auth(`/admin/list-users?${query}`, undefined, login),
+    addUsers: (count: number) =>
+      fill("auth-user", count, (id) => ({ name: id, email: `${id}@b.org`, emailVerified: true })),
+    addSessions: (count: number) =>
+      fill("auth-session", count, (token) => ({ token, userId: json.user.id, expiresAt }))
+  }
+}
+
+test("[AC34] all other sessions are listed and ended, and a list that fails is not empty", function* () {
+  const { addSessions, auth, documents, list, login } = yield* withAdmin()
+  yield* addSessions(1050)
+  assert.lengthOf((yield* auth("/list-sessions", undefined, login)).json, 1051)
+  yield* auth("/revoke-other-sessions", {}, login)
+  assert.equal(yield* documents.count("auth-session"), 1)
+  for (const query of ["sortBy=nmae", "limit=-1", "filterField=nmae&filterValue=a"])
+    assert.equal((yield* list(query)).status, 400)
+})
+
+test("[AC34] lists and resets work beyond what one read may match @long", function* () {
+  const { addSessions, addUsers, auth, documents, links, list } = yield* withAdmin()
+  yield* addUsers(10_050)
+  const names = (query: string) =>
+    Effect.map(list(`limit=2&${query}`), ({ json }) => [
+      ...json.users.map(({ name }: { name: string }) => name),
+      json.total
+    ])
+  assert.deepEqual(yield* names("sortBy=name&sortDirection=desc&offset=1"), [
+    "10050",
+    "10049",
+    10_051
+  ])
+  assert.deepEqual(yield* names("searchOperator=ends_with&searchValue=.org"), [
+    "00001",
+    "00002",
+    10_050
+  ])
+  assert.lengthOf((yield* list("")).json.users, 100)
+
+  yield* addSessions(10_050)
+  yield* auth("/request-password-reset", { email: "ada@example.com" })
+  const token = new URL(links[0]!).pathname.split("/").at(-1)
+  assert.equal((yield* auth("/reset-password", { token, newPassword: password })).status, 200)
+  assert.equal(yield* documents.count("auth-session"), 0)
+})
