@@ -72,7 +72,8 @@ const explain = (
   const { atMs, cloud, file } = all[0]!
   const lines = [`taking the newest backup, ${file}, dated ${new Date(atMs).toISOString()}`]
   const cure = "to take another, give its name in place of the storage"
-  const later = all.find((other) => other.atMs > atMs)
+  const later = all.find((other) => other.atMs > atMs && other.position !== undefined)
+  const unread = all.slice(1).find((other) => other.cloud === cloud && other.position === undefined)
   if (
     !Ownership.succession(ownership).includes(cloud) &&
     all.some((other) => other.cloud !== cloud)
@@ -81,9 +82,9 @@ const explain = (
       `the backups are from before and after a restore, and no ${Ownership.key} tells their order, so their times have decided; ${cure}`
     )
   else if (later !== undefined)
-    lines.push(
-      `${later.file} has a later date, but ${later.position ? "is earlier in the history" : "cannot be read"}; ${cure}`
-    )
+    lines.push(`${later.file} has a later date, but is earlier in the history; ${cure}`)
+  if (unread !== undefined)
+    lines.push(`${unread.file} cannot be read, so only its date says that it is older; ${cure}`)
   if (ownership !== undefined && (ownership.heir !== undefined || ownership.owner !== cloud))
     lines.push(
       `a cloud was restored since, and has no backup of its own yet, so this one may have what that restore has undone; ${cure}`

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
-import { mkdirSync, writeFileSync } from "node:fs"
+import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
 import { commands, startNode } from "./inProcess.ts"
@@ -71,6 +71,10 @@ it.live("[BK18] restore goes by the history and not by dates, and says which bac
     yield* save(2002, "first")
     own({ owner: "first", copies: [] })
     yield* takes(2002, "earlier in the history")
+    for (const kind of ["backup", "verified"])
+      writeFileSync(`${storage}/backups/20000101T000000Z-first.${kind}`, "damaged")
+    yield* takes(2002, "earlier in the history", "cannot be read")
+    rmSync(`${storage}/backups/20000101T000000Z-first.verified`)
     own({ owner: "restored", copies: ["first"] })
     yield* takes(2001, "earlier in the history")
     own({ owner: "third", copies: ["first", "restored"] })

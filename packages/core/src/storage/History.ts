@@ -18,10 +18,10 @@ export interface History {
 /** Returns the effect that reads the history. It reads the header of each backup once. */
 export const reader = (storage: Storage["Service"]): Effect.Effect<History, StorageError> => {
   let known = new Map<string, StoredBackups.Position | undefined>()
-  const withPosition = Effect.fnUntraced(function* (backup: StoredBackups.StoredBackup) {
-    const position = known.get(backup.name) ?? (yield* readPosition(storage, backup))
-    return { ...backup, position }
-  })
+  const withPosition = (backup: StoredBackups.StoredBackup) => {
+    const position = known.get(backup.name)
+    return position ? Effect.succeed({ ...backup, position }) : readPosition(storage, backup)
+  }
   return Effect.gen(function* () {
     const listed = StoredBackups.among(yield* Stream.runCollect(storage.list(StoredBackups.folder)))
     const all = yield* Effect.forEach(listed, withPosition, { concurrency: 8 })
@@ -46,11 +46,17 @@ export const readOwnership = (storage: Storage["Service"]) =>
 const headerMaxBytes = 64 * 1024
 
 /** One backup that is damaged, or that the provider has archived, must not stop those after it. */
-const readPosition = (storage: Storage["Service"], { name, size }: StoredBackups.StoredBackup) => {
-  if (size === 0) return Effect.undefined
-  const range = { start: 0, end: Math.min(size, headerMaxBytes) }
-  return Stream.mkUint8Array(storage.get(StoredBackups.keysOf(name).bytes, range)).pipe(
-    Effect.map(Snapshot.headerOf),
-    Effect.catchTag("StorageError", () => Effect.undefined)
+const readPosition = (
+  storage: Storage["Service"],
+  backup: StoredBackups.StoredBackup
+): Effect.Effect<StoredBackups.StoredBackup> => {
+  if (backup.size === 0) return Effect.succeed(backup)
+  const range = { start: 0, end: Math.min(backup.size, headerMaxBytes) }
+  return Effect.match(
+    Stream.mkUint8Array(storage.get(StoredBackups.keysOf(backup.name).bytes, range)),
+    {
+      onSuccess: (start) => ({ ...backup, position: Snapshot.headerOf(start) }),
+      onFailure: ({ reason }) => ({ ...backup, isUnavailable: reason === "Unavailable" })
+    }
   )
 }

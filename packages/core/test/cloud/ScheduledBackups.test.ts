@@ -30,6 +30,7 @@ import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { NodeStorage } from "../../src/storage/NodeStorage.ts"
 import * as Ownership from "../../src/storage/pure/Ownership.ts"
 import * as StoredBackups from "../../src/storage/pure/StoredBackups.ts"
+import { StorageError } from "../../src/storage/StorageError.ts"
 
 /** The log of the running test. */
 const lines: Array<unknown> = []
@@ -235,6 +236,24 @@ test("[BK12] rotation leaves a backup that another leader has stored meanwhile",
     )
   yield* start(7401, { storage: { ...bucket.storage, put } }, { backup: { ...backup, keep: 1 } })
   assert.lengthOf(yield* backupsIn(bucket), 2)
+})
+
+test("[BK18] rotation leaves a backup while a passing failure hides its position", function* (bucket) {
+  const options = { data: "/a", log: { segmentBytes: 65_536 }, backup: { ...backup, keep: 1 } }
+  yield* (yield* start(7401, bucket, options)).stop
+  const [first] = yield* backupsIn(bucket)
+  let isDown = true
+  const get: Storage["Service"]["get"] = (key, range) =>
+    isDown && key.includes(first!.name)
+      ? Stream.fail(new StorageError({ reason: "Unavailable", issue: "down" }))
+      : bucket.storage.get(key, range)
+  yield* start(7401, { storage: { ...bucket.storage, get } }, options)
+  yield* Effect.sleep("20 seconds")
+  assert.deepInclude(yield* backupsIn(bucket), first)
+  assert.lengthOf(yield* backupsIn(bucket), 2)
+  isDown = false
+  yield* Effect.sleep("10 seconds")
+  assert.lengthOf(yield* backupsIn(bucket), 1)
 })
 
 const dayMs = 86_400_000

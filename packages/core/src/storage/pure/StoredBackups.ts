@@ -20,6 +20,8 @@ export interface StoredBackup {
   readonly isVerified: boolean
   /** Of its last log entry. Absent if the backup's header has not been read, or cannot be. */
   readonly position?: Position | undefined
+  /** The position is absent because of a failure that may pass. */
+  readonly isUnavailable?: boolean
 }
 
 export interface Position {
@@ -106,11 +108,12 @@ export const freeSecondMs = (all: ReadonlyArray<StoredBackup>, atMs: number): nu
 
 /**
  * What may go once a new backup is verified (BK12). `earlier` was listed before that began, the newest first. So two
- * leaders never delete each other's.
+ * leaders never delete each other's. One that is unavailable may be the newest, and waits for the next rotation.
  */
 export const outdated = (earlier: ReadonlyArray<StoredBackup>, keep: number) => {
-  const kept = earlier.filter(({ isVerified }) => isVerified).slice(0, keep - 1)
-  return earlier.filter((backup) => !kept.includes(backup))
+  const placed = earlier.filter(({ isUnavailable }) => !isUnavailable)
+  const kept = placed.filter(({ isVerified }) => isVerified).slice(0, keep - 1)
+  return placed.filter((backup) => !kept.includes(backup))
 }
 
 /**
