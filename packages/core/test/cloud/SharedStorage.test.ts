@@ -93,7 +93,8 @@ const keysIn = (albums: ReadonlyArray<unknown>) =>
 /** Stands between the clouds and the bucket. `saved` has the backups in the order of their verification. */
 const watch = ({ objects, storage }: MemoryBucket) => {
   const saved: Array<{ readonly key: string; readonly bytes: Uint8Array }> = []
-  const filesOf = new Map<string, ReadonlyArray<string>>()
+  /** By the bytes, since a clock that is set back uses the name of a deleted backup again. */
+  const filesOf = new Map<Uint8Array, ReadonlyArray<string>>()
   const faults: Array<string> = []
   let isCutOff = false
   const storageOf = (cloud: string): Storage["Service"] => ({
@@ -120,12 +121,14 @@ const watch = ({ objects, storage }: MemoryBucket) => {
   })
   /** The newest backups are there, and so is each file that they or the `albums` have. */
   const check = Effect.fnUntraced(function* (albums: ReadonlyArray<unknown>) {
-    for (const { bytes, key } of saved.slice(-keep)) {
-      if (filesOf.has(key)) continue
+    for (const { bytes } of saved.slice(-keep)) {
+      if (filesOf.has(bytes)) continue
       const [found] = (yield* Backup.read(Stream.make(bytes))).collections
-      filesOf.set(key, found ? keysIn(yield* Stream.runCollect(found.documents)) : [])
+      filesOf.set(bytes, found ? keysIn(yield* Stream.runCollect(found.documents)) : [])
     }
-    const needed = saved.slice(-keep).flatMap(({ key }) => [key, ...(filesOf.get(key) ?? [])])
+    const needed = saved
+      .slice(-keep)
+      .flatMap(({ bytes, key }) => [key, ...(filesOf.get(bytes) ?? [])])
     const missing = [...needed, ...keysIn(albums)].filter((key) => !objects.has(key))
     assert.deepStrictEqual([...faults, ...missing], [])
   })
