@@ -2,17 +2,31 @@
 import { Client, SteerRun } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Layer, Schema } from "effect"
+import { ClusterSchema, Entity } from "effect/cluster"
+import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { Flow, makeCloud, nap, step, untilState, workflow, write, written } from "./runners.ts"
+import { Queue } from "../src/index.ts"
+import {
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  storedCounts,
+  untilState,
+  workflow,
+  write,
+  written
+} from "./runners.ts"
 
 const payload = { id: "one" }
 const Child = workflow("Child")
+const Till = Entity.make("Till", [
+  Rpc.make("Ring", { payload: { id: Schema.String }, primaryKey: ({ id }) => id })
+]).annotateRpcs(ClusterSchema.Persisted, true)
 const Verdict = DurableDeferred.make("verdict", { error: Schema.String })
-const tokenOf = (deferred: DurableDeferred.Any) =>
-  DurableDeferred.tokenFromPayload(deferred, { workflow: Flow, payload })
-const decline = Effect.flatMap(tokenOf(Verdict), (token) =>
-  DurableDeferred.fail(Verdict, { token, error: "declined" })
+const decline = DurableDeferred.tokenFromPayload(Verdict, { workflow: Flow, payload }).pipe(
+  Effect.flatMap((token) => DurableDeferred.fail(Verdict, { token, error: "declined" }))
 )
 const verdict = DurableDeferred.await(Verdict)
 
@@ -31,7 +45,8 @@ const start = Effect.fnUntraced(function* (
   child: Effect.Effect<unknown, string, any> = Effect.void
 ) {
   const cloud = yield* makeCloud()
-  const program = Layer.merge(
+  const program = Layer.mergeAll(
+    Till.toLayer({ Ring: () => Effect.void }),
     Flow.toLayer(() => Effect.asVoid(body)),
     Child.toLayer(() => Effect.asVoid(child))
   )
@@ -126,6 +141,29 @@ simulated("[WF77] a step that a deploy has removed is reported when its run fail
     yield* run(decline)
     assert.deepEqual(yield* outcome, ["declined", ["old"]])
     assert.match(logs.join(), /cannot compensate its step "old"/)
+  })
+)
+
+const Spare = DurableDeferred.make("spare")
+class Mails extends Queue.make("mails", Schema.String) {}
+
+simulated("[WF77] what follows a missed step does not happen", () =>
+  Effect.gen(function* () {
+    const ring = Effect.flatMap(Till.client, (till) => Effect.orDie(till("a").Ring(payload)))
+    const next = together(
+      Mails.offer("booked", payload),
+      ring,
+      step("next"),
+      Child.execute(payload)
+    )
+    const branch = Effect.andThen(undoable("book", call("book", 5000)), next)
+    const { outcome, run } = yield* start(together(verdict, branch))
+    // The search for a signal that nobody awaits gives the branch time.
+    const token = yield* run(DurableDeferred.tokenFromPayload(Spare, { workflow: Flow, payload }))
+    yield* run(Effect.andThen(DurableDeferred.succeed(Spare, { token, value: undefined }), decline))
+    assert.deepEqual(yield* outcome, ["declined", ["book", "undo book"]])
+    const [runsAndMessages, , jobs] = yield* run(storedCounts)
+    assert.deepEqual([runsAndMessages, jobs], [1, 0])
   })
 )
 

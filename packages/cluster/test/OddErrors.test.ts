@@ -36,20 +36,20 @@ const odd: Record<string, () => unknown> = {
   "deep nesting": () => Array.from({ length: 20_000 }).reduce((inner) => ({ inner }), {})
 }
 
-const places = {
-  body: (value: unknown) => Effect.die(value),
-  failure: (value: unknown) => Effect.fail(value),
-  result: (value: unknown) => Effect.succeed(value),
-  activity: (value: unknown) => Activity.make({ name: "odd", execute: Effect.die(value) }),
-  "result of an activity": (value: unknown) =>
+const places: Record<string, (value: unknown) => Effect.Effect<unknown, unknown, any>> = {
+  body: (value) => Effect.die(value),
+  failure: (value) => Effect.fail(value),
+  result: (value) => Effect.succeed(value),
+  activity: (value) => Activity.make({ name: "odd", execute: Effect.die(value) }),
+  "result of an activity": (value) =>
     Activity.make({ name: "odd", success: Schema.Unknown, execute: Effect.succeed(value) }),
-  block: (value: unknown) => transact("odd", () => Effect.fail(value) as never),
-  race: (value: unknown) =>
+  block: (value) => transact("odd", () => Effect.fail(value) as never),
+  race: (value) =>
     DurableDeferred.raceAll({
       name: "odd",
       success: Schema.Void,
       error: Schema.Never,
-      effects: [Effect.die(value)]
+      effects: [Effect.asVoid(Effect.die(value))]
     })
 }
 
@@ -63,7 +63,7 @@ const Odd = Workflow.make("Odd", {
 simulated("[WF80] a run ends whatever its error or result holds", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
-    yield* deploy(Odd.toLayer(({ place, what }) => places[place](odd[what]!())))
+    yield* deploy(Odd.toLayer(({ place, what }) => places[place]!(odd[what]!())))
     const all = Object.keys(places).flatMap((place) =>
       Object.keys(odd).map((what) => ({ place, what }))
     )

@@ -109,7 +109,7 @@ const bodyOf = (root: Tree, run: Tree, observer: Observer) => {
           name,
           success: Schema.Int,
           error,
-          effects: effects as never
+          effects: effects as [(typeof effects)[number]]
         })
       }
       case "child":

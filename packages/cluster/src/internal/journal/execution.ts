@@ -22,7 +22,7 @@ import type { Finalizer } from "./compensations.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
 import { recall } from "./recall.ts"
-import { CurrentReplay, type Replay } from "./replay.ts"
+import { CurrentReplay, describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 import { withdraw } from "./withdrawal.ts"
 
@@ -89,7 +89,8 @@ const conclude = Effect.fnUntraced(function* (
   for (const finalizer of compensations.inOrder(journal ?? new Map()))
     yield* Scope.addFinalizerExit(instance.scope, noticingSuspension(replay, finalizer))
   if (Exit.isFailure(unwound)) replay.halt()
-  if (Exit.hasDies(unwound)) return yield* unwound
+  if (Exit.isFailure(unwound) && Exit.hasDies(unwound))
+    yield* Effect.logError(`${describe(replay.run)} has stopped, and is replayed`, unwound.cause)
   instance.suspended ||= replay.waitsInCompensation
   if (replay.isHalted || replay.waitsInCompensation) return yield* Effect.interrupt
   instance.interrupted = ending === "is cancelled"

@@ -41,6 +41,7 @@ import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type * as Screening from "./screening.ts"
 import { guardReads } from "./unreadable.ts"
 import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { CurrentReplay } from "../journal/replay.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded
 
@@ -172,6 +173,10 @@ const makeSaveRequest = Effect.fnUntraced(function* ({ checkQuota, entityEngine,
       run: sender === undefined ? null : entityOfInstance(sender),
       ...ofRun?.fields
     }
+    const pass = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))?.pass
+    // A pass may get further than the body did. Each replay sends a message without a key anew, and so may it.
+    if (pass !== undefined && (key === null ? !pass.goal : !(yield* findOriginal(document, key))))
+      return yield* pass.park
     const isFollowUp =
       sender !== undefined || address.entityType.startsWith(cronPrefix) || !!ofRun?.isFollowUp
     const quotaCheck = yield* Effect.result(ofRun?.isExempt ? Effect.void : checkQuota(isFollowUp))
