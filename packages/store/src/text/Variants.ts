@@ -17,9 +17,6 @@ export type Term =
 
 /** Hyphens and apostrophes that an index does not join, as typesetters and other scripts write them. */
 const otherJoiners = [..."\u2010\u2011\u2012\ufe63\u058a\u05be\u02bc\u02bb\u2018\u00b4\u05f3"]
-const otherJoiner = new RegExp(`[${otherJoiners.join("")}]`)
-/** Half a Hangul syllable begins no word, so no key would lead to what it joins. */
-const beforeNoWord = new RegExp(`${otherJoiner.source}(?=[\\u1160-\\u11ff])`, "g")
 const joiners = new Set([...Words.joiners, ...otherJoiners])
 
 /** Folding removes it. */
@@ -33,10 +30,18 @@ export const of = (text: string): Term => {
 }
 
 /** Like `Words.withJoined`, for the other hyphens and apostrophes. @category combinators */
-export const withJoined = (folded: string): string =>
-  otherJoiner.test(folded)
-    ? Words.withJoined(folded.replaceAll(beforeNoWord, " "), otherJoiners)
-    : folded
+export const withJoined = (folded: string): string => {
+  const signs = otherJoiners.filter((sign) => folded.includes(sign))
+  return signs.length === 0 ? folded : Words.withJoined(signs.reduce(withoutIdle, folded), signs)
+}
+
+const isHalf = (unit: number) => unit >= 0x1160 && unit <= 0x11ff
+
+/** Half a Hangul syllable begins no word, so no key would lead to what `sign` joins there. */
+const withoutIdle = (folded: string, sign: string): string => {
+  const [first, ...others] = folded.split(sign)
+  return first + others.map((part) => (isHalf(part.charCodeAt(0)) ? " " : sign) + part).join("")
+}
 
 /** Whether the term only asks for each of some words. @category predicates */
 export const isPlain = (term: Term): boolean =>
