@@ -43,6 +43,11 @@ const places: Record<string, (value: unknown) => Effect.Effect<unknown, unknown,
   activity: (value) => Activity.make({ name: "odd", execute: Effect.die(value) }),
   "result of an activity": (value) =>
     Activity.make({ name: "odd", success: Schema.Unknown, execute: Effect.succeed(value) }),
+  compensation: (value) =>
+    Effect.andThen(
+      Workflow.withCompensation(Effect.void, () => Effect.die(value)),
+      Effect.fail("no")
+    ),
   block: (value) => transact("odd", () => Effect.fail(value) as never),
   race: (value) =>
     DurableDeferred.raceAll({

@@ -39,6 +39,9 @@ export const sleepPrefix = "DurableClock/"
 /** `Activity.retry` reads the time in an activity with this prefix. */
 export const retryPrefix = "Activity.retry/"
 
+/** The deferred that gets the result of a job of a `DurableQueue` has this. */
+export const jobPrefix = "DurableQueue/"
+
 /** The deferred that cancels a run. */
 export const interruptSignal = "Workflow/InterruptSignal"
 /** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */

@@ -21,6 +21,7 @@ import { keepLinesMoving } from "./jobKeys.ts"
 import type { JobRetention } from "./jobRetention.ts"
 import { makeTake } from "./jobTakers.ts"
 import { warnIfOther } from "./sharedIds.ts"
+import { asPartOfRun } from "../journal/replay.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
@@ -125,7 +126,8 @@ const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) 
         (error) => hasReason("ConditionFailed")(error as WriteError),
         () => warnIfOther(database, offer)
       ),
-      mapToQueueError
+      mapToQueueError,
+      asPartOfRun
     )
 })
 

@@ -2,7 +2,7 @@
 import type { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { getLocal, type Job, Jobs, toJson } from "../collections.ts"
-import { hashOf } from "../envelopes.ts"
+import { hashOf, jobPrefix } from "../envelopes.ts"
 
 interface Offered {
   readonly name: string
@@ -13,7 +13,7 @@ interface Offered {
 export const warnIfOther = Effect.fnUntraced(
   function* (database: Database["Service"], { element, id, name }: Offered) {
     // The value of such a job has the trace of the replay that offers it.
-    if (name.startsWith("DurableQueue/")) return
+    if (name.startsWith(jobPrefix)) return
     const stored = yield* getLocal<Job>(database, Jobs.collection, hashOf(name, id))
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
     if (stored === undefined || stored.document.item === item) return

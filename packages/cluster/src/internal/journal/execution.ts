@@ -9,6 +9,7 @@
 import * as Tracing from "@distri/core/rpc/Tracing"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -19,6 +20,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Children from "./children.ts"
 import type { Finalizer } from "./compensations.ts"
+import { watching } from "./digests.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
 import { recall } from "./recall.ts"
@@ -38,10 +40,13 @@ export const execute = (
   payload: object
 ): Effect.Effect<Workflow.Result<unknown, unknown>> => {
   const { definition, instance, run, underWay } = replay
-  const body = Effect.withFiber(({ cache }) => {
-    replay.opsBeforeYield = cache.maxOpsBeforeYield
+  const body = Effect.withFiber((fiber) => {
+    replay.opsBeforeYield = fiber.cache.maxOpsBeforeYield
+    const services = Context.make(MaxOpsBeforeYield, bodyOpsMax).pipe(
+      Context.add(WebCrypto, watching(fiber.getRef(WebCrypto), underWay))
+    )
     const made = definition.workflow.payloadSchema.make(payload) as object
-    return Effect.provideService(definition.body(made, run.id), MaxOpsBeforeYield, bodyOpsMax)
+    return Effect.provideContext(definition.body(made, run.id), services)
   }) as Body
   // A suspended run releases its resources. `abandoned` holds its compensations back.
   const release = Effect.suspend(() => {
@@ -60,9 +65,14 @@ export const execute = (
     // A compensation that suspends interrupts the fiber that closes the scope (WF68).
     Effect.forkChild({ startImmediately: true }),
     Effect.flatMap(Fiber.await),
-    Effect.flatMap((exit) => {
-      replay.waitsInCompensation ||= instance.suspended && instance.scope.state._tag === "Closed"
-      return replay.waitsInCompensation ? Effect.succeed(new Workflow.Suspended({})) : exit
+    Effect.flatMap((exit): Effect.Effect<Workflow.Result<unknown, unknown>> => {
+      const hasCompensated = instance.scope.state._tag === "Closed"
+      replay.waitsInCompensation ||= instance.suspended && hasCompensated
+      if (replay.waitsInCompensation) return Effect.succeed(new Workflow.Suspended({}))
+      // Effect throws if it cannot compare the defect of a compensation with the failure (WF80).
+      const isResult =
+        hasCompensated && Context.get(definition.workflow.annotations, Workflow.CaptureDefects)
+      return isResult && Exit.hasDies(exit) ? Effect.succeed(new Workflow.Complete({ exit })) : exit
     }),
     Effect.ensuring(Effect.andThen(underWay.awaitEnd(), release)),
     Effect.provideContext(span ? Context.add(context, Tracer.ParentSpan, span) : context)

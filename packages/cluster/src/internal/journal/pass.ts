@@ -75,8 +75,7 @@ export class Pass {
     if (found === undefined || this.isOver) return this.park
     const { document, rev } = found
     // At once, because a neighbour may fail without any step.
-    if (missed.has(id) && (document.kind !== "signal" || (isRetry && this.goal?._id === id)))
-      return Effect.void
+    if (missed.has(id) && (document.kind !== "signal" || isRetry)) return Effect.void
     const isFailure = child ? child.state !== "completed" : Store.isFailure(document)
     const granted = Effect.callback<void>((resume) => {
       const request = { id, rev: child?.ended ?? rev, isFailure, grant: () => resume(Effect.void) }
@@ -89,8 +88,9 @@ export class Pass {
 
   /** Whether the race whose outcome is the entry `id` runs again, because the goal may be in it. */
   reopens(id: string): boolean {
-    const rev = this.#search.journal.get(id)?.rev
-    return rev === undefined || rev > (this.goal?.from ?? Infinity)
+    const [{ goal }, rev] = [this, this.#search.journal.get(id)?.rev]
+    // The signal of a loser, such as the result of its job, may come at any time.
+    return rev === undefined || goal?.kind === "signal" || rev > (goal?.from ?? Infinity)
   }
 
   /** The body has got the result of the entry `id`. */

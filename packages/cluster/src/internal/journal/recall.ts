@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import { racePrefix, retryPrefix, sleepPrefix } from "../envelopes.ts"
+import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../envelopes.ts"
 import { type Journal, Pass, type Search } from "./pass.ts"
 import { describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
@@ -15,6 +15,8 @@ import * as Store from "./store.ts"
 /** How long a body may take between two steps on its way to a goal. Shorter, once a pass has waited in vain. */
 const [patienceMs, shortPatienceMs] = [5000, 100]
 const pollMs = 10
+/** Anybody may send a signal that the body never awaits, and each costs a few passes. */
+const strangeSignalsMax = 10
 
 const hasEffect = (step: Store.Step): boolean => {
   if (step.isNested === true || Store.isCompensation(step)) return false
@@ -24,9 +26,10 @@ const hasEffect = (step: Store.Step): boolean => {
   return (step.kind === "activity" || step.kind === "signal") && hasResult && !isOfEffect
 }
 
-const rank = ({ kind }: Store.Step) => Number(kind === "signal")
+const rank = ({ kind, name }: Store.Step) =>
+  kind === "signal" ? 2 - Number(name.startsWith(jobPrefix)) : 0
 
-/** In the order of their starts, and signals last. */
+/** Steps in the order of their starts, then the results of jobs, and then other signals. */
 const missedOf = ({ awaitedChildren, compensations }: Replay, journal: Journal) => {
   const steps = [...journal.values()]
     .map(({ document }) => document)
@@ -48,7 +51,8 @@ export const recall = Effect.fnUntraced(function* (
   const missed = missedOf(replay, journal)
   const search: Search = { journal, missed, held: new Set(), isRetry: false }
   let isPatient = true
-  while (missed.size > 0 && !replay.isHalted) {
+  let strangeSignals = 0
+  while (missed.size > 0 && !replay.isHalted && strangeSignals < strangeSignalsMax) {
     const pass = new Pass(search)
     const [goal, count, { held, isRetry }] = [pass.goal!, missed.size, search]
     if (yield* runPass(replay, pass, body, isPatient)) isPatient = false
@@ -57,11 +61,12 @@ export const recall = Effect.fnUntraced(function* (
     if (!isRetry) search.isRetry = true
     // A result that was stored before the goal began may have reached the body later.
     else if (culprit !== undefined && !held.has(culprit)) held.add(culprit)
-    else if (goal.kind === "signal") break
     else {
-      yield* Effect.logWarning(
-        `${describe(replay.run)} cannot compensate its step "${goal.name}", which its body does not reach again; if that has an effect, undo it by hand, and keep removed steps for old runs`
-      )
+      if (goal.kind === "signal") strangeSignals++
+      else
+        yield* Effect.logWarning(
+          `${describe(replay.run)} cannot compensate its step "${goal.name}", which its body does not reach again; if that has an effect, undo it by hand, and keep removed steps for old runs`
+        )
       replay.compensations.met.add(goal._id)
       pass.reach(goal._id)
     }

@@ -1,13 +1,14 @@
 /** Stores a signal in the journal of its run, and wakes that. The first signal of a name wins. */
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import { hasReason, retryTransient, toJson } from "../collections.ts"
-import { entityOfRun, interruptSignal, racePrefix, shorten } from "../envelopes.ts"
+import { entityOfRun, interruptSignal, jobPrefix, racePrefix, shorten } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
@@ -45,8 +46,7 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
     if (name === interruptSignal)
       return yield* retryTransient(write(Store.cancellationOf(run, "safe")))
     if ((yield* store.getStep(_id)) !== undefined) return
-    const json = yield* Effect.orDie(encodeExit(deferred, signal.exit))
-    const exit = yield* Effect.orDie(toJson(`the signal ${name}`, json))
+    const exit = yield* Effect.orDie(textOf(deferred, signal))
     const startedAt = yield* Clock.currentTimeMillis
     const setOnInsert = {
       kind: "signal",
@@ -82,6 +82,15 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
       () => asOrphan
     )
   }, orDie)
+
+/** The result of a job that does not fit its schema, or is too large, becomes a defect, as that of an activity does (WF80). */
+const textOf = (deferred: DurableDeferred.AnyWithProps, { deferredName: name, exit }: Signal) => {
+  const encode = (each: Signal["exit"]) =>
+    Effect.flatMap(encodeExit(deferred, each), (json) => toJson(`the signal ${name}`, json))
+  return name.startsWith(jobPrefix)
+    ? Effect.catchCause(encode(exit), (cause) => encode(Exit.die(Cause.squash(cause))))
+    : encode(exit)
+}
 
 /** A pass stores nothing. It ends if a race has another outcome than it had. */
 const inPass = Effect.fnUntraced(function* (

@@ -121,7 +121,7 @@ const lastFailuresOf = Effect.fnUntraced(function* (store: Store.Store, run: Run
   if (run.isShrunk)
     return yield* refuseSince("has shrunk to its result, because space was short, and has no steps")
   const steps = yield* begunBy(store, run)
-  if (steps.some(({ document }) => Store.isUndoing(document)))
+  if ((yield* store.journalOf(run._id)).some(({ document }) => Store.isUndoing(document)))
     return yield* refuseSince("has undone its steps, so it cannot go on after them")
   if (run.isLenient === true)
     return yield* refuseSince(

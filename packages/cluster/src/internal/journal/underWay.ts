@@ -44,18 +44,17 @@ export class UnderWay {
     this.#change = undefined
   }
 
-  /** It is not idle during `call`. */
+  /** It is not idle until the result is called. */
+  beginCall(): () => void {
+    this.#calls++
+    return () => {
+      this.#calls--
+      if (this.isIdle) this.announce()
+    }
+  }
+
   during<A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.suspend(() => {
-      this.#calls++
-      return Effect.ensuring(
-        call,
-        Effect.sync(() => {
-          this.#calls--
-          if (this.isIdle) this.announce()
-        })
-      )
-    })
+    return Effect.suspend(() => Effect.ensuring(call, Effect.sync(this.beginCall())))
   }
 
   start<A, R>(running: Running, activity: Effect.Effect<A, never, R>) {

@@ -17,11 +17,25 @@ const offererIn = (context: Context.Context<never>): Replay | undefined => {
   return replay === undefined || isCompensating(replay) ? undefined : replay
 }
 
+/** A compensation that is a job has no step, and an operator's retry must still know of it (WF18). */
+const markOfUndoing = (context: Context.Context<never>): ReadonlyArray<SingleOperation> => {
+  const run = Context.getOrUndefined(context, CurrentReplay)?.run._id
+  if (run === undefined || Context.getOrUndefined(context, CurrentStep) !== undefined) return []
+  const mark = {
+    kind: "text",
+    name: "undoing",
+    isCompensation: true,
+    from: 0,
+    startedAt: 0
+  } as const
+  return [Store.putStep({ _id: Store.stepId(run, "x", mark.name), ...mark })]
+}
+
 /** The writes that go with the job `_id`. There are none outside a run. */
 export const entriesOf = (_id: string) =>
   Effect.map(Effect.context<never>(), (context): ReadonlyArray<SingleOperation> => {
     const run = offererIn(context)?.run._id
-    if (run === undefined) return []
+    if (run === undefined) return markOfUndoing(context)
     const entry = { kind: "job", name: _id, from: 0, startedAt: 0 } as const
     return [Store.putStep({ _id: Store.stepId(run, "j", _id), ...entry })]
   })

@@ -17,6 +17,7 @@ import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
 import type { EntityEngine } from "../entityEngine/seam.ts"
 import * as ExactValues from "../exactValues.ts"
+import { asPartOfRun } from "../journal/replay.ts"
 import type { Entities } from "./entities.ts"
 import { suspendIfUnreadable } from "./unreadable.ts"
 
@@ -60,7 +61,9 @@ export const guard = (
             : suspendIfUnreadable(entityEngine.hold, call)
         )
       })
-      return isEffect ? Effect.flatten(guarded as never) : Stream.unwrap(guarded as never)
+      return isEffect
+        ? asPartOfRun(Effect.flatten(guarded as never))
+        : Stream.unwrap(guarded as never)
     }
   }
 
