@@ -2,7 +2,9 @@
 import { Client, SteerRun } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import { DurableDeferred, DurableQueue } from "effect/workflow"
+import { setImmediate } from "node:timers/promises"
 import { simulated } from "../../harness/simulated.ts"
 import { eventually } from "./cloud.ts"
 import { describeRun, Flow, makeCloud, nap, step, untilState, write, written } from "./runners.ts"
@@ -35,6 +37,12 @@ const start = Effect.fnUntraced(function* (body: Effect.Effect<unknown, string, 
   return { ...cloud, id: yield* cloud.run(Flow.execute(payload, { discard: true })) }
 })
 
+/** Answers after many turns, as on a busy machine. */
+const slowDigest = async (algorithm: string, data: Uint8Array<ArrayBuffer>) => {
+  for (let turn = 0; turn < 100; turn++) await setImmediate()
+  return crypto.subtle.digest(algorithm, data)
+}
+
 // In real time, because only there Effect waits for Web Crypto.
 it.live("[WF79] a branch goes on after its job, while another waits for a signal", () =>
   Effect.gen(function* () {
@@ -43,7 +51,10 @@ it.live("[WF79] a branch goes on after its job, while another waits for a signal
       Effect.all([never, Effect.andThen(job("pack"), step("ship"))], { concurrency: 2 })
     )
     assert.deepEqual(yield* run(eventually(written, ({ length }) => length > 1)), ["pack", "ship"])
-  }).pipe(Effect.scoped)
+  }).pipe(
+    Effect.provideService(WebCrypto, { subtle: { digest: slowDigest } } as never),
+    Effect.scoped
+  )
 )
 
 simulated("[WF77] a job that has ended after losing its race is compensated", () =>
