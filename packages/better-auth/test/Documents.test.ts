@@ -67,6 +67,58 @@ test("[AC32] what better-auth writes fits the schema, or is refused with its fie
   assert.equal((yield* Effect.flip(onNode(again))).body?.["field"], "slug")
 })
 
+test("[AC32] a text is stored as what it means, or refused", function* () {
+  const additionalFields = {
+    age: { type: "number", required: false },
+    born: { type: "date", required: false },
+    news: { type: "boolean", required: false },
+    prefs: { type: "json", required: false },
+    tier: { type: ["a", "b"] as Array<"a" | "b">, required: false },
+    seats: { type: "number", required: true, defaultValue: 1 }
+  } as const
+  const node = yield* start(BetterAuth.make(Me, { emailAndPassword, user: { additionalFields } }))
+  const { login } = yield* node.signUp("ada")
+  const read = Effect.map(node.auth("/get-session", undefined, login), ({ json }) => json.user)
+  const refused = "400"
+  const cases = [
+    ["born", "1990-02-31", refused],
+    ["born", "03.02.1990", refused],
+    ["born", "foo 1", refused],
+    ["born", "1990-02-03T10:00", "1990-02-03T10:00:00.000Z"],
+    ["born", "", null],
+    ["tier", "c", refused],
+    ["tier", "b", "b"],
+    ["tier", "", null],
+    ["prefs", "hello", "hello"],
+    ["prefs", "[1]", [1]],
+    ["age", "9007199254740993", refused],
+    ["age", "0x10", refused],
+    ["age", "-1.5", -1.5],
+    ["age", "", null],
+    ["seats", "", refused],
+    ["news", "on", true],
+    ["news", "0", false],
+    ["news", "", null]
+  ] as const
+  const results = yield* Effect.forEach(cases, ([key, text]) =>
+    Effect.gen(function* () {
+      const reply = yield* outcome(node.auth("/update-user", { [key]: text }, login))
+      return [key, text, reply === `400 ${key}` ? refused : (yield* read)[key]]
+    })
+  )
+  assert.deepEqual<unknown>(results, cases)
+
+  const set = { tier: "c" }
+  yield* node.documents.execute({
+    _tag: "UpdateDocuments",
+    collection: "auth-user",
+    filter: {},
+    set
+  })
+  assert.equal(yield* outcome(node.auth("/update-user", { name: "Ada" }, login)), "200")
+  assert.include(yield* read, set)
+})
+
 const Pictured = User.make(
   "Me",
   Schema.Struct({
@@ -108,6 +160,42 @@ test("[AC33] a refusal does not tell whether an address has an account", functio
         yield* outcome(post("/sign-up/email", person(name, fields))),
         `400 ${Object.keys(fields)}`
       )
+})
+
+test("[AC33] a sign-up with a taken address is answered as one with a new address", function* () {
+  const additionalFields = {
+    born: { type: "date", required: false },
+    prefs: { type: "json", required: false },
+    handle: { type: "string", required: false, unique: true },
+    badge: { type: "number", required: false, unique: true, returned: false }
+  } as const
+  const { auth: post, documents } = yield* start(
+    BetterAuth.make(Me, {
+      emailAndPassword: { ...emailAndPassword, requireEmailVerification: true },
+      mail: () => {},
+      user: { additionalFields }
+    })
+  )
+  const signUp = (name: string, fields: object) => post("/sign-up/email", person(name, fields))
+  yield* signUp("ada", { handle: "a", badge: 1 })
+  for (const fields of [
+    { handle: "a" },
+    { badge: "1" },
+    { handle: long },
+    { born: "1990-02-31" },
+    { image: halfAnEmoji }
+  ]) {
+    const [taken, free] = [yield* signUp("ada", fields), yield* signUp("bo", fields)]
+    assert.equal(free.json.field, Object.keys(fields)[0])
+    assert.deepEqual([taken.status, taken.json], [400, free.json])
+  }
+  for (const name of ["ada", "bo"]) {
+    const { json } = yield* signUp(name, { handle: "b", born: "1990-02-03", prefs: "7" })
+    assert.include(json.user, { handle: "b", born: "1990-02-03T00:00:00.000Z", prefs: 7 })
+    assert.notProperty(json.user, "badge")
+  }
+  assert.equal(yield* documents.count("auth-user"), 2)
+  assert.equal(yield* documents.count("auth-user", { email: "ada@example.com", handle: "a" }), 1)
 })
 
 test("[AC21] a plugin's model gains fields, from its options and from another plugin", function* () {
@@ -153,9 +241,10 @@ function* withAdmin() {
   const auth = BetterAuth.make(Me, {
     emailAndPassword,
     mail: ({ url }) => void links.push(url),
-    plugins: [admin({ defaultRole: "admin" })]
+    user: { changeEmail: { enabled: true, updateEmailWithoutVerification: true } },
+    plugins: [admin({ defaultRole: "admin" }), organization({ membershipLimit: 20_000 })]
   })
-  const node = yield* start(auth)
+  const node = yield* start(auth, { databaseLimits: { maxScanned: 10_000 } })
   const { json, login } = yield* node.signUp("ada")
   const createdAt = new Date()
   const fill = (collection: string, count: number, make: (id: string) => object) =>
@@ -170,8 +259,10 @@ function* withAdmin() {
   const expiresAt = new Date(+createdAt + 86_400_000)
   return {
     ...node,
+    fill,
     links,
     login,
+    userId: json.user.id as string,
     list: (query: string) => node.auth(`/admin/list-users?${query}`, undefined, login),
     addUsers: (count: number) =>
       fill("auth-user", count, (id) => ({ name: id, email: `${id}@b.org`, emailVerified: true })),
@@ -179,6 +270,47 @@ function* withAdmin() {
       fill("auth-session", count, (token) => ({ token, userId: json.user.id, expiresAt }))
   }
 }
+
+test("[AC44] a new password or address ends the reset links of that user", function* () {
+  const { auth, documents, links, signIn, signUp, userId } = yield* withAdmin()
+  const link = (name: string) =>
+    Effect.map(auth("/request-password-reset", { email: `${name}@example.com` }), () =>
+      new URL(links.at(-1)!).pathname.split("/").at(-1)
+    )
+  const reset = (token?: string) =>
+    Effect.map(auth("/reset-password", { token, newPassword: password }), ({ status }) => status)
+  const asAda = (path: string, body: object) =>
+    Effect.flatMap(signIn("ada"), ({ login }) => outcome(auth(path, body, login)))
+  yield* signUp("bo")
+  const ofBo = yield* link("bo")
+  const resetAgain = Effect.flatMap(link("ada"), reset)
+  const filter = { userId }
+  for (const change of [
+    resetAgain,
+    Effect.andThen(
+      documents.execute({ _tag: "DeleteDocuments", collection: "auth-account", filter }),
+      resetAgain
+    ),
+    asAda("/change-password", { currentPassword: password, newPassword: password }),
+    asAda("/change-email", { newEmail: "new@example.com" })
+  ] as Array<Effect.Effect<unknown, unknown>>) {
+    const earlier = yield* link("ada")
+    assert.equal(String(yield* change), "200")
+    assert.equal(yield* reset(earlier), 400)
+  }
+  assert.equal(yield* reset(ofBo), 200)
+})
+
+test("[AC22] an admin goes with the sessions in which they act as another user", function* () {
+  const { auth, login, signUp, userId, who } = yield* withAdmin()
+  const [bo, otherAdmin] = [yield* signUp("bo"), yield* signUp("cy")]
+  yield* auth("/admin/set-role", { userId: bo.json.user.id, role: "user" }, login)
+  const reply = yield* auth("/admin/impersonate-user", { userId: bo.json.user.id }, login)
+  const asBo = { cookie: reply.login.cookie.replaceAll(/[^ ]+=; /g, "") }
+  assert.equal(yield* who(asBo), "bo@example.com")
+  yield* auth("/admin/remove-user", { userId }, otherAdmin.login)
+  assert.deepEqual([yield* who(asBo), yield* who(bo.login)], [401, "bo@example.com"])
+})
 
 test("[AC34] all other sessions are listed and ended, and a list that fails is not empty", function* () {
   const { addSessions, auth, documents, list, login } = yield* withAdmin()
@@ -191,7 +323,7 @@ test("[AC34] all other sessions are listed and ended, and a list that fails is n
 })
 
 test("[AC34] lists and resets work beyond what one read may match @long", function* () {
-  const { addSessions, addUsers, auth, documents, links, list } = yield* withAdmin()
+  const { addSessions, addUsers, auth, documents, fill, links, list, login } = yield* withAdmin()
   yield* addUsers(10_050)
   const names = (query: string) =>
     Effect.map(list(`limit=2&${query}`), ({ json }) => [
@@ -210,7 +342,21 @@ test("[AC34] lists and resets work beyond what one read may match @long", functi
   ])
   assert.lengthOf((yield* list("")).json.users, 100)
 
+  const { json } = yield* auth("/organization/create", { name: "A", slug: "a" }, login)
+  const ofIt = { organizationId: json.id }
+  yield* fill("auth-member", 10_050, (userId) => ({
+    ...ofIt,
+    userId,
+    role: userId === "10050" ? "owner" : "member"
+  }))
+  const members = yield* auth("/organization/list-members", undefined, login)
+  assert.equal(members.json.members?.length, 10_051)
+  assert.equal(yield* outcome(auth("/organization/leave", ofIt, login)), "200")
+
+  const expiresAt = new Date(Date.now() + 86_400_000)
+  yield* fill("auth-verification", 10_050, (value) => ({ identifier: value, value, expiresAt }))
   yield* addSessions(10_050)
+  assert.equal(yield* outcome(auth("/admin/remove-user", { userId: "00001" }, login)), "200")
   yield* auth("/request-password-reset", { email: "ada@example.com" })
   const token = new URL(links[0]!).pathname.split("/").at(-1)
   assert.equal((yield* auth("/reset-password", { token, newPassword: password })).status, 200)

@@ -21,7 +21,7 @@ import { refusal } from "./refusals.ts"
 import { count, find, type Search } from "./search.ts"
 import type { Store } from "./store.ts"
 import type { CheckUser } from "./usable.ts"
-import { fitChanges, fitDocument } from "./values.ts"
+import { fitChanges, fitDocument, withDates } from "./values.ts"
 
 export interface Guards {
   readonly checkUser: CheckUser
@@ -68,7 +68,19 @@ export const make = (
         )
       })
   })(options)
-  return withWholeLists(adapter, options)
+  return withWholeLists(withStrictDates(adapter, models), options)
+}
+
+const withStrictDates = (adapter: DBAdapter, models: Models): DBAdapter => {
+  const reading =
+    (key: "data" | "update" | "set", method: (input: any) => Promise<any>) => (input: any) =>
+      method({ ...input, [key]: withDates(models[input.model], input[key]) })
+  return Object.assign(adapter, {
+    create: reading("data", adapter.create),
+    update: reading("update", adapter.update),
+    updateMany: reading("update", adapter.updateMany),
+    incrementOne: reading("set", adapter.incrementOne)
+  })
 }
 
 /** better-auth cuts a list at 100 in silence, also that of the sessions to end. Only users are read in pages (AC34). */

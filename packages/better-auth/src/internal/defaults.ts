@@ -19,8 +19,10 @@ import * as Adapter from "./adapter.ts"
 import { withoutKeysAtRoutes } from "./apiKeys.ts"
 import * as Codes from "./codes.ts"
 import { addInvitations, senders } from "./mails.ts"
+import * as Memberships from "./memberships.ts"
 import * as Plugins from "./plugins.ts"
 import { noteFault, run } from "./promises.ts"
+import * as Revocations from "./revocations.ts"
 import type { Settings } from "./settings.ts"
 import * as Store from "./store.ts"
 import * as Usable from "./usable.ts"
@@ -65,13 +67,14 @@ export const makeOptions = Effect.fnUntraced(function* (
   }
   const hasMail = isDev || options.mail !== undefined
   if (hasMail) addInvitations(settings)
-  const { plugins = [] } = options
+  const plugins = (options.plugins ?? []).map(Memberships.withKnownRoutes)
   const complete: BetterAuthOptions = {
     ...merge(defaults, options),
     secret,
     baseURL: origin,
     telemetry: { enabled: false },
-    database: (all: BetterAuthOptions) => Adapter.make(store, models, all, guards),
+    database: (all: BetterAuthOptions) =>
+      Memberships.guard(Revocations.guard(Adapter.make(store, models, all, guards), models)),
     plugins: [
       // First, so that a plugin of the program can replace that route too.
       Plugins.otherSessions,
@@ -80,7 +83,7 @@ export const makeOptions = Effect.fnUntraced(function* (
       Plugins.gatewayOrigins,
       Plugins.keyLimitWarning(),
       Plugins.failedLists,
-      Plugins.pretendedSignUps(models["user"]!, guards.checkUser),
+      Plugins.pretendedSignUps(models["user"]!),
       // The database has the token of a session, but not its signature.
       bearer({ requireSignature: true })
     ]

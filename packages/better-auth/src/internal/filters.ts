@@ -1,13 +1,16 @@
 /** Turns better-auth's conditions into a search. `contains` ignores case and accents, as it does on MySQL. */
+import { longListMax } from "@distri/store/command/Limits"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
+import { compare } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import type { CleanedWhere } from "better-auth/adapters"
+import * as Arrays from "effect/Array"
 import * as DateTime from "effect/DateTime"
 import * as Option from "effect/Option"
 import { fallbackOf, keyOf, type Model } from "./models.ts"
 import { forBetterAuth } from "./refusals.ts"
-import type { Search } from "./search.ts"
+import { pageSize, type Search } from "./search.ts"
 
 /** As in better-auth's adapters for SQL: all conditions with `AND` hold, and one of those with `OR`. */
 export const searchOf = (model: Model, where: ReadonlyArray<CleanedWhere> = []): Search => {
@@ -52,11 +55,23 @@ const comparison = ({ fields }: Model, key: string, operator: string, value: unk
     : { $and: [clause, { [key]: { $exists: true } }] }
 }
 
+/** For a list that no filter can hold, such as the users of a large organisation. */
+const amongMany = (key: string, texts: ReadonlyArray<string>): Search => {
+  const wanted = new Set<unknown>(texts)
+  const search: Search = { filter: {}, test: (document) => wanted.has(document[key]) }
+  if (key !== "_id") return search
+  const lists = Arrays.chunksOf([...new Set(texts)].toSorted(compare), pageSize)
+  return { ...search, pieces: lists.map(($in) => ({ _id: { $in } })) }
+}
+
 const clauseOf = (model: Model, condition: CleanedWhere): Search => {
   const { field, mode, operator = "eq", value } = condition
   const key = keyOf(model, field)
   const texts = [value].flat().filter((each) => typeof each === "string")
   const ignoresCase = mode === "insensitive" && texts.length > 0
+  // Half, since a filter is limited in bytes too.
+  if (operator === "in" && !ignoresCase && texts.length > longListMax / 2)
+    return amongMany(key, texts)
   if (ignoresCase && operator === "starts_with")
     return { filter: { [key]: { $startsWith: value } } as Fields }
   if (operator !== "ends_with" && !(ignoresCase && ["eq", "ne", "in", "not_in"].includes(operator)))

@@ -1,5 +1,6 @@
 /** Distri's own plugins, which better-auth gets after those of the program. */
 import type { BetterAuthPlugin } from "better-auth"
+import type { DBAdapter } from "better-auth/adapters"
 import {
   createAuthEndpoint,
   createAuthMiddleware,
@@ -10,8 +11,6 @@ import * as Record from "effect/Record"
 import type { Model } from "./models.ts"
 import { takeFailedRead } from "./promises.ts"
 import { originsHeader } from "./services.ts"
-import type { CheckUser } from "./usable.ts"
-import { fitChanges } from "./values.ts"
 
 export const gatewayOrigins: BetterAuthPlugin = {
   id: "distri",
@@ -55,23 +54,40 @@ export const failedLists = after(
 )
 
 /** For a taken address, a sign-up may only pretend. It must refuse the same, or that would tell who has an account. */
-export const pretendedSignUps = (model: Model, checkUser: CheckUser) =>
+export const pretendedSignUps = ({ fields }: Model) =>
   after(
     "distri-sign-ups",
     "/sign-up/email",
     createAuthMiddleware(async ({ body, context }) => {
       const { token, user } = Object(context.returned)
-      if (token !== null || !user) return
-      const isAsStored = (_: unknown, key: string) => {
-        const field = model.fields[key]
-        return key in body && field?.input !== false && !field?.transform && field?.type !== "json"
-      }
-      const given = Record.filter(user, isAsStored)
-      const isNoDate = (_: unknown, key: string) => model.fields[key]?.type !== "date"
-      Object.assign(user, fitChanges(model, Record.filter(given, isNoDate) as never))
-      checkUser(user, Object.keys(given))
+      if (token !== null || !user || (await context.internalAdapter.findUserById(user.id))) return
+      const isGiven = (field: Model["fields"][string], key: string) =>
+        key in body && field.input !== false && !["createdAt", "updatedAt"].includes(key)
+      const given = Record.map(Record.filter(fields, isGiven), ({ transform, validator }, key) =>
+        transform?.input || validator?.input ? user[key] : body[key]
+      )
+      const stored = await rehearse(context.adapter, { ...given, email: body.email.toLowerCase() })
+      for (const key of Object.keys(given)) if (key in user) user[key] = stored[key]
     })
   )
+
+class Rehearsed extends Error {
+  row: Record<string, unknown> = {}
+}
+
+/** Stores a user as if the address were free, in a transaction that never commits. */
+const rehearse = (adapter: DBAdapter, data: { readonly email: string }) =>
+  adapter
+    .transaction(async (tx) => {
+      const where = [{ field: "email", value: data.email }]
+      const holder = await tx.findOne<{ id: string }>({ model: "user", where })
+      if (holder) await tx.updateMany({ model: "user", where, update: { email: holder.id } })
+      throw Object.assign(new Rehearsed(), { row: await tx.create({ model: "user", data }) })
+    })
+    .catch((error) => {
+      if (error instanceof Rehearsed) return error.row
+      throw error
+    })
 
 const sessionsAtOnce = 2000
 

@@ -19,6 +19,8 @@ export interface Search {
   readonly filter: Fields
   /** If present, `filter` only narrows the candidates. */
   readonly test?: (document: Fields) => boolean
+  /** If present, these find the candidates faster than `filter`: one after the other, in the order of the ids. */
+  readonly pieces?: ReadonlyArray<Fields>
 }
 
 export interface Window {
@@ -88,17 +90,19 @@ const findInPages = Effect.fnUntraced(function* (model: Model, search: Search, w
 /** In the order of the ids, for as long as `visit` returns true. */
 const scan = Effect.fnUntraced(function* (
   model: Model,
-  { filter, test }: Search,
+  { filter, pieces = [filter], test }: Search,
   visit: (page: ReadonlyArray<Fields>) => boolean
 ) {
   const readPage = yield* ReadPage
-  let cursor: string | undefined
-  do {
-    const { found, next } = yield* readPage(model, filter, cursor)
-    const page = found.map(({ document }) => document)
-    if (!visit(test ? page.filter(test) : page)) return
-    cursor = next
-  } while (cursor !== undefined)
+  for (const piece of pieces) {
+    let cursor: string | undefined
+    do {
+      const { found, next } = yield* readPage(model, piece, cursor)
+      const page = found.map(({ document }) => document)
+      if (!visit(test ? page.filter(test) : page)) return
+      cursor = next
+    } while (cursor !== undefined)
+  }
 })
 
 type Query = Omit<Parameters<DbRead["Service"]["find"]>[1], "collection">

@@ -1,0 +1,74 @@
+/**
+ * Ends reset links together with a password or an address, and impersonations together with their admin (AC22, AC44).
+ *
+ * No index finds them, and a transaction may not search a whole collection. So they are found outside of it, and
+ * deleted in it.
+ */
+import type { DBAdapter, Where } from "better-auth/adapters"
+import * as Arrays from "effect/Array"
+import type { Models } from "./models.ts"
+
+type Row = Readonly<Record<string, any>>
+type Write = { readonly model: string; readonly where: Array<Where> }
+
+export const guard = (committed: DBAdapter, models: Models): DBAdapter => {
+  const findAll = ({ model, where }: Write) =>
+    committed.findMany<Row>({ model, where, limit: Infinity })
+
+  /** Runs `write`, and deletes each document of `model` whose `field` is one of `userIds`. */
+  const ending =
+    (model: string, field: string) =>
+    async <A>(adapter: DBAdapter, userIds: Array<string>, write: (tx: DBAdapter) => Promise<A>) => {
+      const found = userIds.length > 0 ? await findAll({ model, where: among(field, userIds) }) : []
+      if (found.length === 0) return write(adapter)
+      return adapter.transaction(async (tx) => {
+        const result = await write(tx as DBAdapter)
+        for (const ids of Arrays.chunksOf(idsOf(found), 1000))
+          await tx.deleteMany({ model, where: among("id", ids) })
+        return result
+      })
+    }
+  // The identifier is a hash, so a link cannot be told from the user's other tokens, such as that of a trusted device.
+  const endingLinks = ending("verification", "value")
+  const endingImpersonations = ending("session", "impersonatedBy")
+
+  const withNewLogin = async (input: Write & { readonly update: Row }) => {
+    const { email, password } = input.update
+    if (input.model === "account" && password !== undefined)
+      return (await findAll(input)).map((account) => account["userId"])
+    if (input.model !== "user" || email === undefined) return []
+    return idsOf((await findAll(input)).filter((user) => user["email"] !== email))
+  }
+  const mayImpersonate = "impersonatedBy" in models["session"]!.fields
+  const deletedUsers = async (input: Write) =>
+    input.model === "user" && mayImpersonate ? idsOf(await findAll(input)) : []
+  /** The user of a sign-up is not committed yet, so that searches for no links. */
+  const withFirstPassword = async (model: string, { password, userId }: Row) =>
+    model === "account" && password && userId
+      ? idsOf(await findAll({ model: "user", where: among("id", [userId]) }))
+      : []
+
+  const guarded = (adapter: DBAdapter): DBAdapter => ({
+    ...adapter,
+    create: async (input) =>
+      endingLinks(adapter, await withFirstPassword(input.model, input.data), (tx) =>
+        tx.create(input)
+      ),
+    update: async (input) =>
+      endingLinks(adapter, await withNewLogin(input), (tx) => tx.update(input)),
+    updateMany: async (input) =>
+      endingLinks(adapter, await withNewLogin(input), (tx) => tx.updateMany(input)),
+    delete: async (input) =>
+      endingImpersonations(adapter, await deletedUsers(input), (tx) => tx.delete(input)),
+    deleteMany: async (input) =>
+      endingImpersonations(adapter, await deletedUsers(input), (tx) => tx.deleteMany(input)),
+    transaction: (body) => adapter.transaction((tx) => body(guarded(tx as DBAdapter)))
+  })
+  return guarded(committed)
+}
+
+const idsOf = (rows: ReadonlyArray<Row>): Array<string> => rows.map((row) => row["id"])
+
+const among = (field: string, value: Array<string>): Array<Where> => [
+  { field, operator: "in", value }
+]
