@@ -4,12 +4,25 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import { WebCrypto } from "effect/crypto/WebCrypto"
 import { DurableDeferred, DurableQueue } from "effect/workflow"
+import { webcrypto } from "node:crypto"
 import { setImmediate } from "node:timers/promises"
 import { simulated } from "../../harness/simulated.ts"
 import { eventually } from "./cloud.ts"
-import { describeRun, Flow, makeCloud, nap, step, untilState, write, written } from "./runners.ts"
+import {
+  describeRun,
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  untilState,
+  workflow,
+  write,
+  written
+} from "./runners.ts"
 
 const payload = { id: "one" }
+const Child = workflow("Child")
+const never = DurableDeferred.await(DurableDeferred.make("never"))
 const Jobs = DurableQueue.make({
   name: "jobs",
   payload: { name: Schema.String, ms: Schema.Int },
@@ -29,7 +42,8 @@ const worker = DurableQueue.worker(Jobs, ({ ms, name }) =>
 const start = Effect.fnUntraced(function* (body: Effect.Effect<unknown, string, any>) {
   const cloud = yield* makeCloud()
   yield* cloud.deploy(
-    Layer.merge(
+    Layer.mergeAll(
+      Child.toLayer(() => never),
       Flow.toLayer(() => Effect.asVoid(body)),
       worker
     )
@@ -39,23 +53,29 @@ const start = Effect.fnUntraced(function* (body: Effect.Effect<unknown, string, 
 
 /** Answers after many turns, as on a busy machine. */
 const slowDigest = async (algorithm: string, data: Uint8Array<ArrayBuffer>) => {
-  for (let turn = 0; turn < 100; turn++) await setImmediate()
-  return crypto.subtle.digest(algorithm, data)
+  for (let turn = 0; turn < 60; turn++) await setImmediate()
+  return webcrypto.subtle.digest(algorithm, data)
 }
 
 // In real time, because only there Effect waits for Web Crypto.
-it.live("[WF79] a branch goes on after its job, while another waits for a signal", () =>
-  Effect.gen(function* () {
-    const never = DurableDeferred.await(DurableDeferred.make("never"))
-    const { run } = yield* start(
-      Effect.all([never, Effect.andThen(job("pack"), step("ship"))], { concurrency: 2 })
+for (const [what, wait] of [
+  ["signal", never],
+  ["child", Child.execute(payload)]
+] as const)
+  it.live(`[WF79] a branch goes on after its job, while another waits for a ${what}`, () =>
+    Effect.gen(function* () {
+      const branch = Effect.all([job("pack"), job("weigh"), step("ship")])
+      const { run } = yield* start(Effect.all([wait, branch], { concurrency: 2 }))
+      assert.deepEqual(yield* run(eventually(written, ({ length }) => length > 2)), [
+        "pack",
+        "ship",
+        "weigh"
+      ])
+    }).pipe(
+      Effect.provideService(WebCrypto, { subtle: { digest: slowDigest } } as never),
+      Effect.scoped
     )
-    assert.deepEqual(yield* run(eventually(written, ({ length }) => length > 1)), ["pack", "ship"])
-  }).pipe(
-    Effect.provideService(WebCrypto, { subtle: { digest: slowDigest } } as never),
-    Effect.scoped
   )
-)
 
 simulated("[WF77] a job that has ended after losing its race is compensated", () =>
   Effect.gen(function* () {

@@ -24,6 +24,7 @@ import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { graceMs } from "./underWay.ts"
 import { encodeExit, parseExit } from "./values.ts"
+import { awaitInMemory } from "./waits.ts"
 
 type AnyActivity = Activity.Activity<Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>>
 
@@ -91,7 +92,7 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
       return Effect.tap(Steps.once(place, activity.name, attempt, step), (result) =>
         result._tag === "Complete"
           ? Steps.hand(place, _id, Exit.isFailure(result.exit))
-          : Effect.void
+          : awaitInMemory(place, _id)
       )
     })
 }

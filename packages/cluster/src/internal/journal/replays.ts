@@ -96,7 +96,7 @@ const makeListeners = (active: Map<string, Replay>, later: Options["later"]) => 
     if (replay?.missed.has(id) !== true) return
     replay.isWoken = true
     const name = replay.missed.get(id)
-    if (name !== undefined) later(() => replay.wake(id, name))
+    later(() => replay.wake(id, name))
   },
   /** Changes were skipped. */
   onReset: (): void => {

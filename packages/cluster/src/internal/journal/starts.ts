@@ -26,6 +26,7 @@ import { hasOtherPayload, keyIsShared, textOfPayload } from "./sharedKeys.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { codecsOf } from "./values.ts"
+import { awaitInMemory } from "./waits.ts"
 
 export interface Options {
   readonly store: Store.Store
@@ -173,7 +174,10 @@ const executeChild = Effect.fnUntraced(function* (
   if (pass !== undefined) yield* pass.admit(entry)
   else if (!replay.steps.has(entry)) yield* underWay.during(Steps.beforeNewStep(place))
   if (!start.discard) {
-    const result = yield* underWay.during(awaitChild(options, place, start))
+    const once = underWay.during(awaitChild(options, place, start))
+    let result = yield* once
+    if (result._tag === "Suspended" && (yield* awaitInMemory(place, start._id)))
+      result = yield* once
     if (result._tag === "Suspended") return result
     yield* Steps.hand(place, entry)
     replay.awaitedChildren.delete(entry)

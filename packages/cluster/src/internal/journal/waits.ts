@@ -1,8 +1,8 @@
 /**
  * What a replay waits for: signals, which Effect calls deferreds, and durable sleeps. A sleep is one write.
  *
- * A branch suspends its run only if no other is in a step. Until then it waits in memory, so that its signal or
- * deadline needs no replay, which would start the activities of the others again (WF79).
+ * A branch suspends its run only if no other is in a step. Until then it waits in memory, so that its signal,
+ * child or deadline needs no replay, which would start the activities of the others again (WF79).
  */
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -41,7 +41,7 @@ export const make = ({ store, version }: Options) => {
   })
 
   const read = Effect.fnUntraced(function* (place: Steps.Place, deferred: Deferred) {
-    const { instance, isInActivity, replay } = place
+    const { instance, replay } = place
     const { pass, underWay } = replay
     const { name } = deferred
     const id = Store.stepId(replay.run._id, "s", name)
@@ -53,7 +53,7 @@ export const make = ({ store, version }: Options) => {
     let exit = yield* once
     if (exit === undefined && !isRace) {
       if (pass !== undefined) return yield* pass.park
-      if (!isInActivity && (yield* awaitInMemory(replay, id, name))) exit = yield* once
+      if (yield* awaitInMemory(place, id, deadlineOf(replay, name))) exit = yield* once
       if (exit === undefined) yield* park(replay, id, name)
     }
     if (replay.isHalted) return yield* Workflow.suspend(instance)
@@ -105,10 +105,15 @@ const sleepIdOf = (replay: Replay, name: string) => Store.stepId(replay.run._id,
 const deadlineOf = (replay: Replay, name: string): number =>
   replay.steps.get(sleepIdOf(replay, name))?.endedAt ?? Store.never
 
-/** True if the deferred is ready. False as soon as the run can suspend. */
-const awaitInMemory = Effect.fnUntraced(function* (replay: Replay, id: string, name: string) {
+/** True if the signal or child `id` has come, or the deadline. False as soon as the run can suspend. */
+export const awaitInMemory = Effect.fnUntraced(function* (
+  { isInActivity, replay }: Steps.Place,
+  id: string,
+  deadline = Store.never
+) {
   const { underWay } = replay
-  const deadline = deadlineOf(replay, name)
+  // An activity that waits starts over, and until then is under way itself.
+  if (isInActivity) return false
   while (!replay.isHalted) {
     // A branch that has just got a result needs a moment to ask for its next step.
     for (let turn = 0; turn < 2 && underWay.isIdle; turn++) yield* Effect.yieldNow
