@@ -11,7 +11,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { WorkDeleted } from "../../ClusterError.ts"
 import { entityOfInstance, type Instance } from "../currentRun.ts"
-import { entityOfRun } from "../envelopes.ts"
+import { entityOfRun, racePrefix } from "../envelopes.ts"
 import { CurrentReplay } from "../journal/replay.ts"
 import type { UnreadableRuns } from "./engine.ts"
 import type { Switch } from "./handover.ts"
@@ -75,7 +75,11 @@ export const route = (old: Engine, journal: Engine, options: Options): Engine =>
     resume: (workflow, id) => onBoth((engine) => engine.resume(workflow, id)),
     // The first signal wins, so it goes where the earlier ones are.
     deferredDone: Effect.fnUntraced(function* (deferred, signal) {
+      // The next replay must find the outcome of a race, and a pass must send nothing (WF77).
+      const replay = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))
+      const isOfReplay = replay && (replay.pass || signal.deferredName.startsWith(racePrefix))
       const isOld =
+        !isOfReplay &&
         !importer.isDone() &&
         (!handover.isMade() ||
           (yield* importer.isOld(entityOfRun(signal.workflowName, signal.executionId))))
