@@ -10,10 +10,9 @@ import { inspect } from "node:util"
 import * as FreePorts from "../../../harness/FreePorts.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import { besideOf, type Door, doors, Me, secret, Tickets } from "./doors.ts"
+import { draw, nested, type Nesting } from "./nesting.ts"
 import { addStep, app, type Place, places } from "./places.ts"
 
-/** From the outside in. A user's name is that of its organisation. */
-type Nesting = ReadonlyArray<"system" | "a" | "b">
 const caller = "a"
 
 const model = (place: Place, nesting: Nesting, { kind }: Door, org: string) => {
@@ -21,12 +20,6 @@ const model = (place: Place, nesting: Nesting, { kind }: Door, org: string) => {
   if (kind === "call") return actors.findLast((each) => each !== "system") === org
   return actors.at(-1) === "system" || (actors.at(-1) === org && kind !== "direct")
 }
-
-const draw = Effect.gen(function* () {
-  const depth = yield* Random.nextIntBetween(0, 3)
-  const nesting = yield* Effect.replicateEffect(Random.choice(["system", "a", "b"] as const), depth)
-  return { nesting, org: yield* Random.choice(["a", "b"] as const) }
-})
 
 /** Each door at each place where it exists: always as a user at another's document and as the system, and then as drawn. */
 const casesAt = Effect.fnUntraced(function* (place: Place, draws: number) {
@@ -64,15 +57,12 @@ const compare = Effect.fnUntraced(function* (draws: number, ...cloud: Parameters
     const cases = yield* casesAt(place, draws)
     yield* asSystem(stored.addAll(cases.map(({ _id, org }) => ({ _id, org, text: secret }))))
     const steps = cases.map((each) => {
-      const nested = (each.nesting as Nesting).reduceRight(
-        (inner, actor) => (actor === "system" ? asSystem(inner) : Me.as({ id: actor })(inner)),
-        Effect.suspend(() => each.door.use({ _id: each._id, org: each.org }))
-      )
+      const use = Effect.suspend(() => each.door.use({ _id: each._id, org: each.org }))
       const keep = (exit: Exit.Exit<unknown, unknown>) =>
         void (each.result = Exit.isSuccess(exit)
           ? inspect(exit.value, { depth: 8 })
           : String(Cause.squash(exit.cause)))
-      return addStep(Effect.map(Effect.exit(nested), keep))
+      return addStep(Effect.map(Effect.exit(nested(each.nesting, use)), keep))
     })
     yield* place.run(steps).pipe(Me.as({ id: caller }), Effect.provide(client))
     const all = yield* asSystem(
