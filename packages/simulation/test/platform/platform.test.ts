@@ -1,5 +1,5 @@
 import { createHash, pbkdf2Sync, randomBytes, randomInt, scrypt } from "node:crypto"
-import { setTimeout as sleep } from "node:timers/promises"
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -23,6 +23,8 @@ const simulate = (program: () => Promise<unknown>, changes: Changes = {}) =>
   })
 
 const problems = async (program: () => Promise<unknown>, changes?: Changes) => {
+  // A tick after each of its reports, Vitest puts back `process.nextTick`, also over the simulator's.
+  await nextTurn()
   const { violations } = await Effect.runPromise(simulate(program, changes))
   return violations.map(({ rule, detail }) => `${rule}: ${detail}`).join("\n")
 }
