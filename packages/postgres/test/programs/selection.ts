@@ -41,6 +41,7 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
     "the key of an error finds its outcome after any number",
     "a retry of a mutation gets its outcome: during the first attempt"
   ],
+  "sets the log's time by a node's clock, and not by the server's": ["a leap of the log's time"],
   "assumes an old language": [
     "in language 2",
     "while a node may not track files",
