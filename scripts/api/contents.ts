@@ -3,6 +3,7 @@
 /** What each entry point is for, in the order of the index. */
 export const purposes: Readonly<Record<string, string>> = {
   distri: "Nodes, clients, services and the database. It runs anywhere.",
+  "distri/app": "A whole application as one object.",
   "distri/node": "TCP, TLS, disks, keys and settings on Node.js.",
   "distri/serve": "A node and its gateway in one process.",
   "distri/gateway": "The cloud over HTTP and WebSocket.",
@@ -36,6 +37,7 @@ export const firstNames: Readonly<Record<string, ReadonlyArray<string>>> = {
   ],
   "Store data": ["Collection.make", "db", "CollectionClient", "Transaction", "Database"],
   "Run nodes": [
+    "App.make",
     "CloudNode.layer",
     "CloudNodeOptions",
     "DistriNode.layer",

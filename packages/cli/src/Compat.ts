@@ -2,8 +2,8 @@
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { pathToFileURL } from "node:url"
 import { formatWork } from "./compat/formatWork.ts"
+import { importRelease } from "./compat/importRelease.ts"
 import { releaseOf } from "./compat/release.ts"
 import { compareServices, formatServices } from "./compat/services.ts"
 import { compareWork, isBreaking } from "./compat/work.ts"
@@ -18,7 +18,7 @@ export const compat = Command.make(
   {
     oldFile: moduleArgument(
       "OLD",
-      "The module (.ts or .js) that exports the services, workflows, entities and queues in use. The command runs it"
+      "The module (.ts or .js) that exports the App in use, or its services, workflows, entities and queues. The command runs it"
     ),
     newFile: moduleArgument("NEW", "The same module in the next release")
   },
@@ -42,14 +42,15 @@ export const compat = Command.make(
 ).pipe(
   describe(
     "Compares the services, workflows, entities and queues of two releases. Run it before a deploy. Exit status 0: the new nodes are compatible with old clients, and can read all stored work",
+    "distri compat ../deployed/app.ts app.ts",
     "distri compat ../deployed/services.ts services.ts"
   )
 )
 
 const loadRelease = Effect.fnUntraced(function* (file: string) {
-  const moduleExports = yield* Effect.tryPromise(
-    (): Promise<object> => import(pathToFileURL(file).href)
-  ).pipe(Effect.catch(({ cause }) => failCommand(`${file} cannot be imported: ${cause}`)))
+  const moduleExports = yield* Effect.tryPromise(() => importRelease(file)).pipe(
+    Effect.catch(({ cause }) => failCommand(`${file} cannot be imported: ${cause}`))
+  )
   const release = releaseOf(moduleExports)
   if (release.services.size + release.work.length === 0)
     return yield* failCommand(

@@ -2,7 +2,7 @@
  * Runs a program that has a node and a gateway, in production and under `distri dev`.
  *
  * ```ts
- * serve({ node: app, gateway: ({ listen }) => Gateway.layer({ listen, services: Api }) })
+ * serve(app)
  * ```
  */
 import { Address, Client, CloudNode } from "@distri/core"
@@ -13,11 +13,12 @@ import { DistriNode } from "@distri/node"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { isApp } from "./isApp.ts"
 
 type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
 type Platform = Layer.Success<typeof DistriNode.layer>
 
-/** @category models */
+/** An `App`, or two functions like its own. @category models */
 export interface ServeOptions {
   /** The node's layer, for the settings of `DistriNode.settings`. */
   readonly node: (settings: DistriNode.Settings) => Layer.Layer<CloudNode, unknown, Platform>
@@ -35,13 +36,17 @@ export interface ServeOptions {
  *   `DISTRI_NODES` are loopback addresses.
  * - `DISTRI_TRUST_PROXY`: the default of the gateway's `trustProxy`: a number, or addresses with commas.
  * - `DISTRI_ROLE`: `node` or `gateway` runs only that part. A gateway alone is a client of `DISTRI_NODES`.
+ * - `DASHBOARD_TOKEN`: with it, the node of an `App` serves the dashboard, whose login asks for this token.
+ * - `DISTRI_DASHBOARD`: where that listens. Default: as for `DISTRI_HTTP`, with port 7300.
  *
  * @category running
  */
 export const serve = (options: ServeOptions): void => {
-  checkOptions(options)
+  if (!isApp(options)) checkOptions(options)
   if (options?.node === undefined || options.gateway === undefined)
-    throw new TypeError("serve takes two functions that return layers: serve({ node, gateway })")
+    throw new TypeError(
+      "serve takes an App, or two functions that return layers: serve({ node, gateway })"
+    )
   DistriNode.runMain(Effect.provide(run(options), DistriNode.layer))
 }
 
@@ -56,7 +61,7 @@ const run = Effect.fnUntraced(function* (options: ServeOptions) {
   if (!["both", "gateway", "node"].includes(role))
     return yield* refusal("DISTRI_ROLE", `"${role}" is no role; write node or gateway, or unset it`)
   const { seeds } = DistriNode.clientSettings()
-  const gateway = startGateway(options, yield* gatewayAddress(seeds)).pipe(
+  const gateway = startGateway(options, yield* addressOf("DISTRI_HTTP", 8080, seeds)).pipe(
     Effect.provideService(TrustProxy, yield* trustedProxies)
   )
   if (role === "gateway")
@@ -66,7 +71,8 @@ const run = Effect.fnUntraced(function* (options: ServeOptions) {
     )
   const node = options.node(yield* Effect.promise(DistriNode.settings))
   const halted = CloudNode.use((running) => running.halted)
-  const beside = role === "node" ? Effect.void : gateway
+  const dashboard = isApp(options) ? startDashboard(seeds) : Effect.void
+  const beside = role === "node" ? dashboard : Effect.andThen(dashboard, gateway)
   return yield* Effect.andThen(beside, halted).pipe(Effect.scoped, Effect.provide(node))
 })
 
@@ -77,11 +83,23 @@ const startGateway = Effect.fnUntraced(function* ({ gateway }: ServeOptions, lis
   else yield* Effect.logInfo(`the gateway listens on ${url}`)
 })
 
-const gatewayAddress = (seeds: ReadonlyArray<string>) => {
+const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {
+  const token = process.env.DASHBOARD_TOKEN
+  // `distri dev` has its own.
+  if (!token || process.env.DISTRI_UNDER_DEV) return
+  const listen = yield* addressOf("DISTRI_DASHBOARD", 7300, seeds)
+  const { Dashboard } = yield* Effect.promise(() => import("@distri/dashboard"))
+  const client = Client.layer({ seeds, operator: true })
+  const layer = Layer.provide(Dashboard.layer({ listen, token }), client)
+  const { url } = Context.get(yield* Layer.build(layer), Dashboard)
+  yield* Effect.logInfo(`the dashboard listens on ${url}`)
+})
+
+const addressOf = (variable: string, port: number, seeds: ReadonlyArray<string>) => {
   const isLocal = seeds.every((seed) => Address.isLoopback(seed as Address.Address))
-  const address = process.env.DISTRI_HTTP || `${isLocal ? "127.0.0.1" : "0.0.0.0"}:8080`
+  const address = process.env[variable] || `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`
   return Effect.mapError(Effect.fromResult(Address.parse(address)), ({ message }) =>
-    refusal("DISTRI_HTTP", message)
+    refusal(variable, message)
   )
 }
 

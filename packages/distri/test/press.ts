@@ -14,6 +14,7 @@ import {
 import type { Sim } from "@distri/simulation"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import type { App } from "@distri/simulation/app/CheckOptions"
 
 const { Int, Literal, Struct, Union } = Schema
 const Text = Schema.NonEmptyString.check(Schema.isMaxLength(40))
@@ -112,7 +113,7 @@ const handlers = (bug?: Bug) =>
   )
 
 export const press =
-  (bug?: Bug, onJob = () => {}): Parameters<typeof Sim.check>[0] =>
+  (bug?: Bug, onJob = () => {}): App =>
   (options) =>
     Reminders.consume(function* (id) {
       onJob()

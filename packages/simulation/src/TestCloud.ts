@@ -35,19 +35,21 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Services } from "./program/Program.ts"
 
+type MakeNode<A, E, R> = (options: CloudNodeOptions) => Layer.Layer<A, E, R>
+
 /** The services of a node, as a list or a group. @category models */
 export type Offered<Rpcs extends Rpc.Any> = ReadonlyArray<Rpcs> | RpcGroup.RpcGroup<Rpcs>
 
 /**
- * Runs the cloud until the scope closes, and provides a `Client` of it. Takes either the function that makes
- * the application's node, or services with the layers of their handlers and middleware. Each use starts an
+ * Runs the cloud until the scope closes, and provides a `Client` of it. Takes an `App`, a function that makes
+ * a node, or services with the layers of their handlers and middleware. Each use starts an
  * empty cloud. Of the node's log, only errors are shown, such as the defect of a handler.
  *
  * @category layers
  */
 export const layer: {
   <A, E, R>(
-    app: (options: CloudNodeOptions) => Layer.Layer<A, E, R>
+    app: MakeNode<A, E, R> | { readonly node: MakeNode<A, E, R> }
   ): Layer.Layer<A | Client, E, Exclude<R, Services>>
   <Rpcs extends Rpc.Any, const Handlers extends ReadonlyArray<Layer.Any>>(
     services: Offered<Rpcs>,
@@ -89,7 +91,7 @@ export const collection = <S extends Collection.DocumentSchema>(
     return Effect.as(Effect.orDie(stored.create), stored)
   })
 
-type App = (options: CloudNodeOptions) => Layer.Layer<CloudNode, unknown, unknown>
+type App = MakeNode<CloudNode, unknown, unknown>
 
 /** An address in the cloud's own `MemoryNetwork`. */
 const listen = "127.0.0.1:7400"
@@ -104,8 +106,9 @@ const appOf = (source: unknown, handlers: ReadonlyArray<Layer.Layer<never>>): Ap
         Layer.mergeAll(Layer.empty, ...handlers)
       )
   if (typeof source === "function" && !("payloadSchema" in source)) return source as App
+  if (typeof Object(source).node === "function") return Object(source).node
   throw new TypeError(
-    "TestCloud.layer takes a function that makes a node, or a list of services and their handlers: TestCloud.layer([Greet], greet)"
+    "TestCloud.layer takes an App, a function that makes a node, or a list of services and their handlers: TestCloud.layer([Greet], greet)"
   )
 }
 

@@ -1,12 +1,13 @@
 /** Finds and imports the `app` of a project and the `options` of its check, for this release or the previous. */
-import type { App, CheckOptions } from "@distri/simulation/app/check"
+import type { Application, CheckOptions } from "@distri/simulation/app/check"
 import { existsSync, statSync } from "node:fs"
 import { createRequire, registerHooks } from "node:module"
 import { basename, dirname, join, resolve } from "node:path"
 import { pathToFileURL } from "node:url"
+import { isApp } from "../isApp.ts"
 
 export interface Project {
-  readonly app: App
+  readonly app: Application
   readonly options: CheckOptions
   /** The modules that were imported. The last one exports `app`. */
   readonly files: ReadonlyArray<string>
@@ -24,7 +25,8 @@ export const load = async (path: string): Promise<Project> => {
     )
   const exports = await importFile(first)
   const options = optionsOf(first, exports)
-  const second = "app" in exports ? first : (find(folder, "app") ?? first)
+  const second =
+    "app" in exports || isApp(exports["default"]) ? first : (find(folder, "app") ?? first)
   const app = appOf(second, await importFile(second))
   return { app, options, files: [...new Set([first, second])] }
 }
@@ -74,20 +76,21 @@ const importFile = (file: string): Promise<Exports> =>
 const namesOf = (exports: Exports) => Object.keys(exports).join(", ") || "nothing"
 
 const appOf = (file: string, exports: Exports) => {
-  if (typeof exports["app"] === "function") return exports["app"] as App
+  const app = "app" in exports || !isApp(exports["default"]) ? exports["app"] : exports["default"]
+  if (typeof app === "function" || isApp(app)) return app as Application
   const issue =
     "app" in exports
-      ? `"app" of ${file} is not a function`
+      ? `"app" of ${file} is not an App`
       : `${file} exports ${namesOf(exports)}, but no "app"`
-  throw new Error(
-    `${issue}; write: export const app = (options: CloudNodeOptions) => CloudNode.layer(Api, options).pipe(...)`
-  )
+  throw new Error(`${issue}; write: export const app = App.make({ api, handlers })`)
 }
+
+const renamed = ({ default: app, ...others }: Exports): Exports => ({ app, ...others })
 
 /** A misspelt export would turn the invariants off, and the check would pass. */
 const optionsOf = (file: string, exports: Exports): CheckOptions => {
   if (basename(file).startsWith("app.")) return {}
-  const { app, options, ...others } = exports
+  const { app, options, ...others } = isApp(exports["default"]) ? renamed(exports) : exports
   if (typeof options === "object" && options !== null) return options
   const isForOptions = basename(file).startsWith("check.") || app === undefined
   if (options === undefined && !(isForOptions && Object.keys(others).length > 0)) return {}

@@ -41,10 +41,11 @@ export const reserve = Effect.fnUntraced(function* (
   name: string
 ) {
   const sharding = yield* Effect.serviceOption(Sharding)
-  if (Option.isNone(sharding))
-    throw new Error(
-      `"${name}" cannot start: ${kind} need a runner; provide ClusterDistri.layer() to their layers, and the node's layer to that`
-    )
+  if (Option.isNone(sharding)) {
+    const issue = `"${name}" cannot start: ${kind} need a runner; provide ClusterDistri.layer() to their layers, and the node's layer to that`
+    // With the key, as in Effect's error for a missing service, an App can name its own cure.
+    throw Object.assign(new Error(issue), { key: Sharding.key })
+  }
   const [names, key] = [namesOn(sharding.value), `${kind}/${name}`]
   if (names.has(key))
     throw new Error(`this node has two ${kind} that are named "${name}"; give each its own name`)

@@ -14,8 +14,15 @@ import type * as Option from "effect/Option"
 import type { Services } from "../program/Program.ts"
 import type { Script } from "./Script.ts"
 
-/** Makes one node of the application, like `app` of the template. @category models */
+/** Makes one node of the application. @category models */
 export type App = (options: CloudNodeOptions) => Layer.Layer<never, unknown, Services>
+
+/** The result of `App.make`, or only the function that makes its node. @category models */
+export type Application = App | { readonly node: App }
+
+export const nodeOf = (app: Application): App => (typeof app === "function" ? app : app.node)
+
+const isApp = (value: unknown) => typeof nodeOf(Object(value)) === "function"
 
 /** @category models */
 export interface SuccessfulCall<S extends Service.Any> {
@@ -78,7 +85,7 @@ export interface CheckOptions {
   /** The path of a backup, from which each seed rehearses a deploy; see `docs/operating/deploying.md`. */
   readonly from?: string | undefined
   /** The release that runs now. Each seed starts it, deploys the application, and rolls back. */
-  readonly previous?: App | undefined
+  readonly previous?: Application | undefined
   /** False for a deploy that will never be rolled back. Default true. */
   readonly rollback?: boolean | undefined
   /** Runs these steps instead of drawn ones. A failure prints them. */
@@ -116,7 +123,7 @@ const findInOptions = issueFinder<CheckOptions>(
     ),
     fetch: callback,
     from: (value) => typeof value === "string" || "the path of a backup",
-    previous: callback,
+    previous: (value) => isApp(value) || "an App, or a function that makes a node",
     rollback: (value) => typeof value === "boolean" || "true or false",
     replay: (value) => {
       const { nodes, seed, steps } = Object(value)
@@ -127,7 +134,7 @@ const findInOptions = issueFinder<CheckOptions>(
   { strict: true, synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }
 )
 
-export const findIssue = (app: App, options: CheckOptions): string | undefined =>
-  typeof app === "function"
+export const findIssue = (app: Application, options: CheckOptions): string | undefined =>
+  isApp(app)
     ? findInOptions(options)
-    : "Sim.check takes the function that makes a node: (options) => CloudNode.layer(Services, options)"
+    : "Sim.check takes an App, or the function that makes a node: (options) => CloudNode.layer(Services, options)"

@@ -11,7 +11,7 @@ import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import { InvalidRun } from "../program/Options.ts"
 import { readEnvironmentInt, SimulationFailed } from "../program/SimulationFailed.ts"
-import { type App, type CheckOptions, findIssue } from "./CheckOptions.ts"
+import { type Application, type CheckOptions, findIssue, nodeOf } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { nodesFor } from "./drawSteps.ts"
 import { formatTest } from "./formatTest.ts"
@@ -19,7 +19,7 @@ import { isRehearsal, rehearse } from "./rehearsal.ts"
 import { type Finding, type Outcome, runScript } from "./runScript.ts"
 import { shrinkScript } from "./shrinkScript.ts"
 
-export { type App, type CheckOptions, isRehearsal }
+export { type Application, type CheckOptions, isRehearsal }
 
 /** Plain data, so that threads can send it. */
 export interface SeedResult extends Outcome {
@@ -42,7 +42,7 @@ const defaultSeeds = 10
  * @category constructors
  */
 export const check = Effect.fnUntraced(function* (
-  app: App,
+  app: Application,
   options: CheckOptions = {}
 ): Effect.fn.Return<CheckReport, InvalidRun | SimulationFailed> {
   yield* validate(app, options)
@@ -79,7 +79,7 @@ export const check = Effect.fnUntraced(function* (
 })
 
 export const checkSeed = Effect.fnUntraced(function* (
-  app: App,
+  app: Application,
   options: CheckOptions,
   seed: number
 ): Effect.fn.Return<SeedResult, InvalidRun> {
@@ -87,13 +87,13 @@ export const checkSeed = Effect.fnUntraced(function* (
   if (isRehearsal(options)) return { seed, ...(yield* rehearse(app, options, seed)) }
   return {
     seed,
-    ...(yield* runScript(app, options, options.replay ?? { seed, nodes: nodesFor(seed) }))
+    ...(yield* runScript(nodeOf(app), options, options.replay ?? { seed, nodes: nodesFor(seed) }))
   }
 })
 
 /** Shrinks a finding, and describes it. `onRun` gets the number of runs so far. */
 export const explain = Effect.fnUntraced(function* (
-  app: App,
+  app: Application,
   options: CheckOptions,
   finding: Finding,
   onRun: (runs: number) => void = () => {}
@@ -104,7 +104,7 @@ export const explain = Effect.fnUntraced(function* (
     return describe(finding)
   let runs = 0
   const smallest = yield* shrinkScript(finding, (script) =>
-    Effect.map(Effect.orDie(runScript(app, options, script)), (outcome) => {
+    Effect.map(Effect.orDie(runScript(nodeOf(app), options, script)), (outcome) => {
       onRun(++runs)
       return outcome.finding
     })
@@ -116,7 +116,7 @@ export const explain = Effect.fnUntraced(function* (
 
 const describe = ({ detail, rule }: Finding) => `${rule}: ${detail}`
 
-const validate = (app: App, options: CheckOptions) => {
+const validate = (app: Application, options: CheckOptions) => {
   const problem = findIssue(app, options)
   return problem === undefined ? Effect.void : Effect.fail(new InvalidRun({ problem }))
 }

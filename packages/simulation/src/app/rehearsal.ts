@@ -6,7 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import { InvalidRun } from "../program/Options.ts"
-import type { App, CheckOptions } from "./CheckOptions.ts"
+import { type Application, type CheckOptions, nodeOf } from "./CheckOptions.ts"
 import * as BackupFile from "./rehearsalBackup.ts"
 import { describe, type Finding, isCertain, keyOf } from "./rehearsalFindings.ts"
 import { run } from "./rehearsalRun.ts"
@@ -25,7 +25,7 @@ const rollbackAdvice =
 
 /** Returns all findings as one, under the rule of the first. Fails if the backup is missing or damaged. */
 export const rehearse = Effect.fnUntraced(function* (
-  app: App,
+  app: Application,
   options: CheckOptions,
   seed: number
 ) {
@@ -41,8 +41,8 @@ export const rehearse = Effect.fnUntraced(function* (
           BackupFile.read(from),
           ({ issue }) => new InvalidRun({ problem: issue })
         )
-  const old = previous ?? app
-  const plan = { ...options, seed, backup, old, new: app, rollback: rollback && !!previous }
+  const old = nodeOf(previous ?? app)
+  const plan = { ...options, seed, backup, old, new: nodeOf(app), rollback: rollback && !!previous }
   const { coverage, findings } = yield* run(plan)
   const all = [...findings.values()]
   const control =

@@ -1,0 +1,138 @@
+/**
+ * A whole application as one object: what it serves, what it stores, and what it does in the background.
+ *
+ * ```ts
+ * export const app = App.make({ name: "shop", api: Api, collections: Model, handlers: [Orders], workers: [mailer] })
+ * ```
+ *
+ * It only arranges the layers that exist. Each of these gets what those below it provide:
+ *
+ * ```
+ *   workers
+ *   ClusterDistri.layer
+ *   CloudNode.layer               Gateway.layer
+ *   handlers, accounts.layer      routes
+ *   provide                       provide
+ * ```
+ */
+import { ClusterDistri } from "@distri/cluster"
+import { Client } from "@distri/core/client/Client"
+import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import { withDefaults } from "@distri/core/Options"
+import type { Load } from "@distri/core/rpc/Load"
+import { Gateway, type GatewayOptions } from "@distri/gateway"
+import type { User } from "@distri/gateway/GatewayOptions"
+import * as Context from "effect/Context"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Layer from "effect/Layer"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import { join, resolve } from "node:path"
+import { callerOf, type Caller } from "./internal/caller.ts"
+import { checkedHandlers, checkedWorkers } from "./internal/checkedLayers.ts"
+import { type Parts, partsOf } from "./internal/parts.ts"
+import type { Checked, NodeServices, Platform, Provided } from "./internal/types.ts"
+import { checkOptions, type Options } from "./internal/options.ts"
+
+export type { Options }
+
+const TypeId = "~distri/App"
+
+/**
+ * What `serve`, `TestCloud.layer`, `Sim.check` and the commands take. `A`: what its node provides besides
+ * `CloudNode` and `Database`, which a test can use.
+ *
+ * @category models
+ */
+export interface App<A = never> {
+  readonly [TypeId]: typeof TypeId
+  /** One node with its handlers and workers. `options` override those of the application. */
+  readonly node: <E = never>(
+    options: CloudNodeOptions<E>
+  ) => Layer.Layer<NodeServices | A, unknown, Platform>
+  /** The gateway, which needs a node or a `Client`. `options` override those of the application. */
+  readonly gateway: (
+    options?: GatewayOptions
+  ) => Layer.Layer<Gateway, unknown, ClientOrNode | Load | SecureRandom>
+  /** The absolute path of the option `page`. */
+  readonly page: string | undefined
+}
+
+type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
+
+/**
+ * Makes an application. It is closed: clients reach only its `api`, and each collection needs rules or `open`.
+ * Throws a `TypeError` for options that cannot work.
+ *
+ * @category constructors
+ */
+export const make = <
+  const Api,
+  const Internal,
+  const Handlers,
+  const Workers,
+  const Provide,
+  const Routes,
+  const Work = {},
+  U extends User = User,
+  Names extends keyof Options = never
+>(
+  options: Checked<Api, Internal, Handlers, Workers, Provide, Work, Routes, U, Names> &
+    Record<Names, unknown>
+): App<Provided<Workers, Provide, Work>> => {
+  const given = options as Options
+  const caller = callerOf(make)
+  const parts = caller.blame(() => {
+    checkOptions(given)
+    return partsOf(given)
+  })
+  const page = given.page === undefined ? undefined : resolve(caller.folder, given.page)
+  return {
+    [TypeId]: TypeId,
+    node: (settings) => nodeLayer(given, parts, settings, caller) as never,
+    gateway: (settings) => gatewayLayer(given, parts, page, settings) as never,
+    page
+  }
+}
+
+/** Long enough to look into last week's failure. Without a limit, finished work would fill the nodes. */
+const keepFinished = "7 days"
+
+const nodeLayer = (
+  { accounts, name, node, work }: Options,
+  parts: Parts,
+  settings: CloudNodeOptions<unknown>,
+  caller: Caller
+) => {
+  const own = { ...node, cluster: name, closed: true, collections: parts.collections }
+  // The spread keeps the symbols of `DistriNode.settings`.
+  const options = { ...settings, ...withDefaults(own as CloudNodeOptions<unknown>, settings) }
+  const base = CloudNode.layer(RpcGroup.make(...parts.served), options).pipe(
+    Layer.provide([accounts?.layer ?? Layer.empty, checkedHandlers(parts, caller)]),
+    Layer.provideMerge(parts.provide)
+  )
+  const workers = checkedWorkers(parts, caller)
+  const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false
+  if (!hasRunner) return parts.workers.size > 0 ? Layer.provideMerge(workers, base) : base
+  const runner = ClusterDistri.layer(
+    withDefaults<ClusterDistri.Options>({ keepFinished }, work || {})
+  )
+  return withoutClient(Layer.provideMerge(workers, runner)).pipe(Layer.provideMerge(base))
+}
+
+/** The runner's `Client` calls as the node. A gateway or a test on top of the node must not find it. */
+const withoutClient = <E, R>(runner: Layer.Layer<Client, E, R>) =>
+  Layer.flatMap(runner, (context) => Layer.succeedContext(Context.omit(Client)(context)))
+
+const gatewayLayer = (
+  { accounts, gateway }: Options,
+  { exposed, provide, routes }: Parts,
+  page: string | undefined,
+  settings: GatewayOptions | undefined
+) => {
+  const files = page === undefined ? gateway?.files : join(page, "dist")
+  const own = { ...gateway, services: exposed, accounts, routes, files }
+  return Layer.provide(
+    Gateway.layer(withDefaults(own as object as GatewayOptions, settings)),
+    provide
+  )
+}

@@ -1,0 +1,2 @@
+/** The public API of `@distri/app`. */
+export * as App from "./App.ts"

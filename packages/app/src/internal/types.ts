@@ -1,0 +1,150 @@
+/**
+ * Lets the compiler check the parts of an application against each other. An option with a slip gets a sentence in
+ * its type, so that the error is at that option, and says the cure.
+ */
+import type { ClusterDistri } from "@distri/cluster"
+import type { Client } from "@distri/core/client/Client"
+import type { CloudNode } from "@distri/core/cloud/CloudNode"
+import type { NodeRequests } from "@distri/core/cloud/NodeRequests"
+import type { Database } from "@distri/core/database/node/Database"
+import type { Load } from "@distri/core/rpc/Load"
+import type { MiddlewareOf } from "@distri/core/rpc/Service"
+import type { Transport } from "@distri/core/transport/Transport"
+import type { Gateway } from "@distri/gateway"
+import type { User } from "@distri/gateway/GatewayOptions"
+import type { SecureRandom } from "effect/crypto/SecureRandom"
+import type * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
+import type { Options } from "./options.ts"
+
+export type NodeServices = CloudNode | Database | NodeRequests
+/** What every place that runs a node provides: a machine, the simulator and `TestCloud`. */
+export type Platform = Transport | Load | SecureRandom
+
+/** As `listed` and `exported` in `parts.ts` find them. */
+type Listed<T, Part> = T extends Part
+  ? T
+  : T extends ReadonlyArray<infer Item>
+    ? Listed<Item, Part>
+    : T extends Function | { readonly requests: ReadonlyMap<string, unknown> }
+      ? Exported<T, Part>
+      : Exported<T[keyof T], Part>
+
+type Exported<T, Part> = T extends Part
+  ? T
+  : T extends ReadonlyArray<infer Item> | { readonly requests: ReadonlyMap<string, infer Item> }
+    ? Extract<Item, Part>
+    : never
+
+type ServicesIn<T> = Listed<T, Rpc.Any>
+type Made<T> = Layer.Success<Listed<T, Layer.Any>>
+type Needed<T> = Layer.Services<Listed<T, Layer.Any>>
+type NamesIn<T> = ServicesIn<T> extends { readonly _tag: infer Name extends string } ? Name : never
+type Handled<M> = M extends Rpc.Handler<infer Name> ? Name : never
+
+type Runner<Workers, Work> = [Work] extends [false]
+  ? never
+  : [Listed<Workers, Layer.Any> | keyof Work] extends [never]
+    ? never
+    : ClusterDistri.Services
+
+/** What the node provides besides `NodeServices`. */
+export type Provided<Workers, Provide, Work> = Made<Provide> | Runner<Workers, Work>
+
+/** Distri's keys go on with a cure after a comma, which is not the cure here. */
+type NameOf<S> = S extends { readonly key: infer Key extends string }
+  ? Key extends `${infer Name},${string}`
+    ? Name
+    : Key
+  : "a service"
+
+type Lacking<Option extends string, Needs> = Needs extends unknown
+  ? `something in ${Option} needs ${NameOf<Needs>}; add its layer to provide`
+  : never
+
+type Unlisted<Served, Handlers> =
+  string extends Handled<Made<Handlers>>
+    ? never
+    : `${Exclude<Handled<Made<Handlers>>, NamesIn<Served>>} has a handler, and is not listed; export it from the module in api, or add it to api or internal`
+
+type Unhandled<Served, Handlers> =
+  string extends NamesIn<Served>
+    ? never
+    : Exclude<NamesIn<Served>, Handled<Made<Handlers>>> extends infer Name extends string
+      ? Name extends unknown
+        ? `${Name} has no handler; add ${Name}.toLayer(...) to handlers`
+        : never
+      : never
+
+type OfNode = NodeServices | ClusterDistri.Services | Client
+
+type SlipsOfHandlers<Served, Handlers, Provide> =
+  | Unhandled<Served, Handlers>
+  | `the middleware ${NameOf<Exclude<MiddlewareOf<ServicesIn<Served>>, Made<Handlers | Provide>>>} has no layer; add it to handlers`
+  | ([Extract<Needed<Handlers>, OfNode>] extends [never]
+      ? never
+      : "something in handlers needs a running node; a job, consumer or workflow belongs in workers, and a handler that awaits one needs ClusterDistri.provide")
+  | Lacking<"handlers", Exclude<Needed<Handlers>, OfNode | Made<Provide> | Platform>>
+
+type SlipsOfWorkers<Workers, Provide, Work> =
+  | ([Work] extends [false]
+      ? [Extract<Needed<Workers>, ClusterDistri.Services | Client>] extends [never]
+        ? never
+        : "something in workers needs the runner; remove work: false"
+      : never)
+  | Lacking<"workers", Exclude<Needed<Workers>, OfNode | Made<Provide> | Platform>>
+
+type OfGateway<RoutesR> = Layer.Services<
+  ReturnType<typeof Gateway.layer<User, never, never, RoutesR>>
+>
+
+type SlipsOfRoutes<Routes, Provide> = Lacking<
+  "routes",
+  Exclude<OfGateway<Needed<Routes>>, OfGateway<never> | Made<Provide>>
+>
+
+type SlipsOfProvide<Provide> = [Exclude<Needed<Provide>, Platform>] extends [never]
+  ? never
+  : `a layer in provide needs ${NameOf<Exclude<Needed<Provide>, Platform>>}; give it that with Layer.provide`
+
+/** No value has this type. Against a string, the compiler would report each item of a list, without the text. */
+interface Slip<Text> {
+  readonly slip: Text
+}
+
+/**
+ * The compiler first tries a call without the generic calls in its arguments, such as `Layer.succeed(...)`. The
+ * option with one is `unknown` then, and must pass.
+ */
+type Unless<Slips extends string, Inputs, T> = unknown extends Inputs
+  ? T
+  : [Slips] extends [never]
+    ? T
+    : Slip<`${Slips}.`>
+
+/** Tells an option that is absent from one that is not inferred yet. */
+type Given<Name, Names, T> = Name extends Names ? T : []
+
+/** `Names`: the options that are given. */
+export type Checked<
+  Api,
+  Internal,
+  Handlers,
+  Workers,
+  Provide,
+  Work,
+  Routes,
+  U extends User,
+  Names,
+  I = Given<"internal", Names, Internal>,
+  P = Given<"provide", Names, Provide>
+> = Options<
+  Unless<Unlisted<Api | I, Handlers>, Api | I | Handlers, Api>,
+  Internal,
+  Unless<SlipsOfHandlers<Api | I, Handlers, P>, Api | I | Handlers | P, Handlers>,
+  Unless<SlipsOfWorkers<Workers, P, Work>, Workers | P, Workers>,
+  Unless<SlipsOfProvide<Provide>, Provide, Provide>,
+  Work & (ClusterDistri.Options | false),
+  Unless<SlipsOfRoutes<Routes, P>, Routes | P, Routes>,
+  U
+>

@@ -1,0 +1,84 @@
+/** Each call that follows a comment has one slip, and the comment is a part of its error. */
+import { Queue } from "@distri/cluster"
+import { Mutation, Query } from "@distri/core"
+import { Context, Effect, Layer, Schema } from "effect"
+import { HttpRouter, HttpServerResponse } from "effect/http"
+import { RpcMiddleware } from "effect/rpc"
+import { App } from "../../src/index.ts"
+
+class Mails extends Queue.make("mails", Schema.String) {}
+class Greeting extends Context.Service<Greeting, string>()("Greeting") {}
+class Audit extends RpcMiddleware.Service<Audit>()("Audit") {}
+class Send extends Mutation.make("Send", { payload: Schema.String }) {}
+class Count extends Query.make("Count", { success: Schema.Int }) {}
+class Audited extends Query.make("Audited", { middleware: [Audit] }) {}
+
+const send = Send.toLayer(() => Effect.asVoid(Greeting))
+const count = Count.toLayer(() => Effect.succeed(0))
+const audited = Audited.toLayer(() => Effect.void)
+const mailer = Mails.consume(() => Effect.void)
+const greeter = Mails.consume(() => Greeting)
+const route = HttpRouter.add("GET", "/", Effect.map(Greeting, HttpServerResponse.text))
+const provide = [Layer.succeed(Greeting, "Hello")]
+
+App.make({ api: [Count], handlers: [count] })
+App.make({ api: { Count, Send }, handlers: [count, send], provide })
+App.make({ api: { Count }, handlers: [{ count }], workers: [greeter], routes: route, provide })
+App.make({
+  api: [Count, Send],
+  handlers: [Layer.merge(send, count)],
+  provide: [Layer.succeed(Greeting, "Hello")],
+  gateway: { authorize: (user) => user.id === "ada" }
+})
+
+App.make({
+  api: [Count, Send],
+  // Send has no handler; add Send.toLayer(...) to handlers
+  handlers: [count]
+})
+App.make({
+  // Send has a handler, and is not listed
+  api: { Count },
+  handlers: [count, send],
+  provide
+})
+App.make({
+  api: [Count],
+  // a job, consumer or workflow belongs in workers
+  handlers: [count, mailer]
+})
+App.make({
+  api: [Send],
+  // something in handlers needs Greeting; add its layer to provide
+  handlers: [send]
+})
+App.make({
+  api: [Audited],
+  // the middleware Audit has no layer
+  handlers: [audited]
+})
+App.make({
+  api: [],
+  handlers: [],
+  // something in workers needs Greeting
+  workers: [greeter]
+})
+App.make({
+  api: [],
+  handlers: [],
+  // something in workers needs the runner
+  workers: [mailer],
+  work: false
+})
+App.make({
+  api: [],
+  handlers: [],
+  // something in routes needs Greeting
+  routes: route
+})
+App.make({
+  api: [],
+  handlers: [],
+  // 'worker' does not exist
+  worker: [mailer]
+})
