@@ -5,7 +5,10 @@ import { Console, Effect, Result, Stream } from "effect"
 import { Greet, Visits } from "./api.ts"
 import { connectAs } from "./connect.ts"
 
-let [succeeded, failed, last, top] = [0, 0, "Waiting for the cloud.", ""]
+let succeeded = 0
+let failed = 0
+let last = "Waiting for the cloud."
+let top = ""
 
 const visit = Effect.gen(function* () {
   const client = yield* Client

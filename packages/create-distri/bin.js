@@ -104,7 +104,7 @@ const main = () => {
   const steps = [
     `cd ${/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "'\\''")}'`}`,
     ...(values["no-install"] ? ["npm install"] : []),
-    "npm run dev      # three nodes, the page and the dashboard",
+    "npm run dev      # the page and the dashboard",
     "npm run client   # in a second terminal"
   ]
   return print(`\nCreated ${folder}. Next:\n\n  ${steps.join("\n  ")}`)

@@ -9,6 +9,7 @@
  *
  * An installation that pnpm repeats after npm runs only with `--all`.
  */
+import assert from "node:assert/strict"
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { named, withRepeats } from "../../packages/harness/repeats.ts"
@@ -25,7 +26,12 @@ const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: tr
     prints: /Starting 3 servers[^]*rocket\.jpg.*\n.*identical[^]*All was right/
   },
   { command: / new /, prints: /its own Node\.js 24[^]*Created/ },
-  { command: /^npm run dev$/, prints: /page +\| built[^]*open http/, serves: true },
+  { command: /^npm run dev$/, prints: /open http/, serves: true },
+  {
+    command: /^npm run dev -- --nodes 3$/,
+    prints: /^(?=[^]*the leader is node-\d)[^]*open http/,
+    serves: true
+  },
   {
     command: /^npm run client$/,
     prints: /\d\d+ succeeded, 0 failed: Hello.*has [1-9]\d* visits/,
@@ -52,10 +58,15 @@ const commandsOf = (block: string) =>
 /** `.ci/run` begins with the tests, in its own fresh clone. A second run would only repeat them. */
 const isRunByCi = (command: string) => readFileSync(".ci/run", "utf8").split("\n").includes(command)
 
+const servesPage = async () => {
+  const page = await (await fetch("http://127.0.0.1:8080")).text()
+  assert.match(page, /<main id="root">/)
+}
+
 const typeBlock = async (commands: ReadonlyArray<string>, program: string | undefined) => {
   let cwd = mkdtempSync(join(root, "project-"))
   if (program !== undefined) writeFileSync(join(cwd, "shop.mjs"), program)
-  const servers = []
+  const servers: Array<ReturnType<typeof start>> = []
   for (const command of commands) {
     if (command.startsWith("cd ")) {
       cwd = resolve(cwd, command.slice(3))
@@ -63,10 +74,14 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
       continue
     }
     if (isRunByCi(command)) continue
+    const isDev = command.startsWith("npm run dev")
+    // The reader stops the one that runs, since both need the same ports.
+    if (isDev) await servers.pop()?.stop()
     const isForClone = /^npx -y pnpm@12 (?!add )/.test(command)
     const running = start(command, isForClone ? await freshClone() : { cwd, env })
     const expected = expectations.find((one) => one.command.test(command))
     if (expected !== undefined) await running.printed(expected.prints)
+    if (isDev) await servesPage()
     if (expected?.serves) servers.push(running)
     else await running.succeeded()
   }

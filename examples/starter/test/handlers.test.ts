@@ -52,7 +52,7 @@ test("counts each visit once", { timeout: 120_000 }, () =>
     duration: "5 seconds",
     rounds: 25,
     node: ({ address, others }) =>
-      Layer.provideMerge(Layer.effectDiscard(signUp), app({ listen: address, seeds: others })),
+      Layer.provideMerge(Layer.effectDiscard(signUp), app.node({ listen: address, seeds: others })),
     client: visit,
     verify,
     faults: Sim.faults({ partitions: true, resets: true, slowness: true }),
