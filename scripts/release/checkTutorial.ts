@@ -17,7 +17,7 @@ import { type Block, edit, sectionsOf } from "./tutorialPage.ts"
 answerHelp()
 
 const sections = sectionsOf(readFileSync("docs/start/tutorial.md", "utf8"))
-if (sections.length !== 6) throw new Error("the tutorial has other steps than this check")
+if (sections.length !== 7) throw new Error("the tutorial has other steps than this check")
 const home = mkdtempSync(join(root, "tutorial-"))
 const project = join(home, "chat")
 
@@ -58,49 +58,78 @@ const send = async (page: Page, text: string) => {
 
 const sees = (page: Page, text: string) => page.getByText(text).waitFor()
 
-/** Steps 1 to 5, under `npm run dev`. */
+/** Presses the button of the newest message, which has this text. */
+const remind = async (page: Page, text: string) => {
+  await page.getByRole("button", { name: "Remind me" }).first().click()
+  await sees(page, `reminder: ${text}`)
+}
+
+/** Loads the page again until it has the text: a changed page may still be on its way. */
+const comesToShow = async (page: Page, text: string) => {
+  for (let triesLeft = 24; ; triesLeft--)
+    try {
+      await page.goto(devUrl)
+      return await page.getByText(text).first().waitFor({ timeout: 5000 })
+    } catch (error) {
+      if (triesLeft === 0) throw error
+    }
+}
+
+const devUrl = "http://127.0.0.1:8080"
+
+/** Steps 1 to 4, under `npm run dev`. */
 const develop = async (ada: Page, bob: Page) => {
-  const [[create, runDev] = [], services = [], livePage = [], job = [], simulator = []] = sections
+  const [[create, runDev] = [], services = [], [livePage] = [], job = []] = sections
   await run(create!, home)
   const dev = await serve(runDev!)
-  const skipOutput = () => dev.printed(/$/)
-  /** Changes the files, waits until `npm run dev` has printed `reloaded`, and runs the commands. */
-  const follow = async (blocks: ReadonlyArray<Block>, reloaded: RegExp) => {
-    await skipOutput()
+  /** Changes the files, waits until the change is in effect, and runs the commands. */
+  const follow = async (blocks: ReadonlyArray<Block>) => {
+    // Skips what it has printed so far.
+    await dev.printed(/$/)
     for (const block of blocks.filter(({ language }) => language !== "sh")) edit(project, block)
-    await dev.printed(reloaded)
+    await dev.printed(/in effect/)
     for (const block of blocks.filter(({ language }) => language === "sh")) await run(block)
   }
-  const url = "http://127.0.0.1:8080"
 
-  await signUp(ada, url, "ada")
-  await follow(services, /the change is in effect/)
+  await signUp(ada, devUrl, "ada")
+  await follow(services)
 
-  await follow(livePage, /page +\| built/)
-  await ada.reload()
-  await signUp(bob, url, "bob")
+  edit(project, livePage!)
+  await comesToShow(ada, "script: Hello from a script")
+  await signUp(bob, devUrl, "bob")
   await send(ada, "hello")
   await sees(bob, "ada: hello")
-  await bob.goto("http://127.0.0.1:7300")
-  await bob.locator("li[id^=fault]", { hasText: "leader" }).getByLabel("kill").click()
+
+  await follow(job)
+  await comesToShow(ada, "Remind me")
+  await remind(ada, "hello")
+  await dev.stop()
+}
+
+/** Step 5, with the messages and the login of the steps before. */
+const killLeader = async (ada: Page, dashboard: Page) => {
+  const dev = await serve(sections[4]![0]!)
+  await comesToShow(ada, "ada: hello")
+  await dashboard.goto("http://127.0.0.1:7300")
+  await dashboard.waitForSelector("#verdict[data-level=ok]")
+  await dashboard.locator("li[id^=fault]", { hasText: "leader" }).getByLabel("kill").click()
+  await dashboard.waitForSelector("#verdict[data-level=warning]")
   await send(ada, "still there?")
   await sees(ada, "ada: still there?")
-  await skipOutput()
-  await bob.getByLabel(/^start /).click()
-  await dev.printed(/is running/)
-
-  await follow(job, /^(?=[^]*page +\| built)[^]*the change is in effect/)
-  await ada.reload()
-  await ada.getByRole("button", { name: "Remind me" }).first().click()
-  await sees(ada, "reminder: still there?")
+  await remind(ada, "still there?")
+  await dashboard.getByLabel(/^start /).click()
+  await dashboard.waitForSelector("#verdict[data-level=ok]")
   await dev.stop()
+}
 
-  for (const block of simulator)
+/** Step 6. */
+const simulate = async () => {
+  for (const block of sections[5]!)
     if (block.language === "sh") await run(block)
     else edit(project, block)
 }
 
-const [makeKeys, onEachMachine, inEachTerminal, listNodes] = sections[5]!
+const [makeKeys, onEachMachine, inEachTerminal, listNodes] = sections[6]!
 
 const afterExports = ({ code }: Block, next: Block): Block => ({
   ...next,
@@ -115,7 +144,7 @@ const on = ({ namespace }: Hosts.Host, block: Block): Block => {
 
 const isCopied = (path: string) => !/\/(node_modules|\.distri)$/.test(path)
 
-/** Step 6, on machines that share the packages which the project has installed. */
+/** Step 7, on machines that share the packages which the project has installed. */
 const deployToMachines = async (hosts: ReadonlyArray<Hosts.Host>) => {
   const nodes = await Promise.all(
     hosts.map((host) => {
@@ -133,7 +162,7 @@ const deployToMachines = async (hosts: ReadonlyArray<Hosts.Host>) => {
   await Promise.all(nodes.map(({ stop }) => stop()))
 }
 
-/** Step 6, in three terminals. */
+/** Step 7, in three terminals. */
 const deployHere = async (ada: Page, bob: Page) => {
   const { code, prints } = { ...inEachTerminal!, prints: onEachMachine!.prints }
   const startAll = () =>
@@ -162,6 +191,8 @@ await Effect.gen(function* () {
   const [{ page: ada }, { page: bob }] = [yield* openPage, yield* openPage]
   for (const page of [ada, bob]) page.setDefaultTimeout(120_000)
   yield* Effect.promise(() => develop(ada, bob))
+  yield* Effect.promise(() => killLeader(ada, bob))
+  yield* Effect.promise(simulate)
   yield* Effect.promise(() => run(makeKeys!))
   if (Hosts.unavailable !== undefined) console.log(`left out: ${Hosts.unavailable}`)
   else {
