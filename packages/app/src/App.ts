@@ -16,6 +16,7 @@
  * ```
  */
 import { ClusterDistri } from "@distri/cluster"
+import { layerAllWorkers, layerNoRunner } from "@distri/cluster/WholeProgram"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { withDefaults } from "@distri/core/Options"
@@ -106,17 +107,22 @@ const nodeLayer = (
   const own = { ...node, cluster: name, closed: true, collections: parts.collections }
   // The spread keeps the symbols of `DistriNode.settings`.
   const options = { ...settings, ...withDefaults(own as CloudNodeOptions<unknown>, settings) }
+  const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false
   const base = CloudNode.layer(RpcGroup.make(...parts.served), options).pipe(
     Layer.provide([accounts?.layer ?? Layer.empty, checkedHandlers(parts, caller)]),
-    Layer.provideMerge(parts.provide)
+    Layer.provideMerge(hasRunner ? parts.provide : Layer.merge(parts.provide, layerNoRunner))
   )
   const workers = checkedWorkers(parts, caller)
-  const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false
-  if (!hasRunner) return parts.workers.size > 0 ? Layer.provideMerge(workers, base) : base
+  if (!hasRunner) return Layer.provideMerge(workers, base)
   const runner = ClusterDistri.layer(
     withDefaults<ClusterDistri.Options>({ keepFinished }, work || {})
   )
-  return withoutClient(Layer.provideMerge(workers, runner)).pipe(Layer.provideMerge(base))
+  return layerAllWorkers.pipe(
+    Layer.provide(workers),
+    Layer.provideMerge(runner),
+    withoutClient,
+    Layer.provideMerge(base)
+  )
 }
 
 /** The runner's `Client` calls as the node. A gateway or a test on top of the node must not find it. */

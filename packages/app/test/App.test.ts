@@ -3,7 +3,18 @@ import { Queue } from "@distri/cluster"
 import { Client, Collection, db, Mutation, Query, Service, Topic } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { Sim, TestCloud } from "@distri/simulation"
-import { Cause, Context, Effect, Exit, Layer, Option, Schedule, Schema } from "effect"
+import {
+  Cause,
+  Context,
+  Effect,
+  Exit,
+  Layer,
+  Logger,
+  Option,
+  References,
+  Schedule,
+  Schema
+} from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcGroup } from "effect/rpc"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
@@ -14,12 +25,15 @@ const document = Schema.Struct({ _id: Schema.String })
 class Notes extends Collection.make("notes", { document, open: true }) {}
 class Undecided extends Collection.make("undecided", { document }) {}
 class Mails extends Queue.make("mails", Schema.String) {}
+class Other extends Queue.make("other", Schema.String) {}
 class Added extends Topic.make("Added", Schema.String) {}
 class Greeting extends Context.Service<Greeting, string>()("Greeting") {}
 
 class Send extends Mutation.make("Send", { payload: Schema.String }) {}
 class Count extends Query.make("Count", { success: Schema.Int }) {}
 class Greet extends Service.make("Greet", { success: Schema.String }) {}
+
+class Private extends Service.make("Private", { callers: "nodes" }) {}
 
 const send = Send.toLayer(function* (to) {
   yield* Mails.offer(to)
@@ -42,10 +56,10 @@ const greeting = Layer.succeed(Greeting, "Hello")
 
 const app = App.make({
   name: "post",
-  api: { Send, Count, Greet, document },
+  api: { Send, Count, Greet, Private, document },
   internal: [Greet],
   collections: { Notes, Mails },
-  handlers: [{ send, both: Layer.merge(send, count) }, [greet]],
+  handlers: [{ send, both: Layer.merge(send, count) }, [greet, Private.toLayer(() => Effect.void)]],
   workers: mailer,
   provide: [greeting],
   routes: hook
@@ -143,6 +157,26 @@ describe("an App", () => {
     60_000
   )
 })
+
+it.live.each([
+  [[], "this App has no workers"],
+  [[Other.consume(() => Effect.void)], "the jobs of the queue mails only wait"],
+  [[Mails.consume(() => Effect.void)], undefined]
+] as const)("[AP4] says so if no worker would run a job: %#", ([workers, expected]) =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logging = Layer.merge(
+      Logger.layer([Logger.map(Logger.formatSimple, (line) => void lines.push(line))]),
+      Layer.succeed(References.MinimumLogLevel, "Warn")
+    )
+    const { node } = unchecked({ api: Send, handlers: send, workers })
+    yield* Client.use((client) => Effect.exit(client.call(Send, "Ada"))).pipe(
+      Effect.provide(TestCloud.layer((options) => Layer.provide(node(options), logging)))
+    )
+    if (expected === undefined) assert.notInclude(lines.join(), "workers")
+    else assert.include(lines.join(), expected)
+  })
+)
 
 const Twin = Query.make("Count", { success: Schema.String })
 const valid = { api: [Count], collections: [Notes], handlers: [count] }

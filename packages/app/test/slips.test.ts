@@ -18,6 +18,6 @@ it("[AP3] the compiler reports each slip in one line, at its option @long", () =
   for (const [index, { line, text }] of expected.entries()) {
     assert.include(errors[index], `slips.ts(${line},`)
     assert.include(errors[index], text)
-    assert.isBelow(errors[index]!.length, 400)
+    assert.isBelow(errors[index]!.length, 450)
   }
 }, 120_000)

@@ -105,7 +105,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       `Queue.make takes a name that does not begin with "#", and the schema of a job: Queue.make("mails", Schema.Struct({ to: Schema.String }))`
     )
   checkMake(options)
-  const definition = { ...options, name, schema }
+  const definition = { ...options, name, schema, hasConsume: true }
   const offer = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
     return Effect.catchDefect(offerAnywhere(definition, value, options), (defect) =>

@@ -24,7 +24,7 @@ export interface Options<
 > {
   /** The cloud's name, which its data carries too. Default `distri`. */
   readonly name?: string | undefined
-  /** The services that the nodes serve and the gateway exposes. */
+  /** The services that the nodes serve and the gateway exposes, unless their `callers` are `nodes`. */
   readonly api: Api
   /** The services that the gateway does not expose, even if `api` has them. Routes and jobs can call them. */
   readonly internal?: Internal

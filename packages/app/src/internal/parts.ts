@@ -1,6 +1,6 @@
 /** Finds the services, collections and layers in the lists and modules that `App.make` was given. */
 import type * as Collection from "@distri/core/database/collection/Collection"
-import type * as Service from "@distri/core/rpc/Service"
+import * as Service from "@distri/core/rpc/Service"
 import * as Layer from "effect/Layer"
 import * as Predicate from "effect/Predicate"
 import * as Rpc from "effect/rpc/Rpc"
@@ -37,7 +37,7 @@ export const partsOf = (options: Options): Parts => {
   const internal = find(service, "internal", options.internal)
   const api = find(service, "api", options.api)
   const served = distinct(new Map([...api, ...internal]), ({ _tag }) => _tag)
-  const exposed = served.filter((each) => !internal.has(each))
+  const exposed = served.filter((each) => !internal.has(each) && !isForNodes(each))
   refuseUngrouped(options.api, exposed)
   const collections = find(collection, "collections", options.collections)
   const routes = find(layer, "routes", options.routes)
@@ -51,6 +51,8 @@ export const partsOf = (options: Options): Parts => {
     routes: routes.size > 0 ? merged(routes.keys()) : undefined
   }
 }
+
+const isForNodes = (each: Service.Any) => Service.callersOf(Service.optionsOf(each)) === "nodes"
 
 export const merged = (layers: Iterable<AnyLayer>): AnyLayer =>
   Layer.mergeAll(Layer.empty, ...layers)

@@ -63,7 +63,8 @@ const withCure = Effect.mapError((error: { readonly _tag: string; readonly messa
   error._tag === "ServiceNotFound"
     ? {
         _tag: "NotReady",
-        message: "no node has the accounts; provide auth.layer to CloudNode.layer"
+        message:
+          "no node has the accounts; provide auth.layer to CloudNode.layer, or give App.make the option accounts"
       }
     : error
 )

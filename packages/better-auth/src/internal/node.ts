@@ -128,7 +128,9 @@ export const use = <A>(body: (auth: Auth) => Promise<A>) =>
   Database.use((database) => {
     const call = byDatabase.get(database)
     if (call === undefined)
-      throw new Error("this node has no accounts; provide auth.layer to CloudNode.layer")
+      throw new Error(
+        "this node has no accounts; provide auth.layer to CloudNode.layer, or give App.make the option accounts"
+      )
     return Effect.catchDefect(Effect.orDie(call(body)), (error) =>
       isAPIError(error) ? Effect.fail(error) : Effect.die(error)
     )

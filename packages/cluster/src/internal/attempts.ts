@@ -53,6 +53,9 @@ export const reserve = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Effect.sync(() => names.delete(key)))
 })
 
+export const hasConsumer = (sharding: Sharding["Service"], queue: string): boolean =>
+  namesOn(sharding).has(`consumers of queues/${queue}`)
+
 export const count: Options.Rule = (value) =>
   (Number.isInteger(value) && (value as number) >= 1) || "a whole number of at least 1"
 

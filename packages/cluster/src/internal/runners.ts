@@ -30,8 +30,24 @@ export const findRunner = (context: Context.Context<never>): Runner | undefined 
   runners.get(Context.getOrUndefined(context, PersistedQueue.PersistedQueueStore)!) ??
   runners.get(Context.getOrUndefined(context, Database)!)
 
+/** The runners whose workers have all started, and are all that the program has. */
+export const withAllWorkers = new WeakSet<Sharding["Service"]>()
+
+export const HasNoRunner = Context.Reference("@distri/cluster/HasNoRunner", {
+  defaultValue: () => false
+})
+
+/** No other node would do better, so the caller is not sent on. */
+export const noWorkers = () =>
+  Effect.die(
+    new Error(
+      "this App has no workers, so it takes no job and starts no workflow; add the queue's consume(...) or the workflow's toLayer(...) to workers"
+    )
+  )
+
 export const runnerOf = Effect.fnUntraced(function* (database: Database["Service"]) {
   const runner = runners.get(database)
+  if (runner === undefined && (yield* HasNoRunner)) return yield* noWorkers()
   return runner === undefined || (yield* Context.get(runner.services, Sharding).isShutdown)
     ? yield* redirect("not a runner: it is starting, stopping, or lacks ClusterDistri.layer()")
     : runner

@@ -3,6 +3,7 @@ import { Database } from "@distri/core/database/node/Database"
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { redirect } from "@distri/core/rpc/RequestContext"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
@@ -10,10 +11,18 @@ import * as Effect from "effect/Effect"
 import { type PersistedQueueError, PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
 import type { OfferOptions } from "../../Queue.ts"
+import { hasConsumer } from "../attempts.ts"
 import { isTransient } from "../collections.ts"
 import { currentInstance, IsInActivity } from "../currentRun.ts"
 import { writeAll } from "../inMutation.ts"
-import { findRunner, type Runner, runnerOfMutation } from "../runners.ts"
+import {
+  findRunner,
+  HasNoRunner,
+  noWorkers,
+  type Runner,
+  runnerOfMutation,
+  withAllWorkers
+} from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
 import { warnIfOther } from "./sharedIds.ts"
 
@@ -21,8 +30,15 @@ interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
 }
 
+interface Definition {
+  readonly name: string
+  readonly schema: Schema.Codec<unknown, unknown>
+  /** Whether it is a queue of `Queue.make`, whose consumers the runner knows. */
+  readonly hasConsume?: boolean
+}
+
 export const offerAnywhere = Effect.fnUntraced(function* (
-  { name, schema }: { readonly name: string; readonly schema: Schema.Codec<unknown, unknown> },
+  { name, schema, hasConsume }: Definition,
   value: unknown,
   { deduplicate, id: givenId, key, ...options }: Options
 ) {
@@ -33,6 +49,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const runner = yield* write === undefined
     ? runnerOutsideMutation(context, name)
     : runnerOfMutation
+  if (hasConsume) warnIfUnconsumed(runner, name)
   const id = givenId ?? (yield* Context.get(runner.context, SecureRandom).uuidV4())
   const delay = Duration.max(Duration.fromInputUnsafe(options.delay ?? 0), Duration.zero)
   // As in Effect's queue, a job that is never due is not stored.
@@ -51,6 +68,16 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   else yield* addTo(write, runner, offer)
   return id
 }, Effect.orDie)
+
+const warnIfUnconsumed = ({ context }: Runner, name: string) => {
+  const sharding = Context.get(context, Sharding)
+  if (!withAllWorkers.has(sharding) || hasConsumer(sharding, name)) return
+  Context.get(context, Database).host!.warn(
+    "no consumer",
+    name,
+    () => `the jobs of the queue ${name} only wait; add its consume(...) to the workers of the App`
+  )
+}
 
 /** No id could be derived that stays the same in each replay: the value and the order of offers may change (WF22). */
 const refuseInBody = Effect.fnUntraced(function* (name: string) {
@@ -85,6 +112,7 @@ const addAtOnce = (
 const runnerOutsideMutation = (context: Context.Context<never>, name: string) => {
   const runner = findRunner(context)
   if (runner !== undefined) return Effect.succeed(runner)
+  if (Context.get(context, HasNoRunner)) return noWorkers()
   if (Context.getOrUndefined(context, Database) !== undefined)
     return redirect("not a runner: it is starting, or lacks ClusterDistri.layer()", {
       started: true

@@ -127,7 +127,7 @@ const isOfDistri = (collection: string) =>
 const widen = "or wrap the code in asSystem(...) if it may use all documents"
 
 export const decideCure =
-  "provide its rules(...) to the layer of the node, or give it the option open: true if every handler may use all its documents"
+  "provide its rules(...) to the layer of the node (in an App: handlers), or give it the option open: true if every handler may use all its documents"
 
 const undecided = ({ name }: Place, collection: string) => {
   if (collection === anyCollection)
@@ -136,7 +136,7 @@ const undecided = ({ name }: Place, collection: string) => {
     )
   // Those of accounts must never be open.
   const cure = collection.startsWith("auth-")
-    ? "provide its rules(...) to the layer of the node"
+    ? "provide its rules(...) to the layer of the node (in an App: handlers)"
     : `${decideCure}, and list it in collections`
   return new Error(
     `${name} uses ${collection}, which has no rules on this closed node; ${cure}; ${widen}`

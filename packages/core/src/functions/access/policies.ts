@@ -77,7 +77,7 @@ export const requireLookups = (policies: Policies, services: Iterable<Service.An
     const { user } = Service.optionsOf(service)
     if (user !== undefined && Policy.isDeclared(user) && !policies.get(user.key)?.lookups.length)
       throw new Error(
-        `the user of ${service._tag} has a lookup, which this node lacks: provide ${nameOf(user)}.toLayer(...) to the layer of the node, or with better-auth its auth.layer`
+        `the user of ${service._tag} has a lookup, which this node lacks: provide ${nameOf(user)}.toLayer(...) to the layer of the node (in an App: handlers), or with better-auth its auth.layer`
       )
   }
 }

@@ -247,7 +247,7 @@ const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.d
 /** The program has made rules for the collection, and has not given them to this node (AC9). */
 const lacksRules = ({ collection }: Any) =>
   new Error(
-    `${collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node`
+    `${collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node (in an App: handlers)`
   )
 
 const unjoined = ({ name }: Owner) =>
