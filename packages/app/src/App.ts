@@ -21,10 +21,12 @@ import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { withDefaults } from "@distri/core/Options"
 import type { Load } from "@distri/core/rpc/Load"
+import { StandIn } from "@distri/core/storage/Storage"
 import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { User } from "@distri/gateway/GatewayOptions"
 import * as Context from "effect/Context"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { join, resolve } from "node:path"
@@ -89,11 +91,20 @@ export const make = <
   const page = given.page === undefined ? undefined : resolve(caller.folder, given.page)
   return {
     [TypeId]: TypeId,
-    node: (settings) => nodeLayer(given, parts, settings, caller) as never,
+    node: (settings) =>
+      Layer.unwrap(
+        Effect.map(withoutEngineInTests(given), (own) => nodeLayer(own, parts, settings, caller))
+      ) as never,
     gateway: (settings) => gatewayLayer(given, parts, page, settings) as never,
     page
   }
 }
+
+/** A test must not write into the program's real database, as it must not into its storage (SO4). */
+const withoutEngineInTests = (options: Options) =>
+  Effect.map(StandIn, (standIn): Options =>
+    standIn === undefined ? options : { ...options, node: { ...options.node, engine: undefined } }
+  )
 
 /** Long enough to look into last week's failure. Without a limit, finished work would fill the nodes. */
 const keepFinished = "7 days"

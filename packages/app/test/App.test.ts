@@ -1,6 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Queue } from "@distri/cluster"
-import { Client, Collection, db, Mutation, Query, Service, Topic } from "@distri/core"
+import {
+  Client,
+  CloudNode,
+  Collection,
+  db,
+  Mutation,
+  Presence,
+  Query,
+  Service,
+  Topic,
+  Upload,
+  User
+} from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { Sim, TestCloud } from "@distri/simulation"
 import {
@@ -52,6 +64,7 @@ const hook = HttpRouter.add("GET", "/hook", () =>
     return HttpServerResponse.text(`${text} ${yield* Greeting}`)
   })
 )
+const admit = () => Effect.succeed(true)
 const greeting = Layer.succeed(Greeting, "Hello")
 
 const app = App.make({
@@ -132,6 +145,18 @@ describe("an App", () => {
       )
     )
   )
+
+  it.live("[AP1] takes uploads and presences, and leaves its engine out of a test", () => {
+    const Me = User.make("Me", Schema.Struct({ id: Schema.String }))
+    const Send = Upload.make("Send", {})
+    const Room = Presence.make("Room", { user: Me, room: Schema.String, state: Schema.Int })
+    const handlers = [Send.toLayer(admit), Room.toLayer(admit)]
+    const engine = Layer.effectDiscard(Effect.die("the real database")) as never
+    const made = App.make({ api: [Send, Room], handlers, node: { engine } })
+    return Effect.gen(function* () {
+      assert.equal(yield* (yield* CloudNode).state, "ready")
+    }).pipe(Effect.provide(TestCloud.layer(made)))
+  })
 
   it.live("[AP2] is closed", () =>
     Effect.gen(function* () {

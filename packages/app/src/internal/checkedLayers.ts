@@ -12,12 +12,16 @@ const handlerPrefix = "effect/rpc/Rpc/"
 const ofNode =
   /^(@distri\/core\/(client\/|cloud\/|database\/|Topics)|effect\/(cluster|persistence|workflow)\/)/
 
+const isGuard = (key: string, all: ReadonlyMap<string, unknown>) =>
+  key.endsWith("/guard") && all.has(key.slice(0, -"/guard".length))
+
 export const checkedHandlers = ({ handlers, served }: Parts, caller: Caller): AnyLayer =>
   Layer.suspend(() => {
     const found = new Map<string, { readonly path: string; readonly handler: unknown }>()
     const record = (path: string, { mapUnsafe }: Context.Context<never>) => {
       for (const [key, handler] of mapUnsafe) {
-        if (!key.startsWith(handlerPrefix)) continue
+        // An upload and a presence bring a query of their own.
+        if (!key.startsWith(handlerPrefix) || isGuard(key, mapUnsafe)) continue
         const name = key.slice(handlerPrefix.length)
         const first = found.get(key)
         if (first !== undefined && first.handler !== handler)

@@ -42,7 +42,7 @@ export interface Options<
   readonly routes?: Routes
   /** The folder of a Vite project, relative to the calling file. The gateway serves its `dist`. */
   readonly page?: string | undefined
-  /** More options of `CloudNode.layer`, such as `backup` or `engine`. */
+  /** More options of `CloudNode.layer`, such as `backup` or `engine`. Tests run without the engine. */
   readonly node?: Omit<CloudNodeOptions<unknown>, keyof typeof notOfNode> | undefined
   /** More options of `Gateway.layer`, such as `origins`. */
   readonly gateway?: Omit<GatewayOptions<U, never, any>, keyof typeof notOfGateway> | undefined
