@@ -149,7 +149,12 @@ describe("an App", () => {
   it.live("[AP1] takes uploads and presences, and leaves its engine out of a test", () => {
     const Me = User.make("Me", Schema.Struct({ id: Schema.String }))
     const Send = Upload.make("Send", {})
-    const Room = Presence.make("Room", { user: Me, room: Schema.String, state: Schema.Int })
+    const Room = Presence.make("Room", {
+      user: Me,
+      show: ["id"],
+      room: Schema.String,
+      state: Schema.Int
+    })
     const handlers = [Send.toLayer(admit), Room.toLayer(admit)]
     const engine = Layer.effectDiscard(Effect.die("the real database")) as never
     const made = App.make({ api: [Send, Room], handlers, node: { engine } })

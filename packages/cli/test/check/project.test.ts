@@ -4,6 +4,7 @@ import { load, requireOwnCopy } from "../../src/check/project.ts"
 import { folderWith, projectWith } from "./projects.ts"
 
 const app = "export const app = () => {}\n"
+const made = `{ "~distri/App": true, node: () => {} }`
 const options = "export const options = { seeds: [3] }\n"
 
 it.each<[path: string, files: Record<string, string>, loaded: string, hasOptions: boolean]>([
@@ -11,6 +12,9 @@ it.each<[path: string, files: Record<string, string>, loaded: string, hasOptions
   [".", { "app.ts": app, "check.ts": options }, "check.ts app.ts", true],
   [".", { "app.ts": "throw 1", "check.ts": app + options }, "check.ts", true],
   [".", { "src/app.js": app, "check.mts": options }, "check.mts src/app.js", true],
+  [".", { "app.ts": `export const app = ${made}`, "check.ts": options }, "check.ts app.ts", true],
+  [".", { "app.ts": `export default ${made}`, "check.ts": options }, "check.ts app.ts", true],
+  ["node.ts", { "node.ts": `export default ${made}` }, "node.ts", false],
   ["node.ts", { "node.ts": `${app}export const port = 1` }, "node.ts", false],
   ["deep.ts", { "app.ts": app, "deep.ts": options }, "deep.ts app.ts", true]
 ])("[SIM26] finds the program in %s of %j", async (path, files, loaded, hasOptions) => {
@@ -24,7 +28,7 @@ it.each<[files: Record<string, string>, says: RegExp]>([
   [{}, /has no app.ts and no check.ts.*name the module/],
   [{ "app.ts": "\nthrow new Error('no key')" }, /cannot be imported: Error: no key\nat .*app.ts:2/],
   [{ "app.ts": "export const App = () => {}" }, /exports App, but no "app"; write: export const/],
-  [{ "app.ts": "export const app = {}" }, /"app" of .*app.ts is not a function/],
+  [{ "app.ts": "export const app = {}" }, /"app" of .*app.ts is not an App/],
   [{ "check.ts": options }, /check.ts exports options, but no "app"/],
   [{ "check.ts": `${app}export const option = {}` }, /exports app, option, but no "options"/],
   [{ "app.ts": app, "check.ts": "export default {}" }, /exports default, but no "options"/],

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
+import { projectWith } from "../check/projects.ts"
 
 const cwd = import.meta.dirname
 const compat = (...files: ReadonlyArray<string>) =>
@@ -60,4 +61,22 @@ it("[CM15] work that only old nodes cannot read does not fail distri compat @lon
     [status, oldClients.compatible, oldWork.compatible, newWork.compatible],
     [0, true, true, false]
   )
+})
+
+it("[AP1] distri compat finds the services and queues in the modules of an App @long", () => {
+  const release = (job: string) =>
+    projectWith({
+      "mails.ts": `
+        import { Queue } from "distri/cluster"
+        import { Effect, Schema } from "effect"
+        export const Mails = Queue.make("mails", Schema.${job})
+        export const mailer = Mails.consume(() => Effect.void)`,
+      "app.ts": `
+        import { App } from "distri/app"
+        import { mailer } from "./mails.ts"
+        export const app = App.make({ api: [], handlers: [], workers: [mailer] })`
+    })
+  const { status, stderr } = compat(`${release("String")}/app.ts`, `${release("Int")}/app.ts`)
+  assert.include(stderr, "does not fit the new one, first at queue mails")
+  assert.strictEqual(status, 1)
 })
