@@ -1,11 +1,10 @@
 /** The code of docs/guides/accounts.md. */
 import { apiKey } from "@better-auth/api-key"
 import { organization } from "better-auth/plugins/organization"
-import { CloudNode, type CloudNodeOptions, db, Query, User } from "distri"
+import { db, Query, User } from "distri"
+import { App } from "distri/app"
 import { BetterAuth } from "distri/better-auth"
-import { Gateway } from "distri/gateway"
-import { Effect, Layer, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Effect, Schema } from "effect"
 
 declare const sendMail: (to: string, subject: string, text: string) => Promise<void>
 
@@ -20,19 +19,19 @@ const auth = BetterAuth.make(Me, {
   ]
 })
 
-export const node = (options: CloudNodeOptions) =>
-  CloudNode.layer(Api, { ...options, closed: true }).pipe(
-    Layer.provide([auth.layer, memberRules, myOrgs])
-  )
-
-export const gateway = ({ listen }: { listen: string }) =>
-  Gateway.layer({ listen, services: Api, accounts: auth })
-
 class MyOrgs extends Query.make("MyOrgs", { user: Me, success: Schema.Array(Schema.String) }) {}
-class Api extends RpcGroup.make(MyOrgs) {}
 
 const memberRules = auth.collections.member.rules(Me, {
-  read: ({ id }) => Effect.succeed({ userId: id })
+  read: (me) => Effect.succeed({ userId: me.id })
 })
 
-const myOrgs = MyOrgs.toLayer(() => db(auth.collections.member).distinct("organizationId"))
+const myOrgs = MyOrgs.toLayer(function* () {
+  return yield* db(auth.collections.member).distinct("organizationId")
+})
+
+export const app = App.make({
+  name: "teams",
+  api: [MyOrgs],
+  handlers: [memberRules, myOrgs],
+  accounts: auth
+})

@@ -1,9 +1,12 @@
 import { PersistenceDistri, Service } from "distri"
-import { TestCloud } from "distri/simulation"
+import { App } from "distri/app"
 import { Effect, Layer, Schema } from "effect"
 import { Persistable, PersistedCache } from "effect/persistence"
 
-class Weather extends Service.make("Weather", { payload: Schema.String, success: Schema.String }) {}
+export class Weather extends Service.make("Weather", {
+  payload: Schema.String,
+  success: Schema.String
+}) {}
 
 const fetchForecast = (city: string) => Effect.succeed(`Rain in ${city}`)
 
@@ -12,12 +15,17 @@ class Forecast extends Persistable.Class<{ payload: { city: string } }>()("Forec
   success: Schema.String
 }) {}
 
-const weather = Effect.gen(function* () {
+const makeWeather = Effect.gen(function* () {
   const cache = yield* PersistedCache.make(({ city }: Forecast) => fetchForecast(city), {
     storeId: "forecasts",
     timeToLive: () => "1 hour"
   })
   return Weather.toLayer((city) => Effect.orDie(cache.get(new Forecast({ city }))))
-}).pipe(Layer.unwrap, Layer.provide(PersistenceDistri.layer()))
+})
 
-export const cloud = TestCloud.layer([Weather], weather)
+export const app = App.make({
+  name: "weather",
+  api: [Weather],
+  handlers: [Layer.unwrap(makeWeather)],
+  provide: [PersistenceDistri.layer()]
+})

@@ -1,5 +1,5 @@
 import { Client, Mutation, Service } from "distri"
-import { TestCloud } from "distri/simulation"
+import { App } from "distri/app"
 import { Effect, Schema } from "effect"
 import { Me } from "./shop.ts"
 
@@ -8,16 +8,27 @@ const Payment = Schema.Struct({ receipt: Schema.String })
 
 const charge = ({ cents }: typeof Order.Type) => Effect.succeed({ receipt: `${cents} cents` })
 
-class Record extends Mutation.make("Record", { user: Me, payload: Payment, callers: "nodes" }) {}
-class Pay extends Service.make("Pay", { user: Me, payload: Order, repeat: "keyed" }) {}
+class RecordPayment extends Mutation.make("RecordPayment", {
+  user: Me,
+  payload: Payment,
+  callers: "nodes"
+}) {}
+
+export class Pay extends Service.make("Pay", { user: Me, payload: Order, repeat: "keyed" }) {}
 
 const pay = Pay.toLayer(
   Effect.fn(function* (order) {
     const client = yield* Client
-    yield* client.call(Record, yield* charge(order)).pipe(Effect.orDie)
+    const payment = yield* charge(order)
+    yield* client.call(RecordPayment, payment).pipe(Effect.orDie)
   })
 )
 
-const record = Record.toLayer(() => Effect.void)
+const recordPayment = RecordPayment.toLayer(() => Effect.void)
 
-export const cloud = TestCloud.layer([Pay, Record], pay, record)
+export const app = App.make({
+  name: "shop",
+  api: [Pay],
+  internal: [RecordPayment],
+  handlers: [pay, recordPayment]
+})

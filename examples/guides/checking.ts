@@ -10,7 +10,8 @@ class Register extends Mutation.make("Register", {
 
 export const options: Sim.CheckOptions = {
   signUp: Effect.fn(function* ({ email, password }) {
-    const { id, sessionId } = yield* (yield* Client).call(Register, { email, password })
+    const client = yield* Client
+    const { id, sessionId } = yield* client.call(Register, { email, password })
     return { id, sessionId }
   }),
   coverageMin: 0.9

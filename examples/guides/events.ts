@@ -1,14 +1,11 @@
-import { CloudNode, db, Mutation, Topic } from "distri"
-import { Effect, Layer, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { db, Mutation, Topic } from "distri"
+import { App } from "distri/app"
+import { Effect, Schema } from "effect"
 import { Articles, Comments } from "./shop.ts"
 
-class DeleteArticle extends Mutation.make("DeleteArticle", {
+export class DeleteArticle extends Mutation.make("DeleteArticle", {
   payload: Schema.Struct({ id: Schema.String })
 }) {}
-
-const Api = RpcGroup.make(DeleteArticle)
-const options = { listen: "127.0.0.1:7400", closed: true, collections: [Articles, Comments] }
 
 class ArticleDeleted extends Topic.make("ArticleDeleted", Schema.Struct({ id: Schema.String })) {}
 
@@ -19,15 +16,19 @@ const deleteArticle = DeleteArticle.toLayer(function* ({ id }) {
 
 const cascade = ArticleDeleted.consume("cascade", function* ({ id }) {
   const { matched } = yield* db(Comments).deleteAll({ article: id }, { limit: 1000 })
+  // There may be more comments, so ask for another round.
   if (matched === 1000) yield* ArticleDeleted.publish({ id })
 })
 
-const Node = cascade.pipe(
-  Layer.provideMerge(CloudNode.layer(Api, options)),
-  Layer.provide(deleteArticle)
-)
+export const app = App.make({
+  name: "blog",
+  api: [DeleteArticle],
+  collections: [Articles, Comments],
+  handlers: [deleteArticle],
+  workers: [cascade]
+})
 
-const index = ArticleDeleted.consume("search", ({ id }, event) =>
+export const removeFromSearch = ArticleDeleted.consume("search", ({ id }, event) =>
   Effect.tryPromise((signal) =>
     fetch(`https://search.example/articles/${id}`, {
       method: "DELETE",
@@ -36,5 +37,3 @@ const index = ArticleDeleted.consume("search", ({ id }, event) =>
     })
   )
 )
-
-export const app = Layer.provideMerge(index, Node)

@@ -1,15 +1,21 @@
 import { Client, Envelope } from "distri"
+import { App } from "distri/app"
 import { Carrier, ImageServices, openImage } from "distri/image"
 import { Effect } from "effect"
 import { Aead } from "effect/crypto"
 import { availableParallelism } from "node:os"
 
-export const handlers = ImageServices.layer({ concurrency: availableParallelism() })
+export const app = App.make({
+  name: "pictures",
+  api: ImageServices,
+  handlers: [ImageServices.layer({ concurrency: availableParallelism() })]
+})
 
 export const hide = Effect.fn(function* (photo: Uint8Array) {
   const client = yield* Client
   const sealed = yield* Envelope.seal(photo)
-  return { key: sealed.key, file: yield* client.sendData(Envelope.toBytes(sealed), "Hide") }
+  const file = yield* client.sendData(Envelope.toBytes(sealed), "Hide")
+  return { key: sealed.key, file }
 })
 
 export const open = (file: Uint8Array, key: Envelope.ContentKey) =>

@@ -18,7 +18,8 @@ const send = Effect.fnUntraced(function* (text: string) {
 
 const feed = Feed.toLayer(
   function* ({ room }) {
-    const seat = yield* db(Seats).get(`${room}/${(yield* Me).id}`)
+    const me = yield* Me
+    const seat = yield* db(Seats).get(`${room}/${me.id}`)
     if (Option.isNone(seat)) return yield* new NotInRoom()
     return true
   },

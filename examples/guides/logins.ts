@@ -1,5 +1,5 @@
 import { Mutation } from "distri"
-import { Gateway } from "distri/gateway"
+import { App } from "distri/app"
 import * as Jwt from "distri/gateway/Jwt"
 import { DistriNode } from "distri/node"
 import { type Effect, Schema } from "effect"
@@ -12,20 +12,24 @@ class Login extends Mutation.make("Login", {
   secret: true
 }) {}
 
-const services = [Login]
-
 /** `examples/conduit/users.ts` checks passwords. */
 declare const checkPassword: (email: string, password: string) => Effect.Effect<{ _id: string }>
 
 const tokens = Jwt.make({ secret: DistriNode.secret() })
 
 const login = Login.toLayer(function* ({ email, password }) {
-  const { _id } = yield* checkPassword(email, password)
-  return yield* tokens.sign({ id: _id })
+  const account = yield* checkPassword(email, password)
+  return yield* tokens.sign({ id: account._id })
 })
 
-const gateway = Gateway.layer({ services, authenticate: tokens.authenticate })
+export const app = App.make({
+  name: "shop",
+  api: [Login],
+  handlers: [login],
+  gateway: { authenticate: tokens.authenticate }
+})
 
-const resets = Jwt.forPurpose("reset", { secret: DistriNode.secret(), expiresIn: "15 minutes" })
-
-export { gateway, login, resets }
+export const resets = Jwt.forPurpose("reset", {
+  secret: DistriNode.secret(),
+  expiresIn: "15 minutes"
+})

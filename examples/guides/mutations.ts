@@ -1,5 +1,5 @@
 import { db, Mutation } from "distri"
-import { TestCloud } from "distri/simulation"
+import { App } from "distri/app"
 import { ClusterDistri, Queue } from "distri/cluster"
 import { Effect, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
@@ -8,6 +8,7 @@ import { Workflow } from "effect/workflow"
 import { Orders, People, Products } from "./shop.ts"
 
 class SoldOut extends Schema.TaggedError<SoldOut>()("SoldOut", {}) {}
+
 class Buy extends Mutation.make("Buy", {
   payload: Schema.Struct({ product: Schema.String }),
   success: Schema.String,
@@ -22,6 +23,7 @@ const buy = Buy.toLayer(function* ({ product }) {
 })
 
 class NameInUse extends Schema.TaggedError<NameInUse>()("NameInUse", {}) {}
+
 class Rename extends Mutation.make("Rename", {
   payload: Schema.Struct({ id: Schema.String, name: Schema.String }),
   error: NameInUse
@@ -42,6 +44,7 @@ const Fulfil = Workflow.make("Fulfil", {
   payload: { id: Schema.String },
   idempotencyKey: ({ id }) => id
 })
+
 const Warehouse = Entity.make("Warehouse", [
   Rpc.make("Reserve", { payload: { order: Schema.String } })
 ]).annotateRpcs(ClusterSchema.Persisted, true)
@@ -56,4 +59,18 @@ const order = Order.toLayer(function* ({ product, email }) {
   return id
 })
 
-export const cloud = TestCloud.layer([Buy, Rename, Order], buy, rename, order)
+const mailer = Mails.consume(({ to }) => Effect.log(`a mail to ${to}`))
+
+const fulfil = Fulfil.toLayer(({ id }) => Effect.log(`order ${id} is shipped`))
+
+const warehouse = Warehouse.toLayer({
+  Reserve: ({ payload }) => Effect.log(`order ${payload.order} is reserved`)
+})
+
+export const app = App.make({
+  name: "shop",
+  api: [Buy, Rename, Order],
+  collections: [Products, Orders, People],
+  handlers: [buy, rename, order],
+  workers: [mailer, fulfil, warehouse]
+})

@@ -1,22 +1,28 @@
-import { CloudNode, type CloudNodeOptions, db, Mutation, Query } from "distri"
-import { Layer, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { db, Mutation, Query } from "distri"
+import { App } from "distri/app"
+import { Schema } from "effect"
 import { Posts } from "./database.ts"
 
-class Like extends Mutation.make("Like", { payload: Schema.String }) {}
-class Feed extends Query.make("Feed", {
-  payload: Schema.String,
+export class Like extends Mutation.make("Like", {
+  payload: Schema.Struct({ id: Schema.String })
+}) {}
+
+export class Feed extends Query.make("Feed", {
+  payload: Schema.Struct({ author: Schema.String }),
   success: Schema.Array(Posts.document)
 }) {}
 
-const like = Like.toLayer(function* (id) {
+const like = Like.toLayer(function* ({ id }) {
   yield* db(Posts).update(id, { inc: { likes: 1 } })
 })
-const feed = Feed.toLayer((author) => db(Posts).find({ filter: { author } }))
 
-export const app = <E = never>(options: CloudNodeOptions<E>) =>
-  CloudNode.layer(RpcGroup.make(Like, Feed), {
-    ...options,
-    closed: true,
-    collections: [Posts]
-  }).pipe(Layer.provide([like, feed]))
+const feed = Feed.toLayer(function* ({ author }) {
+  return yield* db(Posts).find({ filter: { author } })
+})
+
+export const app = App.make({
+  name: "blog",
+  api: [Like, Feed],
+  collections: [Posts],
+  handlers: [like, feed]
+})

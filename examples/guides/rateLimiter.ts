@@ -1,20 +1,26 @@
 import { RateLimiterDistri, Service } from "distri"
-import { TestCloud } from "distri/simulation"
-import { Console, Effect, Layer, Schema } from "effect"
+import { App } from "distri/app"
+import { Console, Effect, Schema } from "effect"
 import { RateLimiter } from "effect/persistence"
 
-class Invite extends Service.make("Invite", { payload: Schema.Struct({ email: Schema.String }) }) {}
+export class Invite extends Service.make("Invite", {
+  payload: Schema.Struct({ email: Schema.String })
+}) {}
 
 const sendMail = (email: string) => Console.log(`a mail to ${email}`)
 
 const invite = Invite.toLayer(
   Effect.fn(function* ({ email }) {
     const limiter = yield* RateLimiter.RateLimiter
-    yield* RateLimiter.sleep(limiter, { key: "mail", limit: 10, window: "1 second" }).pipe(
-      Effect.orDie
-    )
+    const turn = RateLimiter.sleep(limiter, { key: "mail", limit: 10, window: "1 second" })
+    yield* Effect.orDie(turn)
     yield* sendMail(email)
   })
-).pipe(Layer.provide(RateLimiterDistri.layer()))
+)
 
-export const cloud = TestCloud.layer([Invite], invite)
+export const app = App.make({
+  name: "invitations",
+  api: [Invite],
+  handlers: [invite],
+  provide: [RateLimiterDistri.layer()]
+})

@@ -1,6 +1,6 @@
 import { Mutation, Query } from "distri"
-import { Gateway } from "distri/gateway"
-import { Schema } from "effect"
+import { App } from "distri/app"
+import { Effect, Schema } from "effect"
 import { Me } from "./shop.ts"
 
 const Comment = Schema.Struct({ author: Schema.String, text: Schema.String })
@@ -23,11 +23,22 @@ class AddComment extends Mutation.make("AddComment", {
   error: NotFound
 }) {}
 
-export const gateway = Gateway.layer({
-  services: [ListComments, AddComment],
-  errors: {
-    format: ({ code, detail }) => ({ error: code, message: detail }),
-    schema: Schema.Struct({ error: Schema.String, message: Schema.String }), // for OpenAPI
-    invalidStatus: 422 // in place of 400
+const listComments = ListComments.toLayer(() => Effect.succeed([]))
+
+const addComment = AddComment.toLayer(function* ({ text }) {
+  const me = yield* Me
+  return { author: me.id, text }
+})
+
+export const app = App.make({
+  name: "blog",
+  api: [ListComments, AddComment],
+  handlers: [listComments, addComment],
+  gateway: {
+    errors: {
+      format: ({ code, detail }) => ({ error: code, message: detail }),
+      schema: Schema.Struct({ error: Schema.String, message: Schema.String }), // for OpenAPI
+      invalidStatus: 422 // in place of 400
+    }
   }
 })

@@ -1,79 +1,110 @@
+import { asSystem, Collection, db, Mutation, Query, User } from "distri"
+import { App } from "distri/app"
 import { Queue, transact } from "distri/cluster"
-import { asSystem, CloudNode, Collection, db, Mutation, Query, User } from "distri"
-import { Effect, Layer, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Effect, Schema } from "effect"
 
-const { Boolean, Date, Int, String, Struct } = Schema
+const Login = Schema.Struct({ id: Schema.String, sessionId: Schema.String })
 
-const Login = Struct({ id: String, sessionId: String })
-class Me extends User.make("Me", Login) {}
+export class Me extends User.make("Me", Login) {}
 
-class Sessions extends Collection.make("sessions", {
-  document: Struct({ _id: String, until: Date }),
+export class Sessions extends Collection.make("sessions", {
+  document: Schema.Struct({ _id: Schema.String, until: Schema.Date }),
   expires: "until"
 }) {}
-class Members extends Collection.make("members", {
-  document: Struct({ _id: String, userId: String, orgId: String, isAgent: Boolean }),
+
+export class Members extends Collection.make("members", {
+  document: Schema.Struct({
+    _id: Schema.String,
+    userId: Schema.String,
+    orgId: Schema.String,
+    isAgent: Schema.Boolean
+  }),
   indexes: [{ name: "user", keys: ["userId"] }]
 }) {}
-class Tickets extends Collection.make("tickets", {
-  document: Struct({ _id: String, orgId: String, isOpen: Boolean, token: String }),
+
+export class Tickets extends Collection.make("tickets", {
+  document: Schema.Struct({
+    _id: Schema.String,
+    orgId: Schema.String,
+    isOpen: Schema.Boolean,
+    token: Schema.String
+  }),
   indexes: [
     { name: "org", keys: ["orgId", "isOpen"] },
     { name: "token", keys: ["token"], unique: true }
   ]
 }) {}
 
-class Close extends Mutation.make("Close", { user: Me, payload: String }) {}
-class Solved extends Query.make("Solved", { success: Int }) {}
-class Status extends Query.make("Status", {
-  user: Me.optional,
-  payload: String,
-  success: Schema.Array(Boolean)
-}) {}
-class Closings extends Queue.make("closings", Struct({ id: String, user: Login })) {}
-const Api = RpcGroup.make(Close, Solved, Status)
+export class Close extends Mutation.make("Close", { user: Me, payload: Schema.String }) {}
 
-const lookup = Me.toLayer(({ sessionId }) => db(Sessions).getOrFail(sessionId))
+export class Solved extends Query.make("Solved", { success: Schema.Int }) {}
 
-const rules = Tickets.rules(Me, {
-  *read({ id }) {
-    const seats = yield* db(Members).find({ filter: { userId: id } })
-    return { orgId: { $in: seats.map(({ orgId }) => orgId) } }
+const ticketRules = Tickets.rules(Me, {
+  *read(me) {
+    const orgIds = yield* db(Members).distinct("orgId", { userId: me.id })
+    return { orgId: { $in: orgIds } }
   },
-  *write({ id }) {
-    const seats = yield* db(Members).find({ filter: { userId: id, isAgent: true } })
-    return { orgId: { $in: seats.map(({ orgId }) => orgId) } }
+  *write(me) {
+    const orgIds = yield* db(Members).distinct("orgId", { userId: me.id, isAgent: true })
+    return { orgId: { $in: orgIds } }
   }
 })
 
-const close = Close.toLayer((id) => db(Tickets).update(id, { set: { isOpen: false } }))
+const close = Close.toLayer(function* (ticketId) {
+  yield* db(Tickets).update(ticketId, { set: { isOpen: false } })
+})
 
-const solved = Solved.toLayer(() => asSystem(db(Tickets).count({ isOpen: false })))
+const solved = Solved.toLayer(function* () {
+  return yield* asSystem(db(Tickets).count({ isOpen: false }))
+})
 
-class Holder extends User.make("Holder", Struct({ id: String })) {}
+class Holder extends User.make("Holder", Schema.Struct({ id: Schema.String })) {}
 
-const ofHolder = Tickets.rules(Holder, { read: ({ id }) => Effect.succeed({ token: id }) })
+const holderRules = Tickets.rules(Holder, {
+  read: (holder) => Effect.succeed({ token: holder.id })
+})
 
-const status = Status.toLayer((token) =>
-  db(Tickets)
-    .distinct("isOpen")
-    .pipe(Holder.as({ id: token }))
-)
+export class Status extends Query.make("Status", {
+  user: Me.optional,
+  payload: Schema.Struct({ token: Schema.String }),
+  success: Schema.Array(Schema.Struct({ isOpen: Schema.Boolean }))
+}) {}
 
-export const closings = Closings.consume(({ id, user }) =>
-  transact("close", () =>
-    Effect.asVoid(db(Tickets).updateOne({ _id: id }, { set: { isOpen: false } }))
-  ).pipe(
+const status = Status.toLayer(function* ({ token }) {
+  const asHolder = Holder.as({ id: token })
+  const tickets = yield* asHolder(db(Tickets).find({}))
+  return tickets.map(({ isOpen }) => ({ isOpen }))
+})
+
+class Closings extends Queue.make(
+  "closings",
+  Schema.Struct({ ticketId: Schema.String, user: Login })
+) {}
+
+const closeLater = Closings.consume(function* ({ ticketId, user }) {
+  const closeTicket = transact("close", function* () {
+    yield* db(Tickets).updateOne({ _id: ticketId }, { set: { isOpen: false } })
+  })
+  yield* closeTicket.pipe(
     Me.tryAs(user),
-    Effect.catchTag("NotAuthorized", () => Effect.log(`${user.id} may no longer close ${id}`))
+    Effect.catchTag("NotAuthorized", () => Effect.log(`${user.id} may no longer close ${ticketId}`))
   )
-)
+})
 
-const sessions = Sessions.rules(Me, { read: ({ sessionId }) => Effect.succeed({ _id: sessionId }) })
-const seats = Members.rules(Me, { read: ({ id }) => Effect.succeed({ userId: id }) })
+const lookup = Me.toLayer((me) => db(Sessions).getOrFail(me.sessionId))
 
-export const node = (listen: string) =>
-  CloudNode.layer(Api, { listen, closed: true, collections: [Sessions, Members, Tickets] }).pipe(
-    Layer.provide([lookup, rules, ofHolder, sessions, seats, close, solved, status])
-  )
+const sessionRules = Sessions.rules(Me, {
+  read: (me) => Effect.succeed({ _id: me.sessionId })
+})
+
+const memberRules = Members.rules(Me, {
+  read: (me) => Effect.succeed({ userId: me.id })
+})
+
+export const app = App.make({
+  name: "support",
+  api: [Close, Solved, Status],
+  collections: [Sessions, Members, Tickets],
+  handlers: [sessionRules, memberRules, ticketRules, holderRules, lookup, close, solved, status],
+  workers: [closeLater]
+})

@@ -1,14 +1,19 @@
 import { Collection, db, Query } from "distri"
-import { Array, optionalKey, String, Struct } from "effect/Schema"
+import { Schema } from "effect"
 
 class Tickets extends Collection.make("tickets", {
-  document: Struct({ _id: String, orgId: String, subject: String, body: String }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    orgId: Schema.String,
+    subject: Schema.String,
+    body: Schema.String
+  }),
   indexes: [{ name: "search", keys: ["orgId", "subject.$words", "body.$words"] }]
 }) {}
 
 class Search extends Query.make("Search", {
-  payload: Struct({ orgId: String, text: String }),
-  success: Array(Tickets.document)
+  payload: Schema.Struct({ orgId: Schema.String, text: Schema.String }),
+  success: Schema.Array(Tickets.document)
 }) {}
 
 export const search = Search.toLayer(({ orgId, text }) =>
@@ -20,7 +25,12 @@ export const search = Search.toLayer(({ orgId, text }) =>
 )
 
 class Contacts extends Collection.make("contacts", {
-  document: Struct({ _id: String, orgId: String, name: String, phone: optionalKey(String) }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    orgId: Schema.String,
+    name: Schema.String,
+    phone: Schema.optionalKey(Schema.String)
+  }),
   indexes: [
     { name: "name", keys: ["orgId", "name.$folded"] },
     { name: "phone", keys: ["orgId", "phone.$sparse"], unique: true }

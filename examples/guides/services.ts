@@ -1,16 +1,28 @@
-import { Client, CloudNode, Service } from "distri"
+import { Client, Service } from "distri"
+import { App } from "distri/app"
 import { DistriNode } from "distri/node"
-import { Effect, Layer, Schema } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Console, Effect, Schema } from "effect"
 
-class Greet extends Service.make("Greet", { payload: Schema.String, success: Schema.String }) {}
+class Greet extends Service.make("Greet", {
+  payload: Schema.String,
+  success: Schema.String
+}) {}
 
-export const Node = CloudNode.layer(RpcGroup.make(Greet), { listen: "127.0.0.1:7400" }).pipe(
-  Layer.provide(Greet.toLayer((name) => Effect.succeed(`Hello, ${name}`))),
-  Layer.provide(DistriNode.layer)
-)
+const greet = Greet.toLayer((name) => Effect.succeed(`Hello, ${name}`))
 
-export const greeting = Client.use((client) => client.call(Greet, "Ada")).pipe(
+export const app = App.make({
+  name: "greetings",
+  api: [Greet],
+  handlers: [greet]
+})
+
+const printGreeting = Effect.gen(function* () {
+  const client = yield* Client
+  const greeting = yield* client.call(Greet, "Ada")
+  yield* Console.log(greeting)
+})
+
+export const program = printGreeting.pipe(
   Effect.provide(Client.layer({ seeds: ["127.0.0.1:7400"] })),
   Effect.provide(DistriNode.layer)
 )

@@ -3,7 +3,7 @@ import { transact } from "distri/cluster"
 import { Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { Products } from "../orders/shop.ts"
+import { Products } from "./shop.ts"
 
 const Shelf = Entity.make("Shelf", [
   Rpc.make("Restock", { payload: { items: Schema.Int } })

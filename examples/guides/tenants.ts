@@ -1,49 +1,64 @@
 /** The code of docs/guides/tenants.md. */
 import { organization } from "better-auth/plugins/organization"
-import { asSystem, CloudNode, type CloudNodeOptions, Collection, db, Files } from "distri"
-import { Mutation, StoredFile, User } from "distri"
+import { asSystem, Collection, db, Files, Mutation, StoredFile, User } from "distri"
+import { App } from "distri/app"
 import { BetterAuth } from "distri/better-auth"
-import { ClusterDistri, Queue, transact } from "distri/cluster"
-import { Layer, Schema, Stream } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Queue, transact } from "distri/cluster"
+import { Schema, Stream } from "effect"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String })) {}
 
-const auth = BetterAuth.make(Me, { emailAndPassword: { enabled: true }, plugins: [organization()] })
+const auth = BetterAuth.make(Me, {
+  emailAndPassword: { enabled: true },
+  plugins: [organization()]
+})
 
-const Draft = Schema.Struct({ organizationId: Schema.String, file: StoredFile })
 class Reports extends Collection.make("reports", {
-  document: Schema.Struct({ _id: Schema.String, ...Draft.fields, lines: Schema.Int }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    organizationId: Schema.String,
+    file: StoredFile,
+    lines: Schema.Int
+  }),
   indexes: [{ name: "tenant", keys: ["organizationId"] }]
 }) {}
 
-function* mine({ id }: { id: string }) {
-  const ids = yield* db(auth.collections.member).distinct("organizationId", { userId: id })
+function* ofMyOrganizations(me: { id: string }) {
+  const ids = yield* db(auth.collections.member).distinct("organizationId", { userId: me.id })
   return { organizationId: { $in: ids } }
 }
-const rules = Reports.rules(Me, { read: mine, write: mine })
 
-class AddReport extends Mutation.make("AddReport", { user: Me, payload: Draft }) {}
-class Counts extends Queue.make("counts", Schema.String) {}
+const reportRules = Reports.rules(Me, { read: ofMyOrganizations, write: ofMyOrganizations })
 
-const addReport = AddReport.toLayer(function* (draft) {
-  yield* Counts.offer(yield* db(Reports).add({ ...draft, lines: 0 }))
+class AddReport extends Mutation.make("AddReport", {
+  user: Me,
+  payload: Schema.Struct({ organizationId: Schema.String, file: StoredFile })
+}) {}
+
+class Counts extends Queue.make("counts", Schema.Struct({ reportId: Schema.String })) {}
+
+const addReport = AddReport.toLayer(function* ({ organizationId, file }) {
+  const reportId = yield* db(Reports).add({ organizationId, file, lines: 0 })
+  yield* Counts.offer({ reportId })
 })
 
-const count = Counts.consume(function* (id) {
-  const load = () => asSystem(db(Reports).getOrFail(id))
-  const { file } = yield* transact("load", load, { success: Reports.document })
-  const lines = yield* Stream.runCount(Stream.splitLines(Stream.decodeText(Files.read(file))))
+const countLines = Counts.consume(function* ({ reportId }) {
+  const load = () => asSystem(db(Reports).getOrFail(reportId))
+  const report = yield* transact("load", load, { success: Reports.document })
+
+  const text = Stream.decodeText(Files.read(report.file))
+  const lines = yield* Stream.runCount(Stream.splitLines(text))
+
   yield* transact("store", function* () {
-    yield* asSystem(db(Reports).update(id, { set: { lines } }))
+    yield* asSystem(db(Reports).update(reportId, { set: { lines } }))
   })
 })
 
-const Api = RpcGroup.make(AddReport)
-
-export const app = (options: CloudNodeOptions) =>
-  count.pipe(
-    Layer.provide(ClusterDistri.layer({ keepFinished: "1 day" })),
-    Layer.provideMerge(CloudNode.layer(Api, { ...options, closed: true, collections: [Reports] })),
-    Layer.provide([auth.layer, rules, addReport])
-  )
+export const app = App.make({
+  name: "reports",
+  api: [AddReport],
+  collections: [Reports],
+  handlers: [reportRules, addReport],
+  workers: [countLines],
+  accounts: auth
+})

@@ -1,33 +1,40 @@
-import { CloudNode, db, Mutation } from "distri"
-import { ClusterDistri, transact } from "distri/cluster"
-import { Effect, Layer } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { db, Mutation } from "distri"
+import { App } from "distri/app"
+import { ClusterDistri, CronJob, transact } from "distri/cluster"
+import { Effect, Schema } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
-import { Order, Products } from "../orders/shop.ts"
+import { Products } from "./shop.ts"
 
-const options = { listen: "127.0.0.1:7400", closed: true, collections: [Products] }
 declare const chargeCard: (card: string, idempotencyKey: string) => Promise<void>
 
-class PlaceOrder extends Mutation.make("PlaceOrder", { payload: Order }) {}
-const Api = RpcGroup.make(PlaceOrder)
+const Order = Schema.Struct({ id: Schema.String, product: Schema.String, card: Schema.String })
 
-const Fulfil = Workflow.make("Fulfil", { payload: Order, idempotencyKey: ({ id }) => id })
+export class PlaceOrder extends Mutation.make("PlaceOrder", { payload: Order }) {}
+
+const Fulfil = Workflow.make("Fulfil", {
+  payload: Order,
+  idempotencyKey: (order) => order.id
+})
 
 const fulfil = Fulfil.toLayer(
   Effect.fnUntraced(function* ({ card, product }) {
-    const addStock = (step: string, stock: number) =>
-      transact(step, function* () {
-        yield* db(Products).update(product, { inc: { stock } })
-      })
-    yield* Fulfil.withCompensation(addStock("reserve", -1), () => addStock("return", 1))
-    yield* DurableClock.sleep({ name: "hold", duration: "1 hour" })
-    yield* Activity.make({
+    const reserve = transact("reserve", function* () {
+      yield* db(Products).update(product, { inc: { stock: -1 } })
+    })
+    const putBack = transact("put back", function* () {
+      yield* db(Products).update(product, { inc: { stock: 1 } })
+    })
+    const charge = Activity.make({
       name: "charge",
       execute: Effect.gen(function* () {
         const key = yield* Activity.idempotencyKey("charge")
         yield* Effect.promise(() => chargeCard(card, key))
       })
     })
+
+    yield* Fulfil.withCompensation(reserve, () => putBack)
+    yield* DurableClock.sleep({ name: "hold", duration: "1 hour" })
+    yield* charge
   })
 )
 
@@ -35,8 +42,16 @@ const placeOrder = PlaceOrder.toLayer(function* (order) {
   yield* ClusterDistri.start(Fulfil, order)
 })
 
-export const Node = fulfil.pipe(
-  Layer.provideMerge(ClusterDistri.layer({ keepFinished: "7 days" })),
-  Layer.provideMerge(CloudNode.layer(Api, options)),
-  Layer.provide(placeOrder)
+const restock = CronJob.make("Restock", "0 6 * * *", { zone: "UTC" }, () =>
+  transact(function* () {
+    yield* db(Products).updateAll({ stock: 0 }, { set: { stock: 10 } })
+  })
 )
+
+export const app = App.make({
+  name: "shop",
+  api: [PlaceOrder],
+  collections: [Products],
+  handlers: [placeOrder],
+  workers: [fulfil, restock]
+})

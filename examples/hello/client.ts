@@ -1,7 +1,7 @@
 /** A client. Run it from this folder: `npx -y pnpm@12 run client 127.0.0.1:7400` */
 import { Client, Stats } from "distri"
 import { DistriNode } from "distri/node"
-import { Console, Effect, Layer, Result } from "effect"
+import { Console, Effect, Result } from "effect"
 import { Shout } from "./services.ts"
 
 const seeds = process.argv.slice(2)
@@ -20,6 +20,8 @@ const program = Effect.gen(function* () {
   }
 })
 
-const ClientLayer = Client.layer({ seeds }).pipe(Layer.provide(DistriNode.layer))
-
-DistriNode.runMain(Effect.provide(program, ClientLayer))
+program.pipe(
+  Effect.provide(Client.layer({ seeds })),
+  Effect.provide(DistriNode.layer),
+  DistriNode.runMain
+)

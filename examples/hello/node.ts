@@ -1,15 +1,10 @@
-/** One node. Run it from this folder: `npx -y pnpm@12 run node 127.0.0.1:7400` */
+/** One node, without a gateway. Run it from this folder: `npx -y pnpm@12 run node 127.0.0.1:7400` */
 import { CloudNode } from "distri"
 import { DistriNode } from "distri/node"
-import { Console, Effect, Layer } from "effect"
-import { Services, Shout } from "./services.ts"
+import { Console, Effect } from "effect"
+import { app } from "./app.ts"
 
 const [listen = "127.0.0.1:7400", ...seeds] = process.argv.slice(2)
-
-const Node = CloudNode.layer(Services, { listen, seeds }).pipe(
-  Layer.provide(Shout.toLayer((text) => Effect.succeed(text.toUpperCase()))),
-  Layer.provide(DistriNode.layer)
-)
 
 const program = Effect.gen(function* () {
   const { address, halted } = yield* CloudNode
@@ -17,4 +12,8 @@ const program = Effect.gen(function* () {
   return yield* halted // until SIGTERM: then the node drains
 })
 
-DistriNode.runMain(Effect.provide(program, Node))
+program.pipe(
+  Effect.provide(app.node({ listen, seeds })),
+  Effect.provide(DistriNode.layer),
+  DistriNode.runMain
+)

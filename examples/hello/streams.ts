@@ -1,8 +1,8 @@
 /** Streams out of a node and into it, in one process. Run it from this folder: `npx -y pnpm@12 run streams` */
 import { type CallError, Client, CloudNode, Service } from "distri"
+import { App } from "distri/app"
 import { DistriNode } from "distri/node"
-import { Console, Effect, Layer, Schema, Stream } from "effect"
-import { RpcGroup } from "effect/rpc"
+import { Console, Effect, Schema, Stream } from "effect"
 
 class Count extends Service.make("Count", {
   payload: Schema.Struct({ from: Schema.Int, to: Schema.Int }),
@@ -15,31 +15,47 @@ class Sum extends Service.make("Sum", {
   success: Schema.String
 }) {}
 
-const Handlers = Layer.merge(
-  Count.toLayer(({ from, to }) => Stream.range(from, to)),
-  Sum.toLayer(({ numbers, unit }) => Effect.map(Stream.runSum(numbers), (sum) => `${sum} ${unit}`))
+const count = Count.toLayer(({ from, to }) => Stream.range(from, to))
+
+const sum = Sum.toLayer(
+  Effect.fn(function* ({ numbers, unit }) {
+    const total = yield* Stream.runSum(numbers)
+    return `${total} ${unit}`
+  })
 )
 
-const program = Effect.gen(function* () {
-  const client = yield* Client
-  const numbers = client.stream(Count, { from: 1, to: 100_000 })
-  yield* Console.log(yield* client.upload(Sum, { unit: "sheep", numbers }))
-
-  const countFrom = (from: number): Stream.Stream<number, CallError> =>
-    client
-      .stream(Count, { from, to: 100_000 })
-      .pipe(Stream.catchTag("StreamBroken", ({ received }) => countFrom(from + received)))
-  yield* Console.log(`${yield* Stream.runCount(countFrom(1))} items`)
+const app = App.make({
+  name: "streams",
+  api: [Count, Sum],
+  handlers: [count, sum]
 })
 
-const Node = CloudNode.layer(RpcGroup.make(Count, Sum), { listen: "127.0.0.1:0" })
-const ClientOfNode = Layer.unwrap(
-  Effect.map(CloudNode, ({ address }) => Client.layer({ seeds: [address] }))
-)
+const addUp = Effect.gen(function* () {
+  const client = yield* Client
+  const numbers = client.stream(Count, { from: 1, to: 100_000 })
+  const total = yield* client.upload(Sum, { unit: "sheep", numbers })
+  yield* Console.log(total)
+})
 
-DistriNode.runMain(
-  Effect.provide(
-    program,
-    ClientOfNode.pipe(Layer.provide(Node), Layer.provide([Handlers, DistriNode.layer]))
-  )
+const countFrom = (client: Client["Service"], from: number): Stream.Stream<number, CallError> =>
+  client
+    .stream(Count, { from, to: 100_000 })
+    .pipe(Stream.catchTag("StreamBroken", ({ received }) => countFrom(client, from + received)))
+
+const countItems = Effect.gen(function* () {
+  const client = yield* Client
+  const items = yield* Stream.runCount(countFrom(client, 1))
+  yield* Console.log(`${items} items`)
+})
+
+const program = Effect.gen(function* () {
+  const { address } = yield* CloudNode
+  const calls = Effect.andThen(addUp, countItems)
+  yield* Effect.provide(calls, Client.layer({ seeds: [address] }))
+})
+
+program.pipe(
+  Effect.provide(app.node({ listen: "127.0.0.1:0" })),
+  Effect.provide(DistriNode.layer),
+  DistriNode.runMain
 )

@@ -1,0 +1,184 @@
+/** Runs the applications of the guides, which the compiler alone would not show to start. */
+import { assert, it } from "@effect/vitest"
+import { Client, CloudNode, Mutation, Query } from "distri"
+import { App } from "distri/app"
+import { Gateway } from "distri/gateway"
+import { DistriNode } from "distri/node"
+import { TestCloud } from "distri/simulation"
+import { ConfigProvider, Context, Effect, Layer, Schedule, Schema } from "effect"
+import { createHmac } from "node:crypto"
+import * as Accounts from "./accounts.ts"
+import * as Caches from "./caches.ts"
+import * as Calls from "./callsBetweenServices.ts"
+import * as Csv from "./csv.ts"
+import * as Events from "./events.ts"
+import * as Jobs from "./jobs.ts"
+import * as Layers from "./layers.ts"
+import * as Middleware from "./middleware.ts"
+import * as Mutations from "./mutations.ts"
+import * as Blog from "./queriesAndMutations.ts"
+import * as RateLimiter from "./rateLimiter.ts"
+import { addSale, Sales, salesByWeek } from "./recipes.ts"
+import * as Routes from "./routes.ts"
+import * as Rules from "./rules.ts"
+import * as Services from "./services.ts"
+import { Articles, Comments, Me, Products } from "./shop.ts"
+import * as Tenants from "./tenants.ts"
+import * as Webhook from "./webhook.ts"
+import * as Workflows from "./workflows.ts"
+
+const listen = "127.0.0.1:0"
+
+const started = (cloud: Layer.Layer<Client, unknown>) => Effect.scoped(Layer.build(cloud))
+
+it.live.each([
+  ["accounts", TestCloud.layer(Accounts.app)],
+  ["middleware", TestCloud.layer(Middleware.app)],
+  ["mutations", TestCloud.layer(Mutations.app)],
+  ["queries and mutations", TestCloud.layer(Blog.app)],
+  ["routes", TestCloud.layer(Routes.app)],
+  ["services", TestCloud.layer(Services.app)],
+  ["tenants", TestCloud.layer(Tenants.app)]
+] as const)("the app of %s starts", ([, cloud]) => started(cloud))
+
+it.effect.each([
+  ["an App", TestCloud.layer(Jobs.app)],
+  ["layers", TestCloud.layer(Layers.node)]
+] as const)("a mutation offers a job on a node from %s", ([, cloud]) =>
+  Effect.gen(function* () {
+    const client = yield* Client
+    assert.isString(yield* client.call(Jobs.OpenTicket, { title: "No sound" }))
+  }).pipe(Effect.provide(cloud))
+)
+
+it.effect("the rules let an agent close a ticket, and its holder see that", () =>
+  Effect.gen(function* () {
+    const sessions = yield* TestCloud.collection(Rules.Sessions)
+    const members = yield* TestCloud.collection(Rules.Members)
+    const tickets = yield* TestCloud.collection(Rules.Tickets)
+    yield* sessions.add({ _id: "s", until: new Date("2999-01-01") })
+    yield* members.add({ userId: "ada", orgId: "acme", isAgent: true })
+    yield* members.add({ userId: "bob", orgId: "acme", isAgent: false })
+    yield* tickets.add({ _id: "t", orgId: "acme", isOpen: true, token: "link" })
+
+    const client = yield* Client
+    const close = (id: string) => Rules.Me.as({ id, sessionId: "s" })(client.call(Rules.Close, "t"))
+    assert.strictEqual((yield* Effect.flip(close("bob")))._tag, "NotAuthorized")
+    yield* close("ada")
+    assert.deepStrictEqual(yield* client.call(Rules.Status, { token: "link" }), [{ isOpen: false }])
+    assert.deepStrictEqual(yield* client.call(Rules.Status, { token: "other" }), [])
+    assert.strictEqual(yield* client.call(Rules.Solved, undefined), 1)
+  }).pipe(Effect.provide(TestCloud.layer(Rules.app)))
+)
+
+const eventually = <E>(holds: Effect.Effect<boolean, E>) =>
+  Effect.repeat(holds, { until: (yes) => yes, schedule: Schedule.spaced("10 millis") })
+
+it.effect("the consumer of an event deletes the comments of an article", () =>
+  Effect.gen(function* () {
+    const articles = yield* TestCloud.collection(Articles)
+    const comments = yield* TestCloud.collection(Comments)
+    yield* articles.add({ _id: "a", title: "Hello" })
+    yield* comments.add({ article: "a", text: "Hi" })
+    const client = yield* Client
+    yield* client.call(Events.DeleteArticle, { id: "a" })
+    yield* eventually(Effect.map(comments.count({}), (count) => count === 0))
+  }).pipe(Effect.provide(TestCloud.layer(Events.app)))
+)
+
+it.effect("the workflow reserves a product", () =>
+  Effect.gen(function* () {
+    const products = yield* TestCloud.collection(Products)
+    yield* products.add({ _id: "tea", stock: 3 })
+    const client = yield* Client
+    yield* client.call(Workflows.PlaceOrder, { id: "1", product: "tea", card: "visa" })
+    yield* eventually(Effect.map(products.count({ stock: 2 }), (count) => count === 1))
+  }).pipe(Effect.provide(TestCloud.layer(Workflows.app)))
+)
+
+it.effect("handlers get a cache, a rate limiter and an internal service", () =>
+  Effect.gen(function* () {
+    const forecast = yield* Client.use((client) => client.call(Caches.Weather, "Oslo")).pipe(
+      Effect.provide(TestCloud.layer(Caches.app))
+    )
+    assert.strictEqual(forecast, "Rain in Oslo")
+    yield* Client.use((client) => client.call(RateLimiter.Invite, { email: "a@b.example" })).pipe(
+      Effect.provide(TestCloud.layer(RateLimiter.app))
+    )
+    yield* Client.use((client) => client.call(Calls.Pay, { cents: 5 })).pipe(
+      Me.as({ id: "ada" }),
+      Effect.provide(TestCloud.layer(Calls.app))
+    )
+  })
+)
+
+it.effect("the report has a group for the Monday of a week", () => {
+  class Sell extends Mutation.make("Sell", { payload: Schema.Int }) {}
+  class Report extends Query.make("Report", {
+    success: Schema.Array(Schema.Struct({ _id: Schema.String, cents: Schema.Int }))
+  }) {}
+  const app = App.make({
+    name: "shop",
+    api: [Sell, Report],
+    collections: [Sales],
+    handlers: [Sell.toLayer(addSale), Report.toLayer(() => salesByWeek("2000-01-01"))]
+  })
+  return Effect.gen(function* () {
+    const client = yield* Client
+    yield* client.call(Sell, 250)
+    const [week] = yield* client.call(Report, undefined)
+    assert.strictEqual(week?.cents, 250)
+    assert.strictEqual(new Date(week!._id).getUTCDay(), 1)
+  }).pipe(Effect.provide(TestCloud.layer(app)))
+})
+
+const request = (path: string, init?: RequestInit) =>
+  Gateway.use(({ url }) => Effect.promise(() => fetch(url + path, init)))
+
+const post = (id: string, secret: string) => {
+  const body = JSON.stringify({ id, cents: 5 })
+  const headers = { "x-signature": createHmac("sha256", secret).update(body).digest("hex") }
+  const response = request("/webhooks/payments", { method: "POST", headers, body })
+  return Effect.map(response, ({ status }) => status)
+}
+
+it.live("the webhook stores a signed payment once, and no other @long", () =>
+  Effect.gen(function* () {
+    const statuses = yield* Effect.all([post("a", "right"), post("a", "right"), post("b", "wrong")])
+    assert.deepStrictEqual(statuses, [204, 204, 401])
+    const payments = yield* TestCloud.collection(Webhook.Payments)
+    assert.strictEqual(yield* payments.count({}), 1)
+  }).pipe(
+    Effect.provide(Webhook.app.gateway({ listen })),
+    Effect.provide(TestCloud.layer(Webhook.app)),
+    Effect.provide(DistriNode.layer),
+    Effect.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ WEBHOOK_SECRET: "right" })))
+  )
+)
+
+it.live("the download has the rows of all pages @long", () =>
+  Effect.gen(function* () {
+    const products = yield* TestCloud.collection(Products)
+    yield* products.addAll(Array.from({ length: 501 }, (_, n) => ({ _id: `"${n}`, stock: n })))
+    const response = yield* request("/stock.csv")
+    assert.include(response.headers.get("content-disposition"), "stock.csv")
+    const lines = (yield* Effect.promise(() => response.text())).trim().split("\r\n")
+    assert.deepStrictEqual(lines.slice(0, 2), ["product,stock", '"""0",0'])
+    assert.lengthOf(lines, 502)
+  }).pipe(
+    Effect.provide(Csv.app.gateway({ listen })),
+    Effect.provide(TestCloud.layer(Csv.app)),
+    Effect.provide(DistriNode.layer)
+  )
+)
+
+it.live("the gateways of the page on layers reach their node @long", () =>
+  Effect.gen(function* () {
+    const open = request("/call/OpenTicket", { method: "POST", body: '{"title":"No sound"}' })
+    const both = yield* Layer.build(Layers.besideNode(listen, { listen }))
+    assert.strictEqual((yield* Effect.provide(open, both)).status, 200)
+
+    const alone = Layers.alone(listen, [Context.get(both, CloudNode).address])
+    assert.strictEqual((yield* Effect.provide(open, alone)).status, 200)
+  })
+)
