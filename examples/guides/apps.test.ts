@@ -3,7 +3,6 @@ import { assert, it } from "@effect/vitest"
 import { Client, CloudNode, Mutation, Query } from "distri"
 import { App } from "distri/app"
 import { Gateway } from "distri/gateway"
-import { DistriNode } from "distri/node"
 import { TestCloud } from "distri/simulation"
 import { ConfigProvider, Context, Effect, Layer, Schedule, Schema } from "effect"
 import { createHmac } from "node:crypto"
@@ -151,7 +150,6 @@ it.live("the webhook stores a signed payment once, and no other @long", () =>
   }).pipe(
     Effect.provide(Webhook.app.gateway({ listen })),
     Effect.provide(TestCloud.layer(Webhook.app)),
-    Effect.provide(DistriNode.layer),
     Effect.provide(ConfigProvider.layer(ConfigProvider.fromUnknown({ WEBHOOK_SECRET: "right" })))
   )
 )
@@ -165,11 +163,7 @@ it.live("the download has the rows of all pages @long", () =>
     const lines = (yield* Effect.promise(() => response.text())).trim().split("\r\n")
     assert.deepStrictEqual(lines.slice(0, 2), ["product,stock", '"""0",0'])
     assert.lengthOf(lines, 502)
-  }).pipe(
-    Effect.provide(Csv.app.gateway({ listen })),
-    Effect.provide(TestCloud.layer(Csv.app)),
-    Effect.provide(DistriNode.layer)
-  )
+  }).pipe(Effect.provide(Csv.app.gateway({ listen })), Effect.provide(TestCloud.layer(Csv.app)))
 )
 
 it.live("the gateways of the page on layers reach their node @long", () =>

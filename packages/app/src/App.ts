@@ -20,12 +20,12 @@ import { layerAllWorkers, layerNoRunner } from "@distri/cluster/WholeProgram"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { withDefaults } from "@distri/core/Options"
-import type { Load } from "@distri/core/rpc/Load"
+import { Load } from "@distri/core/rpc/Load"
 import { StandIn } from "@distri/core/storage/Storage"
 import { Gateway, type GatewayOptions } from "@distri/gateway"
 import type { User } from "@distri/gateway/GatewayOptions"
 import * as Context from "effect/Context"
-import type { SecureRandom } from "effect/crypto/SecureRandom"
+import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
@@ -51,7 +51,7 @@ export interface App<A = never> {
   /** One node with its handlers and workers. `options` override those of the application. */
   readonly node: <E = never>(
     options: CloudNodeOptions<E>
-  ) => Layer.Layer<NodeServices | A, unknown, Platform>
+  ) => Layer.Layer<NodeServices | Load | SecureRandom | A, unknown, Platform>
   /** The gateway, which needs a node or a `Client`. `options` override those of the application. */
   readonly gateway: (
     options?: GatewayOptions
@@ -121,7 +121,7 @@ const nodeLayer = (
   const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false
   const base = CloudNode.layer(RpcGroup.make(...parts.served), options).pipe(
     Layer.provide([accounts?.layer ?? Layer.empty, checkedHandlers(parts, caller)]),
-    Layer.provideMerge(hasRunner ? parts.provide : Layer.merge(parts.provide, layerNoRunner))
+    Layer.provideMerge([parts.provide, forGateway, hasRunner ? Layer.empty : layerNoRunner])
   )
   const workers = checkedWorkers(parts, caller)
   if (!hasRunner) return Layer.provideMerge(workers, base)
@@ -135,6 +135,9 @@ const nodeLayer = (
     Layer.provideMerge(base)
   )
 }
+
+/** `TestCloud` hides its platform, of which a gateway on top of the node needs this much. */
+const forGateway = Layer.merge(Layer.effect(Load, Load), Layer.effect(SecureRandom, SecureRandom))
 
 /** The runner's `Client` calls as the node. A gateway or a test on top of the node must not find it. */
 const withoutClient = <E, R>(runner: Layer.Layer<Client, E, R>) =>

@@ -138,11 +138,8 @@ describe("an App", () => {
       assert.equal((yield* request("/call/Greet", post))[0], 404)
       assert.deepEqual(yield* request("/hook"), [200, "Hello Hello"])
     }).pipe(
-      Effect.provide(
-        TestCloud.layer((options) =>
-          Layer.provideMerge(app.gateway({ listen: "127.0.0.1:0" }), app.node(options))
-        )
-      )
+      Effect.provide(app.gateway({ listen: "127.0.0.1:0" })),
+      Effect.provide(TestCloud.layer(app))
     )
   )
 
