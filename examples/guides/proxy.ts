@@ -1,15 +1,19 @@
-import { Gateway } from "distri/gateway"
-import * as Jwt from "distri/gateway/Jwt"
-import { DistriNode } from "distri/node"
-import { Notes } from "../web/api.ts"
+/** The snippet of docs/operating/proxy.md. */
+import { App } from "distri/app"
+import * as Api from "../starter/api.ts"
+import { auth } from "../starter/auth.ts"
+import * as Handlers from "../starter/handlers.ts"
+import * as Model from "../starter/model.ts"
 
-const { authenticate } = Jwt.make({ secret: DistriNode.secret() })
-
-export const gateway = Gateway.layer({
-  listen: "0.0.0.0:8080",
-  hosts: ["example.com"],
-  basePath: "/api",
-  trustProxy: ["10.0.0.0/24"],
-  authenticate,
-  collections: [Notes]
+export const app = App.make({
+  name: "shop",
+  api: Api,
+  collections: Model,
+  handlers: [Handlers],
+  accounts: auth,
+  gateway: {
+    hosts: ["example.com"],
+    basePath: "/api",
+    trustProxy: ["10.0.0.0/24"]
+  }
 })

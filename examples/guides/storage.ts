@@ -1,13 +1,15 @@
 /** The snippet of docs/operating/storage.md. */
-import { CloudNode } from "distri"
-import { DistriNode } from "distri/node"
-import * as S3 from "distri/s3"
-import { RpcGroup } from "effect/rpc"
+import { App } from "distri/app"
+import * as Api from "../starter/api.ts"
+import { auth } from "../starter/auth.ts"
+import * as Handlers from "../starter/handlers.ts"
+import * as Model from "../starter/model.ts"
 
-const Api = RpcGroup.make()
-
-export const node = CloudNode.layer(Api, {
-  ...(await DistriNode.settings()),
-  storage: S3.layer({ bucket: "shop", prefix: "production" }),
-  backup: { cron: "0 3 * * *", zone: "UTC", keep: 7 }
+export const app = App.make({
+  name: "shop",
+  api: Api,
+  collections: Model,
+  handlers: [Handlers],
+  accounts: auth,
+  node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7 } }
 })

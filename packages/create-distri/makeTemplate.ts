@@ -24,6 +24,8 @@ const manifest = () => {
     name: "my-app",
     scripts: { ...example.scripts, test: `tsc && ${example.scripts.test}` },
     dependencies: {
+      // The program does not import it, but a node loads it if `DISTRI_STORAGE` names a bucket.
+      "@aws-sdk/client-s3": catalog["@aws-sdk/client-s3"],
       ...fromCatalog(example.dependencies),
       distri: `file:vendor/distri-${distri.version}.tgz`
     },

@@ -61,7 +61,13 @@ spec:
               value: distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400
             - { name: DISTRI_KEY, value: /keys/cloud.key }
             - { name: DISTRI_DATA, value: /data/distri }
-            - { name: DISTRI_SECRET, valueFrom: { secretKeyRef: { name: distri, key: secret } } }
+            - name: DISTRI_SECRET
+              valueFrom: { secretKeyRef: { name: distri-env, key: DISTRI_SECRET } }
+            # The bucket for uploads and scheduled backups. The pods share no disk, so it is not a folder.
+            - name: DISTRI_STORAGE
+              valueFrom: { secretKeyRef: { name: distri-env, key: DISTRI_STORAGE } }
+          # The rest of .env, such as the keys of the bucket; see DEPLOYING.md.
+          envFrom: [{ secretRef: { name: distri-env } }]
           readinessProbe: { httpGet: { path: /health/ready, port: 8080 }, periodSeconds: 2 }
           # The disruption budget counts a new pod once it has caught up. The probe also fails while another
           # pod is down, so it must never give up: a restart would then cost the majority.

@@ -27,6 +27,7 @@ it("[DA8] writes a project that declares all its imports, and never overwrites o
     "main.tsx",
     "vite.config.js"
   ])
+  assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
   assert.notMatch(read("package.json"), /workspace:|catalog:/)
   for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
     for (const [, imported] of read(file).matchAll(/from "([^./"]+)/g))

@@ -2,163 +2,173 @@
 import { assert, beforeEach, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
+import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import * as path from "node:path"
-import { parse, parseAllDocuments } from "yaml"
 import * as Hosts from "../../../harness/Hosts.ts"
+import { credentials, minioCommand, missingMinio } from "../../../harness/minio.ts"
+import { skipOrFail } from "../../../harness/missingProgram.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
+import { startCommand } from "../../../harness/ProgramProcess.ts"
+import * as Deployments from "./deployments.ts"
+import type { Deployment, Machine, Variables } from "./deployments.ts"
+import * as GrownTemplate from "./grownTemplate.ts"
 
-const page = fs.readFileSync(
-  new URL("../../../../docs/operating/deploying.md", import.meta.url),
-  "utf8"
-)
 const modules = path.resolve(import.meta.dirname, "../../node_modules")
 const distri = path.resolve(import.meta.dirname, "../../src/bin.ts")
-
-/** The files of the page, by their names. */
-const files = Object.fromEntries(
-  Array.from(
-    page.matchAll(/```\w+\n(?:#|\/\/) (\S+\.\w+|Dockerfile)\n([^]*?)```/g),
-    ([, name, text]) => [path.basename(name!), text!]
-  )
-)
-
-type Variables = Readonly<Record<string, string>>
-interface Machines {
-  /** The variables of each node, and where it is. */
-  readonly nodes: ReadonlyArray<readonly [address: string, variables: Variables]>
-  readonly names?: Variables
-}
-
-const threeMachines = (): Machines => {
-  const [, line = ""] = /^(DISTRI_KEY=cloud.key DISTRI_DATA.*) node node.mjs$/m.exec(page) ?? []
-  const variables = Object.fromEntries(
-    line.split(" ").map((one) => one.split("=") as [string, string])
-  )
-  return { nodes: addresses.map((address) => [address, variables]) }
-}
-
-const systemd = (): Machines => {
-  const lines = files["shop.service"]!.matchAll(/(DISTRI_\w+)=(\S+)/g)
-  const variables = Object.fromEntries(
-    Array.from(lines, ([, name, value]) => [
-      name,
-      value!.replace("${CREDENTIALS_DIRECTORY}", "/run").replace("%S", "/state")
-    ])
-  )
-  return { nodes: addresses.map((address) => [address, variables]) }
-}
-
-const compose = (): Machines => {
-  const { services } = parse(files["compose.yaml"]!, { merge: true }) as {
-    services: Record<string, { hostname: string; environment: Variables }>
-  }
-  const all = Object.values(services)
-  return {
-    nodes: all.map(({ environment }, at) => [addresses[at]!, environment]),
-    names: Object.fromEntries(all.map(({ hostname }, at) => [hostname, addresses[at]!]))
-  }
-}
-
-const kubernetes = (): Machines => {
-  const all = parseAllDocuments(files["distri.yaml"]!).map((one) => one.toJS())
-  const { spec } = all.find(({ kind }) => kind === "StatefulSet")
-  const [{ env }] = spec.template.spec.containers
-  const pods = Array.from({ length: spec.replicas }, (_, at) => `distri-${at}`)
-  return {
-    nodes: pods.map((pod, at) => [
-      addresses[at]!,
-      Object.fromEntries(
-        env.flatMap(({ name, value }: { name: string; value?: string }) =>
-          value === undefined ? [] : [[name, value.replace("$(POD)", pod)]]
-        )
-      )
-    ]),
-    names: Object.fromEntries(pods.map((pod, at) => [`${pod}.${spec.serviceName}`, addresses[at]!]))
-  }
-}
-
 const addresses = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+/** The machine of the clients, and of the bucket. */
+const outside = "10.0.0.4"
 
-/** Where a path of the page is on this machine; a relative one is in the folder of the program. */
-const placed = (variables: Variables, folder: string): Variables =>
-  Object.fromEntries(
-    Object.entries(variables).map(([name, value]) => [
-      name,
-      value.startsWith("/") ? path.join(folder, value) : value
-    ])
-  )
+it("[SO11] the template's deployments give all nodes one storage, and the keys of a bucket", () => {
+  const secrets = { DISTRI_SECRET: "secret" }
+  for (const { variables, volumes } of Deployments.compose(secrets))
+    assert.strictEqual(volumes![variables["DISTRI_STORAGE"]!], "storage")
+  assert.throws(() => Deployments.kubernetes(secrets), "no DISTRI_STORAGE")
 
-const secret = Buffer.alloc(32, 7).toString("base64")
+  const bucket = { DISTRI_STORAGE: "s3://shop", AWS_ACCESS_KEY_ID: "id" }
+  for (const deployment of [Deployments.compose, Deployments.kubernetes])
+    for (const { variables } of deployment({ ...secrets, ...bucket }))
+      assert.include(variables, bucket)
+})
 
-/** A machine's folder, with the programs of the page and the cloud key. */
-const prepare = (folder: string, { DISTRI_KEY = "" }: Variables) => {
-  fs.mkdirSync(folder, { recursive: true })
-  fs.symlinkSync(modules, path.join(folder, "node_modules"))
-  for (const name of ["node.mjs", "client.mjs"]) {
-    // The packages of this repository have other names for each other.
-    const text = files[name]!.replace('"distri"', '"@distri/core"').replace('"distri/', '"@distri/')
-    fs.writeFileSync(path.join(folder, name), text)
-  }
-  const key = path.resolve(folder, DISTRI_KEY)
-  fs.mkdirSync(path.dirname(key), { recursive: true })
-  fs.writeFileSync(key, secret, { mode: 0o600 })
-}
-
-describe("docs/operating/deploying.md", () => {
+describe("docs/operating/deploying.md", { timeout: 300_000 }, () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
   it.live.each([
-    ["three machines", threeMachines],
-    ["systemd", systemd],
-    ["Docker Compose", compose],
-    ["Kubernetes", kubernetes]
-  ] as const)("its settings make a cloud: %s @long", ([, settings]) =>
+    ["three machines", Deployments.threeMachines],
+    ["systemd", Deployments.systemd]
+  ] as const)("its settings make a cloud: %s @long", ([, deployment]) =>
     Effect.gen(function* () {
-      const { names, nodes } = settings()
-      const root = yield* newFolder
-      const network = yield* Hosts.make(["10.0.0.4", ...nodes.map(([address]) => address)])
-      const [client, ...machines] = network.hosts
-      if (names !== undefined) network.name(names)
-      const started = nodes.map(([address, variables], at) => {
-        const cwd = path.join(root, address)
-        const env = placed(variables, cwd)
-        prepare(cwd, env)
-        return machines[at]!.node(["node.mjs"], { cwd, env })
-      })
-
-      const cwd = path.join(root, "client")
-      prepare(cwd, { DISTRI_KEY: "cloud.key" })
-      const { DISTRI_NODES = "" } = nodes[0]![1]
-      const run = (args: ReadonlyArray<string>, DISTRI_KEY: string) =>
-        Effect.promise(() => client!.node(args, { cwd, env: { DISTRI_KEY, DISTRI_NODES } }).ended)
-      const cloudKey = (yield* KeyFile.read(secret, "the test")) as KeyFile.CloudKey
-      const key = yield* KeyFile.makeClient("web", cloudKey)
-      fs.writeFileSync(path.join(cwd, "web.key"), key, { mode: 0o600 })
-      const called = yield* Effect.raceFirst(
-        run(["client.mjs"], "web.key"),
-        Effect.promise(() => Promise.race(started.map(({ ended }) => ended)))
-      )
+      const cloud = yield* deploy(deployment, { main: "node.mjs", write: writePrograms })
+      const called = yield* cloud.run(["client.mjs"], "web.key")
       assert.deepStrictEqual(called, { status: 0, stdout: '"HELLO"\n', stderr: "" })
-
-      // A write needs a majority of them, and a place for it on each disk.
-      const refused = yield* run([distri, "refuse", "client/other"], "cloud.key")
-      assert.strictEqual(refused.stderr, "")
-      for (const [address, variables] of nodes) {
-        const folder = placed(variables, path.join(root, address))["DISTRI_DATA"]!
-        assert.isNotEmpty(fs.readdirSync(path.resolve(root, address, folder)))
-      }
-      const rollout = run([distri, "ready", "--rollout", DISTRI_NODES.split(",")[0]!], "web.key")
-      const { stdout } = yield* Effect.repeat(rollout, {
-        until: ({ status }) => status === 0,
-        times: 5
-      })
-      assert.include(stdout, "the next node may stop")
-      for (const { process } of started) process.kill()
-      for (const { ended } of started) {
-        const { status, stderr } = yield* Effect.promise(() => ended)
-        assert.deepStrictEqual({ status, stderr }, { status: 0, stderr: "" })
-      }
+      yield* checkAndStop(cloud)
     })
   )
+
+  it.live("with compose.yaml, each gateway serves a file that one has taken @long", () =>
+    servesFiles(Deployments.compose, { hasBucket: false })
+  )
+
+  it.live("with kubernetes.yaml and a bucket, too @long", (context) => {
+    skipOrFail(context, missingMinio)
+    return servesFiles(Deployments.kubernetes, { hasBucket: true })
+  })
 })
+
+const servesFiles = Effect.fnUntraced(function* (
+  deployment: Deployment,
+  { hasBucket }: { readonly hasBucket: boolean }
+) {
+  const program = { main: "main.ts", write: GrownTemplate.write, hasBucket }
+  const cloud = yield* deploy(deployment, program)
+  for (const node of cloud.started) yield* Effect.promise(() => node.printed(/the gateway listens/))
+  const visited = yield* cloud.run(["--eval", GrownTemplate.visitor, ...addresses], "web.key")
+  assert.deepStrictEqual(visited, { status: 0, stdout: "a picture\n".repeat(3), stderr: "" })
+  yield* checkAndStop(cloud)
+})
+
+/** Checks the disks and the probe of a rollout, and that all nodes stop without an error. */
+const checkAndStop = Effect.fnUntraced(function* ({ dataFolders, first, run, started }: Cloud) {
+  // A write needs a majority of them, and a place for it on each disk.
+  const refused = yield* run([distri, "refuse", "client/other"], "cloud.key")
+  assert.strictEqual(refused.stderr, "")
+  for (const folder of dataFolders) assert.isNotEmpty(fs.readdirSync(folder))
+  const { stdout } = yield* Effect.repeat(run([distri, "ready", "--rollout", first], "web.key"), {
+    until: ({ status }) => status === 0,
+    times: 5
+  })
+  assert.include(stdout, "the next node may stop")
+  for (const { process } of started) process.kill()
+  for (const { ended } of started) {
+    const { status, stderr } = yield* Effect.promise(() => ended)
+    assert.deepStrictEqual({ status, stderr }, { status: 0, stderr: "" })
+  }
+})
+
+interface Program {
+  readonly main: string
+  readonly write: (folder: string) => void
+  readonly hasBucket?: boolean
+}
+
+type Cloud = Effect.Success<ReturnType<typeof deploy>>
+
+/** Starts the program on three machines. `run` runs Node.js on a fourth, with one of the page's keys. */
+const deploy = Effect.fnUntraced(function* (deployment: Deployment, program: Program) {
+  const root = yield* newFolder
+  const network = yield* Hosts.make([outside, ...addresses])
+  const [client, ...hosts] = network.hosts
+  const home = path.join(root, outside)
+  const secrets = yield* makeSecrets(home)
+  writePrograms(home)
+  const machines = deployment({ ...secrets, ...(program.hasBucket && (yield* bucketOn(client!))) })
+  const names = machines.flatMap(({ name }, at) => (name ? [[name, addresses[at]!]] : []))
+  network.name(Object.fromEntries(names))
+
+  const places = machines.map((machine, at) => {
+    const cwd = path.join(root, addresses[at]!)
+    const env = placed(machine, cwd)
+    fs.mkdirSync(cwd)
+    program.write(cwd)
+    fs.cpSync(path.join(home, "cloud.key"), path.resolve(cwd, env["DISTRI_KEY"]!))
+    return { cwd, env }
+  })
+  const started = places.map((place, at) => hosts[at]!.node([program.main], place))
+  const { DISTRI_NODES = "" } = machines[0]!.variables
+  const run = (args: ReadonlyArray<string>, DISTRI_KEY: string) =>
+    Effect.promise(() => {
+      const running = client!.node(args, { cwd: home, env: { DISTRI_KEY, DISTRI_NODES } })
+      return Promise.race([running, ...started].map(({ ended }) => ended))
+    })
+  const dataFolders = places.map(({ cwd, env }) => path.resolve(cwd, env["DISTRI_DATA"]!))
+  return { dataFolders, first: DISTRI_NODES.split(",")[0]!, run, started }
+})
+
+/** Moves each absolute path into the machine's folder, or into that of its volume, which is beside it. */
+const placed = ({ variables, volumes = {} }: Machine, folder: string): Variables =>
+  Object.fromEntries(
+    Object.entries(variables).map(([name, value]) => {
+      if (!value.startsWith("/")) return [name, value]
+      const volume = volumes[value]
+      return [name, volume ? path.join(folder, "../volumes", volume) : path.join(folder, value)]
+    })
+  )
+
+/** Runs the page's command, adds a client's key, and returns the variables of `.env`. */
+const makeSecrets = Effect.fnUntraced(function* (folder: string) {
+  fs.mkdirSync(folder)
+  const [, command = ""] = /### The secrets[^]*?```sh\n([^]*?)```/.exec(Deployments.page) ?? []
+  execFileSync("sh", ["-ec", command], { cwd: folder })
+  const read = (file: string) => fs.readFileSync(path.join(folder, file), "utf8")
+  const cloudKey = (yield* KeyFile.read(read("cloud.key"), "the test")) as KeyFile.CloudKey
+  const key = yield* KeyFile.makeClient("web", cloudKey)
+  fs.writeFileSync(path.join(folder, "web.key"), key, { mode: 0o600 })
+  return Deployments.variablesIn(read(".env"))
+})
+
+/** Starts MinIO, and returns the page's lines of `.env` for its bucket. */
+const bucketOn = Effect.fnUntraced(function* ({ namespace }: Hosts.Host) {
+  const { args, env } = minioCommand(yield* newFolder, `${outside}:9000`)
+  const loud = args.filter((flag) => flag !== "--quiet")
+  const command = ["netns", "exec", namespace, "minio", ...loud]
+  const minio = yield* startCommand("ip", command, { env, stdio: "pipe" })
+  yield* Effect.promise(() => minio.printed(/API: http/))
+  const [, lines = ""] = /### The storage[^]*?```ini\n([^]*?)```/.exec(Deployments.page) ?? []
+  const filledIn = lines
+    .replace("BUCKET", "test")
+    .replace("...", credentials.accessKeyId)
+    .replace("...", credentials.secretAccessKey)
+  return { ...Deployments.variablesIn(filledIn), AWS_ENDPOINT_URL: `http://${outside}:9000` }
+})
+
+/** The two programs of the page. */
+const writePrograms = (folder: string) => {
+  fs.symlinkSync(modules, path.join(folder, "node_modules"))
+  for (const name of ["node.mjs", "client.mjs"]) {
+    // The packages of this repository have other names for each other.
+    const text = Deployments.files[name]!.replace('"distri"', '"@distri/core"')
+    fs.writeFileSync(path.join(folder, name), text.replace('"distri/', '"@distri/'))
+  }
+}
