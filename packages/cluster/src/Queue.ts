@@ -16,7 +16,7 @@
  *
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
-import { witnessed } from "@distri/core/functions/Inspection"
+import { witnessed, witnessedWrite } from "@distri/core/functions/Inspection"
 import * as Options from "@distri/core/Options"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -106,7 +106,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     )
   checkMake(options)
   const definition = { ...options, name, schema, hasConsume: true }
-  const offer = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
+  const add = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
     return Effect.catchDefect(offerAnywhere(definition, value, options), (defect) =>
       Effect.die(
@@ -116,6 +116,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       )
     )
   })
+  const offer = witnessedWrite(`${name}.offer`, add)
   const consume = (
     handler: (value: unknown, info: JobInfo) => unknown,
     options: ConsumeOptions = {}

@@ -13,7 +13,8 @@
 import type { Database } from "@distri/core/database/node/Database"
 import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbError, DbWrite } from "@distri/core/functions/DbWrite"
-import type { Bypass, Steps } from "@distri/core/functions/LocalMutations"
+import { witnessedWrite } from "@distri/core/functions/Inspection"
+import type { Bypass, Explained, Seen, Steps } from "@distri/core/functions/LocalMutations"
 import * as Options from "@distri/core/Options"
 import type { CursorInvalid } from "@distri/store/command/Refusal"
 import type * as Effect from "effect/Effect"
@@ -31,9 +32,10 @@ export interface TransactOptions<Success, Error> {
 }
 
 type Codec = Schema.Codec<unknown, unknown>
-type Yielded<Error> = Effect.Effect<any, Error | DbError | CursorInvalid, any>
+type Allowed<Error> = Error | DbError | CursorInvalid
+type Yielded<Error> = Effect.Effect<any, Allowed<Error>, any>
 
-type Body<Y, A> = (() => Steps<Y, A>) &
+type Body<Y, A, Got, Fit> = (() => Steps<Y, A> & Seen<Got, Fit>) &
   NoInfer<
     [Extract<Effect.Services<Y>, Bypass | WorkflowEngine>] extends [never]
       ? unknown
@@ -55,17 +57,23 @@ type Needs<Y> = Database | Exclude<Effect.Services<Y>, DbRead | DbWrite>
  * @category writing
  */
 export const transact: {
-  <Y extends Yielded<never> = never>(body: Body<Y, void>): Effect.Effect<void, never, Needs<Y>>
+  <Y extends Yielded<never> = never, Got = never, Fit extends Steps<Yielded<never>, void> = never>(
+    this: Explained<Got, Fit, void, Allowed<never>>,
+    body: Body<Y, void, Got, Fit>
+  ): Effect.Effect<void, never, Needs<Y>>
   <
     Success extends Codec = typeof Schema.Void,
     Error extends Codec = typeof Schema.Never,
-    Y extends Yielded<Error["Type"]> = never
+    Y extends Yielded<Error["Type"]> = never,
+    Got = never,
+    Fit extends Steps<Yielded<Error["Type"]>, Success["Type"]> = never
   >(
+    this: Explained<Got, Fit, Success["Type"], Allowed<Error["Type"]>>,
     name: string,
-    body: Body<Y, NoInfer<Success["Type"]>>,
+    body: Body<Y, NoInfer<Success["Type"]>, Got, Fit>,
     options?: TransactOptions<Success, Error>
   ): Effect.Effect<Success["Type"], Error["Type"], Needs<Y>>
-} = (...args: Array<unknown>) => {
+} = witnessedWrite("transact", (...args: Array<unknown>) => {
   const [name, body, options] = args.length === 1 ? [defaultBlockName, ...args] : args
   if (typeof name !== "string" || name === "" || typeof body !== "function")
     throw new TypeError(
@@ -75,7 +83,7 @@ export const transact: {
   const { error, success } = (options ?? {}) as TransactOptions<Codec, Codec>
   const block = { name, body, success: success ?? Schema.Void, error: error ?? Schema.Never }
   return runInWork(block as never) as never
-}
+})
 
 const schema: Options.Rule = (value) => Schema.isSchema(value) || "a Schema"
 

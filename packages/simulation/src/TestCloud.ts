@@ -19,6 +19,7 @@ import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import { withoutGate } from "@distri/core/database/node/guardWrite"
+import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
 import { MemoryBucket } from "@distri/core/storage/MemoryBucket"
@@ -33,6 +34,8 @@ import * as Random from "effect/Random"
 import * as References from "effect/References"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+// oxlint-disable-next-line eslint/no-restricted-imports -- it reads only the source of the program
+import { readFileSync } from "node:fs"
 import type { Services } from "./program/Program.ts"
 
 type MakeNode<A, E, R> = (options: CloudNodeOptions) => Layer.Layer<A, E, R>
@@ -43,7 +46,8 @@ export type Offered<Rpcs extends Rpc.Any> = ReadonlyArray<Rpcs> | RpcGroup.RpcGr
 /**
  * Runs the cloud until the scope closes, and provides a `Client` of it. Takes an `App`, a function that makes
  * a node, or services with the layers of their handlers and middleware. Each use starts an
- * empty cloud. Of the node's log, only errors are shown, such as the defect of a handler.
+ * empty cloud. Of the node's log, only errors are shown, such as the defect of a handler, and the warning
+ * of a write without `yield*`.
  *
  * @category layers
  */
@@ -112,6 +116,9 @@ const appOf = (source: unknown, handlers: ReadonlyArray<Layer.Layer<never>>): Ap
   )
 }
 
+// `it.effect` replaces the console with one that shows nothing.
+const realConsole = Layer.succeed(Console.Console, Console.Console.defaultValue())
+
 const platform = Layer.mergeAll(
   MemoryTransport.layer,
   Load.layerNoop,
@@ -125,6 +132,9 @@ const platform = Layer.mergeAll(
     )
   ),
   Layer.succeed(References.MinimumLogLevel, "Error"),
-  // `it.effect` replaces the console with one that shows nothing.
-  Layer.succeed(Console.Console, Console.Console.defaultValue())
+  realConsole,
+  Layer.provide(
+    DroppedWrites.layer((path) => readFileSync(path, "utf8")),
+    realConsole
+  )
 )

@@ -14,7 +14,13 @@ export {
   upgradeFailed
 } from "../database/collection/internal/documentCodec.ts"
 export type { Steps } from "./internal/definition.ts"
-export { type Intermediary, Witness, witnessed } from "./internal/witness.ts"
+export {
+  type Intermediary,
+  Witness,
+  witnessed,
+  witnessedWrite,
+  type WriteWitness
+} from "./internal/witness.ts"
 
 /** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied, without rules. */
 export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>

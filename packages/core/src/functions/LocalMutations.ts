@@ -22,6 +22,7 @@ import { queriesFor } from "./internal/serve.ts"
 import * as Mutation from "./Mutation.ts"
 import { Topics } from "./topics/Topics.ts"
 
+export type { Explained, Seen } from "../rpc/internal/misfit.ts"
 export { type Bypass, type Steps, toHandler, type WithoutSlip } from "./internal/definition.ts"
 
 /** The cloud has a fault that may pass. The block may still commit. @category errors */

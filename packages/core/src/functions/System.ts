@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { Acting } from "../rpc/Actor.ts"
 import { type Steps, toEffect } from "./internal/definition.ts"
+import { witnessedWrite } from "./internal/witness.ts"
 
 /**
  * Runs an effect, or a generator function, without the rules of any collection. A `Me.as` inside it narrows again.
@@ -13,16 +14,19 @@ import { type Steps, toEffect } from "./internal/definition.ts"
  *
  * @category combinators
  */
-export const asSystem = <A, E = never, R = never, Y extends Effect.Effect<any, any, any> = never>(
-  // No overloads: TypeScript would infer nothing where `asSystem` is an argument.
-  block: Effect.Effect<A, E, R> | (() => Steps<Y, A>)
-): Effect.Effect<A, E | Effect.Error<Y>, R | Effect.Services<Y>> => {
-  const effect = Effect.isEffect(block)
-    ? block
-    : Effect.suspend(() =>
-        toEffect(typeof block === "function" ? block() : block, "the block of asSystem")
-      )
-  return Effect.updateContext(effect as Effect.Effect<never>, (around: Context.Context<never>) =>
-    Context.add(around, Acting, { _tag: "System", around })
-  )
-}
+export const asSystem = /* @__PURE__ */ witnessedWrite(
+  "asSystem",
+  <A, E = never, R = never, Y extends Effect.Effect<any, any, any> = never>(
+    // No overloads: TypeScript would infer nothing where `asSystem` is an argument.
+    block: Effect.Effect<A, E, R> | (() => Steps<Y, A>)
+  ): Effect.Effect<A, E | Effect.Error<Y>, R | Effect.Services<Y>> => {
+    const effect = Effect.isEffect(block)
+      ? block
+      : Effect.suspend(() =>
+          toEffect(typeof block === "function" ? block() : block, "the block of asSystem")
+        )
+    return Effect.updateContext(effect as Effect.Effect<never>, (around: Context.Context<never>) =>
+      Context.add(around, Acting, { _tag: "System", around })
+    )
+  }
+)

@@ -32,7 +32,7 @@ import {
   type Unless,
   type WithoutSlip
 } from "./internal/definition.ts"
-import { witnessed } from "./internal/witness.ts"
+import { witnessed, witnessedWrite } from "./internal/witness.ts"
 import { type EventInfo, Topics } from "./topics/Topics.ts"
 
 export type { EventInfo }
@@ -93,9 +93,10 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       `Topic.make takes a name and the schema of an event: Topic.make("${topic}", Schema.Struct({ id: Schema.String }))`
     )
   checkMake(options)
-  const publish = witnessed("db", `${topic}.publish`, (event: unknown) =>
+  const add = witnessed("db", `${topic}.publish`, (event: unknown) =>
     DbWrite.use((write) => Topics.use((topics) => topics.publish(write, topic, schema, event)))
   )
+  const publish = witnessedWrite(`${topic}.publish`, add)
   const consume = (
     name: string,
     body: (event: unknown, info: EventInfo) => unknown,

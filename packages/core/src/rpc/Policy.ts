@@ -5,6 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { Refused, Seen } from "./internal/misfit.ts"
 
 /** The arguments of `Me.toLayer` or `Tickets.rules`, unchecked. */
 export interface Declaration {
@@ -40,7 +41,12 @@ export const ruledIn = (context: Context.Context<never>): ReadonlySet<string> =>
   new Set(providedIn(context).flatMap(({ collection }) => collection?.collection ?? []))
 
 /** A lookup or a rule: a generator function, or one that returns an Effect. */
-export type Body<User, Yielded, A> = (user: User) => {
+export type Body<User, Yielded, A, Got = never, Fit = never> = (
+  user: User
+) => Steps<Yielded, A> & Seen<Got, Fit>
+
+/** What a generator function returns, or an Effect. */
+export interface Steps<Yielded, A> {
   [Symbol.iterator](): Iterator<Yielded, A, never>
 }
 
@@ -53,4 +59,4 @@ export type LayerOf<Yielded, User> = [
   Extract<Effect.Services<Yielded>, Named<"DbWrite" | "database/Database" | "client/Client">>
 ] extends [never]
   ? Layer.Layer<never, never, Exclude<Effect.Services<Yielded>, Named<"DbRead"> | User>>
-  : "a lookup or a rule only reads, and only by db"
+  : Refused<"a lookup or a rule only reads, and only by db">

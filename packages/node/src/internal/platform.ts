@@ -1,7 +1,8 @@
 /**
  * Provides all Node.js platform services except the transport: disk, load, uptime, cryptography, and the
- * handling of unhandled promise rejections.
+ * handling of unhandled promise rejections. Under `distri dev`, it also warns of a write without `yield*`.
  */
+import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import type { Load } from "@distri/core/rpc/Load"
 import type { Disk } from "@distri/core/log/storage/Disk"
 import type { Cryptography } from "@distri/core/peer/PeerPlatform"
@@ -13,14 +14,23 @@ import * as Kdf from "effect/crypto/Kdf"
 import * as KeyAgreement from "effect/crypto/KeyAgreement"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Signature from "effect/crypto/Signature"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { readFileSync } from "node:fs"
 import * as os from "node:os"
 import * as NodeDisk from "../NodeDisk.ts"
 import * as NodeLoad from "../NodeLoad.ts"
+import { Environment } from "./machine.ts"
 import * as Rejections from "./rejections.ts"
 
 /** Omits `Uptime`, which has a default and so is never a requirement. */
 export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
+
+const underDev = Layer.unwrap(
+  Effect.map(Environment, ({ DISTRI_UNDER_DEV }) =>
+    DISTRI_UNDER_DEV ? DroppedWrites.layer((path) => readFileSync(path, "utf8")) : Layer.empty
+  )
+)
 
 export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>> = Layer.mergeAll(
   NodeDisk.layer,
@@ -31,5 +41,6 @@ export const PlatformWithoutTransport: Layer.Layer<Exclude<Platform, Transport>>
   KeyAgreement.layerWebCrypto,
   Signature.layerWebCrypto,
   Rejections.layer,
+  underDev,
   Layer.succeed(Uptime, () => os.uptime() * 1000)
 ).pipe(Layer.provideMerge(SecureRandom.layerWebCrypto))

@@ -1,29 +1,26 @@
 /**
  * Finds the writes whose `yield*` a program has forgotten (SIM55). They fail no check, since a program may also
- * build an effect for a case that does not come.
+ * build an effect for a case that does not come. Unlike `distri dev`, a check sees all runs of a line, and so needs
+ * no source.
  */
-import type { Intermediary } from "@distri/core/functions/Inspection"
+import { callSitesOf, placeOf } from "@distri/core/callSites"
+import type { WriteWitness } from "@distri/core/functions/Inspection"
 import * as Effect from "effect/Effect"
-
-const write = /\.(add|update|findOneAnd|replace|delete|publish|offer)\w*$/
 
 export class UnrunWrites {
   /** By the name of the write and its line. */
   private readonly hasRun = new Map<string, boolean>()
 
-  /** The result must be the witness itself, because it counts the frames up to the program. */
-  around(inner: Intermediary): Intermediary {
-    return (name, call, args) => {
-      const effect = inner(name, call, args)
-      if (!write.test(name)) return effect
-      const line = new Error().stack?.split("\n")[3]?.match(/[^/\\]+:\d+(?=:\d+\)?$)/)
-      const site = line ? `${name} at ${line[0]}` : name
-      if (!this.hasRun.has(site)) this.hasRun.set(site, false)
-      return Effect.suspend(() => {
-        this.hasRun.set(site, true)
-        return effect
-      })
-    }
+  readonly witness: WriteWitness = (name, effect, trace) => {
+    // Most of these only read.
+    if (name === "asSystem") return effect
+    const caller = callSitesOf(trace)[1]
+    const site = caller?.file ? `${name} at ${placeOf(caller).split(/[/\\]/).at(-1)}` : name
+    if (!this.hasRun.has(site)) this.hasRun.set(site, false)
+    return Effect.suspend(() => {
+      this.hasRun.set(site, true)
+      return effect
+    })
   }
 
   get notes(): ReadonlyArray<string> {

@@ -131,9 +131,8 @@ class Run extends Director {
   }
 
   protected node(options: CloudNodeOptions) {
-    const { db, handler } = this.sharing.witness
     const observers = Layer.mergeAll(
-      Layer.succeed(Witness, { handler, db: this.unrun.around(db) }),
+      Layer.succeed(Witness, { ...this.sharing.witness, write: this.unrun.witness }),
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)

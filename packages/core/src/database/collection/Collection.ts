@@ -27,6 +27,7 @@ import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Fields } from "@distri/store/value/Value"
 import * as Checked from "../../Options.ts"
+import type { Explained } from "../../rpc/internal/misfit.ts"
 import * as Policy from "../../rpc/Policy.ts"
 import type * as User from "../../rpc/User.ts"
 import type { CollectionClient, DecodeOptions } from "./CollectionClient.ts"
@@ -143,15 +144,30 @@ export interface WithRules<S extends DocumentSchema> {
   rules<
     U extends User.Any,
     R extends Effect.Effect<any, any, any> = never,
-    W extends Effect.Effect<any, any, any> = never
+    W extends Effect.Effect<any, any, any> = never,
+    ReadGot = never,
+    ReadFit extends Policy.Steps<unknown, Allowed<S>> = never,
+    WriteGot = never,
+    WriteFit extends Policy.Steps<unknown, Allowed<S>> = never
   >(
+    this: Explained<
+      ReadGot,
+      ReadFit,
+      Allowed<S>,
+      unknown,
+      "the filter of read",
+      Explained<WriteGot, WriteFit, Allowed<S>, unknown, "the filter of write">
+    >,
     user: U,
     rules: {
-      readonly read: Policy.Body<U["Service"], R, FilterOf<S["Encoded"]> | false>
-      readonly write?: Policy.Body<U["Service"], W, FilterOf<S["Encoded"]> | false>
+      readonly read: Policy.Body<U["Service"], R, Allowed<S>, ReadGot, ReadFit>
+      readonly write?: Policy.Body<U["Service"], W, Allowed<S>, WriteGot, WriteFit>
     }
   ): Policy.LayerOf<R | W, User.Identifier<U>>
 }
+
+/** What a rule returns. */
+type Allowed<S extends DocumentSchema> = FilterOf<S["Encoded"]> | false
 
 /** @category models @since 0.1.0 */
 export type Any = Collection<string, DocumentSchema>

@@ -5,6 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { utf8Bytes } from "@distri/store/value/Canonical"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
 import { toNotAuthorized } from "../../rpc/denial.ts"
 import { reasonOf } from "../../rpc/refusedValues.ts"
@@ -56,7 +57,7 @@ const encode = (
   const tryEncode = (): Result.Result<string, Cause.Cause<unknown>> => {
     if (Exit.isSuccess(exit))
       return Result.mapError(jsonText(success).encode(exit.value), (issue) =>
-        Cause.die(new Error(`its result does not fit the schema: ${issue}`))
+        Cause.die(errorAtHandler(service, `its result does not fit the schema: ${issue}`))
       )
     const { cause } = exit
     const reason = cause.reasons.find(Cause.isFailReason)

@@ -1,4 +1,7 @@
-/** Shows the simulator each value that passes between a program and Distri in a query, a mutation or a consumer. */
+/**
+ * Shows the simulator each value that passes between a program and Distri in a query, a mutation or a consumer. It
+ * and `DroppedWrites.ts` also see where each write is called.
+ */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -12,11 +15,13 @@ export type Intermediary = (
   args: ReadonlyArray<unknown>
 ) => Run
 
+/** Gets the effect of a write when it is made, and returns the one for the program. Frame 1 of `trace` is the call. */
+export type WriteWitness = (name: string, effect: Run, trace: Error) => Run
+
 /** `handler` gets Distri's calls of the program, and `db` the program's calls of `db`, `publish` and `offer`. */
-export const Witness = Context.Reference<Record<"handler" | "db", Intermediary> | undefined>(
-  "@distri/core/functions/Witness",
-  { defaultValue: () => undefined }
-)
+export const Witness = Context.Reference<
+  (Record<"handler" | "db", Intermediary> & { readonly write: WriteWitness }) | undefined
+>("@distri/core/functions/Witness", { defaultValue: () => undefined })
 
 /** It looks for a witness when it is called, so that a run without one takes no further step. */
 export const witnessed = <F extends (...args: never) => unknown>(
@@ -27,4 +32,16 @@ export const witnessed = <F extends (...args: never) => unknown>(
   ((...args: never) => {
     const witness = Fiber.getCurrent()?.getRef(Witness)
     return witness === undefined ? call(...args) : witness[kind](name, call as never, args)
+  }) as F
+
+/** After an `await`, a program is on no fiber, and so has no context. The first of these gets its writes. */
+export const outsideFibers = new Set<WriteWitness>()
+
+/** For a function that is called only for its effect. The program must call the result itself: frames are counted. */
+export const witnessedWrite = <F extends (...args: never) => unknown>(name: string, call: F): F =>
+  ((...args: never) => {
+    const effect = call(...args) as Run
+    const fiber = Fiber.getCurrent()
+    const write = fiber ? fiber.getRef(Witness)?.write : outsideFibers.values().next().value
+    return write === undefined ? effect : write(name, effect, new Error())
   }) as F
