@@ -58,9 +58,20 @@ type NameOf<S> = S extends { readonly key: infer Key extends string }
     : Key
   : "a service"
 
-type Lacking<Option extends string, Needs> = Needs extends unknown
-  ? `something in ${Option} needs ${NameOf<Needs>}; add its layer to provide`
-  : never
+type Lacking<Option extends string, Needs> = Needs extends { readonly key: `User/${infer Name}` }
+  ? `something in ${Option} reads the user ${Name}, and has none; give its service the option user: ${Name}, or use ${Name}.as`
+  : `something in ${Option} needs ${NameOf<Needs>}; add its layer to provide`
+
+/** What `toLayer`, `consume` or `rules` has returned in the place of a layer. It explains all other slips. */
+type OrRefused<Parts, Slips extends string> = [
+  Listed<Parts, { readonly refused: string }>
+] extends [never]
+  ? Slips
+  : Listed<Parts, { readonly refused: string }> extends {
+        readonly refused: infer Text extends string
+      }
+    ? Text
+    : Slips
 
 type Unlisted<Served, Handlers> =
   string extends Handled<Made<Handlers>>
@@ -141,8 +152,12 @@ export type Checked<
 > = Options<
   Unless<Unlisted<Api | I, Handlers>, Api | I | Handlers, Api>,
   Internal,
-  Unless<SlipsOfHandlers<Api | I, Handlers, P>, Api | I | Handlers | P, Handlers>,
-  Unless<SlipsOfWorkers<Workers, P, Work>, Workers | P, Workers>,
+  Unless<
+    OrRefused<Handlers, SlipsOfHandlers<Api | I, Handlers, P>>,
+    Api | I | Handlers | P,
+    Handlers
+  >,
+  Unless<OrRefused<Workers, SlipsOfWorkers<Workers, P, Work>>, Workers | P, Workers>,
   Unless<SlipsOfProvide<Provide>, Provide, Provide>,
   Work & (ClusterDistri.Options | false),
   Unless<SlipsOfRoutes<Routes, P>, Routes | P, Routes>,

@@ -1,6 +1,6 @@
 /** Each call that follows a comment has one slip, and the comment is a part of its error. */
 import { Queue } from "@distri/cluster"
-import { Mutation, Query } from "@distri/core"
+import { Mutation, Query, Topic, User } from "@distri/core"
 import { Context, Effect, Layer, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcMiddleware } from "effect/rpc"
@@ -12,9 +12,13 @@ class Audit extends RpcMiddleware.Service<Audit>()("Audit") {}
 class Send extends Mutation.make("Send", { payload: Schema.String }) {}
 class Count extends Query.make("Count", { success: Schema.Int }) {}
 class Audited extends Query.make("Audited", { middleware: [Audit] }) {}
+class Sent extends Topic.make("Sent", Schema.String) {}
+class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 
 const send = Send.toLayer(() => Effect.asVoid(Greeting))
 const count = Count.toLayer(() => Effect.succeed(0))
+const writing = Count.toLayer(() => Effect.as(Sent.publish("a"), 0))
+const mine = Count.toLayer(() => Effect.as(Me, 0))
 const audited = Audited.toLayer(() => Effect.void)
 const mailer = Mails.consume(() => Effect.void)
 const greeter = Mails.consume(() => Greeting)
@@ -51,6 +55,16 @@ App.make({
   api: [Send],
   // something in handlers needs Greeting; add its layer to provide
   handlers: [send]
+})
+App.make({
+  api: [Count],
+  // a query only reads, and only by db
+  handlers: [{ writing }]
+})
+App.make({
+  api: [Count],
+  // something in handlers reads the user Me, and has none
+  handlers: [mine]
 })
 App.make({
   api: [Audited],
