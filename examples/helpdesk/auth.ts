@@ -4,12 +4,22 @@ import { genericOAuth } from "better-auth/plugins/generic-oauth"
 import { BetterAuth } from "distri/better-auth"
 import { Me } from "./api.ts"
 
-const { SSO_URL: discoveryUrl, SSO_ID: clientId = "", SSO_SECRET: clientSecret } = process.env
-const sso = { providerId: "sso", clientId, clientSecret, scopes: ["email", "profile"] }
-const keys = apiKey({ enableSessionForAPIKeys: true, rateLimit: { enabled: false } })
+/** A script that sends a key acts as the user who has created it. */
+const apiKeys = apiKey({ enableSessionForAPIKeys: true, rateLimit: { enabled: false } })
+
+const discoveryUrl = process.env["SSO_URL"]
+
+const provider = {
+  providerId: "sso",
+  clientId: process.env["SSO_ID"] ?? "",
+  clientSecret: process.env["SSO_SECRET"],
+  scopes: ["email", "profile"]
+}
+
+const singleSignOn = genericOAuth({ config: discoveryUrl ? [{ ...provider, discoveryUrl }] : [] })
 
 export const auth = BetterAuth.make(Me, {
   emailAndPassword: { enabled: true, requireEmailVerification: true },
   emailVerification: { autoSignInAfterVerification: true, sendOnSignIn: true },
-  plugins: [keys, genericOAuth({ config: discoveryUrl ? [{ ...sso, discoveryUrl }] : [] })]
+  plugins: [apiKeys, singleSignOn]
 })

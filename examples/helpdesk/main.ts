@@ -1,5 +1,5 @@
-/** Runs one node, with the gateway in its process. `distri dev` runs three, and the gateway beside them. */
+/** Runs one node, with the gateway in its process. */
 import { serve } from "distri/serve"
-import { app, gateway } from "./app.ts"
+import { app } from "./app.ts"
 
-serve({ node: app, gateway })
+serve(app)

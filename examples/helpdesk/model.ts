@@ -1,14 +1,21 @@
-/** The collections. */
-import { Collection } from "distri"
+/** The collections. `rules.ts` says who may use them. */
+import { Collection, StoredFile } from "distri"
 import { Schema } from "effect"
-import { Comment, Member, Seat, Ticket } from "./api.ts"
-
-const { Boolean, Date, Int, optionalKey, String, Struct } = Schema
-const [_id, orgId] = [String, String]
+import { Body, Id, Line, Member, Role, Ticket } from "./api.ts"
 
 export class Orgs extends Collection.make("orgs", {
-  document: Struct({ _id, name: String, slaSeconds: Int, secret: String, url: optionalKey(String) })
+  document: Schema.Struct({
+    _id: Schema.String,
+    name: Schema.String,
+    /** How long a ticket may wait for its first comment. */
+    slaSeconds: Schema.Int,
+    /** Signs the webhooks, in both directions. */
+    secret: Schema.String,
+    /** Where the webhooks go. */
+    url: Schema.optionalKey(Schema.String)
+  })
 }) {}
+
 export class Members extends Collection.make("members", {
   document: Member,
   indexes: [
@@ -16,14 +23,26 @@ export class Members extends Collection.make("members", {
     { name: "user", keys: ["userId"] }
   ]
 }) {}
+
 export class Invitations extends Collection.make("invitations", {
-  document: Struct({ ...Seat.fields, email: String, until: Date }),
+  document: Schema.Struct({
+    _id: Id,
+    orgId: Id,
+    orgName: Line,
+    role: Role,
+    email: Schema.String,
+    until: Schema.Date
+  }),
   indexes: [{ name: "email", keys: ["email"] }],
   expires: "until"
 }) {}
+
 export class Tickets extends Collection.make("tickets", {
-  // For the search, `replies` has the end of the conversation.
-  document: Struct({ ...Ticket.fields, replies: optionalKey(String) }),
+  document: Schema.Struct({
+    ...Ticket.fields,
+    /** The end of the conversation. Only the search reads it. */
+    replies: Schema.optionalKey(Schema.String)
+  }),
   indexes: [
     { name: "number", keys: ["orgId", "number"] },
     { name: "inbox", keys: ["orgId", "status", "number"] },
@@ -31,11 +50,30 @@ export class Tickets extends Collection.make("tickets", {
     { name: "search", keys: ["orgId", "subject.$words", "body.$words", "replies.$words"] }
   ]
 }) {}
+
 export class Comments extends Collection.make("comments", {
-  document: Struct({ ...Comment.fields, orgId, ticketId: String, number: Int, at: Date }),
+  document: Schema.Struct({
+    _id: Id,
+    author: Schema.String,
+    text: Body,
+    file: Schema.optionalKey(StoredFile),
+    orgId: Schema.String,
+    ticketId: Schema.String,
+    /** Counts from 1 in each ticket. */
+    number: Schema.Int,
+    at: Schema.Date
+  }),
   indexes: [{ name: "ticket", keys: ["ticketId", "number"] }]
 }) {}
-/** `_id` is that of the ticket. */
+
 export class Suggestions extends Collection.make("suggestions", {
-  document: Struct({ _id, orgId, job: String, text: String, done: Boolean })
+  document: Schema.Struct({
+    /** The id of the ticket. */
+    _id: Schema.String,
+    orgId: Schema.String,
+    /** The job that writes `text`. */
+    job: Schema.String,
+    text: Schema.String,
+    done: Schema.Boolean
+  })
 }) {}

@@ -7,20 +7,36 @@ import { Form } from "./controls.tsx"
 const auth = createAuthClient({ plugins: [apiKeyClient()], fetchOptions: { throw: true } })
 
 type Fields<Name extends string> = Record<Name, string>
+
+/** The link that resets a password leads here, with a token. */
 const token = new URLSearchParams(location.search).get("token") ?? ""
+
 const mailed = () => "Please open the link in your mail."
+
 const signUp = (user: Fields<"name" | "email" | "password">) => auth.signUp.email(user).then(mailed)
+
 const forgot = ({ email }: Fields<"email">) =>
   auth.requestPasswordReset({ email, redirectTo: "/" }).then(mailed)
+
 const reset = ({ password }: Fields<"password">) =>
   auth.resetPassword({ token, newPassword: password }).then(() => location.replace("/"))
+
 const change = async (form: Fields<"password" | "new password">) => {
-  const { password: currentPassword, "new password": newPassword } = form
-  await auth.changePassword({ currentPassword, newPassword, revokeOtherSessions: true })
+  await auth.changePassword({
+    currentPassword: form.password,
+    newPassword: form["new password"],
+    revokeOtherSessions: true
+  })
 }
-const createKey = async ({ name }: Fields<"name">) => (await auth.apiKey.create({ name })).key
+
+const createKey = async ({ name }: Fields<"name">) => {
+  const { key } = await auth.apiKey.create({ name })
+  return key
+}
+
 const revokeKeys = async ({ name }: Fields<"name">) => {
-  const keys = (await auth.apiKey.list()).apiKeys.filter((key) => key.name === name)
+  const { apiKeys } = await auth.apiKey.list()
+  const keys = apiKeys.filter((key) => key.name === name)
   for (const { id } of keys) await auth.apiKey.delete({ keyId: id })
   return `${keys.length} revoked`
 }
@@ -38,6 +54,7 @@ const login = (
     </details>
   </section>
 )
+
 export const accounts: AccountProviderProps = { auth, login }
 
 export const Account = () => (

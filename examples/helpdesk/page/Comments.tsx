@@ -16,18 +16,23 @@ export const Reply = ({ ticketId }: { ticketId: string }) => {
   const { upload, progress } = useUpload(Api.SendFile)
   const { mutate } = useMutation(Api.AddComment, {
     optimistic: ({ text }, update) =>
-      update(Api.Thread, (it) => {
-        const comments = [...it.comments, { _id: "", author: "…", text }]
-        return it.ticket._id === ticketId ? { ...it, comments } : it
+      update(Api.Thread, (thread) => {
+        if (thread.ticket._id !== ticketId) return thread
+        return { ...thread, comments: [...thread.comments, { _id: "", author: "…", text }] }
       })
   })
-  const attach = async ({ file }: { file: File }) =>
-    mutate({ ticketId, text: file.name, file: await upload({ ticketId, file }) })
+
+  const reply = ({ text }: { text: string }) => mutate({ ticketId, text })
+  const attach = async ({ file }: { file: File }) => {
+    const stored = await upload({ ticketId, file })
+    return mutate({ ticketId, text: file.name, file: stored })
+  }
   const type = (text: string) => setState(text ? "typing" : "looking")
+
   return (
     <>
       <small>{others.map(({ user, state }) => `${user.name} is ${state}`).join(", ")}</small>
-      <Form label="Reply" ask={["text"]} edit={type} run={(it) => mutate({ ticketId, ...it })} />
+      <Form label="Reply" ask={["text"]} edit={type} run={reply} />
       <Form label="Attach" ask={["file"]} run={attach} />
       {progress !== undefined && <progress value={progress} />}
     </>

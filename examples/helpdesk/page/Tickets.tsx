@@ -8,15 +8,20 @@ import { Form, Menu } from "./controls.tsx"
 type Row = typeof Api.Row.Type
 const statuses = Api.Status.literals
 
+/** Changes a ticket's status. The inbox, the counts and the ticket show it before the cloud has answered. */
 const useMove = (row?: Row) => {
   const { mutate, error } = useMutation(Api.SetStatus, {
     optimistic: ({ ticketId, status }, update) => {
       const from = row!.status
       const isOther = ({ _id }: Row) => _id !== ticketId
-      update(Api.Inbox, (it) => ({ ...it, documents: it.documents.filter(isOther) }))
-      update(Api.Counts, (n) => ({ ...n, [from]: n[from] - 1, [status]: n[status] + 1 }))
-      update(Api.Thread, (it) =>
-        isOther(it.ticket) ? it : { ...it, ticket: { ...it.ticket, status } }
+      update(Api.Inbox, (inbox) => ({ ...inbox, documents: inbox.documents.filter(isOther) }))
+      update(Api.Counts, (counts) => ({
+        ...counts,
+        [from]: counts[from] - 1,
+        [status]: counts[status] + 1
+      }))
+      update(Api.Thread, (thread) =>
+        isOther(thread.ticket) ? thread : { ...thread, ticket: { ...thread.ticket, status } }
       )
     }
   })
@@ -41,13 +46,16 @@ export const Inbox = ({ orgId }: { orgId: string }) => {
   const found = useLive(Api.Search, text ? { orgId, text } : skip).value
   const counts = useLive(Api.Counts, { orgId }).value
   const { mutate } = useMutation(Api.OpenTicket)
+
   const open = (draft: typeof Api.Draft.Type) => mutate({ orgId, ...draft })
   const names = statuses.map((one) => `${one} (${counts?.[one] ?? "…"})`)
+  const rows = text ? found : value?.documents
+
   return (
     <section>
       <Menu label={<h2>Inbox</h2>} value={status} of={statuses} names={names} pick={show} />
       <input placeholder="search" maxLength={200} onChange={({ target }) => search(target.value)} />
-      {(text ? found : value?.documents)?.map((row) => (
+      {rows?.map((row) => (
         <Line key={row._id} {...row} />
       ))}
       <p role="alert">{error?.message}</p>
@@ -58,14 +66,19 @@ export const Inbox = ({ orgId }: { orgId: string }) => {
 }
 
 export const Ticket = ({ orgId, ticketId }: { orgId: string; ticketId: string }) => {
-  const { value: { ticket, comments = [] } = {}, ...thread } = useLive(Api.Thread, { ticketId })
-  const team = [{ userId: null, name: "nobody" }, ...(useLive(Api.Team, { orgId }).value ?? [])]
+  const thread = useLive(Api.Thread, { ticketId })
+  const team = useLive(Api.Team, { orgId }).value ?? []
   const suggestion = useLive(Api.Suggestion, { ticketId }).value
-  const [assign, suggest] = [useMutation(Api.Assign), useMutation(Api.Suggest)]
-  const { move, error } = useMove(ticket)
-  if (ticket === undefined) return <p role="alert">{thread.error?.message}</p>
+  const assign = useMutation(Api.Assign)
+  const suggest = useMutation(Api.Suggest)
+  const { move, error } = useMove(thread.value?.ticket)
+  if (thread.value === undefined) return <p role="alert">{thread.error?.message}</p>
+
+  const { ticket, comments } = thread.value
   const give = (userId: string | null) => assign.mutate({ ticketId, userId })
-  const [ids, names] = [team.map(({ userId }) => userId), team.map(({ name }) => name)]
+  const ids = [null, ...team.map((member) => member.userId)]
+  const names = ["nobody", ...team.map((member) => member.name)]
+
   return (
     <section>
       <h2>{`#${ticket.number} ${ticket.subject}`}</h2>

@@ -2,12 +2,16 @@
 import { type ReactNode, useActionState } from "react"
 
 type Values<Field extends string> = { [F in Field]: F extends "file" ? File : string }
+
+/** An input's type follows from its name. */
 const typeOf = (field: string) => /password|email|file/.exec(field)?.[0]
 
 export const Form = <Field extends string = never>(props: {
   label: string
+  /** The names of its inputs. */
   ask?: Array<Field>
   run: (values: Values<NoInfer<Field>>) => Promise<unknown>
+  /** Gets the text of an input as it changes, and "" when the form is sent. */
   edit?: (text: string) => void
 }) => {
   const submit = (_: ReactNode, form: FormData): Promise<ReactNode> =>
@@ -28,8 +32,17 @@ export const Form = <Field extends string = never>(props: {
   )
 }
 
-type Props<A> = { label: ReactNode; value: A; of: readonly A[]; names?: string[]; pick(_: A): void }
-export const Menu = <A,>({ label, value, of, names, pick }: Props<A>) => (
+interface MenuProps<A> {
+  label: ReactNode
+  value: A
+  /** The choices. */
+  of: ReadonlyArray<A>
+  /** What the menu shows for each choice. By default, that is the choice itself. */
+  names?: ReadonlyArray<string>
+  pick(choice: A): void
+}
+
+export const Menu = <A,>({ label, value, of, names, pick }: MenuProps<A>) => (
   <label>
     {label}
     <select value={of.indexOf(value)} onChange={({ target }) => pick(of[target.selectedIndex]!)}>

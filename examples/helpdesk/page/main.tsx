@@ -9,16 +9,22 @@ import { Inbox, Ticket } from "./Tickets.tsx"
 const roles = [...Api.Role.literals, "remove"] as const
 
 const Team = ({ orgId }: { orgId: string }) => {
-  const [setRole, remove] = [useMutation(Api.SetRole), useMutation(Api.Remove)]
-  const invite = useMutation(Api.Invite).mutate
-  const ask = ({ email }: { email: string }) =>
-    invite({ orgId, email, role: "agent" }).then(() => `${email} can log in and join.`)
+  const members = useLive(Api.Team, { orgId }).value
+  const setRole = useMutation(Api.SetRole)
+  const remove = useMutation(Api.Remove)
+  const invite = useMutation(Api.Invite)
+
+  const ask = async ({ email }: { email: string }) => {
+    await invite.mutate({ orgId, email, role: "agent" })
+    return `${email} can log in and join.`
+  }
   const change = (memberId: string) => (role: (typeof roles)[number]) =>
     role === "remove" ? remove.mutate({ memberId }) : setRole.mutate({ memberId, role })
+
   return (
     <details open>
       <summary>Team</summary>
-      {useLive(Api.Team, { orgId }).value?.map(({ _id, name, role }) => (
+      {members?.map(({ _id, name, role }) => (
         <Menu key={_id} label={name} value={role} of={roles} pick={change(_id)} />
       ))}
       <p role="alert">{(setRole.error ?? remove.error)?.message}</p>
@@ -31,9 +37,14 @@ const Desk = () => {
   const { seats = [], invitations = [] } = useLive(Api.Home).value ?? {}
   const [chosen, ticketId = ""] = location.hash.slice(1).split("/")
   const { orgId, role } = seats.find((seat) => seat.orgId === chosen) ?? seats[0] ?? {}
-  const [create, accept] = [useMutation(Api.CreateOrg).mutate, useMutation(Api.Accept).mutate]
-  const found = ({ name }: { name: string }) =>
-    create({ name, slaSeconds: 20 }).then((id) => location.assign(`#${id}`))
+  const createOrg = useMutation(Api.CreateOrg)
+  const accept = useMutation(Api.Accept)
+
+  const create = async ({ name }: { name: string }) => {
+    const id = await createOrg.mutate({ name, slaSeconds: 20 })
+    location.assign(`#${id}`)
+  }
+
   return (
     <>
       <aside>
@@ -44,9 +55,13 @@ const Desk = () => {
           </a>
         ))}
         {invitations.map(({ _id, orgName }) => (
-          <Form key={_id} label={`Join ${orgName}`} run={() => accept({ invitationId: _id })} />
+          <Form
+            key={_id}
+            label={`Join ${orgName}`}
+            run={() => accept.mutate({ invitationId: _id })}
+          />
         ))}
-        <Form label="Create organisation" ask={["name"]} run={found} />
+        <Form label="Create organisation" ask={["name"]} run={create} />
         {orgId && role === "owner" && <Team key={orgId} orgId={orgId} />}
         <Account />
         <small>{useConnection()}</small>

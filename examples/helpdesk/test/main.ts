@@ -6,6 +6,6 @@ import { app } from "../app.ts"
 import { auth } from "../auth.ts"
 
 serve({
-  node: app,
+  node: app.node,
   gateway: ({ listen }) => Gateway.layer({ listen, services: Api, accounts: auth })
 })

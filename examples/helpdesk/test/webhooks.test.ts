@@ -6,7 +6,7 @@ import { Sim } from "distri/simulation"
 import { Effect, Layer } from "effect"
 import { createHmac } from "node:crypto"
 import * as Api from "../api.ts"
-import { app, gateway } from "../app.ts"
+import { app } from "../app.ts"
 import { auth } from "../auth.ts"
 
 it.live(
@@ -57,12 +57,12 @@ it.live(
       nodes: 1,
       clients: 1,
       fetch: receive,
-      node: ({ address }) => Layer.provideMerge(signUp, app({ listen: address })),
+      node: ({ address }) => Layer.provideMerge(signUp, app.node({ listen: address })),
       client: () => Effect.void,
       verify: ({ nodes }) =>
         story.pipe(
           Api.Me.as(ada!),
-          Effect.provide(gateway({ listen: "127.0.0.1:0" })),
+          Effect.provide(app.gateway({ listen: "127.0.0.1:0" })),
           Effect.provide(Client.layer({ seeds: nodes }))
         )
     }).pipe(
