@@ -1,202 +1,275 @@
 /** The RealWorld API: what nodes, gateways and the page share. */
 import { Mutation, Query, User } from "distri"
-import { Schema, Struct as Fields } from "effect"
-import { RpcGroup } from "effect/rpc"
-// By name: a bundler keeps all of a module whose namespace is destructured.
-import { Array, Boolean, Date, Int, Natural, optionalKey, String, Struct } from "effect/Schema"
+import { Schema, Struct } from "effect"
 
-const trust = ["gateway"]
-export class Me extends User.make("Me", Struct({ id: String }), { trust }) {}
+const Identity = Schema.Struct({ id: Schema.String })
+export class Me extends User.make("Me", Identity, { trust: ["gateway"] }) {}
+
 /** For the two routes that return the caller's token. */
-export class Session extends User.make("Session", Struct({ id: String, token: String }), {
-  trust
-}) {}
+const IdentityWithToken = Schema.Struct({ id: Schema.String, token: Schema.String })
+export class Session extends User.make("Session", IdentityWithToken, { trust: ["gateway"] }) {}
 
-export const Complaint = Struct({ field: String, text: String })
-const { fields } = Complaint
-export class Unauthorized extends Schema.TaggedError<Unauthorized>()("Unauthorized", fields, {
-  httpApiStatus: 401
-}) {}
-export class Forbidden extends Schema.TaggedError<Forbidden>()("Forbidden", fields, {
+/** Each error names a field and what is wrong with it, such as "email" and "has already been taken". */
+export const Complaint = Schema.Struct({ field: Schema.String, text: Schema.String })
+
+export class Unauthorized extends Schema.TaggedError<Unauthorized>()(
+  "Unauthorized",
+  Complaint.fields,
+  {
+    httpApiStatus: 401
+  }
+) {}
+
+export class Forbidden extends Schema.TaggedError<Forbidden>()("Forbidden", Complaint.fields, {
   httpApiStatus: 403
 }) {}
-export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", fields, {
+
+export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", Complaint.fields, {
   httpApiStatus: 404
 }) {}
-export class Taken extends Schema.TaggedError<Taken>()("Taken", fields, { httpApiStatus: 422 }) {}
+
+export class Taken extends Schema.TaggedError<Taken>()("Taken", Complaint.fields, {
+  httpApiStatus: 422
+}) {}
+
 export const Problem = Schema.Union([Unauthorized, Forbidden, NotFound, Taken])
 
+/** A text of at most `length` characters. */
 const upTo = (length: number) =>
-  String.check(Schema.isMaxLength(length, { message: "is too long" }))
+  Schema.String.check(Schema.isMaxLength(length, { message: "is too long" }))
+
+/** Such a text that is not blank. */
 const filled = (length: number) =>
   upTo(length).check(Schema.isPattern(/\S/, { message: "can't be blank" }))
+
 const Email = filled(200).check(Schema.isPattern(/^[^@\s]+@[^@\s]+$/, { message: "is invalid" }))
-const Tags = Array(filled(50)).check(Schema.isMaxLength(20, { message: "is too long" }))
-const created = { httpApiStatus: 201 }
+const Password = filled(1000)
+const Username = filled(100)
+const Tags = Schema.Array(filled(50)).check(Schema.isMaxLength(20, { message: "is too long" }))
 
-const person = { username: String, bio: String, image: String }
-const Account = Struct({ user: Struct({ ...person, email: String, token: String }) })
-export const Profile = Struct({ ...person, following: Boolean })
-const written = { createdAt: Date, updatedAt: Date, author: Profile }
-export const Summary = Struct({
-  slug: String,
-  title: String,
-  description: String,
-  tagList: Array(String),
-  favorited: Boolean,
-  favoritesCount: Int,
-  ...written
+const Account = Schema.Struct({
+  user: Schema.Struct({
+    username: Schema.String,
+    bio: Schema.String,
+    image: Schema.String,
+    email: Schema.String,
+    token: Schema.String
+  })
 })
-export const Article = Struct({ ...Summary.fields, body: String })
-export const Comment = Struct({ id: Int, body: String, ...written })
 
-const anyone = { user: Me.optional, error: Problem }
-const member = { user: Me, error: Problem }
+export const Profile = Schema.Struct({
+  username: Schema.String,
+  bio: Schema.String,
+  image: Schema.String,
+  following: Schema.Boolean
+})
 
-const credentials = { email: Email, password: filled(1000) }
-const NewUser = Struct({ ...credentials, username: filled(100) })
-const UserChanges = Struct({ ...NewUser.fields, bio: upTo(2000), image: upTo(2000) })
-  .mapFields(Fields.map(optionalKey))
-  .check(Schema.isMinProperties(1, { message: "needs at least one field" }))
+export const Article = Schema.Struct({
+  slug: Schema.String,
+  title: Schema.String,
+  description: Schema.String,
+  tagList: Schema.Array(Schema.String),
+  favorited: Schema.Boolean,
+  favoritesCount: Schema.Int,
+  createdAt: Schema.Date,
+  updatedAt: Schema.Date,
+  author: Profile,
+  body: Schema.String
+})
+
+/** An article in a list. */
+export const Summary = Article.mapFields(Struct.omit(["body"]))
+
+export const Comment = Schema.Struct({
+  id: Schema.Int,
+  body: Schema.String,
+  createdAt: Schema.Date,
+  updatedAt: Schema.Date,
+  author: Profile
+})
+
+const NewUser = Schema.Struct({ email: Email, password: Password, username: Username })
+
+const UserChanges = Schema.Struct({
+  email: Schema.optionalKey(Email),
+  password: Schema.optionalKey(Password),
+  username: Schema.optionalKey(Username),
+  bio: Schema.optionalKey(upTo(2000)),
+  image: Schema.optionalKey(upTo(2000))
+}).check(Schema.isMinProperties(1, { message: "needs at least one field" }))
 
 export class Register extends Mutation.make("Register", {
-  ...anyone,
   http: "POST /api/users",
   secret: true,
-  payload: Struct({ user: NewUser }),
-  success: Account.annotate(created)
+  user: Me.optional,
+  payload: Schema.Struct({ user: NewUser }),
+  success: Account.annotate({ httpApiStatus: 201 }),
+  error: Problem
 }) {}
+
 export class Login extends Mutation.make("Login", {
-  ...anyone,
   http: "POST /api/users/login",
   secret: true,
-  payload: Struct({ user: Struct({ ...credentials, email: filled(200) }) }),
+  user: Me.optional,
+  payload: Schema.Struct({ user: Schema.Struct({ email: filled(200), password: Password }) }),
   success: Account,
+  error: Problem,
   limit: { calls: 30, per: "1 minute", by: ({ user }) => user.email.toLowerCase() }
 }) {}
+
 export class GetUser extends Query.make("GetUser", {
   http: "GET /api/user",
   user: Session,
   success: Account,
   error: Problem
 }) {}
+
 export class UpdateUser extends Mutation.make("UpdateUser", {
   http: "PUT /api/user",
   secret: true,
   user: Session,
-  payload: Struct({ user: UserChanges }),
+  payload: Schema.Struct({ user: UserChanges }),
   success: Account,
   error: Problem
 }) {}
 
-const profile = { payload: Struct({ username: String }), success: Struct({ profile: Profile }) }
-
 export class GetProfile extends Query.make("GetProfile", {
-  ...anyone,
-  ...profile,
-  http: "GET /api/profiles/:username"
-}) {}
-export class Follow extends Mutation.make("Follow", {
-  ...member,
-  ...profile,
-  http: "POST /api/profiles/:username/follow"
-}) {}
-export class Unfollow extends Mutation.make("Unfollow", {
-  ...member,
-  ...profile,
-  http: "DELETE /api/profiles/:username/follow"
+  http: "GET /api/profiles/:username",
+  user: Me.optional,
+  payload: Schema.Struct({ username: Schema.String }),
+  success: Schema.Struct({ profile: Profile }),
+  error: Problem
 }) {}
 
-export const Paging = Struct({
-  limit: optionalKey(Int.check(Schema.isGreaterThan(0))),
-  offset: optionalKey(Natural)
+export class Follow extends Mutation.make("Follow", {
+  http: "POST /api/profiles/:username/follow",
+  user: Me,
+  payload: Schema.Struct({ username: Schema.String }),
+  success: Schema.Struct({ profile: Profile }),
+  error: Problem
+}) {}
+
+export class Unfollow extends Mutation.make("Unfollow", {
+  http: "DELETE /api/profiles/:username/follow",
+  user: Me,
+  payload: Schema.Struct({ username: Schema.String }),
+  success: Schema.Struct({ profile: Profile }),
+  error: Problem
+}) {}
+
+export const Paging = Schema.Struct({
+  limit: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0))),
+  offset: Schema.optionalKey(Schema.Natural)
 })
-const List = Struct({ articles: Array(Summary), articlesCount: Int })
-const Slug = Struct({ slug: String })
-const OneArticle = Struct({ article: Article })
-const article = { payload: Slug, success: OneArticle }
-// A mutation returns at most 65,536 characters.
-const NewArticle = Struct({
+
+const List = Schema.Struct({ articles: Schema.Array(Summary), articlesCount: Schema.Int })
+const Slug = Schema.Struct({ slug: Schema.String })
+const OneArticle = Schema.Struct({ article: Article })
+
+/** The lengths keep an article within the 65,536 characters that a mutation can return. */
+const NewArticle = Schema.Struct({
   title: filled(200),
   description: filled(1000),
   body: filled(25_000),
-  tagList: optionalKey(Tags)
+  tagList: Schema.optionalKey(Tags)
 })
 
+const ArticleChanges = NewArticle.mapFields(Struct.map(Schema.optionalKey))
+
 export class ListArticles extends Query.make("ListArticles", {
-  ...anyone,
   http: "GET /api/articles",
-  payload: Struct({
+  user: Me.optional,
+  payload: Schema.Struct({
     ...Paging.fields,
-    tag: optionalKey(String),
-    author: optionalKey(String),
-    favorited: optionalKey(String)
+    tag: Schema.optionalKey(Schema.String),
+    author: Schema.optionalKey(Schema.String),
+    favorited: Schema.optionalKey(Schema.String)
   }),
-  success: List
+  success: List,
+  error: Problem
 }) {}
+
 export class Feed extends Query.make("Feed", {
-  ...member,
   http: "GET /api/articles/feed",
+  user: Me,
   payload: Paging,
-  success: List
+  success: List,
+  error: Problem
 }) {}
+
 export class GetArticle extends Query.make("GetArticle", {
-  ...anyone,
-  ...article,
-  http: "GET /api/articles/:slug"
+  http: "GET /api/articles/:slug",
+  user: Me.optional,
+  payload: Slug,
+  success: OneArticle,
+  error: Problem
 }) {}
+
 export class CreateArticle extends Mutation.make("CreateArticle", {
-  ...member,
   http: "POST /api/articles",
-  payload: Struct({ article: NewArticle }),
-  success: OneArticle.annotate(created)
+  user: Me,
+  payload: Schema.Struct({ article: NewArticle }),
+  success: OneArticle.annotate({ httpApiStatus: 201 }),
+  error: Problem
 }) {}
+
 export class UpdateArticle extends Mutation.make("UpdateArticle", {
-  ...member,
   http: "PUT /api/articles/:slug",
-  payload: Struct({ slug: String, article: NewArticle.mapFields(Fields.map(optionalKey)) }),
-  success: OneArticle
+  user: Me,
+  payload: Schema.Struct({ slug: Schema.String, article: ArticleChanges }),
+  success: OneArticle,
+  error: Problem
 }) {}
+
 export class DeleteArticle extends Mutation.make("DeleteArticle", {
-  ...member,
   http: "DELETE /api/articles/:slug",
-  payload: Slug
+  user: Me,
+  payload: Slug,
+  error: Problem
 }) {}
+
 export class Favorite extends Mutation.make("Favorite", {
-  ...member,
-  ...article,
   http: "POST /api/articles/:slug/favorite",
+  user: Me,
+  payload: Slug,
+  success: OneArticle,
+  error: Problem,
   limit: { calls: 120, per: "1 minute" }
 }) {}
+
 export class Unfavorite extends Mutation.make("Unfavorite", {
-  ...member,
-  ...article,
-  http: "DELETE /api/articles/:slug/favorite"
+  http: "DELETE /api/articles/:slug/favorite",
+  user: Me,
+  payload: Slug,
+  success: OneArticle,
+  error: Problem
 }) {}
+
 export class ListTags extends Query.make("ListTags", {
-  user: Me.optional,
   http: "GET /api/tags",
-  success: Struct({ tags: Array(String) })
+  user: Me.optional,
+  success: Schema.Struct({ tags: Schema.Array(Schema.String) })
 }) {}
 
 export class ListComments extends Query.make("ListComments", {
-  ...anyone,
   http: "GET /api/articles/:slug/comments",
+  user: Me.optional,
   payload: Slug,
-  success: Struct({ comments: Array(Comment) })
-}) {}
-export class AddComment extends Mutation.make("AddComment", {
-  ...member,
-  http: "POST /api/articles/:slug/comments",
-  payload: Struct({ slug: String, comment: Struct({ body: filled(10_000) }) }),
-  success: Struct({ comment: Comment })
-}) {}
-export class DeleteComment extends Mutation.make("DeleteComment", {
-  ...member,
-  http: "DELETE /api/articles/:slug/comments/:id",
-  payload: Struct({ slug: String, id: Int })
+  success: Schema.Struct({ comments: Schema.Array(Comment) }),
+  error: Problem
 }) {}
 
-export const Api = RpcGroup.make(Register, Login, GetUser, UpdateUser, GetProfile, Follow, Unfollow)
-  .add(ListArticles, Feed, GetArticle, CreateArticle, UpdateArticle, DeleteArticle)
-  .add(Favorite, Unfavorite, ListTags, ListComments, AddComment, DeleteComment)
+export class AddComment extends Mutation.make("AddComment", {
+  http: "POST /api/articles/:slug/comments",
+  user: Me,
+  payload: Schema.Struct({ slug: Schema.String, comment: Schema.Struct({ body: filled(10_000) }) }),
+  success: Schema.Struct({ comment: Comment }),
+  error: Problem
+}) {}
+
+export class DeleteComment extends Mutation.make("DeleteComment", {
+  http: "DELETE /api/articles/:slug/comments/:id",
+  user: Me,
+  payload: Schema.Struct({ slug: Schema.String, id: Schema.Int }),
+  error: Problem
+}) {}

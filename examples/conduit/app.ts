@@ -1,49 +1,35 @@
-/** The node and the gateway. `main.ts` runs them on a machine, and the tests in their process. */
-import { CloudNode, type CloudNodeOptions } from "distri"
-import { type ErrorFormat, Gateway } from "distri/gateway"
-import { Layer, Schema } from "effect"
-import { Api, Complaint } from "./api.ts"
-import { articles, cascade } from "./articles.ts"
-import { comments } from "./comments.ts"
+/** The whole application. `main.ts` serves it, and the tests run it in their process. */
+import { App } from "distri/app"
+import * as Api from "./api.ts"
+import * as articles from "./articles.ts"
+import { cascade } from "./cascade.ts"
+import * as comments from "./comments.ts"
+import { errors } from "./errors.ts"
 import * as Model from "./model.ts"
-import { tokens, users } from "./users.ts"
+import { passwords } from "./passwords.ts"
+import * as users from "./users.ts"
 
-export const app = <E = never>(options: CloudNodeOptions<E>) => {
-  const collections = Object.values(Model)
-  const node = CloudNode.layer(Api, {
-    cluster: "conduit",
-    closed: true,
-    collections,
-    ...options
-  })
-  return cascade.pipe(Layer.provideMerge(node), Layer.provide([users, articles, comments]))
+/** With the URL of a PostgreSQL server, the documents are there. Otherwise they are on the nodes. */
+const loadEngine = async (url: string | undefined) => {
+  if (!url) return undefined
+  const { PostgresEngine } = await import("distri/postgres")
+  return PostgresEngine.layer({ url, schema: "conduit" })
 }
 
-const Texts = Schema.Array(Schema.String)
-
-/** RealWorld's errors: `body` has them as sentences, and the other members by field. */
-const errors: ErrorFormat = {
-  invalidStatus: 422,
-  schema: Schema.Struct({ errors: Schema.Record(Schema.String, Texts) }),
-  format: ({ detail, error, issues = [] }) => {
-    const all = Schema.is(Complaint)(error)
-      ? [error]
-      : issues.map(({ message, path }) => ({
-          field: `${path.at(-1) ?? "request"}`,
-          text: message.replace(/^Expected/, "must be")
-        }))
-    const byField = Object.fromEntries(all.map(({ field, text }) => [field, [text]]))
-    const body = all.map(({ field, text }) => `${field} ${text}`)
-    return { errors: { ...byField, body: body.length > 0 ? body : [detail] } }
-  }
-}
-
-export const gateway = (options: { readonly listen: string }) =>
-  Gateway.layer({
-    ...options,
-    services: Api,
-    authenticate: tokens.authenticate,
+export const app = App.make({
+  name: "conduit",
+  api: Api,
+  collections: Model,
+  handlers: [users, articles, comments],
+  workers: [cascade],
+  // A consumer of a topic needs no runner of jobs and workflows.
+  work: false,
+  provide: [passwords],
+  page: "page",
+  node: { engine: await loadEngine(process.env["CONDUIT_POSTGRES"]) },
+  gateway: {
+    authenticate: users.tokens.authenticate,
     errors,
-    files: `${import.meta.dirname}/page/dist`,
     docs: { title: "Conduit" }
-  })
+  }
+})

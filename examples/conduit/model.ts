@@ -2,18 +2,16 @@
 import { Collection } from "distri"
 import { Schema } from "effect"
 
-const { Array, Date, Int, String, Struct } = Schema
-
 /** `login` is the email in lower case. */
 export class Users extends Collection.make("users", {
-  document: Struct({
-    _id: String,
-    username: String,
-    email: String,
-    login: String,
-    passwordHash: String,
-    bio: String,
-    image: String
+  document: Schema.Struct({
+    _id: Schema.String,
+    username: Schema.String,
+    email: Schema.String,
+    login: Schema.String,
+    passwordHash: Schema.String,
+    bio: Schema.String,
+    image: Schema.String
   }),
   indexes: [
     { name: "username", keys: ["username"], unique: true },
@@ -24,23 +22,23 @@ export class Users extends Collection.make("users", {
 
 /** `_id` is `follower/followee`. */
 export class Follows extends Collection.make("follows", {
-  document: Struct({ _id: String, follower: String, followee: String }),
+  document: Schema.Struct({ _id: Schema.String, follower: Schema.String, followee: Schema.String }),
   indexes: [{ name: "follower", keys: ["follower"] }],
   open: true
 }) {}
 
 export class Articles extends Collection.make("articles", {
-  document: Struct({
-    _id: String,
-    slug: String,
-    title: String,
-    description: String,
-    body: String,
-    tagList: Array(String),
-    author: String,
-    favoritesCount: Int,
-    createdAt: Date,
-    updatedAt: Date
+  document: Schema.Struct({
+    _id: Schema.String,
+    slug: Schema.String,
+    title: Schema.String,
+    description: Schema.String,
+    body: Schema.String,
+    tagList: Schema.Array(Schema.String),
+    author: Schema.String,
+    favoritesCount: Schema.Int,
+    createdAt: Schema.Date,
+    updatedAt: Schema.Date
   }),
   indexes: [
     { name: "slug", keys: ["slug"], unique: true },
@@ -53,7 +51,7 @@ export class Articles extends Collection.make("articles", {
 
 /** `_id` is `user/article`. */
 export class Favorites extends Collection.make("favorites", {
-  document: Struct({ _id: String, user: String, article: String }),
+  document: Schema.Struct({ _id: Schema.String, user: Schema.String, article: Schema.String }),
   indexes: [
     { name: "user", keys: ["user"] },
     { name: "article", keys: ["article"] }
@@ -63,13 +61,13 @@ export class Favorites extends Collection.make("favorites", {
 
 /** `_id` is `article/id`. The API wants an integer as `id`: a random one, so that comments do not conflict. */
 export class Comments extends Collection.make("comments", {
-  document: Struct({
-    _id: String,
-    id: Int,
-    article: String,
-    author: String,
-    body: String,
-    createdAt: Date
+  document: Schema.Struct({
+    _id: Schema.String,
+    id: Schema.Int,
+    article: Schema.String,
+    author: Schema.String,
+    body: Schema.String,
+    createdAt: Schema.Date
   }),
   indexes: [{ name: "article", keys: ["article", "createdAt"] }],
   open: true

@@ -2,21 +2,15 @@
 import { type Collection, db } from "distri"
 import * as Jwt from "distri/gateway/Jwt"
 import { DistriNode } from "distri/node"
-import { Effect, Layer, Option } from "effect"
-import { Kdf, Password } from "effect/crypto"
+import { Effect, Option } from "effect"
 import * as Api from "./api.ts"
 import { Follows, Users } from "./model.ts"
+import { hash, matches } from "./passwords.ts"
 
 type User = Collection.Type<typeof Users>
 
+/** The handlers sign a token, and the gateway checks it. */
 export const tokens = Jwt.make({ secret: DistriNode.secret() })
-
-const passwords = Password.layer({ algorithm: Kdf.pbkdf2Sha256 }).pipe(
-  Layer.provide(Kdf.layerWebCrypto)
-)
-const hash = (password: string) => Effect.orDie(Password.Password.use((it) => it.hash(password)))
-const matches = (password: string, { passwordHash }: User) =>
-  Effect.orDie(Password.Password.use((it) => it.verify(password, passwordHash)))
 
 /** A token may outlive its account. */
 const byId = ({ id }: { readonly id: string }) =>
@@ -25,16 +19,20 @@ const byId = ({ id }: { readonly id: string }) =>
     () => new Api.Unauthorized({ field: "token", text: "is invalid" })
   )
 
+/** The caller's document. */
 export const myself = Api.Me.use(byId)
 
-export const findUser = (filter: { username: string } | { login: string }) =>
-  Effect.map(db(Users).find({ filter }), ([user]) => user)
+export const findUser = Effect.fnUntraced(function* (
+  filter: { username: string } | { login: string }
+) {
+  const [user] = yield* db(Users).find({ filter })
+  return user
+})
 
 const named = Effect.fnUntraced(function* (username: string) {
-  return (
-    (yield* findUser({ username })) ??
-    (yield* new Api.NotFound({ field: "profile", text: "not found" }))
-  )
+  const user = yield* findUser({ username })
+  if (user === undefined) return yield* new Api.NotFound({ field: "profile", text: "not found" })
+  return user
 })
 
 /** A user, as the caller sees them. */
@@ -50,31 +48,34 @@ const accountOf = ({ bio, email, image, username }: Omit<User, "_id">, token: st
   user: { username, email, bio, image, token }
 })
 
+/** Each unique index of `Users` has the name of the field that the caller has sent. */
 const taken = ({ index }: { readonly index: string }) =>
   new Api.Taken({ field: index, text: "has already been taken" })
 
-const register = Api.Register.toLayer(function* ({ user: { email, password, username } }) {
+export const register = Api.Register.toLayer(function* ({ user: { email, password, username } }) {
   const passwordHash = yield* hash(password)
   const user = { username, email, login: email.toLowerCase(), passwordHash, bio: "", image: "" }
   const id = yield* db(Users).add(user).pipe(Effect.catchTag("DuplicateKey", taken))
   return accountOf(user, yield* tokens.sign({ id }))
 })
 
-const login = Api.Login.toLayer(function* ({ user: { email, password } }) {
+export const login = Api.Login.toLayer(function* ({ user: { email, password } }) {
   const user = yield* findUser({ login: email.toLowerCase() })
-  if (user === undefined || !(yield* matches(password, user)))
+  if (user === undefined || !(yield* matches(password, user.passwordHash)))
     return yield* new Api.Unauthorized({ field: "credentials", text: "invalid" })
   return accountOf(user, yield* tokens.sign({ id: user._id }))
 })
 
-const getUser = Api.GetUser.toLayer(function* () {
+export const getUser = Api.GetUser.toLayer(function* () {
   const session = yield* Api.Session
-  return accountOf(yield* byId(session), session.token)
+  const user = yield* byId(session)
+  return accountOf(user, session.token)
 })
 
-const updateUser = Api.UpdateUser.toLayer(function* ({ user: { password, ...changes } }) {
+export const updateUser = Api.UpdateUser.toLayer(function* ({ user: { password, ...changes } }) {
   const session = yield* Api.Session
-  const user = { ...(yield* byId(session)), ...changes }
+  const before = yield* byId(session)
+  const user = { ...before, ...changes }
   const passwordHash = password === undefined ? user.passwordHash : yield* hash(password)
   yield* db(Users)
     .replace({ ...user, login: user.email.toLowerCase(), passwordHash })
@@ -82,12 +83,14 @@ const updateUser = Api.UpdateUser.toLayer(function* ({ user: { password, ...chan
   return accountOf(user, session.token)
 })
 
-const getProfile = Api.GetProfile.toLayer(function* ({ username }) {
-  return { profile: yield* profileOf((yield* named(username))._id) }
+export const getProfile = Api.GetProfile.toLayer(function* ({ username }) {
+  const user = yield* named(username)
+  return { profile: yield* profileOf(user._id) }
 })
 
-const follow = Api.Follow.toLayer(function* ({ username }) {
-  const [{ _id: follower }, { _id: followee }] = [yield* myself, yield* named(username)]
+export const follow = Api.Follow.toLayer(function* ({ username }) {
+  const { _id: follower } = yield* myself
+  const { _id: followee } = yield* named(username)
   yield* db(Follows).replace(
     { _id: `${follower}/${followee}`, follower, followee },
     { upsert: true }
@@ -95,18 +98,9 @@ const follow = Api.Follow.toLayer(function* ({ username }) {
   return { profile: yield* profileOf(followee) }
 })
 
-const unfollow = Api.Unfollow.toLayer(function* ({ username }) {
-  const [{ _id: follower }, { _id: followee }] = [yield* myself, yield* named(username)]
+export const unfollow = Api.Unfollow.toLayer(function* ({ username }) {
+  const { _id: follower } = yield* myself
+  const { _id: followee } = yield* named(username)
   yield* db(Follows).deleteOne({ _id: `${follower}/${followee}` })
   return { profile: yield* profileOf(followee) }
 })
-
-export const users = Layer.mergeAll(
-  register,
-  login,
-  getUser,
-  updateUser,
-  getProfile,
-  follow,
-  unfollow
-).pipe(Layer.provide(passwords))

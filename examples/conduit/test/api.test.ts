@@ -7,15 +7,17 @@ import { Collection, Database } from "distri"
 import { Effect, Layer, Logger, ManagedRuntime, Schedule } from "effect"
 import { FetchHttpClient, HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { afterAll, beforeAll } from "vitest"
-import { app, gateway } from "../app.ts"
+import { app } from "../app.ts"
 import { Comments, Favorites } from "../model.ts"
 
 const listen = "127.0.0.1:0"
 const runtime = ManagedRuntime.make(
-  gateway({ listen }).pipe(
-    Layer.provideMerge(app({ listen })),
-    Layer.provide([DistriNode.layer, Logger.layer([])])
-  )
+  app
+    .gateway({ listen })
+    .pipe(
+      Layer.provideMerge(app.node({ listen })),
+      Layer.provide([DistriNode.layer, Logger.layer([])])
+    )
 )
 afterAll(() => runtime.dispose())
 

@@ -3,7 +3,7 @@ import { Client } from "distri"
 import { Gateway } from "distri/gateway"
 import { Sim } from "distri/simulation"
 import { Effect, Layer } from "effect"
-import { app, gateway } from "../app.ts"
+import { app } from "../app.ts"
 
 const user = { username: "ada", email: "ada@example.com", password: "secret" }
 
@@ -27,9 +27,9 @@ const visitor = ({ call, nodes }: Sim.Client<string, Array<number>>) =>
     )
   ).pipe(
     Effect.provide(
-      gateway({ listen: "127.0.0.1:0" }).pipe(
-        Layer.provide(Client.layer({ seeds: nodes, cluster: "conduit" }))
-      )
+      app
+        .gateway({ listen: "127.0.0.1:0" })
+        .pipe(Layer.provide(Client.layer({ seeds: nodes, cluster: "conduit" })))
     )
   )
 
@@ -42,7 +42,7 @@ it.effect(
         nodes: 3,
         clients: 1,
         livenessPhase: "2 seconds",
-        node: ({ address, others }) => app({ listen: address, seeds: others }),
+        node: ({ address, others }) => app.node({ listen: address, seeds: others }),
         client: visitor,
         faults: Sim.faults({ resets: true, restarts: true })
       })

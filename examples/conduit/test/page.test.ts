@@ -1,4 +1,4 @@
-/** Two users in Chromium, on what `pnpm conduit` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
+/** Two users in Chromium, on what `pnpm conduit --nodes 3` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"

@@ -9,11 +9,11 @@ import * as Layer from "effect/Layer"
 import { options, serveUntilStopped } from "../log/runNode.ts"
 import { importExample } from "./example.ts"
 
-const { app, gateway } = await importExample("app.ts")
+const { app } = await importExample("app.ts")
 
 // The benchmark's client fills the database, which the example keeps to its nodes.
-const node = app({ ...options, cluster: undefined, database: () => undefined })
-const layer = Layer.provideMerge(gateway({ listen: "127.0.0.1:0" }), node)
+const node = app.node({ ...options, cluster: "distri", database: () => undefined })
+const layer = Layer.provideMerge(app.gateway({ listen: "127.0.0.1:0" }), node)
 
 DistriNode.runMain(
   Effect.provide(
