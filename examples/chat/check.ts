@@ -3,7 +3,7 @@ import { Client, db } from "distri"
 import type { Sim } from "distri/simulation"
 import { Effect } from "effect"
 import { Feed, Me, Post } from "./api.ts"
-import { Messages, Rooms } from "./app.ts"
+import { Messages, Rooms } from "./model.ts"
 
 export const options: Sim.CheckOptions = {
   invariants: {

@@ -1,7 +1,7 @@
 import { Client, db } from "distri"
 import { Console, Effect, Option, Stream } from "effect"
 import { Feed, Me, NotInRoom, Post } from "../chat/api.ts"
-import { Messages, Seats } from "../chat/app.ts"
+import { Messages, Seats } from "../chat/model.ts"
 
 const printFeed = Effect.gen(function* () {
   const client = yield* Client

@@ -1,5 +1,5 @@
 /** Keeps the pictures in the folder or bucket that `DISTRI_STORAGE` names. */
 import { serve } from "distri/serve"
-import { app, gateway } from "./app.ts"
+import { app } from "./app.ts"
 
-serve({ node: app, gateway })
+serve(app)

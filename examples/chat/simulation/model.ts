@@ -1,6 +1,6 @@
 /** What each query must return in a state of the database. It reads the documents directly, and not by `db`. */
 import { type State, Tree } from "distri/store"
-import { feedLength } from "../app.ts"
+import { feedLength } from "../handlers.ts"
 
 /** Returns the result, or the tag of the error. */
 export type Model = (state: State.State) => unknown

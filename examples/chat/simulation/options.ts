@@ -77,7 +77,7 @@ export const options = (seed: number, seen: Observations): Sim.Options<unknown, 
   livenessPhase: "10 seconds",
   rounds: 50,
   node: ({ address, others }) =>
-    Layer.provideMerge(seen.layer, app({ listen: address, seeds: others, data: "/data" })),
+    Layer.provideMerge(seen.layer, app.node({ listen: address, seeds: others, data: "/data" })),
   client: (client) =>
     person(client, seen).pipe(
       Effect.provideService(Me, { id: client.name }),

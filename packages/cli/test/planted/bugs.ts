@@ -10,7 +10,7 @@ export interface Bug {
 }
 
 export const modules = {
-  chat: ["api.ts", "app.ts"],
+  chat: ["api.ts", "model.ts"],
   conduit: ["model.ts"],
   orders: ["shop.ts"]
 }
@@ -22,12 +22,13 @@ export const bugs: ReadonlyArray<Bug> = [
     patches: [
       ["api.ts", "Query, User }", "Query, Service, User }"],
       ["api.ts", 'Mutation.make("Post"', 'Service.make("Post"'],
-      ["app.ts", "Collection, db }", "Collection, Database, db }"],
+      ["handlers.ts", "{ db }", "{ Collection, Database, db }"],
       [
-        "app.ts",
+        "handlers.ts",
         `Post.toLayer(function* ({ room, text }) {
   const { person } = yield* mySeat({ room })
-  const number = (yield* db(Rooms).getOrFail(room)).messages + 1
+  const { messages } = yield* db(Rooms).getOrFail(room)
+  const number = messages + 1
   yield* db(Rooms).update(room, { set: { messages: number } })
   yield* db(Messages).add({ room, number, author: person, text })
   yield* db(People).update(person, { inc: { posts: 1 } })
@@ -52,7 +53,7 @@ export const bugs: ReadonlyArray<Bug> = [
   {
     name: "missing-guard",
     example: "chat",
-    patches: [["app.ts", "Feed.toLayer(mySeat, ", "Feed.toLayer("]],
+    patches: [["handlers.ts", "Feed.toLayer(mySeat, ", "Feed.toLayer("]],
     invariant: `
       const read = (yield* Client).call(Feed, { room: "red" }).pipe(Me.as({ id: "a stranger" }))
       return yield* Effect.isFailure(read)`
@@ -60,20 +61,18 @@ export const bugs: ReadonlyArray<Bug> = [
   {
     name: "uncaught-duplicate",
     example: "chat",
-    patches: [["app.ts", '.pipe(Effect.catchTag("DuplicateKey", () => new NameInUse()))', ""]]
+    patches: [["handlers.ts", '.pipe(Effect.catchTag("DuplicateKey", () => new NameInUse()))', ""]]
   },
   {
     name: "stale-cache",
     example: "chat",
     patches: [
-      ["app.ts", "const feed = ", "const names = new Map()\nconst feed = "],
+      ["handlers.ts", "export const feed = ", "const names = new Map()\nexport const feed = "],
       [
-        "app.ts",
-        `    rows.push({ number, text, author: (yield* db(People).getOrFail(author)).name })`,
-        `  {
-    if (!names.has(author)) names.set(author, (yield* db(People).getOrFail(author)).name)
-    rows.push({ number, text, author: names.get(author) })
-  }`
+        "handlers.ts",
+        "const { name } = yield* db(People).getOrFail(author)",
+        `if (!names.has(author)) names.set(author, (yield* db(People).getOrFail(author)).name)
+    const name = names.get(author)`
       ]
     ]
   },
