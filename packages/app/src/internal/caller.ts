@@ -1,6 +1,6 @@
 /** Where the program calls `App.make`. Its page is beside that file, and its slips are reported at that line. */
+import { callSitesOf, pathOf } from "@distri/core/callSites"
 import { dirname, isAbsolute, relative } from "node:path"
-import { fileURLToPath } from "node:url"
 
 export interface Caller {
   readonly folder: string
@@ -10,18 +10,15 @@ export interface Caller {
   readonly blame: <A>(run: () => A) => A
 }
 
-/** The first frame, without the query that `distri dev` gives to a module. */
-const frame = /^\s+at (?:[^(\n]*\()?(.+?)(?:\?[^:\n]*)?:(\d+):\d+\)?$/m
-
 export const callerOf = (callee: (...args: Array<never>) => unknown): Caller => {
-  const trace: { stack?: string } = {}
+  const trace = new Error()
   Error.captureStackTrace(trace, callee)
-  const [, location = "", line] = frame.exec(trace.stack ?? "") ?? []
-  const file = location.startsWith("file:") ? fileURLToPath(location) : location
+  const [site] = callSitesOf(trace)
+  const file = pathOf(site?.file ?? "")
   const isKnown = isAbsolute(file)
   const refusal = (issue: string) => {
     const error = new TypeError(issue)
-    const place = isKnown ? `\n    at App.make (${relative(".", file)}:${line})` : ""
+    const place = isKnown ? `\n    at App.make (${relative(".", file)}:${site!.line})` : ""
     return Object.assign(error, { stack: `TypeError: ${issue}${place}` })
   }
   return {
