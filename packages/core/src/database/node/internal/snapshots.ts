@@ -16,7 +16,8 @@
  *   size (LI15). Jitter keeps the nodes from all writing at once;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
- * - the log is in memory, and cannot discard entries without one.
+ * - the log is in memory, and cannot discard entries without one;
+ * - the node restarts often, and the log has grown by a quarter of the database's size: a start replays it (DA24).
  *
  * A state is audited before its snapshot counts, so that damage in memory reaches no disk and no other node (DB54).
  */
@@ -31,11 +32,13 @@ import type { State } from "@distri/store/state/State"
 import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
+import { restartsOften } from "../../../RestartsOften.ts"
 import * as Sha256 from "../../../sha256.ts"
 import type { AppliedState } from "./appliedState.ts"
 
 const mebibyte = 1024 * 1024
 const pageBytes = 4096
+const eagerMinBytes = 64 * 1024
 /** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
 const sliceBytes = mebibyte / 2
 
@@ -73,7 +76,7 @@ export const make = Effect.fnUntraced(function* (
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
   const jitter = 1 + (yield* Random.next) / 2
-  const growth = makeGrowthTracker(compactAfterBytes, jitter)
+  const growth = makeGrowthTracker(compactAfterBytes, jitter, restartsOften())
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -160,7 +163,7 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
-const makeGrowthTracker = (compactAfterBytes: number, jitter: number) => {
+const makeGrowthTracker = (compactAfterBytes: number, jitter: number, isEager: boolean) => {
   // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
   // `compactAfterBytes`, which scales with the available memory (LI29).
   const logGrowthMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
@@ -185,6 +188,7 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number) => {
     isCompactionDue: (state: State) =>
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
     isSnapshotDue: (state: State) =>
+      (isEager && bytesSinceSnapshot >= Math.max(eagerMinBytes, state.bytes / 4)) ||
       bytesSinceSnapshot >=
         jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
       diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
