@@ -1,4 +1,4 @@
-/** Starts what `pnpm conduit` or `pnpm helpdesk` does with three nodes, on free ports and with a data folder of its own. */
+/** Starts what `pnpm conduit` or `pnpm helpdesk` does with three nodes and a built page, on free ports and with its own data. */
 import assert from "node:assert"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -13,7 +13,7 @@ export const startExample = (
 ) => {
   const anyPort = ["--listen", "--dashboard", "--address"].flatMap((flag) => [flag, "127.0.0.1:0"])
   const command = ["packages/cli/src/bin.ts", "dev", `examples/${name}/main.ts`]
-  const args = [...command, ...anyPort, "--nodes", "3", "--data", folder, "--json"]
+  const args = [...command, ...anyPort, "--nodes=3", "--build-page", "--data", folder, "--json"]
   const dev = launch(process.execPath, args, {
     cwd: join(import.meta.dirname, "../.."),
     env: { ...process.env, ...env },

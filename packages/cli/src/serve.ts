@@ -13,6 +13,8 @@ import { DistriNode } from "@distri/node"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { agentSlot } from "./dev/messages.ts"
+import { restartable } from "./dev/restartable.ts"
 import { isApp } from "./isApp.ts"
 
 type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
@@ -47,7 +49,10 @@ export const serve = (options: ServeOptions): void => {
     throw new TypeError(
       "serve takes an App, or two functions that return layers: serve({ node, gateway })"
     )
-  DistriNode.runMain(Effect.provide(run(options), DistriNode.layer))
+  const program = (onReady?: OnReady) => Effect.provide(run(options, onReady), DistriNode.layer)
+  const offerToDev = agentSlot.get()
+  if (offerToDev) offerToDev(restartable((options as { readonly page?: string }).page, program))
+  else DistriNode.runMain(program())
 }
 
 const checkOptions = Options.checker<ServeOptions>(
@@ -56,13 +61,17 @@ const checkOptions = Options.checker<ServeOptions>(
   { strict: true, synonyms: { app: "node" } }
 )
 
-const run = Effect.fnUntraced(function* (options: ServeOptions) {
+/** Gets the gateway's URL, if the process has one. */
+type OnReady = (url: string | undefined) => void
+
+const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady = () => {}) {
   const role = process.env.DISTRI_ROLE || "both"
   if (!["both", "gateway", "node"].includes(role))
     return yield* refusal("DISTRI_ROLE", `"${role}" is no role; write node or gateway, or unset it`)
   const { seeds } = DistriNode.clientSettings()
   const gateway = startGateway(options, yield* addressOf("DISTRI_HTTP", 8080, seeds)).pipe(
-    Effect.provideService(TrustProxy, yield* trustedProxies)
+    Effect.provideService(TrustProxy, yield* trustedProxies),
+    Effect.map(onReady)
   )
   if (role === "gateway")
     return yield* Effect.andThen(gateway, Effect.never).pipe(
@@ -72,15 +81,18 @@ const run = Effect.fnUntraced(function* (options: ServeOptions) {
   const node = options.node(yield* Effect.promise(DistriNode.settings))
   const halted = CloudNode.use((running) => running.halted)
   const dashboard = isApp(options) ? startDashboard(seeds) : Effect.void
-  const beside = role === "node" ? dashboard : Effect.andThen(dashboard, gateway)
+  const beside = Effect.andThen(
+    dashboard,
+    role === "node" ? Effect.sync(() => onReady(undefined)) : gateway
+  )
   return yield* Effect.andThen(beside, halted).pipe(Effect.scoped, Effect.provide(node))
 })
 
 const startGateway = Effect.fnUntraced(function* ({ gateway }: ServeOptions, listen: string) {
   const { url } = Context.get(yield* Layer.build(gateway({ listen })), Gateway)
   // `distri dev` offers the gateway at another address.
-  if (process.env.DISTRI_UNDER_DEV) process.send?.({ ready: url })
-  else yield* Effect.logInfo(`the gateway listens on ${url}`)
+  if (!process.env.DISTRI_UNDER_DEV) yield* Effect.logInfo(`the gateway listens on ${url}`)
+  return url
 })
 
 const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {

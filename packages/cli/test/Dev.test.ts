@@ -4,21 +4,22 @@ import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import * as fs from "node:fs"
-import { join } from "node:path"
+import { basename, dirname, join } from "node:path"
 import { Visitors } from "../../../examples/starter/model.ts"
-import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
 import * as FreePorts from "../../harness/FreePorts.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
+const bin = join(import.meta.dirname, "../src/bin.ts")
 
 it.live(
   "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
-      const { addresses, printed } = yield* startDev(starter, "--dashboard=127.0.0.1:0")
+      const { addresses, printed } = yield* startDev(starter, 3, "--dashboard=127.0.0.1:0")
       const { page, problems } = yield* openPage
       const dashboard = lastWord(yield* printed("Dashboard: "))
       const firstLeader = yield* printed("the leader is")
@@ -33,11 +34,7 @@ it.live(
       const load = yield* Effect.forkChild(Effect.replicateEffect(caller, 3, { concurrency: 3 }))
 
       yield* Effect.promise(async () => {
-        await app.goto(url)
-        await app.click("button:text('I have an account')")
-        await app.fill("[placeholder=email]", account.email)
-        await app.fill("[placeholder=password]", account.password)
-        await app.click("button:text('Log in')")
+        await logIn(app, url)
         await page.goto(dashboard)
         await page.waitForSelector("#verdict[data-level=ok]")
         await page.click("#faults li:has(b:text('leader')) button:text('kill')")
@@ -66,13 +63,80 @@ it.live(
   240_000
 )
 
+it.live(
+  "[DA13] [DA19] [DA22] [DA23] a page follows its handlers, its components and the number of nodes, and stays logged in @long",
+  (context) => {
+    skipIfMissing(context)
+    return Effect.gen(function* () {
+      const { edit, folder } = yield* copyStarter
+      const anyPorts = ["--dashboard=127.0.0.1:0", "--address=127.0.0.1:0", "--listen=127.0.0.1:0"]
+      const { printed } = yield* start([bin, "dev", ...anyPorts], {}, folder)
+      const { page, problems } = yield* openPage
+      const dashboard = lastWord(yield* printed("Dashboard: "))
+      const url = lastWord(yield* printed("open http"))
+      const token = yield* signUp(url)
+      const sees = (text: string) => Effect.promise(() => page.getByText(text).waitFor())
+      const press = (text: string) => Effect.promise(() => page.click(`button:text('${text}')`))
+      yield* Effect.promise(() => logIn(page, `${url}/a/deep/path`))
+      yield* press("Say hello")
+      yield* sees("Earth: 1")
+
+      // Calls over HTTP and over the page's WebSocket go on throughout the reload.
+      yield* Effect.promise(() => page.evaluate("window.isSamePage = true"))
+      edit("handlers.ts", "Hello, ", "Welcome, ")
+      let visits = 1
+      yield* press("Say hello").pipe(
+        Effect.andThen(Effect.suspend(() => sees(`Earth: ${++visits}`))),
+        Effect.andThen(post(url, "Greet", null, token)),
+        Effect.tap(() => sees(`Earth: ${++visits}`)),
+        Effect.repeat({ until: (reply) => reply === "Welcome, Earth!" })
+      )
+      yield* printed("the change is in effect")
+      yield* press("Say hello")
+      yield* sees("Welcome, Earth!")
+      yield* sees(`Earth: ${++visits}`)
+
+      edit("handlers.ts", "Welcome, ", "Welcome, ${")
+      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      assert.match(yield* printed("handlers.ts:"), /handlers\.ts:\d+$/)
+      assert.strictEqual(yield* post(url, "Greet", null, token), "Welcome, Earth!")
+      yield* sees(`Earth: ${++visits}`)
+      edit("handlers.ts", "Welcome, ${", "Welcome, ")
+      yield* printed("the change is in effect")
+
+      yield* Effect.promise(async () => {
+        const panel = await page.context().newPage()
+        await panel.goto(dashboard)
+        await panel.click("button:text('Run 3 nodes')")
+        await panel.waitForSelector("#faults :text('node-3')", { timeout: 0 })
+      })
+      yield* printed("open http")
+      yield* press("Say hello")
+      yield* sees(`Earth: ${++visits}`)
+      assert.isTrue(yield* Effect.promise(() => page.evaluate("window.isSamePage")))
+
+      edit("page/main.tsx", "Say hello", "Wave")
+      yield* press("Wave")
+      yield* sees(`Earth: ${++visits}`)
+      assert.isEmpty(problems)
+
+      for (const file of [".env", "cloud.key", ".distri/3-nodes/salt", "auth.ts", "page/.env"])
+        for (const path of [`/@fs${folder}/${file}`, `/@fs${folder}/${file}?raw`, `/${file}`]) {
+          const text = yield* Effect.promise(() => fetch(url + path).then((reply) => reply.text()))
+          assert.notInclude(text, fs.readFileSync(join(folder, file), "utf8").slice(0, 20), path)
+        }
+    }).pipe(Effect.scoped)
+  },
+  240_000
+)
+
 it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays @long", () =>
   Effect.gen(function* () {
     const [main, data] = [join(yield* newFolder, "main.mjs"), yield* newFolder]
     fs.writeFileSync(main, "setInterval(() => console.log('has:', process.env.DISTRI_SECRET), 50)")
     fs.mkdirSync(join(data, "3-nodes"))
     fs.writeFileSync(join(data, "3-nodes", "secret"), "a".repeat(64))
-    const { printed } = yield* startDev(main, `--data=${data}`)
+    const { printed } = yield* startDev(main, 1, `--data=${data}`)
     assert.notMatch(yield* printed("Dashboard: "), /:7300$/)
     assert.strictEqual(lastWord(yield* printed("has: ")), "a".repeat(64))
   }).pipe(Effect.scoped)
@@ -99,6 +163,37 @@ it.live("in production, one process is the node and the gateway @long", () =>
 const account = { name: "Earth", email: "earth@example.test", password: "blue marble" }
 const lastWord = (line: string) => line.split(" ").at(-1)!
 
+const logIn = async (page: Page, url: string) => {
+  await page.goto(url)
+  await page.click("button:text('I have an account')")
+  await page.fill("[placeholder=email]", account.email)
+  await page.fill("[placeholder=password]", account.password)
+  await page.click("button:text('Log in')")
+}
+
+/** A copy that has secrets, no build of its page, and the packages of the original. */
+const copyStarter = Effect.map(newFolder, (made) => {
+  const folder = fs.realpathSync(made)
+  const skipped = ["node_modules", "dist", ".distri", "tsconfig.json"]
+  const filter = (path: string) => !skipped.includes(basename(path))
+  fs.cpSync(dirname(starter), folder, { recursive: true, filter })
+  const packages = join(dirname(starter), "node_modules")
+  fs.mkdirSync(join(folder, "node_modules"))
+  for (const name of fs.readdirSync(packages).filter((each) => !each.startsWith(".")))
+    fs.symlinkSync(join(packages, name), join(folder, "node_modules", name))
+  for (const file of [".env", "page/.env", "cloud.key"])
+    fs.writeFileSync(join(folder, file), "SECRET=nobody may read this")
+  const edit = (file: string, text: string, replacement: string) => {
+    const source = fs.readFileSync(join(folder, file), "utf8")
+    assert.include(source, text)
+    fs.writeFileSync(
+      join(folder, file),
+      source.replace(text, () => replacement)
+    )
+  }
+  return { edit, folder }
+})
+
 const signUp = (url: string) =>
   Effect.promise(async () => {
     const headers = { "content-type": "application/json", origin: url }
@@ -120,16 +215,23 @@ const post = (url: string, service: string, payload: unknown, token?: unknown) =
     return response.json()
   })
 
-const startDev = Effect.fnUntraced(function* (main: string, ...flags: ReadonlyArray<string>) {
-  const addresses = yield* FreePorts.find(3)
-  const bin = join(import.meta.dirname, "../src/bin.ts")
+const startDev = Effect.fnUntraced(function* (
+  main: string,
+  count: number,
+  ...flags: ReadonlyArray<string>
+) {
+  const addresses = yield* FreePorts.find(count)
   const args = [bin, "dev", main, `--address=${addresses}`, "--listen=127.0.0.1:0", ...flags]
   return { addresses, ...(yield* start(args)) }
 })
 
-const start = Effect.fnUntraced(function* (args: ReadonlyArray<string>, env?: NodeJS.ProcessEnv) {
+const start = Effect.fnUntraced(function* (
+  args: ReadonlyArray<string>,
+  env?: NodeJS.ProcessEnv,
+  cwd?: string
+) {
   const dev = yield* ProgramProcess.startCommand(process.execPath, ["--no-warnings", ...args], {
-    cwd: yield* newFolder,
+    cwd: cwd ?? (yield* newFolder),
     env: { ...process.env, ...env },
     stopSignal: "SIGTERM"
   })

@@ -1,18 +1,13 @@
-/** The restarts of `distri dev`, with a small program in the place of a node. */
-import { Address } from "@distri/core"
+/** The restarts of `distri dev`, with nodes that have no processes. */
 import type { ProcessState } from "@distri/dashboard/Supervisor"
 import { assert, it } from "@effect/vitest"
-import { Effect, Queue, Semaphore } from "effect"
+import { Effect } from "effect"
 import * as TestClock from "effect/testing/TestClock"
-import * as fs from "node:fs"
-import { join } from "node:path"
-import { newFolder } from "../../harness/newFolder.ts"
-import { LocalCloud } from "../src/dev/LocalCloud.ts"
-import type { LocalGateway } from "../src/dev/LocalGateway.ts"
 import { makeReloader } from "../src/dev/Reloader.ts"
 import {
   describeHold,
   describeSlowStart,
+  isGatewaysTurn,
   nextRestarts,
   type Report
 } from "../src/dev/restartPolicy.ts"
@@ -86,78 +81,47 @@ it.each([
   assert.match(describeSlowStart({ name: "a", address: "here" }, nodes, report, serves), says)
 })
 
+it.each([
+  [true, "running killed", 0, true],
+  [true, "running running", 1, false],
+  [true, "running starting", 0, false],
+  [true, "failed running", 0, false],
+  [false, "failed starting", 2, true]
+])("[DA13] serving: %s, nodes: %s, %i to restart: its turn is %s", (isServing, states, n, is) => {
+  const nodes = nodesOf(states)
+  assert.strictEqual(isGatewaysTurn({ isServing }, nodes, nodes.slice(0, n)), is)
+})
+
 it.effect(
   "[DA13] [DA15] says once that a change is in effect, after the nodes and the gateway",
   () =>
     Effect.gen(function* () {
-      const { gateway, linesAfter, nodes } = yield* reloadFakes
-      const change = () => [...nodes, gateway].forEach((each) => (each.isOld = true))
+      const { change, gateway, linesAfter, nodes } = yield* reloadFakes
       assert.isEmpty(yield* linesAfter(() => {}))
       nodes[0]!.state = "killed"
-      const [hold, ...others] = yield* linesAfter(change)
+      const [changed, hold, ...others] = yield* linesAfter(change)
+      assert.strictEqual(changed, "app.ts changed")
       assert.include(hold, "press Start beside a")
       assert.isEmpty(others)
-      assert.deepStrictEqual(
-        yield* linesAfter(() => Object.assign(nodes[0]!, { state: "running", isOld: false })),
-        ["restart b", "restart c", "restart gateway", "all nodes run the current main.ts"]
-      )
-      assert.deepStrictEqual(yield* linesAfter(() => (gateway.hasTakenOver = true)), [
+      nodes[0]!.runner.isOld = false
+      assert.deepStrictEqual(yield* linesAfter(() => (nodes[0]!.state = "running")), [
+        "restart b",
+        "restart c",
+        "restart gateway"
+      ])
+      assert.deepStrictEqual(yield* linesAfter(() => (gateway.isUpdating = false)), [
         "the change is in effect on all nodes and the gateway"
       ])
     }).pipe(Effect.scoped)
 )
 
-it.live("[DA7] keeps the old program running until the new one compiles and starts @long", () =>
+it.effect("[DA7] a program that has failed on one node reaches no other, until it changes", () =>
   Effect.gen(function* () {
-    const folder = yield* newFolder
-    const write = (file: string, code: string) => {
-      fs.writeFileSync(join(folder, "draft"), code)
-      fs.renameSync(join(folder, "draft"), join(folder, file))
-    }
-    const lines = yield* Queue.unbounded<string>()
-    const started: Array<string> = []
-    const ready = Semaphore.makeUnsafe(0)
-    const log = (source: string, line: string) => {
-      Queue.offerUnsafe(lines, line)
-      if (!line.startsWith("version")) return
-      started.push(`${source} ${line}`)
-      Effect.runSync(ready.release(1))
-    }
-    const main = join(folder, "main.mjs")
-    const cloud = new LocalCloud({
-      main,
-      // Nothing listens or dials.
-      addresses: ["127.0.0.1:1", "127.0.0.1:2"].map((text) => Address.Address.make(text)),
-      dataFolder: folder,
-      scope: yield* Effect.scope,
-      awaitReady: () => ready.take(1),
-      ask: () => Effect.succeed({ voters: ["node-1"], survives: 0 }),
-      log
-    })
-    yield* Effect.addFinalizer(() => Effect.forEach(cloud.nodes, (node) => cloud.stop(node, 0)))
-    const statesAfter = (text: string) =>
-      Queue.take(lines).pipe(
-        Effect.repeat({ until: (line) => line.includes(text) }),
-        Effect.map(() => cloud.nodes.map(({ state }) => state).join(" "))
-      )
-
-    write(
-      "main.mjs",
-      `import version from "./new.mjs"; console.log("version " + version); setInterval(() => {}, 1000)`
-    )
-    yield* Effect.forkScoped(makeReloader(main, cloud, (line) => log("dev", line)).run)
-    yield* statesAfter("Cannot find module")
-    write("new.mjs", "export default 1")
-    yield* statesAfter("all nodes run")
-    write("new.mjs", "export default (")
-    assert.strictEqual(yield* statesAfter("SyntaxError"), "running running")
-    write("new.mjs", "export default undeclared")
-    assert.strictEqual(yield* statesAfter("exited"), "failed running")
-    assert.include(cloud.nodes[0]!.problem, "undeclared is not defined")
-    write("new.mjs", "export default 2")
-    yield* statesAfter("all nodes run")
-    yield* statesAfter("the change is in effect")
-    assert.deepStrictEqual(started.slice(2), ["node-1 version 2", "node-2 version 2"])
+    const { change, linesAfter, nodes } = yield* reloadFakes
+    nodes[0]!.runner.fails = true
+    assert.deepStrictEqual(yield* linesAfter(change), ["app.ts changed", "restart a", "it failed"])
+    nodes[0]!.runner.fails = false
+    assert.includeMembers(yield* linesAfter(change), ["restart a", "restart b", "restart c"])
   }).pipe(Effect.scoped)
 )
 
@@ -180,30 +144,39 @@ const situation = (states: string, report: Report | undefined, isOverdue = false
 /** Runs a reloader on three nodes and a gateway that have no processes, and restart in no time. */
 const reloadFakes = Effect.gen(function* () {
   const lines: Array<string> = []
-  const restart = (each: { name: string; isOld: boolean }) =>
-    Effect.sync(() => {
-      each.isOld = false
-      lines.push(`restart ${each.name}`)
-    })
+  const makeRunner = (name: string) => {
+    const runner = {
+      isOld: false,
+      fails: false,
+      isUpdating: false,
+      url: "serves",
+      rejection: undefined as { summary: string } | undefined,
+      changedFile: () => (runner.isOld ? "app.ts" : undefined),
+      update: () =>
+        Effect.sync(() => {
+          runner.isOld = false
+          runner.isUpdating = name === "gateway"
+          runner.rejection = runner.fails ? { summary: "it failed" } : undefined
+          lines.push(`restart ${name}`)
+        })
+    }
+    return runner
+  }
   const nodes = nodesOf("running running running").map((node) =>
-    Object.assign(node, { process: { changedFile: () => (node.isOld ? "app.ts" : undefined) } })
+    Object.assign(node, { runner: makeRunner(node.name) })
   )
+  const restart = ({ runner }: (typeof nodes)[number]) => runner.update()
   const cloud = { nodes, restart, ask: () => Effect.succeed({ voters: three, survives: 1 }) }
-  const gateway = { name: "gateway", isOld: false, hasTakenOver: true }
-  const reloader = makeReloader("main.ts", cloud as never, (line) => lines.push(line), {
-    compiled: { process: { changedFile: () => undefined } as never, error: undefined },
-    gateway: {
-      isServing: true,
-      isOutdated: () => gateway.isOld,
-      isCurrent: () => gateway.hasTakenOver,
-      restart: Effect.map(restart(gateway), () => (gateway.hasTakenOver = false))
-    } satisfies Partial<LocalGateway> as never
-  })
+  const gateway = makeRunner("gateway")
+  const reloader = makeReloader(cloud as never, (line) => lines.push(line), gateway as never)
   yield* Effect.forkScoped(reloader.run)
+  const change = () => {
+    for (const runner of [...nodes.map((node) => node.runner), gateway]) runner.isOld = true
+  }
   const linesAfter = (act: () => unknown) =>
     Effect.sync(act).pipe(
       Effect.andThen(TestClock.adjust("2 seconds")),
       Effect.map(() => lines.splice(0))
     )
-  return { gateway, linesAfter, nodes }
+  return { change, gateway, linesAfter, nodes }
 })

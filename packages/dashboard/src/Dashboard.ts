@@ -25,7 +25,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { hash, timingSafeEqual } from "node:crypto"
 import { assetRoutes } from "./internal/routes/assets.ts"
-import { callRoute, faultRoute, statusRoute } from "./internal/routes/cloud.ts"
+import { callRoute, faultRoute, resizeRoute, statusRoute } from "./internal/routes/cloud.ts"
 import { collectionRoutes } from "./internal/routes/collections.ts"
 import { workRoutes } from "./internal/routes/work.ts"
 import { makeSampler } from "./internal/sampler.ts"
@@ -120,7 +120,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     callRoute(client, allowCalls === true),
     ...collectionRoutes(client),
     ...workRoutes(client, allowCalls === true),
-    ...(supervisor ? [faultRoute(supervisor)] : [])
+    ...(supervisor ? [faultRoute(supervisor), resizeRoute(supervisor)] : [])
   ]
   const url = yield* Http.serve(routes, {
     listen,

@@ -24,6 +24,8 @@ export interface SupervisorStatus {
   }>
   /** The program's compile error, or why a node has exited or is not ready. */
   readonly problem: string | undefined
+  /** The number of nodes that the page offers to run instead. */
+  readonly otherCount?: number | undefined
 }
 
 /** @category services */
@@ -33,5 +35,7 @@ export class Supervisor extends Context.Service<
     readonly status: () => SupervisorStatus
     /** Performs one of the `actions` that `status` lists for the process `name`. */
     readonly perform: (name: string, action: Action) => Effect.Effect<void>
+    /** Begins to replace the cloud with one of `otherCount` nodes, which has the same data. */
+    readonly resize?: ((count: number) => Effect.Effect<void>) | undefined
   }
 >()("@distri/dashboard/Supervisor") {}

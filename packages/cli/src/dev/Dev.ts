@@ -5,30 +5,38 @@ import { Supervisor } from "@distri/dashboard/Supervisor"
 import { DistriNode } from "@distri/node"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
+import * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
-import { randomBytes } from "node:crypto"
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
-import { dirname, extname, join, resolve } from "node:path"
+import { realpathSync, statSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
+import { setFlagsFromString } from "node:v8"
 import { serveDashboard } from "../Dashboard.ts"
-import { countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
+import { booleanFlag, countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
 import { describe, JsonFlag, report } from "../Output.ts"
-import { StandardStreams, UserError, failCommand } from "../Program.ts"
+import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import { chooseAddresses, nodesMax, requireLoopback } from "./addresses.ts"
 import { followLeader, pollUntilReady, statsOf, until } from "./cloudState.ts"
+import { prepareDataFolder } from "./dataFolder.ts"
 import * as Forwarder from "./forwarder.ts"
-import { actionsByState, LocalCloud } from "./LocalCloud.ts"
-import { LocalGateway } from "./LocalGateway.ts"
-import { ProgramProcess } from "./ProgramProcess.ts"
-import { compile, makeReloader } from "./Reloader.ts"
+import { actionsByState, LocalCloud, type LocalNode } from "./LocalCloud.ts"
+import { LocalPage } from "./LocalPage.ts"
+import { makeReloader } from "./Reloader.ts"
+import { Runner } from "./Runner.ts"
 
 /** How long the gateway, and then the nodes, may drain when `distri dev` exits. */
 const drainMs = 2000
 
 const flags = {
   file: optionalArgument("FILE", "The program of one node. Default: main.ts, else main.js"),
-  count: countFlag("nodes", `The number of nodes, up to ${nodesMax}. Default 3`),
+  count: countFlag(
+    "nodes",
+    `The number of nodes, up to ${nodesMax}. Default 1; with 3 you can try faults`
+  ),
   listen: textFlag(
     "listen",
     "HOST:PORT",
@@ -36,6 +44,10 @@ const flags = {
   ),
   dashboard: textFlag("dashboard", "HOST:PORT", "The dashboard's address. Default 127.0.0.1:7300"),
   data: textFlag("data", "FOLDER", "Where the database stays. Default .distri"),
+  buildsPage: booleanFlag(
+    "build-page",
+    "Builds the page after each change, as for production. Default: hot reload"
+  ),
   open: optionalFlag(
     Flag.Boolean("open"),
     "Opens a browser; --no-open does not. Default: only from a terminal"
@@ -43,23 +55,133 @@ const flags = {
 }
 type Flags = Command.Command.Config.Infer<typeof flags>
 
+type Log = Effect.Success<typeof makeLog>
+
+/** What outlives a change of the number of nodes. */
+interface Session {
+  readonly given: Flags
+  readonly main: string
+  readonly log: Log
+  readonly page: LocalPage
+  /** Takes the gateway's address at its first run. */
+  readonly listen: Effect.Effect<Address.Address, UserError>
+  /** Undefined while no cloud runs. */
+  gateway?:
+    | { readonly runner: Pick<Runner, "url">; readonly problem: () => string | undefined }
+    | undefined
+  dashboard?: string
+  isOpen: boolean
+}
+
 const run = Effect.fnUntraced(function* (given: Flags) {
+  // This process mostly waits, so a small heap matters more than speed.
+  setFlagsFromString("--optimize-for-size")
   const main = yield* findProgram(given.file)
-  const listen = yield* loopbackAddress(given.listen ?? "127.0.0.1:8080")
-  const compiled = yield* compile(main)
-  const { serves } = compiled.process
-  const addresses = yield* chooseAddresses(given.count, { mayMove: serves })
-  const { data, kept, salt } = yield* prepareDataFolder(given.data ?? ".distri", addresses.length)
+  const address = yield* loopbackAddress(given.listen ?? "127.0.0.1:8080")
+  const log = yield* makeLog
+  const page = new LocalPage((line) => log("page", line))
+  yield* Effect.addFinalizer(() => page.stop)
+  const target = () => session.gateway?.runner.url ?? session.gateway?.problem()
+  const listen = yield* Forwarder.listen(address, target, () => page.server).pipe(
+    Scope.provide(yield* Effect.scope),
+    Effect.cached
+  )
+  const session: Session = { given, main, log, page, listen, isOpen: false }
+  for (let { count } = given; ;) count = yield* runCloud(session, count)
+}, Effect.scoped)
+
+/** Runs `count` nodes until the dashboard asks for another number, which it returns. */
+const runCloud = Effect.fnUntraced(function* (session: Session, count: number | undefined) {
+  const { given, log, main, page } = session
+  const { addresses, cloud, data, moved, shared } = yield* startNodes(session, count)
+  const [first, ...others] = cloud.nodes as [LocalNode, ...Array<LocalNode>]
+  const besideMain = join(dirname(realpathSync(main)), "page")
+  // Most pages are there, so Vite need not wait until the program has said so.
+  const guess = yield* Effect.forkScoped(
+    session.isOpen ? Effect.void : page.use(besideMain, { builds: given.buildsPage })
+  )
+  yield* until(() => first.runner.hasCompiled)
+  const { serves } = first.runner
+  // The clients of such a program know only the default address.
+  if (!serves && moved) return yield* Effect.fail(moved)
+  const gateway = serves && others.length > 0 ? yield* makeGateway(shared) : undefined
+  const reloader = makeReloader(cloud, (text) => log("dev", text), gateway)
+  const problem = () =>
+    reloader.error() ?? cloud.nodes.find((node) => node.problem)?.problem ?? reloader.hold()
+  const runner = gateway ?? first.runner
+  const refusal = () =>
+    first.state === "killed" && !gateway
+      ? "node-1 is killed. Start it in the dashboard."
+      : problem()
+  const address = serves ? yield* session.listen : undefined
+  const resized = yield* Deferred.make<number>()
+  const url = yield* startDashboard(session, serves).pipe(
+    Effect.provideService(Supervisor, supervisorOf(cloud, problem, resized)),
+    Effect.provide(yield* Layer.build(Client.layer({ seeds: addresses, operator: true })))
+  )
+  yield* report(
+    { url, addresses, data },
+    `Dashboard: ${url}\nNodes:     ${addresses.join(",")}\nData:      ${data}\n`
+  )
+  yield* Effect.addFinalizer(() => Effect.sync(() => (session.gateway = undefined)))
+  const cloudStands = yield* followLeader(cloud, ({ name, runner: { process } }) =>
+    log("dev", `the leader is ${name}, pid ${process!.pid}`, { leader: name, pid: process!.pid })
+  ).pipe(Effect.forkScoped)
+  const followPage = Effect.suspend(() => {
+    page.noteDeath()
+    // The forwarder cannot read the requests of a gateway with TLS.
+    const builds = given.buildsPage || runner.url?.protocol === "https:"
+    return runner.url ? page.use(runner.page ?? besideMain, { builds }) : Effect.void
+  })
+  const open = Effect.gen(function* () {
+    yield* Fiber.join(guess)
+    if (address === undefined) {
+      yield* page.stop
+      yield* until(() => !cloud.nodes.some(({ state }) => state === "starting"))
+      yield* announce(session, url)
+      yield* until(() => first.runner.serves)
+      return log("dev", "the program has a gateway now; start distri dev again to run it")
+    }
+    // Until then a request waits, or learns why the program does not start.
+    session.gateway = { runner: { url: undefined }, problem: () => reloader.error() }
+    if (gateway) yield* Fiber.join(cloudStands)
+    const { protocol } = yield* Effect.map(
+      until(() => runner.url !== undefined),
+      () => runner.url!
+    )
+    yield* followPage
+    session.gateway = { runner, problem: () => (runner.isUpdating ? undefined : refusal()) }
+    const link = `${protocol}//${address}`
+    log("dev", `open ${link}`, { gateway: link })
+    yield* announce(session, link)
+    yield* Effect.repeat(followPage, Schedule.spaced("300 millis"))
+  })
+  yield* Effect.forkScoped(open)
+  return yield* Effect.raceFirst(
+    Effect.andThen(reloader.run, Effect.never),
+    Deferred.await(resized)
+  )
+}, Effect.scoped)
+
+/** Does not wait for their processes. */
+const startNodes = Effect.fnUntraced(function* (
+  { given, log, main }: Session,
+  count: number | undefined
+) {
+  const { addresses, moved } = yield* chooseAddresses(count)
+  const { data, kept, salt } = yield* prepareDataFolder(
+    given.data ?? ".distri",
+    { count: addresses.length, isChosen: count !== undefined || addresses.length > 1 },
+    (text) => log("dev", text)
+  )
   const secret =
     process.env.DISTRI_SECRET || kept || (yield* Keyring)()[0].mac(`distri dev ${salt}`)
   const env = { DISTRI_NODES: addresses.join(), DISTRI_SECRET: secret }
-  const log = yield* makeLog
   const context = yield* Effect.context<Layer.Success<typeof DistriNode.layer>>()
   const shared = { main, env, log, scope: yield* Effect.scope }
   const cloud = new LocalCloud({
     ...shared,
     addresses,
-    serves,
     dataFolder: resolve(data),
     awaitReady: (address) => Effect.provide(pollUntilReady(address), context),
     ask: (address) => Effect.provide(statsOf(address), context)
@@ -67,45 +189,37 @@ const run = Effect.fnUntraced(function* (given: Flags) {
   yield* Effect.addFinalizer(() =>
     Effect.forEach(cloud.nodes, (node) => cloud.stop(node, drainMs), { concurrency: "unbounded" })
   )
-  const gateway = serves ? new LocalGateway(shared) : undefined
-  const reloader = makeReloader(main, cloud, (text) => log("dev", text), { compiled, gateway })
-  const problem = () =>
-    reloader.compileError() ??
-    cloud.nodes.find((node) => node.problem)?.problem ??
-    gateway?.problem ??
-    reloader.hold()
-  const openGateway = gateway && (yield* offerGateway(gateway, listen, problem))
-  const url = yield* startDashboard(given, serves).pipe(
-    Effect.provideService(Supervisor, supervisorOf(cloud, problem)),
-    Effect.provide(yield* Layer.build(Client.layer({ seeds: addresses, operator: true })))
+  yield* Effect.forEach(cloud.nodes, (node) => cloud.restart(node))
+  return { addresses, cloud, data, moved, shared }
+})
+
+/** Beside several nodes the gateway has a process of its own, so that it outlives each of them (DA12). */
+const makeGateway = (shared: Effect.Success<ReturnType<typeof startNodes>>["shared"]) =>
+  Effect.acquireRelease(
+    Effect.sync(
+      () =>
+        new Runner({
+          ...shared,
+          name: "gateway",
+          env: { ...shared.env, DISTRI_ROLE: "gateway" },
+          onExit: (status) => shared.log("dev", `the gateway exited (${status})`)
+        })
+    ),
+    (gateway) => gateway.stop(drainMs)
   )
-  yield* report(
-    { url, addresses, data },
-    `Dashboard: ${url}\nNodes:     ${addresses.join(",")}\nData:      ${data}\n`
-  )
-  if (serves) yield* buildPage(join(dirname(main), "page"), log)
-  const cloudStands = followLeader(cloud, ({ name, process }) =>
-    log("dev", `the leader is ${name}, pid ${process!.pid}`, { leader: name, pid: process!.pid })
-  )
-  const opens = given.open ?? (yield* StandardStreams).stdout.isTTY
-  yield* Effect.gen(function* () {
-    if (openGateway === undefined) {
-      yield* until(() => !cloud.nodes.some(({ state }) => state === "starting"))
-      if (opens) openBrowser(url)
-      return yield* cloudStands
-    }
-    const address = yield* Effect.andThen(cloudStands, openGateway)
-    log("dev", `open ${address}`, { gateway: address })
-    if (opens) openBrowser(address)
-  }).pipe(Effect.forkScoped)
-  // The reloader also starts the processes for the first time.
-  yield* reloader.run
-}, Effect.scoped)
+
+/** Opens a browser, the first time. */
+const announce = Effect.fnUntraced(function* (session: Session, url: string) {
+  const opens = session.given.open ?? (yield* StandardStreams).stdout.isTTY
+  if (opens && !session.isOpen) openBrowser(url)
+  session.isOpen = true
+})
 
 export const dev = Command.make("dev", flags, run).pipe(
   describe(
-    `Runs your program as a cloud on this machine, with its gateway and the dashboard. When .env or a file that it imports changes, the nodes restart one by one, and then the gateway. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite builds the folder page beside it. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored`,
+    `Runs your program on this machine, with its gateway, its page and the dashboard. When a file that it imports changes, it is reloaded, while calls wait. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite serves the page of its App, or else the folder page beside it. The data follows the number of nodes. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored`,
     "distri dev",
+    "distri dev --nodes 3",
     "distri dev --listen 127.0.0.1:3000",
     "distri dev src/node.ts --nodes 5 --address 127.0.0.1:8400"
   ),
@@ -125,27 +239,6 @@ const findProgram = (file: string | undefined) => {
 const loopbackAddress = (text: string) =>
   Effect.flatMap(Effect.fromResult(Address.parse(text)), requireLoopback)
 
-/**
- * Creates a subfolder of `root` for this node count, with the salt of the program's secret. If fewer nodes
- * restarted on the data of a larger cloud, they might not be a quorum of its voters.
- */
-const prepareDataFolder = (root: string, count: number) =>
-  Effect.try({
-    try: () => {
-      const data = join(root, `${count}-nodes`)
-      const file = join(data, "salt")
-      mkdirSync(data, { recursive: true })
-      writeFileSync(join(data, ".gitignore"), "*\n")
-      if (!existsSync(file)) writeFileSync(file, randomBytes(32).toString("hex"), { mode: 0o600 })
-      // Release 0.1.0 kept the secret itself here, and the program's data may depend on it.
-      const former = join(data, "secret")
-      const kept = existsSync(former) && readFileSync(former, "utf8")
-      return { data, kept, salt: readFileSync(file, "utf8") }
-    },
-    catch: (error) =>
-      new UserError({ issue: `cannot write the data folder: ${(error as Error).message}` })
-  })
-
 const makeLog = Effect.gen(function* () {
   const { stdout } = yield* StandardStreams
   const json = yield* JsonFlag
@@ -155,38 +248,21 @@ const makeLog = Effect.gen(function* () {
     )
 })
 
-/** Takes the address at once. Its connections wait until the returned effect has run, which gives the URL. */
-const offerGateway = Effect.fnUntraced(function* (
-  gateway: LocalGateway,
-  listen: Address.Address,
-  problem: () => string | undefined
-) {
-  let isOpen = false
-  const address = yield* Forwarder.listen(listen, () =>
-    isOpen ? (gateway.url ?? gateway.problem) : problem()
-  )
-  yield* Effect.addFinalizer(() => gateway.stop(drainMs))
-  return Effect.map(
-    until(() => gateway.isServing),
-    () => {
-      isOpen = true
-      return `${gateway.url!.protocol}//${address}`
-    }
-  )
-})
-
 /** Beside a gateway the dashboard is secondary, so it gives way if its default port is in use. */
-const startDashboard = Effect.fnUntraced(function* ({ dashboard, listen }: Flags, serves: boolean) {
+const startDashboard = Effect.fnUntraced(function* (session: Session, serves: boolean) {
+  const { dashboard, listen } = session.given
   if (!serves && dashboard !== undefined && listen !== undefined)
     return yield* failCommand(
       `the program has no gateway for --listen; let it call "serve" of distri/serve`
     )
   const chosen = dashboard ?? (serves ? undefined : listen)
-  return yield* Effect.catchIf(
-    dashboardAt(chosen ?? "127.0.0.1:7300"),
+  const url = yield* Effect.catchIf(
+    dashboardAt(session.dashboard ?? chosen ?? "127.0.0.1:7300"),
     () => serves && chosen === undefined,
     () => dashboardAt("127.0.0.1:0")
   )
+  session.dashboard = new URL(url).host
+  return url
 })
 
 const dashboardAt = (address: string) =>
@@ -194,23 +270,11 @@ const dashboardAt = (address: string) =>
     serveDashboard({ listen, allowCalls: true, interval: "1 second" }, "--dashboard")
   )
 
-/** Keeps the page in `folder` built, if there is one. Returns after the first attempt. */
-const buildPage = Effect.fnUntraced(function* (
-  folder: string,
-  log: (source: string, line: string) => void
-) {
-  if (!existsSync(join(folder, "index.html"))) return
-  const args = [join(import.meta.dirname, `buildPage${extname(import.meta.url)}`), folder]
-  const builder = yield* Effect.acquireRelease(
-    Effect.sync(
-      () => new ProgramProcess(args, { NODE_ENV: "production" }, (line) => log("page", line))
-    ),
-    (each) => each.stop(0)
-  )
-  yield* Effect.raceFirst(builder.ready, builder.exited)
-})
-
-const supervisorOf = (cloud: LocalCloud, problem: () => string | undefined) =>
+const supervisorOf = (
+  cloud: LocalCloud,
+  problem: () => string | undefined,
+  resized: Deferred.Deferred<number>
+) =>
   Supervisor.of({
     status: () => ({
       processes: cloud.nodes.map(({ name, state }) => ({
@@ -218,8 +282,10 @@ const supervisorOf = (cloud: LocalCloud, problem: () => string | undefined) =>
         state,
         actions: actionsByState[state]
       })),
-      problem: problem()
+      problem: problem(),
+      otherCount: cloud.nodes.length === 1 ? 3 : 1
     }),
+    resize: (count) => Effect.asVoid(Deferred.succeed(resized, count)),
     perform: (name, action) =>
       Effect.asVoid(
         cloud.perform(

@@ -4,15 +4,14 @@ import type { Action, ProcessState } from "@distri/dashboard/Supervisor"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { join } from "node:path"
-import { ProgramProcess } from "./ProgramProcess.ts"
 import { describeSlowStart, type Report } from "./restartPolicy.ts"
+import { Runner } from "./Runner.ts"
 
 export interface LocalNode {
   readonly name: string
   readonly address: Address.Address
   state: ProcessState
-  /** The latest process, which may have exited. Absent until the first `restart`. */
-  process?: ProgramProcess
+  readonly runner: Runner
   /** The message that the dashboard shows if the node has failed or is slow to start. */
   problem?: string | undefined
 }
@@ -24,8 +23,6 @@ interface Options {
   readonly dataFolder: string
   /** Variables beside those that place each node. */
   readonly env?: NodeJS.ProcessEnv
-  /** Whether the program imports `distri/serve`. A process tells that only once it has loaded that far. */
-  readonly serves?: boolean
   readonly scope: Scope.Scope
   readonly awaitReady: (address: Address.Address) => Effect.Effect<unknown>
   /** Gives undefined if the node does not answer. */
@@ -53,19 +50,23 @@ const stateAndSignalByAction = {
   reconnect: ["running", undefined]
 } as const
 
-const restartGraceMs = 30_000
-
 export class LocalCloud {
   readonly nodes: ReadonlyArray<LocalNode>
   readonly #options: Options
 
   constructor(options: Options) {
     this.#options = options
-    this.nodes = options.addresses.map((address, index) => ({
-      name: `node-${index + 1}`,
-      address,
-      state: "starting"
-    }))
+    this.nodes = options.addresses.map((address, index) => {
+      const name = `node-${index + 1}`
+      const runner = new Runner({
+        ...options,
+        name,
+        env: envOf(name, address, options),
+        onExit: (status) => this.#onExit(node, status)
+      })
+      const node: LocalNode = { name, address, state: "starting", runner }
+      return node
+    })
   }
 
   ask(node: LocalNode): Effect.Effect<Report | undefined> {
@@ -75,33 +76,31 @@ export class LocalCloud {
   stop(node: LocalNode, graceMs: number): Effect.Effect<unknown> {
     return Effect.suspend(() => {
       // A paused process cannot handle the SIGTERM that `stop` sends.
-      if (node.state === "paused") node.process!.signal("SIGCONT")
+      if (node.state === "paused") node.runner.process!.signal("SIGCONT")
       node.state = "stopping"
-      return node.process?.stop(graceMs) ?? Effect.void
+      return node.runner.stop(graceMs)
     })
   }
 
-  /** Stops the node's process, if it has one, and starts a new one. Does not wait until it is ready. */
+  /** Brings the node to the current program. Does not wait until it is ready. */
   restart(node: LocalNode): Effect.Effect<unknown> {
-    const { addresses, dataFolder, log, main, scope } = this.#options
-    const storage = process.env.DISTRI_DEV_STORAGE || join(dataFolder, "storage")
-    const env = {
-      ...this.#options.env,
-      DISTRI_ROLE: "node",
-      DISTRI_UNDER_DEV: "1",
-      DISTRI_NODES: addresses.join(","),
-      DISTRI_SELF: node.address,
-      DISTRI_NAME: node.name,
-      DISTRI_DATA: join(dataFolder, node.name),
-      DISTRI_STORAGE: process.env.DISTRI_STORAGE || storage,
-      DISTRI_DEV_STORAGE: storage,
-      // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
-      DASHBOARD_TOKEN: undefined
-    }
-    return Effect.flatMap(this.stop(node, restartGraceMs), () => {
-      node.process = new ProgramProcess([main], env, (line) => log(node.name, line))
+    const { awaitReady } = this.#options
+    const { runner } = node
+    return Effect.suspend(() => {
+      const before = runner.process
       this.#setState(node, "starting")
-      return Effect.forkIn(this.#monitor(node, node.process), scope)
+      const settle = Effect.gen({ self: this }, function* () {
+        const { process } = runner
+        if (process === undefined || (!process.isAlive && runner.rejection))
+          return this.#setState(node, "failed")
+        // `serve` has said itself that its node is ready.
+        if (!process.serves) yield* Effect.raceFirst(awaitReady(node.address), process.exited)
+        if (process.isAlive) this.#setState(node, "running", { isQuiet: process === before })
+        else this.#onExit(node, yield* process.exited)
+      })
+      return runner.update((update) =>
+        Effect.raceFirst(Effect.andThen(update, settle), this.#warnIfSlow(node))
+      )
     })
   }
 
@@ -109,15 +108,15 @@ export class LocalCloud {
     if (action === "start") return this.restart(node)
     const [state, signal] = stateAndSignalByAction[action]
     return Effect.sync(() => {
-      if (signal) node.process?.signal(signal)
+      if (signal) node.runner.process?.signal(signal)
       this.#setState(node, state)
     })
   }
 
-  #setState(node: LocalNode, state: ProcessState) {
+  #setState(node: LocalNode, state: ProcessState, { isQuiet = false } = {}) {
     node.state = state
     node.problem = undefined
-    if (state !== "starting" && state !== "failed")
+    if (!isQuiet && state !== "starting" && state !== "failed")
       this.#options.log("dev", `${node.name} is ${state}`)
     this.#applyPartitions()
   }
@@ -128,38 +127,46 @@ export class LocalCloud {
       const blocked = this.nodes.filter(
         (to) => to !== from && (from.state === "cut" || to.state === "cut")
       )
-      from.process?.blockPorts(blocked.map(({ address }) => Address.parts(address).port))
+      from.runner.blockPorts(blocked.map(({ address }) => Address.parts(address).port))
     }
   }
 
-  /** Marks the node as running once it is ready, and as failed if `child` exits unexpectedly. */
-  #monitor(node: LocalNode, child: ProgramProcess) {
-    const { awaitReady, log, serves = false } = this.#options
-    const isStarting = () => node.process === child && node.state === "starting"
+  #warnIfSlow(node: LocalNode) {
     const explain = Effect.map(this.ask(node), (report) => {
-      const text = describeSlowStart(node, this.nodes, report, serves || child.serves)
-      if (isStarting() && text !== node.problem) log("dev", (node.problem = text))
+      const { hasCompiled, serves } = node.runner
+      const text = describeSlowStart(node, this.nodes, report, serves || !hasCompiled)
+      if (node.state === "starting" && text !== node.problem)
+        this.#options.log("dev", (node.problem = text))
     })
-    const warnIfSlow = explain.pipe(
+    return explain.pipe(
       Effect.andThen(Effect.sleep("5 seconds")),
       Effect.forever,
       Effect.delay("20 seconds")
     )
-    const markRunningWhenReady = Effect.map(
-      Effect.raceFirst(awaitReady(node.address), warnIfSlow),
-      () => {
-        if (isStarting()) this.#setState(node, "running")
-      }
-    )
-    return Effect.map(
-      Effect.raceFirst(child.exited, Effect.andThen(markRunningWhenReady, Effect.never)),
-      (status) => {
-        if (node.process !== child || node.state === "stopping" || node.state === "killed") return
-        const summary = `${node.name} exited (${status}). It starts again when the program changes.`
-        this.#setState(node, "failed")
-        node.problem = `${summary}\n\n${child.output}`
-        log("dev", summary)
-      }
-    )
+  }
+
+  #onExit(node: LocalNode, status: number | string) {
+    if (["stopping", "killed", "failed"].includes(node.state)) return
+    const summary = `${node.name} exited (${status}). It starts again when the program changes.`
+    this.#setState(node, "failed")
+    node.problem = `${summary}\n\n${node.runner.process!.output}`
+    this.#options.log("dev", summary)
+  }
+}
+
+const envOf = (name: string, address: string, { addresses, dataFolder, env }: Options) => {
+  const storage = process.env.DISTRI_DEV_STORAGE || join(dataFolder, "storage")
+  return {
+    ...env,
+    // A gateway has a process of its own only where it can outlive a node.
+    DISTRI_ROLE: addresses.length === 1 ? "both" : "node",
+    DISTRI_NODES: addresses.join(","),
+    DISTRI_SELF: address,
+    DISTRI_NAME: name,
+    DISTRI_DATA: join(dataFolder, name),
+    DISTRI_STORAGE: process.env.DISTRI_STORAGE || storage,
+    DISTRI_DEV_STORAGE: storage,
+    // With a token, all nodes of a `create-distri` project would serve a dashboard on the same port.
+    DASHBOARD_TOKEN: undefined
   }
 }

@@ -1,15 +1,16 @@
 /**
  * One process of the user's program under `distri dev`. The process preloads `agent.ts`, which reports the
- * version (inode, mtime and size) of each imported file over IPC, and blocks ports on request.
+ * version (inode, mtime and size) of each imported file over IPC, and carries out commands.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import { type ChildProcess, spawn } from "node:child_process"
 import { extname } from "node:path"
 import { createInterface } from "node:readline"
-import { pathToFileURL } from "node:url"
 import { stripVTControlCharacters } from "node:util"
 import { versionOf } from "./fileVersion.ts"
+import type { Command, Message, Reply } from "./messages.ts"
 
 const agentUrl = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
 
@@ -18,12 +19,12 @@ const manifests = ["package.json", "node_modules/.package-lock.json", "node_modu
 /** Libraries such as dotenv read these by default. The agent reports those of `process.loadEnvFile`. */
 const envFiles = [".env", ".env.local"]
 const outputLinesMax = 30
+/** The default takes 100 MB more in each process. */
+const youngGeneration = "--max-semi-space-size=8"
 
-interface Message {
-  readonly file?: string
-  readonly version: string
-  readonly ready?: string
-  readonly serves?: boolean
+/** A reply of the agent, or else the status with which its process has ended. */
+export interface Answer extends Reply {
+  readonly status?: number | string
 }
 
 export class ProgramProcess {
@@ -32,33 +33,39 @@ export class ProgramProcess {
     [...manifests, ...envFiles].map((file) => [file, versionOf(file)])
   )
   readonly #exit = Deferred.makeUnsafe<number | string>()
-  readonly #ready = Deferred.makeUnsafe<string>()
+  /** The files that the process can import again. */
+  readonly #ownFiles = new Set<string>()
+  readonly #replies = Effect.runSync(Queue.unbounded<Reply>())
   readonly #lastLines: Array<string> = []
 
   /** The exit status, the signal that ended the process, or the error message if it could not be spawned. */
   readonly exited = Deferred.await(this.#exit)
-  /** What a gateway reports when it listens, which is its URL, or the page's builder after its first build. */
-  readonly ready = Deferred.await(this.#ready)
+  /** The next reply. */
+  readonly answer: Effect.Effect<Answer> = Effect.raceFirst(
+    Queue.take(this.#replies),
+    Effect.map(this.exited, (status) => ({ status }))
+  )
   /** Whether the program has imported `distri/serve`, and so has a gateway. */
   serves = false
+  /** Why the process can take no other program. */
+  obstacle: string | undefined
 
+  /** With `isHost`, the process compiles the program in `args`, replies, and waits for commands. */
   constructor(
     args: ReadonlyArray<string>,
     env: NodeJS.ProcessEnv = {},
-    onLine?: (line: string) => void
+    onLine?: (line: string) => void,
+    { isHost = false } = {}
   ) {
-    const child = spawn(process.execPath, ["--import", agentUrl, ...args], {
+    const agent = isHost ? `${agentUrl}?host` : agentUrl
+    const child = spawn(process.execPath, [youngGeneration, "--import", agent, ...args], {
       env: { ...process.env, ...env },
       stdio: ["ignore", "pipe", "pipe", "ipc"]
     })
     this.#child = child
     const end = (status: number | string) => Deferred.doneUnsafe(this.#exit, Effect.succeed(status))
     // The program can send messages of its own on the same channel.
-    child.on("message", (message: Message | null) => {
-      if (message?.file) this.#versionByFile.set(message.file, message.version)
-      if (message?.ready) Deferred.doneUnsafe(this.#ready, Effect.succeed(message.ready))
-      this.serves ||= message?.serves === true
-    })
+    child.on("message", (message: Message | null) => this.#receive(message ?? {}))
     child.on("error", ({ message }) => end(message))
     child.on("close", (status, signal) => end(status ?? signal!))
     // "close" waits for the output to end, and a process that the program has started may keep it open.
@@ -72,14 +79,29 @@ export class ProgramProcess {
       })
   }
 
-  /** Parses and links `main` with all its imports, and exits before any of them runs. */
-  static compile(main: string): ProgramProcess {
-    const exit = `import "data:text/javascript,process.exit()"`
-    return new ProgramProcess([
-      "--input-type=module",
-      "--eval",
-      `${exit}; import ${JSON.stringify(pathToFileURL(main))}`
-    ])
+  #receive({ file, isOwn, reply, serves, version }: Message) {
+    if (file && version) {
+      this.#versionByFile.set(file, version)
+      if (isOwn) this.#ownFiles.add(file)
+      else this.#ownFiles.delete(file)
+    }
+    this.serves ||= serves === true
+    this.obstacle ??= reply?.obstacle
+    if (reply) Queue.offerUnsafe(this.#replies, reply)
+  }
+
+  ask(command: Command): Effect.Effect<Answer> {
+    return Effect.suspend(() => {
+      // The process reports each file again when it reads it. The program may have dropped the others.
+      if (command === "load")
+        for (const file of this.#ownFiles) this.#versionByFile.set(file, versionOf(file))
+      this.#child.send({ command }, () => {})
+      return this.answer
+    })
+  }
+
+  get isAlive(): boolean {
+    return !Deferred.isDoneUnsafe(this.#exit)
   }
 
   get pid(): number | undefined {
@@ -95,6 +117,14 @@ export class ProgramProcess {
   changedFile(): string | undefined {
     for (const [file, version] of this.#versionByFile) if (versionOf(file) !== version) return file
     return undefined
+  }
+
+  /** Whether the process can load the program as it is now. */
+  canReload(): boolean {
+    if (!this.isAlive || !this.serves || this.obstacle !== undefined) return false
+    return Array.from(this.#versionByFile).every(
+      ([file, version]) => this.#ownFiles.has(file) || versionOf(file) === version
+    )
   }
 
   signal(signal: NodeJS.Signals): void {

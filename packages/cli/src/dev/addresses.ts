@@ -14,18 +14,15 @@ export const requireLoopback = (address: Address.Address) =>
 
 /**
  * One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. Port 0
- * stands for any free ports, which also replace a busy default if `mayMove`.
+ * stands for any free ports, which also replace a busy default. `moved` then has its error.
  */
-export const chooseAddresses = Effect.fnUntraced(function* (
-  count: number | undefined,
-  { mayMove }: { readonly mayMove: boolean }
-) {
+export const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) {
   if ((yield* Transport).isProven)
     return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
   const flag = yield* AddressFlag
   const given = yield* Effect.fromResult(Address.list(flag ?? "127.0.0.1:7400"))
   yield* Effect.forEach(given, requireLoopback)
-  const nodeCount = count ?? (given.length > 1 ? given.length : 3)
+  const nodeCount = count ?? given.length
   if (nodeCount > nodesMax)
     return yield* failCommand(`--nodes takes at most ${nodesMax}, because each is a process`)
   // Below the ports that systems give to outgoing connections, so that none is taken while its node restarts.
@@ -33,9 +30,14 @@ export const chooseAddresses = Effect.fnUntraced(function* (
     Effect.flatMap((port) => probe([Address.withPort(given[0]!, port)], nodeCount)),
     Effect.retry({ times: 20 })
   )
-  if (given.some((address) => Address.parts(address).port === 0)) return yield* anyPorts
-  const moves = () => mayMove && flag === undefined
-  return yield* Effect.catchIf(probe(given, nodeCount), moves, () => anyPorts)
+  const isAny = given.some((address) => Address.parts(address).port === 0)
+  return yield* (isAny ? anyPorts : probe(given, nodeCount)).pipe(
+    Effect.map((addresses) => ({ addresses, moved: undefined })),
+    Effect.catchIf(
+      () => flag === undefined,
+      (moved) => Effect.map(anyPorts, (addresses) => ({ addresses, moved }))
+    )
+  )
 })
 
 const probe = Effect.fnUntraced(function* (given: ReadonlyArray<Address.Address>, count: number) {

@@ -1,40 +1,43 @@
 /**
  * Preloaded (`--import`) into each process that `distri dev` supervises. Tells the supervisor which files to
- * watch (the program's imports and env files) and whether the program uses `distri/serve`, simulates network
- * partitions on request, and exits with the supervisor.
+ * watch (the program's imports and env files), simulates network partitions on request, and exits with the
+ * supervisor. If its URL ends in `?host`, the program waits for the supervisor's commands.
  */
 import { subscribe } from "node:diagnostics_channel"
-import { enableCompileCache, registerHooks, syncBuiltinESMExports } from "node:module"
+import { realpathSync } from "node:fs"
+import { enableCompileCache, syncBuiltinESMExports } from "node:module"
 import type { Socket } from "node:net"
-import { fileURLToPath, pathToFileURL } from "node:url"
+import { resolve } from "node:path"
+import { fileURLToPath } from "node:url"
 import { isMainThread } from "node:worker_threads"
-import { versionOf } from "./fileVersion.ts"
+import { Host } from "./host.ts"
+import type { Command, Message } from "./messages.ts"
+import { OwnModules } from "./ownModules.ts"
 
-const reportFiles = () => {
-  const reported = new Set<string>()
-  const report = (url: string | undefined) => {
-    if (!url?.startsWith("file:") || url.includes("/node_modules/") || reported.has(url)) return
-    reported.add(url)
-    const file = fileURLToPath(url)
-    process.send!({ file, version: versionOf(file) })
-  }
-  registerHooks({
-    resolve: (specifier, context, next) => {
-      // Before resolving, so that a missing file is watched too.
-      if (/^(\.|file:)/.test(specifier)) report(URL.parse(specifier, context.parentURL)?.href)
-      const resolved = next(specifier, context)
-      report(resolved.url)
-      if (/\/cli\/(src|dist)\/serve\.[jt]s$/.test(resolved.url)) process.send!({ serves: true })
-      return resolved
-    }
-  })
+const send = (message: Message) => void process.send!(message)
+
+const watchEnvFiles = (modules: OwnModules) => {
   const { loadEnvFile } = process
+  const watched = new Set<string>()
   process.loadEnvFile = (path = ".env") => {
-    report((path instanceof URL ? path : pathToFileURL(String(path))).href)
+    const file = path instanceof URL ? fileURLToPath(path) : resolve(String(path))
+    // Only the first time, since a variable that is set keeps its value.
+    if (!watched.has(file)) modules.watch(file)
+    watched.add(file)
     loadEnvFile(path)
   }
   syncBuiltinESMExports()
 }
+
+/** Returns when the supervisor lets the program run. */
+const obeyCommands = (modules: OwnModules) =>
+  new Promise<void>((runMain) => {
+    const host = new Host(modules, runMain)
+    process.on("message", async (message: { readonly command?: Command } | null) => {
+      if (message?.command) send({ reply: await host.perform(message.command) })
+    })
+    void host.compile().then((reply) => send({ reply }))
+  })
 
 /**
  * Destroys outgoing connections to the ports that the supervisor sends. The supervisor sends each side of a
@@ -62,13 +65,16 @@ if (isMainThread) {
   // Processes that the program forks must not inherit the agent.
   process.execArgv = []
   enableCompileCache()
-  reportFiles()
+  const isHost = import.meta.url.endsWith("?host")
+  const modules = new OwnModules(isHost ? realpathSync(process.argv[1]!) : undefined, send)
+  watchEnvFiles(modules)
   blockOutgoingConnections()
   process.on("message", (message) => {
     // As with the real signal, a program that does not listen for it ends.
     if (message === "SIGTERM" && !process.emit("SIGTERM", "SIGTERM")) process.exit(143)
   })
   process.on("disconnect", () => process.exit(1))
+  if (isHost) await obeyCommands(modules)
   // The channel to the supervisor must not keep a finished program alive.
-  process.channel!.unref()
+  else process.channel!.unref()
 }

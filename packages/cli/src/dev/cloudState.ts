@@ -9,7 +9,9 @@ const often = Schedule.spaced("150 millis")
 
 /** Waits until `holds` returns true. */
 export const until = (holds: () => boolean) =>
-  Effect.asVoid(Effect.repeat(Effect.void, { until: holds, schedule: often }))
+  Effect.asVoid(
+    Effect.repeat(Effect.void, { until: holds, schedule: Schedule.spaced("25 millis") })
+  )
 
 /** Each call has a new client, because a client backs off after failures. */
 export const statsOf = (node: Address.Address) =>
@@ -31,7 +33,7 @@ export const followLeader = Effect.fnUntraced(function* (
 ) {
   yield* until(() => nodes.every(({ state }) => state === "running"))
   let leader: LocalNode | undefined
-  let leaderProcess: LocalNode["process"]
+  let leaderProcess: LocalNode["runner"]["process"]
   const check = Effect.gen(function* () {
     const [views] = yield* Stream.runCollect(Stream.take((yield* Client).nodes, 1))
     const leads = Array.from(views!.values()).filter(
@@ -40,8 +42,8 @@ export const followLeader = Effect.fnUntraced(function* (
     const found = nodes.find(
       ({ name, state }) => state === "running" && leads.some(({ info }) => info.node === name)
     )
-    if (found === undefined || found.process === leaderProcess) return
-    leaderProcess = found.process
+    if (found === undefined || found.runner.process === leaderProcess) return
+    leaderProcess = found.runner.process
     onLeader((leader = found))
   })
   yield* Effect.repeat(check, often).pipe(

@@ -1,23 +1,65 @@
-/** The stable address of `distri dev`: passes each connection on to the gateway that serves now. */
+/**
+ * The stable address of `distri dev`: passes each request on to the gateway that serves now, or to Vite.
+ *
+ * Each request has a connection of its own to the gateway. So a gateway that stops has no idle ones to wait for,
+ * and a caller's connection outlives it (DA13).
+ */
 import { Address } from "@distri/core"
 import * as Effect from "effect/Effect"
+import * as http from "node:http"
 import * as net from "node:net"
+import { type Duplex, pipeline } from "node:stream"
+import { setTimeout as sleep } from "node:timers/promises"
 import { failCommand, type UserError } from "../Program.ts"
 
-/** The gateway's URL; or a text for status 503; or `undefined`, to let the connection wait. */
+/** A server's URL; or a text for status 503; or `undefined`, to let the request wait. */
 export type Target = () => URL | string | undefined
 
+/** Vite's server. */
+export interface Page {
+  /** Its path is Vite's `base`. */
+  readonly url: URL
+  /** Where a build would go. A gateway with these `files` leaves their requests to Vite. */
+  readonly outDir: string
+  /** Whether the request is Vite's, whatever routes the program has. */
+  readonly owns: (request: http.IncomingMessage) => boolean
+}
+
 const waitMaxMs = 120_000
-const pollMs = 50
+const pollMs = 10
 const connectionsMax = 10_000
+/** The first byte of a TLS connection. */
+const tlsHandshake = 0x16
+/** Tells the gateway the `outDir`. In its response, it has the path to ask Vite for. */
+const pageHeader = "distri-page"
+/** The gateway has the limits. */
+const serverOptions = { requestTimeout: 0, requireHostHeader: false, maxHeaderSize: 1024 * 1024 }
 
 /** Listens until the scope closes. Returns the address, which has the port that 0 stood for. */
-export const listen = Effect.fnUntraced(function* (address: Address.Address, target: Target) {
+export const listen = Effect.fnUntraced(function* (
+  address: Address.Address,
+  target: Target,
+  page: () => Page | undefined = () => undefined
+) {
   const sockets = new Set<net.Socket>()
+  const web = http.createServer({ ...serverOptions, keepAliveTimeout: 0 }, (request, response) =>
+    forward(request, response, target, page())
+  )
+  web.on("upgrade", (request, socket, rest) => {
+    const vite = page()
+    socket.unshift(Buffer.concat([Buffer.from(headOf(request), "latin1"), rest]))
+    void tunnel(socket, vite?.owns(request) ? () => vite.url : target)
+  })
   const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     sockets.add(socket)
     socket.on("error", () => {}).once("close", () => sockets.delete(socket))
-    route(socket, target, 0)
+    socket.once("readable", () => {
+      const first: Buffer | null = socket.read()
+      if (first === null) return void socket.destroy()
+      socket.unshift(first)
+      if (first[0] === tlsHandshake) void tunnel(socket, target)
+      else web.emit("connection", socket)
+    })
   })
   server.maxConnections = connectionsMax
   yield* Effect.addFinalizer(() =>
@@ -36,31 +78,87 @@ export const listen = Effect.fnUntraced(function* (address: Address.Address, tar
   return Address.withPort(address, (server.address() as net.AddressInfo).port)
 })
 
-const route = (socket: net.Socket, target: Target, waitedMs: number): void => {
-  if (socket.destroyed) return
-  const found = waitedMs < waitMaxMs ? target() : "The cloud has not started. See the terminal."
-  const retry = () => void setTimeout(route, pollMs, socket, target, waitedMs + pollMs)
-  if (found === undefined) return retry()
-  if (typeof found === "string") return refuse(socket, found)
-  const options = { port: Number(found.port), allowHalfOpen: true, noDelay: true }
-  // A refused connection has taken no bytes, so the next gateway can have them.
-  const gateway = net.connect({ host: "127.0.0.1", ...options }).once("error", retry)
-  gateway.once("connect", () => {
-    if (socket.destroyed) return void gateway.destroy()
-    gateway.off("error", retry).on("error", () => socket.destroy())
-    socket.once("close", () => gateway.destroy())
-    gateway.once("end", () => socket.destroySoon())
-    socket.pipe(gateway).pipe(socket)
-  })
+/** Waits for a connection to the target. Gives a text if there will be none. */
+const connect = async (target: Target, caller: Duplex): Promise<net.Socket | string> => {
+  for (let waitedMs = 0; waitedMs < waitMaxMs && !caller.destroyed; waitedMs += pollMs) {
+    const found = target()
+    if (typeof found === "string") return found
+    // A refused connection has taken no bytes, so the next gateway can have them.
+    const socket = found && (await dial(found))
+    if (socket && !caller.destroyed) return socket
+    socket?.destroy()
+    await sleep(pollMs)
+  }
+  return "The cloud has not started. See the terminal."
 }
 
-const refuse = (socket: net.Socket, text: string) => {
-  const head = [
-    "HTTP/1.1 503 Service Unavailable",
-    "content-type: text/plain; charset=utf-8",
-    `content-length: ${Buffer.byteLength(text)}`,
-    "connection: close"
-  ]
-  // Reads the request, because closing with unread bytes would reset the connection.
-  socket.resume().end(`${head.join("\r\n")}\r\n\r\n${text}`)
+const dial = ({ port }: URL) =>
+  new Promise<net.Socket | undefined>((resolve) => {
+    const options = { host: "127.0.0.1", port: Number(port), allowHalfOpen: true, noDelay: true }
+    const socket = net.connect(options, () => resolve(socket)).on("error", () => resolve(undefined))
+  })
+
+/** Passes the bytes of a WebSocket or of TLS on. */
+const tunnel = async (socket: Duplex, target: Target) => {
+  const server = await connect(target, socket)
+  if (typeof server === "string")
+    return void socket.resume().end("HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\n\r\n")
+  server.on("error", () => socket.destroy())
+  server.once("end", () => socket.end(() => socket.destroy()))
+  socket.once("close", () => server.destroy())
+  socket.pipe(server).pipe(socket)
+}
+
+const forward = async (
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+  target: Target,
+  page: Page | undefined
+) => {
+  const send = async (to: Target, path: string, more: ReadonlyArray<string> = []) => {
+    const socket = await connect(to, request.socket)
+    if (typeof socket === "string") return socket
+    response.once("close", () => socket.destroy())
+    return exchange(request, socket, path, more)
+  }
+  const offer = page ? [pageHeader, encodeURIComponent(page.outDir)] : []
+  let reply = await (page?.owns(request)
+    ? send(() => page.url, request.url!)
+    : send(target, request.url!, offer))
+  if (page && typeof reply !== "string" && reply.headers[pageHeader] !== undefined)
+    reply = await send(() => page.url, page.url.pathname.slice(0, -1) + reply.headers[pageHeader])
+  if (typeof reply === "string")
+    return void response.writeHead(503, { "content-type": "text/plain; charset=utf-8" }).end(reply)
+  // The rest of a refused upload is not worth reading.
+  if (!request.complete) response.shouldKeepAlive = false
+  response.writeHead(reply.statusCode!, without(reply.rawHeaders, /^(connection|keep-alive)$/i))
+  response.flushHeaders()
+  pipeline(reply, response, () => {})
+}
+
+const exchange = (
+  request: http.IncomingMessage,
+  socket: net.Socket,
+  path: string,
+  more: ReadonlyArray<string>
+) =>
+  new Promise<http.IncomingMessage | string>((resolve) => {
+    const given = without(request.rawHeaders, /^(connection|keep-alive|expect|distri-page)$/i)
+    const headers = [...given, ...more, "connection", "close"]
+    const options = { method: request.method, path, headers, createConnection: () => socket }
+    const sent = http.request({ ...options, maxHeaderSize: serverOptions.maxHeaderSize }, resolve)
+    sent.on("error", ({ message }) => resolve(`No answer came (${message}). See the terminal.`))
+    if (request.readableEnded) sent.end()
+    else request.pipe(sent)
+    // The gateway may refuse a request before its body has come.
+    if (!request.complete) sent.flushHeaders()
+  }).catch(({ message }: Error) => `This request cannot be passed on: ${message}`)
+
+/** `headers` has names and values in turn. */
+const without = (headers: ReadonlyArray<string>, names: RegExp) =>
+  headers.filter((_, index) => !names.test(headers[index - (index % 2)]!))
+
+const headOf = ({ httpVersion, method, rawHeaders, url }: http.IncomingMessage) => {
+  const fields = rawHeaders.map((text, index) => (index % 2 === 0 ? `${text}: ` : `${text}\r\n`))
+  return `${method} ${url} HTTP/${httpVersion}\r\n${fields.join("")}\r\n`
 }

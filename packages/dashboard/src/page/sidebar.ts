@@ -15,12 +15,15 @@ export const faultsSection = (
   onChange: (supervisor: SupervisorStatus) => void
 ) => {
   if (supervisor === undefined) return undefined
-  const perform = async (node: string, action: Action) => {
+  const post = async (path: string, query: Record<string, string>) => {
     faultError = undefined
-    await requestJson<SupervisorStatus>("fault", { node, action }, { method: "POST" }).then(
+    await requestJson<SupervisorStatus>(path, query, { method: "POST" }).then(
       onChange,
       ({ message }: Error) => (faultError = message)
     )
+  }
+  const perform = async (node: string, action: Action) => {
+    await post("fault", { node, action })
     // Move the focus to the row. If the focus stayed on the button that replaces the pressed one, a second
     // Enter would undo the action.
     document.getElementById(`fault-${node}`)?.focus()
@@ -43,11 +46,18 @@ export const faultsSection = (
       )
     )
   )
+  const { otherCount } = supervisor
+  const resize =
+    otherCount !== undefined &&
+    button(otherCount === 1 ? "Run one node" : `Run ${otherCount} nodes`, () =>
+      post("resize", { count: String(otherCount) })
+    )
   return section(
     "faults",
     "Faults",
     "only in distri dev",
     h("ol", {}, ...items),
+    resize && h("p", {}, resize, " ", muted("The data stays.")),
     errorMessage(faultError)
   )
 }

@@ -19,9 +19,13 @@ export const layer: Layer.Layer<never> = isAsyncStorageCheap
   ? Layer.succeed(UncaughtErrorHook, (start, fail) => failCallbackStorage.run(fail, start))
   : Layer.empty
 
+/** Under `distri dev`, a process runs one program after another. */
+let listener: ((reason: unknown) => void) | undefined
+
 /** Installs a listener that logs each unhandled rejection, and fails the request that caused it, if known. */
 export const installListener = Effect.map(Effect.context<never>(), (context) => {
-  process.on("unhandledRejection", (reason) => {
+  if (listener) process.off("unhandledRejection", listener)
+  listener = (reason) => {
     failCallbackStorage.getStore()?.(reason)
     Effect.runForkWith(context)(
       Effect.logError(
@@ -29,5 +33,6 @@ export const installListener = Effect.map(Effect.context<never>(), (context) => 
         Cause.die(reason)
       )
     )
-  })
+  }
+  process.on("unhandledRejection", listener)
 })

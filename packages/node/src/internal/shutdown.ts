@@ -35,8 +35,9 @@ export const guard = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A
         }
       }
       process.on("SIGINT", onSigint)
-      process.stdout.on("error", ignoreBrokenPipe)
-      process.stderr.on("error", ignoreBrokenPipe)
+      // Under `distri dev`, a process runs one program after another.
+      for (const stream of [process.stdout, process.stderr])
+        stream.off("error", ignoreBrokenPipe).on("error", ignoreBrokenPipe)
       return onSigint
     }),
     () => program,

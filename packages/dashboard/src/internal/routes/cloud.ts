@@ -81,3 +81,19 @@ export const faultRoute = ({ perform, status }: Supervisor["Service"]): Route =>
     yield* exchange.sendJson(JSON.stringify(status()))
   })
 })
+
+const decodeResize = queryDecoder({ count: Schema.String })
+
+/** Changes the number of nodes to the one that the supervisor offers. */
+export const resizeRoute = ({ resize, status }: Supervisor["Service"]): Route => ({
+  method: "POST",
+  path: "/api/resize",
+  permissions: [],
+  handle: Effect.fnUntraced(function* (exchange) {
+    const { count } = yield* decodeResize(exchange)
+    if (resize === undefined || Number(count) !== status().otherCount)
+      return yield* Effect.fail(new Problem(409, `cannot change to ${count} nodes now`))
+    // The reply goes first, since the dashboard stops with the cloud.
+    yield* Effect.ensuring(exchange.sendJson(JSON.stringify(status())), resize(Number(count)))
+  })
+})

@@ -24,10 +24,12 @@ export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
       `${closed._tag} needs a user, but nobody can log in at this gateway; give it the option accounts or authenticate`
     )
   const isBalanced = exposesData && (hasProxy || !Address.isLoopback(settings.address))
+  const delay = durationOf("stopDelay", stopDelay ?? (isBalanced ? "5 seconds" : 0))
   return {
     ...settings,
     basePath: basePath.replace(/\/$/, ""),
-    stopDelay: durationOf("stopDelay", stopDelay ?? (isBalanced ? "5 seconds" : 0)),
+    // `distri dev` holds the requests back itself.
+    stopDelay: process.env.DISTRI_UNDER_DEV ? Duration.zero : delay,
     // Longer than the 600 s of Google's load balancers, which would otherwise reuse a closing connection.
     keepAliveTimeout: durationOf("keepAliveTimeout", keepAliveTimeout ?? "620 seconds")
   }

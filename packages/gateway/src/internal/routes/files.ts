@@ -51,6 +51,9 @@ const isAsset = (path: string) =>
 
 const notFound = Effect.succeed(Response.empty({ status: 404 }))
 
+/** With it, `distri dev` names the folder that Vite serves in its place, and the gateway hands a request back (DA23). */
+const pageHeader = "distri-page"
+
 /** The program's own routes, and the files on the paths that those leave. */
 export const withFiles = Effect.fnUntraced(function* (
   { files, routes }: GatewayOptions,
@@ -60,14 +63,19 @@ export const withFiles = Effect.fnUntraced(function* (
   if (!files || (yield* Simulator) !== undefined) return routes
   const root = resolve(files)
   const found = yield* Effect.promise(() => stat(root).catch(() => undefined))
-  if (!found?.isDirectory())
+  const isUnderDev = Boolean(process.env.DISTRI_UNDER_DEV)
+  if (!found?.isDirectory() && !isUnderDev)
     yield* Effect.logWarning(`the option files names ${root}, which is no folder; build the page`)
   const route = HttpRouter.use(
     Effect.fnUntraced(function* (router) {
       const serve = yield* makeServer(root)
       const compress = HttpMiddleware.compression({ algorithms: ["gzip"] })
       yield* router.add("GET", "/*", (request) =>
-        compress(Effect.map(serve(request), (response) => complete(request, response, basePath)))
+        isUnderDev && request.headers[pageHeader] === encodeURIComponent(root)
+          ? Effect.succeed(Response.empty({ headers: { [pageHeader]: request.url } }))
+          : compress(
+              Effect.map(serve(request), (response) => complete(request, response, basePath))
+            )
       )
       // No route, since that would collide with a wildcard of the program.
       yield* router.addGlobalMiddleware(
