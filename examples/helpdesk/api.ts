@@ -10,7 +10,6 @@ import {
   User
 } from "distri"
 import { Schema, Struct } from "effect"
-import { RpcGroup } from "effect/rpc"
 
 export const Id = Schema.NonEmptyString.check(Schema.isMaxLength(60))
 export const Line = Schema.NonEmptyString.check(Schema.isMaxLength(200))
@@ -252,28 +251,3 @@ export class Inbound extends Mutation.make("Inbound", {
   success: OpenTicket.successSchema,
   error: Problem
 }) {}
-
-/** What the gateway exposes: all but `Inbound`. */
-export const Api = RpcGroup.make(
-  Home,
-  CreateOrg,
-  Invite,
-  Accept,
-  SetRole,
-  Remove,
-  Team,
-  SetWebhook,
-  OpenTicket,
-  SetStatus,
-  Assign,
-  Inbox,
-  Counts,
-  Search,
-  SendFile,
-  AddComment,
-  Download,
-  Thread,
-  Viewers,
-  Suggest,
-  Suggestion
-)

@@ -2,7 +2,7 @@
 import { App } from "distri/app"
 import { Layer } from "effect"
 import { FetchHttpClient } from "effect/http"
-import { Api, Inbound } from "./api.ts"
+import * as Api from "./api.ts"
 import { auth } from "./auth.ts"
 import * as comments from "./comments.ts"
 import { completion } from "./completion.ts"
@@ -20,7 +20,7 @@ const noRedirects = Layer.succeed(FetchHttpClient.RequestInit, { redirect: "erro
 export const app = App.make({
   name: "helpdesk",
   api: Api,
-  internal: [Inbound],
+  internal: [Api.Inbound],
   collections: Model,
   handlers: [rules, orgs, tickets, comments, suggestions],
   workers: [escalation, delivery, completion],
