@@ -66,10 +66,10 @@ const remind = async (page: Page, text: string) => {
 
 /** Loads the page again until it has the text: a changed page may still be on its way. */
 const comesToShow = async (page: Page, text: string) => {
-  for (let triesLeft = 24; ; triesLeft--)
+  for (let triesLeft = 5; ; triesLeft--)
     try {
       await page.goto(devUrl)
-      return await page.getByText(text).first().waitFor({ timeout: 5000 })
+      return await page.getByText(text).first().waitFor({ timeout: 30_000 })
     } catch (error) {
       if (triesLeft === 0) throw error
     }
