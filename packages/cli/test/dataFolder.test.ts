@@ -46,7 +46,7 @@ it.live(
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
 )
 
-it.live("[DA24] a node that restarts often writes a snapshot early", () =>
+it.live("[DA24] a node that restarts often has small segments, and writes a snapshot early", () =>
   Effect.gen(function* () {
     const data = yield* newFolder
     const snapshotBytes = () =>
@@ -62,6 +62,8 @@ it.live("[DA24] a node that restarts often writes a snapshot early", () =>
     })
     const write = Effect.all([create, add("large", "x".repeat(100_000)), awaitSnapshot])
     yield* Effect.provideService(onNode(data, write), RestartsOften, true)
+    const segment = fs.readdirSync(join(data, "node-1")).find((name) => name.endsWith(".wal"))!
+    assert.isAtMost(fs.statSync(join(data, "node-1", segment)).size, 1024 * 1024)
   }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
 )
 

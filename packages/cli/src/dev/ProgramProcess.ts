@@ -19,8 +19,8 @@ const manifests = ["package.json", "node_modules/.package-lock.json", "node_modu
 /** Libraries such as dotenv read these by default. The agent reports those of `process.loadEnvFile`. */
 const envFiles = [".env", ".env.local"]
 const outputLinesMax = 30
-/** The default takes 100 MB more in each process. */
-const youngGeneration = "--max-semi-space-size=8"
+/** The default takes much more memory in each process. */
+const youngGeneration = "--max-semi-space-size=16"
 
 /** A reply of the agent, or else the status with which its process has ended. */
 export interface Answer extends Reply {
