@@ -19,7 +19,12 @@ it.live(
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
-      const { addresses, printed } = yield* startDev(starter, 3, "--dashboard=127.0.0.1:0")
+      const { addresses, printed } = yield* startDev(
+        starter,
+        3,
+        "--dashboard=127.0.0.1:0",
+        "--build-page"
+      )
       const { page, problems } = yield* openPage
       const dashboard = lastWord(yield* printed("Dashboard: "))
       const firstLeader = yield* printed("the leader is")

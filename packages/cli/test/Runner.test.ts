@@ -31,6 +31,12 @@ it.live(
       const { a } = createRequire(import.meta.url)("./a.js"); serve(() => a)`
       yield* save({ "main.js": main, "a.js": "export const a = 1" })
       assert.strictEqual(yield* save({ "a.js": "export const a = 2" }), "load 1: 2")
+      const passesOn = {
+        "c.cjs": `module.exports = require("./d.cjs")`,
+        "d.cjs": "module.exports = 1"
+      }
+      yield* save({ "main.js": `import c from "./c.cjs"; serve(() => c)`, ...passesOn })
+      assert.match(yield* save({ "d.cjs": "module.exports = 2" }), /: 2$/)
     }).pipe(Effect.scoped)
 )
 
@@ -111,7 +117,8 @@ it.live("[DA21] a program without serve gets a new process, once it compiles", (
       write("main.js", `${code}; setInterval(() => {}, 1e6)`),
       save({})
     )
-    yield* run("")
+    yield* run("console.log('runs')")
+    yield* until(() => lines.includes("runs"))
     const first = runner.process!
     assert.include(yield* run("let let"), "SyntaxError")
     assert.isTrue(first.isAlive)
@@ -124,7 +131,7 @@ it.live("[DA21] a program without serve gets a new process, once it compiles", (
 const modules = (n: number) => ({
   "a.ts": `export const a: number = ${n}`,
   "b.json": `${n}`,
-  "c.cjs": `module.exports = require("./d.cjs")`,
+  "c.cjs": `module.exports = Number(require("./d.cjs"))`,
   "d.cjs": `module.exports = ${n}`,
   "e.js": `export default ${n}`
 })

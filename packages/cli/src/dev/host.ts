@@ -77,8 +77,10 @@ export class Host {
     const error = await Promise.race([imported, offered.then(() => nextTurn(undefined))])
     this.#leftovers.isImporting = false
     const generation = this.#modules.latest
-    if (error || program === undefined) {
+    const obstacle = this.#findStuck()
+    if (obstacle || error || program === undefined) {
       this.#leftovers.end(generation)
+      if (obstacle) return { obstacle }
       return error ? { error } : { obstacle: `the program has not called "serve" on its import` }
     }
     this.#next = { program, generation }
@@ -114,7 +116,7 @@ export class Host {
 
   #findStuck() {
     const file = this.#modules.findStuck()
-    return file && `${file} is loaded by a package, or by require`
+    return file && `${file} is loaded by a package, or both by import and by require`
   }
 
   #describe(error: unknown): string {

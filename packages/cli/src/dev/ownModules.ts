@@ -34,6 +34,7 @@ export class OwnModules {
   readonly #own = new Set<string>()
   /** The other files, and own ones that a package has imported too. */
   readonly #fixed = new Set<string>()
+  readonly #imported = new Set<string>()
   readonly #required = new Set<string>()
   readonly #reported = new Set<string>()
   readonly #packageByFolder = new Map<string, string | undefined>()
@@ -53,10 +54,10 @@ export class OwnModules {
           send({ serves: (this.serves = true) })
         const generation = this.#note(resolved.url, parentURL)
         if (generation === undefined) return resolved
-        if (!Array.from(conditions).includes("require"))
-          return { ...resolved, url: inGeneration(resolved.url, generation) }
-        this.#required.add(fileURLToPath(resolved.url))
-        return resolved
+        const isRequired = Array.from(conditions).includes("require")
+        const files = isRequired ? this.#required : this.#imported
+        files.add(fileURLToPath(resolved.url))
+        return isRequired ? resolved : { ...resolved, url: inGeneration(resolved.url, generation) }
       },
       load: (url, context, next) => {
         if (query.test(url)) this.lastRead = fileURLToPath(url)
@@ -84,9 +85,15 @@ export class OwnModules {
 
   /** An own file that this process cannot import again together with the others. */
   findStuck(): string | undefined {
-    const isRequiredEsm = (file: string) =>
-      this.#required.has(file) && isModuleNamespaceObject(requireCache[file]?.exports)
-    return Array.from(this.#own).find((file) => this.#fixed.has(file) || isRequiredEsm(file))
+    // Node.js keeps a required ES module for good. And the second time, it takes CommonJS that an import has
+    // looked into, for its exports, for a part of a circle.
+    const isBoth = (file: string) =>
+      isModuleNamespaceObject(requireCache[file]?.exports) ||
+      requireCache[file]?.loaded === false ||
+      this.#imported.has(file)
+    return Array.from(this.#own).find(
+      (file) => this.#fixed.has(file) || (this.#required.has(file) && isBoth(file))
+    )
   }
 
   /** The generation of an own module, by its URL, or by its path if it is CommonJS. */
