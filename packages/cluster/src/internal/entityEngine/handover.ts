@@ -6,6 +6,7 @@
  * Effect's engine (`route.ts`). Each old run so comes to rest, and is then imported (`importRuns.ts`).
  */
 import { Database } from "@distri/core/database/node/Database"
+import { restartsOften } from "@distri/core/RestartsOften"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { Leases } from "../collections.ts"
@@ -40,10 +41,11 @@ export const makeSwitch = Effect.gen(function* () {
   host.onState(({ language }) => {
     if (language >= journalLanguage) made.openUnsafe()
   })
-  /** A new cloud has no way back to lose, so its nodes log nothing. */
-  let isUpgrade = (yield* database.collections).some(
+  const hasDocuments = (yield* database.collections).some(
     ({ documents, name }) => documents > 0 && name !== Leases.collection
   )
+  /** A new cloud has no way back to lose, so its nodes log nothing. Nor does a project that gets its first job. */
+  let isUpgrade = hasDocuments && !restartsOften()
   let hasReported = false
   const ask = Effect.gen(function* () {
     const outdated = yield* host.enableLanguage(journalLanguage)
