@@ -17,6 +17,10 @@ it.live("[DA19] imports the project's modules again, of every kind, and no packa
     assert.strictEqual(yield* save(modules(2)), "load 2: 2,2,2,2,false")
     assert.strictEqual(runner.process!.pid, pid)
     assert.isUndefined(runner.changedFile())
+    // The first import finds the file half written.
+    const rest = JSON.stringify(`import { serve } from "../cli/src/serve.js"; serve(() => 3)`)
+    const half = `process.getBuiltinModule("fs").writeFileSync(import.meta.filename, ${rest})`
+    assert.strictEqual(yield* save({ "main.js": half }), "load 3: 3")
   }).pipe(Effect.scoped)
 )
 

@@ -1,7 +1,7 @@
 /** Carries out the commands of `distri dev` inside a process: loads, stops and starts the program there. */
 import { spawnSync } from "node:child_process"
 import { flushCompileCache } from "node:module"
-import { setImmediate as nextTurn } from "node:timers/promises"
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises"
 import { inspect } from "node:util"
 import { Leftovers } from "./leftovers.ts"
 import { agentSlot, type Command, type Program, type Reply } from "./messages.ts"
@@ -13,6 +13,7 @@ interface Loaded {
 }
 
 const framesMax = 3
+const rewriteMs = 200
 
 export class Host {
   readonly #modules: OwnModules
@@ -65,7 +66,7 @@ export class Host {
     return { page: program.page, obstacle: await this.#findObstacle() }
   }
 
-  async #loadAgain(): Promise<Reply> {
+  async #loadAgain(mayRetry = true): Promise<Reply> {
     this.#dropNext()
     const stuck = this.#findStuck()
     if (stuck !== undefined) return { obstacle: stuck }
@@ -81,6 +82,8 @@ export class Host {
     if (obstacle || error || program === undefined) {
       this.#leftovers.end(generation)
       if (obstacle) return { obstacle }
+      // An editor empties a file before it writes it.
+      if (!error && mayRetry) return sleep(rewriteMs).then(() => this.#loadAgain(false))
       return error ? { error } : { obstacle: `the program has not called "serve" on its import` }
     }
     this.#next = { program, generation }
