@@ -231,6 +231,6 @@ it.live.each([
   Effect.gen(function* () {
     const { stack = "" } = yield* refusalOf({ ...valid, ...slip })
     assert.include(stack, expected)
-    assert.match(stack, /^TypeError: .*\n {4}at App\.make \(.*App\.test\.ts:\d+\)$/)
+    assert.match(stack, /^TypeError: .*\n {4}at App\.make \(.*App\.test\.ts:\d+:\d+\)$/)
   })
 )

@@ -1,6 +1,6 @@
 /** Where the program calls `App.make`. Its page is beside that file, and its slips are reported at that line. */
 import { callSitesOf, pathOf } from "@distri/core/callSites"
-import { dirname, isAbsolute, relative } from "node:path"
+import { dirname, isAbsolute } from "node:path"
 
 export interface Caller {
   readonly folder: string
@@ -18,7 +18,7 @@ export const callerOf = (callee: (...args: Array<never>) => unknown): Caller => 
   const isKnown = isAbsolute(file)
   const refusal = (issue: string) => {
     const error = new TypeError(issue)
-    const place = isKnown ? `\n    at App.make (${relative(".", file)}:${site!.line})` : ""
+    const place = isKnown ? `\n    at App.make (${file}:${site!.line}:${site!.column})` : ""
     return Object.assign(error, { stack: `TypeError: ${issue}${place}` })
   }
   return {

@@ -63,19 +63,20 @@ it("[CM15] work that only old nodes cannot read does not fail distri compat @lon
   )
 })
 
-it("[AP1] distri compat finds the services and queues in the modules of an App @long", () => {
-  const release = (job: string) =>
-    projectWith({
-      "mails.ts": `
+const release = (job: string) =>
+  projectWith({
+    "mails.ts": `
         import { Queue } from "distri/cluster"
         import { Effect, Schema } from "effect"
         export const Mails = Queue.make("mails", Schema.${job})
         export const mailer = Mails.consume(() => Effect.void)`,
-      "app.ts": `
+    "app.ts": `
         import { App } from "distri/app"
         import { mailer } from "./mails.ts"
         export const app = App.make({ api: [], handlers: [], workers: [mailer] })`
-    })
+  })
+
+it("[AP1] distri compat finds the services and queues in the modules of an App @long", () => {
   const { status, stderr } = compat(`${release("String")}/app.ts`, `${release("Int")}/app.ts`)
   assert.include(stderr, "does not fit the new one, first at queue mails")
   assert.strictEqual(status, 1)
