@@ -185,24 +185,49 @@ describe("an App", () => {
   )
 })
 
+/** What the node logs during a call. */
+const logOf = (
+  options: object,
+  call: (client: Client["Service"]) => Effect.Effect<unknown, unknown>
+) => {
+  const lines: Array<string> = []
+  const logging = Layer.merge(
+    Logger.layer([Logger.map(Logger.formatSimple, (line) => void lines.push(line))]),
+    Layer.succeed(References.MinimumLogLevel, "Warn")
+  )
+  const { node } = unchecked(options)
+  return Client.use((client) => Effect.exit(call(client))).pipe(
+    Effect.provide(TestCloud.layer((settings) => Layer.provide(node(settings), logging))),
+    Effect.map(() => lines.join())
+  )
+}
+
 it.live.each([
   [[], "this App has no workers"],
   [[Other.consume(() => Effect.void)], "the jobs of the queue mails only wait"],
   [[Mails.consume(() => Effect.void)], undefined]
 ] as const)("[AP4] says so if no worker would run a job: %#", ([workers, expected]) =>
   Effect.gen(function* () {
-    const lines: Array<string> = []
-    const logging = Layer.merge(
-      Logger.layer([Logger.map(Logger.formatSimple, (line) => void lines.push(line))]),
-      Layer.succeed(References.MinimumLogLevel, "Warn")
+    const log = yield* logOf({ api: Send, handlers: send, workers }, (client) =>
+      client.call(Send, "Ada")
     )
-    const { node } = unchecked({ api: Send, handlers: send, workers })
-    yield* Client.use((client) => Effect.exit(client.call(Send, "Ada"))).pipe(
-      Effect.provide(TestCloud.layer((options) => Layer.provide(node(options), logging)))
-    )
-    if (expected === undefined) assert.notInclude(lines.join(), "workers")
-    else assert.include(lines.join(), expected)
+    if (expected === undefined) assert.notInclude(log, "workers")
+    else assert.include(log, expected)
   })
+)
+
+it.live.each([[[]], [[Notes]]])(
+  "[AP4] warns of a collection that is not listed: %#",
+  ([collections]) =>
+    Effect.gen(function* () {
+      const log = yield* logOf({ api: Count, handlers: count, collections }, (client) =>
+        client.call(Count, undefined)
+      )
+      assert.equal(
+        log.includes("Count uses notes, which is not in the option"),
+        collections!.length === 0
+      )
+    })
 )
 
 const Twin = Query.make("Count", { success: Schema.String })

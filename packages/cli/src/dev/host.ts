@@ -15,6 +15,12 @@ interface Loaded {
 const framesMax = 3
 const rewriteMs = 200
 
+/** The node's own cure is another data folder, which the user of `distri dev` has not chosen. */
+const withCure = (error: string) =>
+  /^ForeignFolder: .* belongs to the cloud /.test(error)
+    ? `${error}\nTo rename the cloud and start empty, stop distri dev and delete the folder .distri.`
+    : error
+
 export class Host {
   readonly #modules: OwnModules
   readonly #leftovers: Leftovers
@@ -98,7 +104,7 @@ export class Host {
 
   async #start(): Promise<Reply> {
     const { error, url } = await this.#next!.program.start()
-    if (error !== undefined) return { error: this.#shorten(error) }
+    if (error !== undefined) return { error: withCure(this.#shorten(error)) }
     if (this.#current) this.#leftovers.end(this.#current.generation)
     // Node.js would write the cache at the exit, which a killed process does not reach.
     else setImmediate(flushCompileCache)

@@ -118,7 +118,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     const counts = history.crashes > 0 ? { crashes: history.crashes } : {}
     if (!definitions.all.has(run.workflow)) {
       if (!definitions.areSettled()) return Effect.succeed(false)
-      const { set } = definitions.waiting(run, `this release has no workflow ${run.workflow}`)
+      const cause = `this release has no workflow ${run.workflow}; if it should, add its toLayer(...) to the workers`
+      const { set } = definitions.waiting(run, cause)
       return change(found, { set: { ...set, ...counts } })
     }
     const verdict = Poison.verdictOf(history)

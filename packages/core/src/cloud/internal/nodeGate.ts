@@ -41,6 +41,7 @@ export const make = (
     isClosed: closed,
     ruled,
     open: collections.flatMap(({ collection, needsNoRules }) => (needsNoRules ? [collection] : [])),
+    listed: closed ? new Set(collections.map(({ collection }) => collection)) : undefined,
     hasUsers: closed || ruled.size > 0 || [...offered.values()].some(hasUser),
     warn: (message) => void Effect.runForkWith(context)(Effect.logWarning(message)),
     usedBy: (name, request) => {

@@ -33,6 +33,8 @@ export interface Options {
   readonly ruled: ReadonlySet<string>
   /** Those that the node lists as `open`. */
   readonly open: Iterable<string>
+  /** All that a closed node lists. It creates only those with their indexes. */
+  readonly listed?: ReadonlySet<string> | undefined
   /** Whether the node is closed, or has rules or a service with a user. If not, it has nobody to keep apart. */
   readonly hasUsers: boolean
   readonly warn: (message: string) => void
@@ -83,7 +85,9 @@ export class Gate {
     actor: Actor | undefined,
     place: Place
   ): Decision {
-    const { isClosed, ruled } = this.options
+    const { isClosed, listed, ruled } = this.options
+    if (door === "db" && listed?.has(collection) === false && isOfProgram(collection))
+      this.warnOnce(`listed ${collection}`, () => isUnlisted(place, collection))
     if (actor?._tag === "System") return "all"
     if (!ruled.has(collection)) {
       if (needsNoRules || this.#open.has(collection) || isOfDistri(collection)) return "all"
@@ -124,10 +128,15 @@ export const CurrentGate = Context.Reference("@distri/core/Gate", {
 const isOfDistri = (collection: string) =>
   /^distri-(-|(cache|rate-limiter|health)$)/.test(collection)
 
+const isOfProgram = (collection: string) => !/^(auth|distri)-/.test(collection)
+
+const isUnlisted = ({ name }: Place, collection: string) =>
+  `${name} uses ${collection}, which is not in the option collections, so a new cloud would lack its indexes; list it there`
+
 const widen = "or wrap the code in asSystem(...) if it may use all documents"
 
 export const decideCure =
-  "provide its rules(...) to the layer of the node (in an App: handlers), or give it the option open: true if every handler may use all its documents"
+  "add its rules(...) to the handlers, or give it the option open: true if every handler may use all its documents"
 
 const undecided = ({ name }: Place, collection: string) => {
   if (collection === anyCollection)
@@ -136,7 +145,7 @@ const undecided = ({ name }: Place, collection: string) => {
     )
   // Those of accounts must never be open.
   const cure = collection.startsWith("auth-")
-    ? "provide its rules(...) to the layer of the node (in an App: handlers)"
+    ? "add its rules(...) to the handlers"
     : `${decideCure}, and list it in collections`
   return new Error(
     `${name} uses ${collection}, which has no rules on this closed node; ${cure}; ${widen}`
