@@ -127,11 +127,22 @@ interface Slip<Text> {
  * The compiler first tries a call without the generic calls in its arguments, such as `Layer.succeed(...)`. The
  * option with one is `unknown` then, and must pass.
  */
-type Unless<Slips extends string, Inputs, T> = unknown extends Inputs
+type Unless<Slips extends string, Inputs, T> = unknown extends Inputs | UnknownIfAny<Inputs>
   ? T
   : [Slips] extends [never]
     ? T
     : Slip<`${Slips}.`>
+
+/** A part is `any` after an error elsewhere, such as a broken import. A slip would be a false lead then. */
+type UnknownIfAny<T> = 0 extends 1 & T
+  ? unknown
+  : T extends ReadonlyArray<infer Item>
+    ? UnknownIfAny<Item>
+    : T extends Layer.Any | Function
+      ? never
+      : 0 extends 1 & T[keyof T]
+        ? unknown
+        : never
 
 /** Tells an option that is absent from one that is not inferred yet. */
 type Given<Name, Names, T> = Name extends Names ? T : []

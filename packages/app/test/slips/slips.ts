@@ -25,7 +25,11 @@ const greeter = Mails.consume(() => Greeting)
 const route = HttpRouter.add("GET", "/", Effect.map(Greeting, HttpServerResponse.text))
 const provide = [Layer.succeed(Greeting, "Hello")]
 
+declare const broken: any
+
 App.make({ api: [Count], handlers: [count] })
+App.make({ api: [Count, Send], handlers: [{ count, broken }], workers: [broken] })
+App.make({ api: { Count, broken }, handlers: [count, broken] })
 App.make({ api: { Count, Send }, handlers: [count, send], provide })
 App.make({ api: { Count }, handlers: [{ count }], workers: [greeter], routes: route, provide })
 App.make({

@@ -55,7 +55,7 @@ const probe = Effect.fnUntraced(function* (given: ReadonlyArray<Address.Address>
     yield* Effect.catchTag(probePort, "ListenFailed", ({ message, reason }) =>
       failCommand(
         reason === "AddressInUse"
-          ? `${address} is in use; stop that program, or choose other ports: --address 127.0.0.1:8400`
+          ? `${address} is in use; stop that program, which may be another distri dev, or choose other ports: --address 127.0.0.1:8400`
           : message
       )
     )

@@ -15,11 +15,14 @@ interface Loaded {
 const framesMax = 3
 const rewriteMs = 200
 
-/** The node's own cure is another data folder, which the user of `distri dev` has not chosen. */
-const withCure = (error: string) =>
-  /^ForeignFolder: .* belongs to the cloud /.test(error)
+/** For these the node's own cure is another data folder, which the user of `distri dev` has not chosen. */
+const withCure = (error: string) => {
+  if (/^DiskFailed: .* another process uses the folder/.test(error))
+    return "Another distri dev runs on this data. Use that one, or give this one a folder with --data."
+  return /^ForeignFolder: .* belongs to the cloud /.test(error)
     ? `${error}\nTo rename the cloud and start empty, stop distri dev and delete the folder .distri.`
     : error
+}
 
 export class Host {
   readonly #modules: OwnModules
