@@ -31,7 +31,7 @@ const times = (log: string, words: string) => log.split(words).length - 1
 
 test("[AC10] a closed node does not start with a collection that is undecided", function* () {
   for (const [options, words] of [
-    [{ closed: true, collections: [Tickets, Drafts] }, "drafts has no rules; provide"],
+    [{ closed: true, collections: [Tickets, Drafts] }, "drafts has no rules; add its rules"],
     [{ collections: [Collection.make("tickets", { document, open: true })] }, "is not open"],
     [{ ...closed, database: "clients" }, "would let them skip"]
   ] as const)
