@@ -84,6 +84,10 @@ export interface Benchmark {
   readonly warmUpRounds?: number
   /** The minimum number of operations that warm up V8's JIT, per contender and load. Default 0. */
   readonly warmUpOperations?: number
+  /** Prints a line for each metric and a column for each contender, for a benchmark with many metrics. */
+  readonly hasRowPerMetric?: boolean
+  /** Its runs check what Distri promises, so the exit status is 1 if one of Distri's fails. */
+  readonly mustSucceed?: boolean
   /** Contenders by name, with the module that implements `Contender`. Distri first. */
   readonly contenders: ReadonlyArray<readonly [name: string, module: URL]>
 }

@@ -103,16 +103,34 @@ export const formatTable = (benchmark: Benchmark, results: ReadonlyArray<Result>
   const versions = new Set(results.flatMap(({ version }) => version ?? []))
   const preamble = versions.size === 0 ? [] : [`With ${[...versions].join(", ")}`]
   const tables = casesOf(benchmark).map(({ inFlight, task }) => {
-    const lines = results.filter(isIn({ inFlight, task })).map(lineOf)
+    const ofCase = results.filter(isIn({ inFlight, task }))
+    const lines = benchmark.hasRowPerMetric
+      ? linesByMetric(benchmark, ofCase)
+      : [header, ...ofCase.map(lineOf)]
     const load = `${inFlight} ${benchmark.loadLabel ?? "in flight"}${task ? `: ${task}` : ""}`
-    return `${benchmark.title}, ${load}\n\n${alignColumns([header, ...lines])}`
+    return `${benchmark.title}, ${load}\n\n${alignColumns(lines)}`
   })
   return [...preamble, ...tables].join("\n\n")
 }
 
+/** Each contender has a column. Those after Distri have their ratio beside it. */
+const linesByMetric = (benchmark: Benchmark, results: ReadonlyArray<Result>) => {
+  const rows = toRows(benchmark, results)
+  const columns = results.flatMap(({ contender }, at) => {
+    const own = rows.filter((row) => row.contender === contender)
+    const values = [contender, ...own.map(({ median }) => formatNumber(median))]
+    const ratios = own.map(({ ratio }) => (ratio === undefined ? "" : `${ratio.toFixed(2)}x`))
+    return own.length === 0 ? [] : at === 0 ? [values] : [values, ["ratio", ...ratios]]
+  })
+  const names = ["", ...benchmark.metrics.map(({ name }) => name)]
+  const figures = names.map((name, at) => [name, ...columns.map((column) => column[at]!), ""])
+  const errors = results.flatMap(({ contender, error }) => (error ? [[contender, error]] : []))
+  return [...(columns.length === 0 ? [] : figures), ...errors]
+}
+
 const formatNumber = (value: number): string => {
   if (value >= 10_000) return `${(value / 1000).toFixed(1)}k`
-  if (value === 0) return "0"
+  if (Number.isInteger(value)) return String(value)
   return value >= 100 ? value.toFixed(0) : value.toPrecision(3)
 }
 

@@ -1,0 +1,104 @@
+/**
+ * Defines the benchmark `day`: a busy day of `examples/helpdesk`, on three nodes behind nginx.
+ *
+ * Pages follow what the help desk's page follows, and together make ten writes and one search a second. In each scene
+ * something else happens beside that, and the benchmark measures what the pages notice. After each scene it checks
+ * every page and every acknowledged write, and fails if one is wrong.
+ */
+import { existsSync } from "node:fs"
+import { basename, join, resolve } from "node:path"
+import { type Benchmark, contenderUrl, type Metric } from "../Benchmark.ts"
+import { choose, exitWithError } from "../flags.ts"
+import { extraMetric } from "../metrics.ts"
+
+export interface Options {
+  readonly tickets: number
+  /** Names from `sceneNames`, with commas. Default: all. */
+  readonly scenes: string | undefined
+  /** Another installed checkout, which runs its own help desk as the second contender. */
+  readonly against: string | undefined
+}
+
+/** In their order. The steady day always comes first, since the others are compared with it. */
+export const sceneNames = [
+  "reports",
+  "searches",
+  "subscriptions",
+  "sign-ins",
+  "failover",
+  "deploy",
+  "idle"
+] as const
+export type SceneName = (typeof sceneNames)[number]
+
+const less = (key: string, name: string) => extraMetric(key, name, "less")
+
+const disturbance = (scene: SceneName, name: string): ReadonlyArray<Metric> => [
+  less(`${scene}.liveP99Ms`, `beside ${name}: others' live p99, ms`),
+  {
+    name: "  times the steady day's",
+    compute: ({ extraMetrics }) =>
+      extraMetrics![`${scene}.liveP99Ms`]! / extraMetrics!["steady.liveP99Ms"]!
+  },
+  less(`${scene}.writeP99Ms`, "  their writes, p99, ms"),
+  extraMetric(`${scene}.failures`, "  their failed calls"),
+  extraMetric(`${scene}.newLeaders`, "  new leaders"),
+  extraMetric(`${scene}.served`, "  served"),
+  extraMetric(`${scene}.refused`, "  refused")
+]
+
+const steadyMetrics: ReadonlyArray<Metric> = [
+  less("steady.liveP50Ms", "the steady day: a live result, p50, ms"),
+  less("steady.liveP99Ms", "  p99, ms"),
+  less("steady.writeP50Ms", "  a write, p50, ms"),
+  less("steady.writeP99Ms", "  p99, ms"),
+  extraMetric("steady.failures", "  failed calls"),
+  less("steady.cpuPercent", "  three nodes, % of a core"),
+  less("steady.residentMb", "  resident memory of a node, MB"),
+  extraMetric("steady.ticketsMax", "  tickets that fit by default", "more")
+]
+
+const metricsByScene: Record<SceneName, ReadonlyArray<Metric>> = {
+  reports: disturbance("reports", "32 reports"),
+  searches: disturbance("searches", "32 searches"),
+  subscriptions: disturbance("subscriptions", "5,000 subscriptions"),
+  "sign-ins": disturbance("sign-ins", "100 sign-ins"),
+  failover: [
+    less("failover.liveAgainMs", "kill -9 of the leader: all pages are live again, ms"),
+    less("failover.restartCpuMs", "  its restart, processor, ms"),
+    less("failover.residentMb", "  its resident memory then, MB"),
+    extraMetric("failover.failures", "  failed calls")
+  ],
+  deploy: [
+    less("deploy.ms", "a rolling restart, ms"),
+    extraMetric("deploy.failures", "  failed calls"),
+    less("deploy.busiestPercent", "  subscriptions on the busiest node a minute later, %")
+  ],
+  idle: [less("idle.cpuPercent", "without pages: the busiest node, % of a core")]
+}
+
+export const day = ({ against, scenes, tickets }: Options): Benchmark => {
+  const chosen = sceneNames.filter(choose("scene", scenes, ["steady", ...sceneNames]))
+  const contender = (name: string, checkout: string) =>
+    [name, contenderUrl(import.meta.url, "distri", { checkout, scenes: chosen.join() })] as const
+  return {
+    name: "day",
+    title: "A busy day of the help desk",
+    loadLabel: "tickets, and a page for each 100",
+    loads: [tickets],
+    rounds: 1,
+    warmUpRounds: 0,
+    hasRowPerMetric: true,
+    mustSucceed: true,
+    metrics: [...steadyMetrics, ...chosen.flatMap((scene) => metricsByScene[scene])],
+    contenders: [
+      contender("distri", join(import.meta.dirname, "../../../..")),
+      ...(against === undefined ? [] : [contender(basename(resolve(against)), installed(against))])
+    ]
+  }
+}
+
+const installed = (folder: string) =>
+  existsSync(join(folder, "examples/helpdesk/node_modules"))
+    ? resolve(folder)
+    : exitWithError(`--against takes a checkout of Distri after pnpm install, not ${folder}`)
