@@ -9,8 +9,8 @@ const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/inter
 
 // If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
 it.each([
-  { page: "hooks", kilobytesMax: 148, hasDatabase: false },
-  { page: "promises", kilobytesMax: 154, hasDatabase: false },
+  { page: "hooks", kilobytesMax: 149, hasDatabase: false },
+  { page: "promises", kilobytesMax: 155, hasDatabase: false },
   { page: "effect", kilobytesMax: 212, hasDatabase: true }
 ])(
   "a page with $page downloads at most $kilobytesMax kB, and no code of a node",

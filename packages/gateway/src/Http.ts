@@ -8,6 +8,7 @@ import { Problem } from "./internal/http/problem.ts"
 import { makeResources } from "./internal/http/resources.ts"
 import type { Route } from "./internal/http/route.ts"
 import * as Server from "./internal/http/server.ts"
+import { makeAddressOf } from "./internal/http/visitors.ts"
 
 export { bytesType, event, eventsType, type Exchange } from "./internal/http/exchange.ts"
 export { trustRule } from "./internal/http/ip.ts"
@@ -26,6 +27,6 @@ export const serve = Effect.fnUntraced(function* (
   options: GatewayOptions
 ) {
   const settings = yield* Deployment.make(options)
-  const dispatch = yield* Dispatcher.make(routes, notFound, settings)
+  const dispatch = yield* Dispatcher.make(routes, notFound, settings, yield* makeAddressOf(options))
   return yield* Server.listen(settings, makeResources(settings.limits), dispatch)
 })

@@ -58,10 +58,10 @@ test("[GW15] when a login ends, its running call is answered, and the first call
   yield* Fiber.join(held)
 })
 
-test("[GW15] a check that hangs ends the stream, and gives a request status 503", function* () {
+test("[GW15] checks that hang for minutes end the stream, and one gives a request status 503", function* () {
   let hangs = false
   const { events, refuses } = yield* start({
-    shorten: ["1 minute", "10 seconds"],
+    shorten: ["1 minute", "10 seconds", "4 minutes"],
     authenticate: () => (hangs ? Effect.never : Effect.succeed({ id: "ada" }))
   })
   const next = yield* events("GET /collections/notes/changes")

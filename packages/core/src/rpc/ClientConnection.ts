@@ -67,6 +67,8 @@ export interface Request {
   readonly body: Uint8Array
   /** Whether the request counts toward the node's per-connection limits. If so, it is queued at the limit. */
   readonly countsTowardLimits: boolean
+  /** Requests with the same text share one party's part of those limits (`pure/Shares.ts`). */
+  readonly party?: string | undefined
   /**
    * Called after the node has been silent for 3 s. If it returns true, the connection calls `onLost`, which
    * must cancel the request. If undefined, the request waits as long as the connection is open.

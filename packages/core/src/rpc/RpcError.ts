@@ -32,7 +32,7 @@ export class Overloaded extends Schema.TaggedError<Overloaded>()("Overloaded", {
     const { reason, retryAfterMs } = this
     const again = `try again in ${Math.round(retryAfterMs)} ms`
     return reason === "connection"
-      ? `this connection has reached the node's limit for requests in flight (calls, watches or their bytes); end some, spread them over more clients, or ${again}`
+      ? `this connection or user has reached its limit for requests in flight (calls, watches or their bytes); end some, spread them over more clients, or ${again}`
       : `the node is overloaded (${reason}); ${again}`
   }
 }

@@ -54,6 +54,8 @@ export interface ServerContext {
   /** The name of the cloud. */
   readonly cluster: string
   readonly server: Server["Service"]
+  /** The party of all requests, whatever they name. A gateway sets it for the socket of a page. */
+  readonly party?: string
   /** If absent, only the transport limits the number of connections. */
   readonly quota?: ConnectionQuota
   /** Wraps a client's connection, to count the client while it is connected. */
@@ -154,7 +156,8 @@ const handshakeAndServe = Effect.fnUntraced(function* (
   const disconnect = cut(connection)
   const isLocal = proof._tag === "Local"
   const isOperator = negotiated.remoteHello.operator === true && (isLocal || proof._tag === "Node")
-  const caller = { connection: connectionId, disconnect, identity, isLocal, isOperator }
+  const { party } = context
+  const caller = { connection: connectionId, disconnect, identity, isLocal, isOperator, party }
   const { relay: relaySession } = negotiated.remoteHello
   const serving =
     relaySession !== undefined && identity._tag === "Client"

@@ -4,7 +4,7 @@
  * Each read gets its own result. A single read is sent as a plain `GetDocument`. If a batch fails with one of
  * `fallbackErrors`, for example because earlier releases lack `GetDocuments`, its reads are resent singly.
  */
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -88,7 +88,8 @@ class ReadBatcher {
     options: ReadOptions,
     read: Read
   ): void {
-    const { deadlineMs, seen } = fiber.getRef(CurrentRequest)
+    const request = fiber.getRef(CurrentRequest)
+    const { deadlineMs, seen } = request
     const openBatch = this.#openBatches.get(collection)
     const canJoin =
       openBatch !== undefined &&
@@ -100,7 +101,11 @@ class ReadBatcher {
       openBatch.options.timeout === options.timeout
     if (canJoin) return void openBatch.reads.push(read)
     const { currentDispatcher } = fiber
-    const context = read.trace ? withoutSpan(fiber.context) : fiber.context
+    const own = read.trace ? withoutSpan(fiber.context) : fiber.context
+    // Other parties may join, and must not wait for the share of this one.
+    const context = request.party
+      ? Context.add(own, CurrentRequest, { ...request, party: undefined })
+      : own
     if (this.#pending.length === 0)
       this.#scheduler.scheduleFlush((task) => currentDispatcher.scheduleTask(task, 0))
     const timeoutAtMs = this.#nowMs() + millisOf(options.timeout ?? defaultTimeout)

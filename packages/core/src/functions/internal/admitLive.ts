@@ -11,6 +11,7 @@ import * as Claims from "../../rpc/Claims.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Intercept from "../../rpc/internal/intercept.ts"
+import * as Party from "../../rpc/Party.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { NotAuthorized, type RpcError, ServiceNotFound } from "../../rpc/RpcError.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -97,7 +98,11 @@ const checker = (service: Service.Any, definition: Definition, context: Context.
 
   return Effect.fnUntraced(function* (message: Subscribe) {
     const identity = yield* PeerIdentity
-    const request = { ...(yield* CurrentRequest), user: message.user, headers: message.headers }
+    const request = {
+      ...(yield* CurrentRequest),
+      user: message.user,
+      headers: Party.without(message.headers)
+    }
     const { isLocal = false } = request
     const reason = judgeCaller(Service.callersOf(options), { identity, isLocal }, logDefect)
     if (reason !== undefined) return yield* refuse(new NotAuthorized({ service: name, reason }))

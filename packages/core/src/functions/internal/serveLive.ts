@@ -5,10 +5,13 @@ import * as Stream from "effect/Stream"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import * as Freshness from "../../database/node/internal/freshness.ts"
 import { memoryBudgets } from "../../memoryBudgets.ts"
+import { PeerIdentity, type Principal } from "../../rpc/Access.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import { Load } from "../../rpc/Load.ts"
-import { redirect } from "../../rpc/RequestContext.ts"
-import { Overloaded } from "../../rpc/RpcError.ts"
+import * as Party from "../../rpc/Party.ts"
+import { Shares } from "../../rpc/pure/Shares.ts"
+import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
+import { Overloaded, TooManyCalls } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { LiveOutbox } from "../LiveOutbox.ts"
 import { LiveService, refusal, type Request, type Subscribe } from "../LiveService.ts"
@@ -31,6 +34,9 @@ interface Shared {
   subscriptions: number
   /** What is left of the budget for the payloads and users of the subscriptions. */
   freeBytes: number
+  /** What each party has of the subscriptions, and of that budget. */
+  readonly countShares: Shares
+  readonly byteShares: Shares
 }
 
 export const serveLive = Effect.fnUntraced(function* (
@@ -50,6 +56,8 @@ export const serveLive = Effect.fnUntraced(function* (
     failWhenBehind: yield* Freshness.make(host.stateFor, "its live queries move to another node"),
     streams: 0,
     subscriptions: 0,
+    countShares: new Shares(),
+    byteShares: new Shares(),
     freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
   }
   instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams)
@@ -60,7 +68,15 @@ export const serveLive = Effect.fnUntraced(function* (
 const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
   const { failWhenBehind, host, limits, runs } = shared
   const outbox = new LiveOutbox()
-  const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(shared, outbox)
+  const caller = {
+    identity: yield* PeerIdentity,
+    isLocal: (yield* CurrentRequest).isLocal === true
+  }
+  const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(
+    shared,
+    outbox,
+    caller
+  )
   yield* Effect.acquireRelease(
     Effect.sync(() => (shared.streams += 1)),
     () =>
@@ -91,6 +107,7 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
 
 interface Subscription {
   readonly bytes: number
+  readonly party: string | undefined
   /** While its middleware runs. */
   admission: Fiber.Fiber<void> | undefined
   member: Member<Job> | undefined
@@ -102,9 +119,22 @@ const overloaded = (reason: Overloaded["reason"]) => ({
 })
 const [streamIsFull, nodeIsFull] = [overloaded("connection"), overloaded("queue")]
 
+/** Not `Overloaded`, at which a gateway would move the whole stream, with the pages of all others (FA23). */
+const beyondShare = (service: string) => ({
+  ...refusal(new TooManyCalls({ service, retryAfterMs: 1000 })),
+  ended: true
+})
+
+const count = (shared: Shared, { bytes, party }: Subscription, sign: 1 | -1) => {
+  shared.subscriptions += sign
+  shared.freeBytes -= sign * bytes
+  shared.countShares.add(party, sign)
+  shared.byteShares.add(party, sign * bytes)
+}
+
 /** The subscriptions of one stream. */
-const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
-  const { admit, limits, runs } = shared
+const makeSubscriptions = (shared: Shared, outbox: LiveOutbox, caller: Principal) => {
+  const { admit, byteShares, countShares, limits, runs } = shared
   const subscriptions = new Map<number, Subscription>()
   /** Those that have members. */
   const groups = new Map<number, Group<Job>>()
@@ -112,9 +142,11 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
 
   const unsubscribe = (id: number) => {
     outbox.delete(id)
-    const { admission, bytes = 0, member } = subscriptions.get(id) ?? {}
-    shared.freeBytes += bytes
-    if (subscriptions.delete(id)) shared.subscriptions -= 1
+    const subscription = subscriptions.get(id)
+    if (subscription === undefined) return
+    subscriptions.delete(id)
+    count(shared, subscription, -1)
+    const { admission, member } = subscription
     admission?.interruptUnsafe()
     if (member === undefined) return
     runs.leave(member)
@@ -130,10 +162,13 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox) => {
     // Its guard and its handler each have the text in their key, and they share a third copy.
     const bytes = 3 * (message.payload.length + (message.user?.length ?? 0))
     if (bytes > shared.freeBytes) return Effect.sync(() => outbox.end(id, overloaded("memory")))
-    shared.freeBytes -= bytes
-    const subscription: Subscription = { bytes, admission: undefined, member: undefined }
+    const party = Party.of(message, caller)
+    const free = limits.nodeSubscriptionsMax - shared.subscriptions
+    if (!countShares.allows(party, free) || !byteShares.allows(party, shared.freeBytes))
+      return Effect.sync(() => outbox.end(id, beyondShare(message.query)))
+    const subscription: Subscription = { bytes, party, admission: undefined, member: undefined }
     subscriptions.set(id, subscription)
-    shared.subscriptions += 1
+    count(shared, subscription, 1)
     const admission = Effect.map(Effect.result(admit(message)), (jobs) => {
       subscription.admission = undefined
       if (subscriptions.get(id) !== subscription) return

@@ -8,6 +8,7 @@ import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as JsonResult from "../codec/JsonResult.ts"
 import { describeStreamKind } from "../codec/Parts.ts"
 import type { Endpoint } from "../Endpoint.ts"
+import * as Party from "../Party.ts"
 import * as Admission from "../pure/Admission.ts"
 import {
   BodyTooLarge,
@@ -116,8 +117,10 @@ export const makeAdmit = (
       heapRatio,
       isDelayedByLarge = false
     } = processLoad()
+    const party = caller.party ?? Party.of(head, caller)
     const decision = Admission.admit(state, {
       id,
+      party,
       connection: caller.connection,
       service,
       bytes: head.size,
@@ -132,7 +135,7 @@ export const makeAdmit = (
     })
     if (decision._tag !== "Accepted") return { refusal: toRpcError(decision, head, node, state) }
     const deadlineMs = arrivedMs + remainingMs
-    table.add(id, { endpoint, caller, head, respond, open, deadlineMs })
+    table.add(id, { endpoint, caller, head, party, respond, open, deadlineMs })
     return { id, arrivedMs }
   }
   return { admit, mayCall }

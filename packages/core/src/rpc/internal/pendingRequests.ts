@@ -2,7 +2,8 @@
  * Tracks the queued and in-flight requests of a client connection, and matches replies to them by id.
  *
  * A node rejects requests beyond its per-connection limits, and each rejection costs a retry. The client
- * therefore queues the excess here, in order, at no cost to the node. `Wire.ts` describes the frames.
+ * therefore queues the excess here, at no cost to the node. Each party keeps its order and its share (FA20).
+ * `Wire.ts` describes the frames.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -12,6 +13,7 @@ import * as Result from "effect/Result"
 import type { UpdateInfo } from "../UpdateInfo.ts"
 import type { OpenStream, RequestLost, Reply, Request } from "../ClientConnection.ts"
 import type { ConnectionLimits } from "../Handshake.ts"
+import { FairQueue, Shares } from "../pure/Shares.ts"
 import * as Wire from "../Wire.ts"
 
 /**
@@ -22,6 +24,7 @@ import * as Wire from "../Wire.ts"
 const eagerMaxBytes = 1024 * 1024
 
 interface Entry {
+  id: number
   readonly request: Request
   readonly bodyBytes: number
   /** False while the request is queued. */
@@ -65,8 +68,8 @@ export interface Options {
 export class PendingRequests {
   readonly #options: Options
   readonly #entries = new IdTable<Entry>()
-  /** Requests that wait for capacity, in order. A `Map`, because any of them can be cancelled. */
-  readonly #queue = new Map<number, Entry>()
+  /** Requests that wait for capacity. */
+  #queue = new FairQueue<Entry>()
   /**
    * Probes (requests for the node's load) have their own ids, because their replies use a different kind of
    * frame.
@@ -78,6 +81,8 @@ export class PendingRequests {
    */
   #inFlightCount = 0
   #inFlightBytes = 0
+  readonly #countShares = new Shares()
+  readonly #byteShares = new Shares()
   #isFlushScheduled = false
   /** `lastReceivedMs` when the first request since the node's last answer was sent. */
   #askedAtMs: number | undefined = undefined
@@ -91,16 +96,21 @@ export class PendingRequests {
   /** Sends the request, or queues it until there is capacity. Returns its id. */
   add(request: Request): number {
     const entry: Entry = {
+      id: 0,
       request,
       bodyBytes: request.body.length,
       isSent: false,
       partialReply: undefined
     }
-    const id = this.#entries.add(entry)
+    const id = (entry.id = this.#entries.add(entry))
     if (request.canRetryElsewhere !== undefined) this.retryableAdded.openUnsafe()
-    if (!request.countsTowardLimits || (this.#queue.size === 0 && this.#hasCapacity(entry)))
+    const isFirst = this.#queue.size === 0
+    if (!request.countsTowardLimits || (isFirst && this.#hasCapacity(entry) && this.#isDue(entry)))
       this.#send(id, entry)
-    else this.#queue.set(id, entry)
+    else {
+      this.#queue.add(request.party, entry)
+      if (!isFirst && !this.#isFlushScheduled) this.#flushQueue()
+    }
     return id
   }
 
@@ -214,7 +224,7 @@ export class PendingRequests {
 
   failAll(): void {
     const entries = this.#entries.takeAll()
-    this.#queue.clear()
+    this.#queue = new FairQueue()
     for (const probe of this.#probes.takeAll())
       Deferred.doneUnsafe(probe, Exit.fail(this.#options.lostError(true)))
     for (const { isSent, request, stream } of entries) {
@@ -269,7 +279,7 @@ export class PendingRequests {
   }
 
   /** With nothing in flight, any request fits, so that one larger than `limits.bytes` is not stuck. */
-  #hasCapacity({ bodyBytes }: Entry): boolean {
+  readonly #hasCapacity = ({ bodyBytes }: Entry): boolean => {
     const { limits } = this.#options
     return (
       this.#inFlightCount === 0 ||
@@ -277,13 +287,26 @@ export class PendingRequests {
     )
   }
 
+  readonly #isDue = ({ request: { party } }: Entry): boolean => {
+    const { bytes, requests } = this.#options.limits
+    return (
+      this.#countShares.allows(party, requests - this.#inFlightCount) &&
+      this.#byteShares.allows(party, bytes - this.#inFlightBytes)
+    )
+  }
+
+  #count({ bodyBytes, request: { countsTowardLimits, party } }: Entry, sign: 1 | -1): void {
+    if (!countsTowardLimits) return
+    this.#inFlightCount += sign
+    this.#inFlightBytes += sign * bodyBytes
+    this.#countShares.add(party, sign)
+    this.#byteShares.add(party, sign * bodyBytes)
+  }
+
   #send(id: number, entry: Entry): void {
     entry.isSent = true
     this.#askedAtMs ??= this.#options.lastReceivedMs()
-    if (entry.request.countsTowardLimits) {
-      this.#inFlightCount++
-      this.#inFlightBytes += entry.bodyBytes
-    }
+    this.#count(entry, 1)
     this.#options.send(id, entry.request)
     if (
       entry.request.countsTowardLimits &&
@@ -298,18 +321,15 @@ export class PendingRequests {
 
   #remove(id: number, entry: Entry): void {
     this.#entries.delete(id)
-    if (!entry.isSent) this.#queue.delete(id)
-    else if (entry.request.countsTowardLimits) {
-      this.#inFlightCount--
-      this.#inFlightBytes -= entry.bodyBytes
-    }
+    if (entry.isSent) this.#count(entry, -1)
+    else this.#queue.delete(entry.request.party, entry)
   }
 
   #flushQueue(): void {
-    for (const [id, entry] of this.#queue) {
-      if (!this.#hasCapacity(entry)) return
-      this.#queue.delete(id)
-      this.#send(id, entry)
+    for (;;) {
+      const entry = this.#queue.take(this.#isDue, this.#hasCapacity)
+      if (entry === undefined) return
+      this.#send(entry.id, entry)
     }
   }
 }

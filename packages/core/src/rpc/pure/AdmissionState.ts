@@ -12,6 +12,7 @@
  */
 import { invariant } from "../../invariant.ts"
 import { withDefaults } from "../../withDefaults.ts"
+import { FairQueue, Shares } from "./Shares.ts"
 
 /** A subset of `NodeState`. A node that is not ready serves only `always` services. */
 export type Mode = "starting" | "ready" | "draining" | "stopped"
@@ -69,6 +70,10 @@ export interface AdmittedRequest {
   readonly id: number
   readonly connection: number
   readonly bulkhead: Bulkhead
+  /** Whose shares it uses. Undefined if it has none to keep to. */
+  readonly party: string | undefined
+  /** Its lane in the queue. */
+  readonly lane: string | undefined
   /** The size of the request's body. */
   readonly bytes: number
   readonly deadlineMs: number
@@ -97,6 +102,8 @@ export interface ConnectionUsage {
   replyBytes: number
   /** When a chunk of a large body was last received or sent. */
   progressMs: number
+  /** The long polls and streams of each party. Other requests are shared out by the client, where they wait. */
+  shares?: Shares
 }
 
 /** The queue, limits and counters of one service on this node. */
@@ -121,7 +128,9 @@ export interface Bulkhead {
   readonly decodingBytesMax?: number | undefined
   runningBytes: number
   running: number
-  readonly queue: Array<AdmittedRequest>
+  /** What each party has of `running`. */
+  readonly shares: Shares
+  readonly queue: FairQueue<AdmittedRequest>
   /** Mean handler time, a moving average over about the last 20 requests. 0 before the first. */
   meanMs: number
   completed: number
@@ -161,6 +170,8 @@ export interface State {
   longLived: number
   /** Body bytes of accepted requests whose replies have not been sent. */
   heldBytes: number
+  /** What each party has of `heldBytes`. */
+  readonly heldShares: Shares
   /** Bytes of unsent replies. They reduce the memory available to new requests. */
   replyBytes: number
   /** A request was refused for lack of memory since the last `Admission.tick`. */
@@ -192,7 +203,8 @@ export const make = (
         ...options,
         runningBytes: 0,
         running: 0,
-        queue: [],
+        shares: new Shares(),
+        queue: new FairQueue<AdmittedRequest>(),
         meanMs: 0,
         completed: 0
       }
@@ -216,6 +228,7 @@ export const make = (
   running: 0,
   longLived: 0,
   heldBytes: 0,
+  heldShares: new Shares(),
   replyBytes: 0,
   isMemoryShort: false,
   earliestExpiryMs: Infinity
@@ -253,6 +266,10 @@ export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
     bulkhead.isLongLived ||
     bulkhead.runningBytes + bytes <= (bulkhead.decodingBytesMax ?? Infinity))
 
+/** Whether `party` may have a further one of the bulkhead's running requests (FA21). */
+export const isDue = (bulkhead: Bulkhead, party: string | undefined): boolean =>
+  bulkhead.shares.allows(party, bulkhead.concurrency - bulkhead.running)
+
 /** Packs the connection and the kind of request (0 to 2) into a number, to avoid allocating a string. */
 const usageKey = ({ isSheddable, isLongLived }: Bulkhead, connection: number) =>
   connection * 3 + (isSheddable ? (isLongLived ? 2 : 1) : 0)
@@ -272,8 +289,8 @@ export const lastProgressMs = ({ usages }: State, connection: number): number =>
 
 /** Adds a request to its connection's usage (`sign` 1), or removes it (-1). */
 export const updateUsage = (
-  { usages }: State,
-  { bytes, connection, bulkhead }: Pick<AdmittedRequest, "bytes" | "connection" | "bulkhead">,
+  { heldShares, usages }: State,
+  { bytes, connection, bulkhead, party }: AdmittedRequest,
   sign: 1 | -1
 ): void => {
   const key = usageKey(bulkhead, connection)
@@ -281,6 +298,8 @@ export const updateUsage = (
   const usage = existing ?? { ...noUsage }
   usage.requests += sign
   usage.bytes += sign * bytes
+  heldShares.add(party, sign * bytes)
+  if (party !== undefined && bulkhead.isLongLived) (usage.shares ??= new Shares()).add(party, sign)
   if (existing === undefined) usages.set(key, usage)
   else if (usage.requests === 0) usages.delete(key)
 }

@@ -2,10 +2,13 @@
  * The pipeline of an HTTP request: routing, the Host and Origin checks, the CORS preflight, the limit on
  * concurrent requests, authentication, body decoding, authorization, and the handler.
  */
+import * as Party from "@distri/core/rpc/Party"
+import { CurrentRequest } from "@distri/core/rpc/RequestContext"
 import * as Cause from "effect/Cause"
 import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
-import { type Auth, guest } from "../auth.ts"
+import type { User } from "../../GatewayOptions.ts"
+import { type Auth, guest, partyOf } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
 import { eventsType, type Exchange, isNavigation } from "./exchange.ts"
@@ -22,7 +25,8 @@ export type Dispatch = (exchange: Exchange, isOverLimit: boolean) => Effect.Effe
 export const make = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
   fallback: ((exchange: Exchange) => Effect.Effect<void, Problem>) | undefined,
-  settings: Settings
+  settings: Settings,
+  addressOf: (exchange: Exchange) => string
 ) {
   const withTelemetry = yield* makeTelemetryMiddleware
   const random = yield* SecureRandom
@@ -43,6 +47,10 @@ export const make = Effect.fnUntraced(function* (
     // The limit is checked after the CORS steps, so that a page of another origin can read the status.
     if (isOverLimit && !route?.isUnlimited && !exchange.body.displaceSilent())
       return failAtLimit("requestsMax")
+    const refusal = route?.isUnlimited
+      ? undefined
+      : exchange.body.countFor(Party.ofAddress(addressOf(exchange)))
+    if (refusal !== undefined) return refusal
     if (route !== undefined)
       return runRoute(exchange.isCrossSite ? withoutLogin : settings.auth, route, exchange)
     const { path, request } = exchange
@@ -52,7 +60,7 @@ export const make = Effect.fnUntraced(function* (
     // The page may have a path `/login` beside the route `POST /login`.
     const isForPage = settings.hasFiles && isNavigation(request) && !path.startsWith("/call/")
     if (allowedMethods === undefined || isForPage)
-      return fallback?.(exchange) ?? Effect.fail(notFound(path))
+      return fallback ? asParty(exchange, fallback(exchange)) : Effect.fail(notFound(path))
     return Effect.fail(
       new Problem(405, `${path} takes ${allowedMethods}, not ${request.method}`, {
         headers: { allow: allowedMethods }
@@ -92,11 +100,24 @@ export const make = Effect.fnUntraced(function* (
  */
 const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
   const { admitsWithoutLogin, handle, permissions } = route
-  if (permissions === undefined) return handle(exchange, undefined)
+  const runWithout = () => asParty(exchange, handle(exchange, undefined))
+  if (permissions === undefined) return runWithout()
   if (admitsWithoutLogin === undefined) return runWithLogin(auth, route, exchange)
   return Effect.flatMap(admitsWithoutLogin(exchange), (isAdmitted) =>
-    isAdmitted ? handle(exchange, undefined) : runWithLogin(auth, route, exchange)
+    isAdmitted ? runWithout() : runWithLogin(auth, route, exchange)
   )
+}
+
+const noRequest = CurrentRequest.defaultValue()
+
+/** The calls that `effect` makes count against the shares of the request's party, up to the nodes (FA20). */
+export const asParty = <A, E, R>({ body: { party } }: Exchange, effect: Effect.Effect<A, E, R>) =>
+  Effect.provideService(effect, CurrentRequest, { ...noRequest, party })
+
+/** Until its login is checked, a request counts for its address. Returns the refusal, if its user has its share. */
+export const countForUser = ({ body }: Exchange, user: User) => {
+  const party = partyOf(user)
+  return party === undefined ? undefined : body.countFor(party)
 }
 
 const runWithLogin = (auth: Auth, route: Route, exchange: Exchange) => {
@@ -104,7 +125,9 @@ const runWithLogin = (auth: Auth, route: Route, exchange: Exchange) => {
   const isOfCollection = permissions.some(({ action }) => action === "read" || action === "write")
   const asking = isOfCollection ? auth.askGate : Effect.void
   const { headers } = exchange.request
-  return Effect.flatMapEager(auth.authenticate(headers, admitsGuests), (user) => {
+  return Effect.flatMap(asParty(exchange, auth.authenticate(headers, admitsGuests)), (user) => {
+    const refusal = countForUser(exchange, user)
+    if (refusal !== undefined) return refusal
     const readPayload = decode
       ? Effect.flatMapEager(exchange.body.read(), (body) =>
           isForm(exchange) ? Effect.fail(formRefused) : exchange.body.decode(decode(body, exchange))
@@ -129,7 +152,7 @@ const runWithLogin = (auth: Auth, route: Route, exchange: Exchange) => {
         )
       )
       const authorized = Effect.flatMapEager(asking, () => authorize(user))
-      return Effect.flatMapEager(authorized, () => handle(exchange, payload))
+      return Effect.flatMapEager(authorized, () => asParty(exchange, handle(exchange, payload)))
     })
   })
 }

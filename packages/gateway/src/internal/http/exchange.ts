@@ -3,10 +3,10 @@ import { countPassing } from "@distri/node/passingBytes"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { IncomingHttpHeaders } from "node:http"
-import { anonymous, untilRevoked } from "../auth.ts"
+import { anonymous, patiently, untilRevoked } from "../auth.ts"
 import { type ErrorResponse, type Headers, Problem } from "./problem.ts"
 import type { RequestBody } from "./requestBody.ts"
-import { failAtLimit, type Resources } from "./resources.ts"
+import { failAtLimit, failBeyondShare, type Resources } from "./resources.ts"
 
 export const jsonType = "application/json"
 export const bytesType = "application/octet-stream"
@@ -192,10 +192,24 @@ export abstract class Exchange {
 
   /** Runs a long-lived response within `streamsMax`, for as long as its user stays authorized. */
   holdOpen<E>(serve: Effect.Effect<void, E>): Effect.Effect<void, E | Problem> {
-    const failOnRevocation = untilRevoked(this.recheck)
-    return Effect.flatMap(
-      this.#resources.streams.withPermitsIfAvailable(1)(Effect.raceFirst(serve, failOnRevocation)),
-      (served) => (served._tag === "Some" ? Effect.void : failAtLimit("streamsMax"))
+    const failOnRevocation = untilRevoked(patiently(this.recheck))
+    const resources = this.#resources
+    const { party } = this.body
+    const count = (sign: 1 | -1) => {
+      resources.streams += sign
+      resources.shares.streams.add(party, sign)
+    }
+    const enter = Effect.suspend(() => {
+      const free = resources.limits.streamsMax - resources.streams
+      if (free <= 0) return failAtLimit("streamsMax")
+      if (!resources.shares.streams.allows(party, free)) return failBeyondShare("streamsMax")
+      count(1)
+      return Effect.void
+    })
+    return Effect.acquireUseRelease(
+      enter,
+      () => Effect.raceFirst(serve, failOnRevocation),
+      () => Effect.sync(() => count(-1))
     )
   }
 

@@ -1,7 +1,7 @@
 /** Tracks the buffers and streams of one gateway, so that its memory is bounded whatever clients do (GW7). */
+import { Shares } from "@distri/core/rpc/pure/Shares"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Semaphore from "effect/Semaphore"
 import type { GatewayLimits } from "../../GatewayOptions.ts"
 import { Problem } from "./problem.ts"
 
@@ -14,8 +14,10 @@ export interface Resources {
   /** For each body that is awaited, the longest silent first: ends its request if it has stalled, and says so. */
   readonly awaited: Set<() => boolean>
   readonly unsent: UnsentResponses
-  /** One permit for each stream, upload or WebSocket. */
-  readonly streams: Semaphore.Semaphore
+  /** The open streams, uploads and WebSockets. */
+  streams: number
+  /** What each party has of `requests`, `bodyBytes` and `streams` (FA22). */
+  readonly shares: Readonly<Record<"requests" | "bodyBytes" | "streams", Shares>>
   /** Whether the gateway has been told to stop. It still serves until `draining` opens. */
   isStopping: boolean
   /** Opens when the gateway has stopped listening. */
@@ -28,7 +30,8 @@ export const makeResources = (limits: GatewayLimits): Resources => ({
   bodyBytes: 0,
   awaited: new Set(),
   unsent: new UnsentResponses(limits.bufferBytesMax),
-  streams: Semaphore.makeUnsafe(limits.streamsMax),
+  streams: 0,
+  shares: { requests: new Shares(), bodyBytes: new Shares(), streams: new Shares() },
   isStopping: false,
   draining: Latch.makeUnsafe(false)
 })
@@ -38,6 +41,15 @@ export const failAtLimit = (limit: keyof GatewayLimits) =>
     new Problem(503, `the gateway has reached limits.${limit}; try again later`, {
       code: "Overloaded"
     })
+  )
+
+export const failBeyondShare = (limit: keyof GatewayLimits) =>
+  Effect.fail(
+    new Problem(
+      503,
+      `this user or address has its whole share of the gateway's limits.${limit}; end some requests, or try again later`,
+      { code: "Overloaded" }
+    )
   )
 
 interface UnsentResponse {

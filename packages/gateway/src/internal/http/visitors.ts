@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import type { IncomingHttpHeaders } from "node:http"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import type { Dispatch } from "./dispatcher.ts"
+import type { Exchange } from "./exchange.ts"
 import { ipIn, isAmong, networkOf } from "./ip.ts"
 
 type Options = Pick<GatewayOptions, "basePath" | "hosts" | "proxyHeader" | "tls" | "trustProxy">
@@ -19,6 +20,16 @@ type Options = Pick<GatewayOptions, "basePath" | "hosts" | "proxyHeader" | "tls"
 export const TrustProxy = Context.Reference<Options["trustProxy"]>("@distri/gateway/TrustProxy", {
   defaultValue: () => undefined
 })
+
+/** For the shares of visitors, which every gateway keeps, also one that names no address to the nodes (FA22). */
+export const makeAddressOf = Effect.fnUntraced(function* (options: Options) {
+  const { proxyHeader, trustProxy = yield* TrustProxy } = options
+  const find = makeFinder({ proxyHeader, trustProxy })
+  return ({ request: { headers, socket } }: Exchange) => find(socket.remoteAddress, headers).address
+})
+
+/** The same, behind `withAddresses`. */
+export const stampedAddressOf = (exchange: Exchange) => exchange.header(addressHeader)!
 
 export const withAddresses = Effect.fnUntraced(function* (dispatch: Dispatch, options: Options) {
   const { basePath, hosts, proxyHeader, tls, trustProxy = yield* TrustProxy } = options

@@ -8,6 +8,7 @@ import { Client } from "@distri/core/client/Client"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import type { Outcome } from "@distri/core/functions/LiveService"
 import type * as Query from "@distri/core/functions/Query"
+import * as Party from "@distri/core/rpc/Party"
 import * as Effect from "effect/Effect"
 import type { User } from "../../GatewayOptions.ts"
 import { contextFor, type Forwarded } from "../auth.ts"
@@ -20,7 +21,8 @@ export interface ExposedQuery {
   readonly messageOf: (
     payload: unknown,
     user: User,
-    headers: Forwarded
+    headers: Forwarded,
+    party: string | undefined
   ) => ReturnType<typeof LiveGroups.messageOf>
   readonly conform: (answer: LiveGroups.Answer) => Outcome
 }
@@ -42,7 +44,11 @@ export const make = Effect.fnUntraced(function* ({ forwardHeaders, queries }: Se
 
 const expose = (query: Query.Any): ExposedQuery => ({
   query,
-  messageOf: (payload, user, headers) =>
-    LiveGroups.messageOf(query, payload, contextFor(query, user, headers)),
+  messageOf: (payload, user, headers, party) => {
+    const message = LiveGroups.messageOf(query, payload, contextFor(query, user, headers))
+    if (message instanceof Error || message.user !== undefined || party === undefined)
+      return message
+    return { ...message, headers: { ...message.headers, [Party.header]: party } }
+  },
   conform: makeConform(query)
 })

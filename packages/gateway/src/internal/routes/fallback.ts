@@ -18,7 +18,7 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import { Readable } from "node:stream"
 import { selectHeaders } from "../auth.ts"
-import { notFound } from "../http/dispatcher.ts"
+import { asParty, notFound } from "../http/dispatcher.ts"
 import type { Exchange } from "../http/exchange.ts"
 import type { NodeExchange } from "../http/nodeExchange.ts"
 import type { Problem } from "../http/problem.ts"
@@ -54,6 +54,12 @@ const withAddress = Effect.provideServiceEffect(
   CurrentHeaders,
   HttpServerRequest.useSync(({ headers }) => selectHeaders([addressHeader], headers))
 )
+
+/** On a socket, a route runs in a fiber of Effect's server, which knows only Node's request. */
+const exchanges = new WeakMap<object, Exchange>()
+
+const withParty = <A, E, R>(route: Effect.Effect<A, E, R>) =>
+  HttpServerRequest.use(({ source }) => asParty(exchanges.get(source)!, route))
 
 /** A `Response` over a stream of Node.js, such as a file, throws an uncaught error if it is cancelled at its end. */
 const withWebBody = (response: HttpServerResponse.HttpServerResponse) => {
@@ -94,11 +100,13 @@ export const make = Effect.fnUntraced(function* (
   // A closing scope interrupts new requests, and first of all those that run. This one closes after the drain.
   const scope = yield* Scope.fork(yield* Effect.scope)
   const handle = yield* NodeHttpServer.makeHandler(
-    origins.size > 0 ? Effect.map(app, varyByOrigin) : app,
+    withParty(origins.size > 0 ? Effect.map(app, varyByOrigin) : app),
     { scope }
   )
-  const serveSocket = ({ request, response }: NodeExchange) =>
+  const serveSocket = (exchange: NodeExchange) =>
     Effect.callback<void>((resume) => {
+      const { request, response } = exchange
+      exchanges.set(request, exchange)
       // The gateway handles `checkContinue` itself, so Node.js does not send `100 Continue`.
       if (request.headers.expect !== undefined) response.writeContinue()
       response.once("close", () => resume(Effect.void))

@@ -96,7 +96,7 @@ const eventsOf = (
     })
     let current: { readonly user: string | undefined; readonly leave: () => void } | undefined
     const subscribe = (traceparent?: string) => {
-      const message = exposed.messageOf(payload, exchange.user, headers)
+      const message = exposed.messageOf(payload, exchange.user, headers, exchange.body.party)
       if (message instanceof Error) return emit(Result.fail(message))
       if (current !== undefined && current.user === message.user) return
       current?.leave()

@@ -21,6 +21,7 @@ import type { Socket } from "node:net"
 import type { WebSocket, WebSocketServer } from "ws"
 import type { User } from "../../GatewayOptions.ts"
 import { selectHeaders } from "../auth.ts"
+import { asParty, countForUser } from "../http/dispatcher.ts"
 import { NodeExchange } from "../http/nodeExchange.ts"
 import { badRequest, Problem } from "../http/problem.ts"
 import type { Resources } from "../http/resources.ts"
@@ -66,7 +67,9 @@ export const webSocketRoute = Effect.fnUntraced(function* (
     const { connection, send } = yield* accept(upgrader, exchange, String(id), login.offer)
     greet(send, headers["sec-websocket-protocol"], user)
     yield* Effect.raceAllFirst([
-      Effect.ignore(ServerConnection.serve(contextOf(id, login), connection, id)),
+      Effect.ignore(
+        ServerConnection.serve(contextOf(id, login, exchange.body.party!), connection, id)
+      ),
       login.keepCurrent(send),
       awaitDrained
     ])
@@ -94,7 +97,9 @@ export const webSocketRoute = Effect.fnUntraced(function* (
           settings.auth.authenticate(exchange.request.headers, settings.auth.hasGuests),
           {
             onFailure: (problem) => refuse(exchange, problem),
-            onSuccess: (user) => exchange.holdOpen(serve(exchange, user))
+            onSuccess: (user) =>
+              countForUser(exchange, user) ??
+              asParty(exchange, exchange.holdOpen(serve(exchange, user)))
           }
         )
       : Effect.fail(upgradeRequired)
@@ -135,13 +140,18 @@ const startServer = Effect.fnUntraced(function* (
   yield* server.open
   yield* Effect.forkScoped(Effect.andThen(awaitDraining, server.drain))
 
-  const contextOf = (connectionId: number, login: Login): ServerConnection.ServerContext => {
+  const contextOf = (
+    connectionId: number,
+    login: Login,
+    party: string
+  ): ServerConnection.ServerContext => {
     // Unique, so that a client does not mistake its next connection for the one that drained.
     const node = NodeId.make(`${name}-${connectionId}`)
     return {
       node,
       cluster: "gateway",
       server,
+      party,
       announce: (connection) =>
         announce(connection, node, server, Effect.raceFirst(awaitDraining, login.ended.await)),
       trackClient: identity,

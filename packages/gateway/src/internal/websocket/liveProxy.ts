@@ -16,7 +16,7 @@ import {
 import { type Identity, PeerIdentity } from "@distri/core/rpc/Access"
 import { InvalidPayload } from "@distri/core/rpc/codec/JsonCodec"
 import { jsonText } from "@distri/core/rpc/codec/jsonText"
-import { redirect } from "@distri/core/rpc/RequestContext"
+import { CurrentRequest, redirect } from "@distri/core/rpc/RequestContext"
 import { NotAuthorized, type RpcError, ServiceNotFound } from "@distri/core/rpc/RpcError"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
@@ -50,11 +50,11 @@ export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => {
   return {
     service: LiveService,
     forward: (requests: Stream.Stream<Request>, _user, _options, latestUser, headersOf) =>
-      PeerIdentity.useSync((connection) => {
+      Effect.map(Effect.all([PeerIdentity, CurrentRequest]), ([connection, { party }]) => {
         const usage = usages.get(connection) ?? { subscriptions: 0 }
         usages.set(connection, usage)
         const judgeNow = ({ headers, payload, query }: Asked) =>
-          judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser())
+          judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser(), party)
         return Stream.unwrap(servePage(pages, usage, judgeNow, requests))
       })
   }
@@ -68,7 +68,8 @@ const judge = (
   { queries }: Pages,
   auth: Auth,
   { headers, payload, query: name }: Asked,
-  user: User
+  user: User,
+  party: string | undefined
 ): Judged => {
   const exposed = queries.get(name)
   if (exposed === undefined) return Result.fail(new ServiceNotFound({ service: name, offered: [] }))
@@ -77,7 +78,7 @@ const judge = (
     return Result.fail(new InvalidPayload({ service: name, issue: decoded.failure }))
   const reason = auth.denialReason(user, { action: "call", name, payload: decoded.success })
   if (reason !== undefined) return Result.fail(new NotAuthorized({ service: name, reason }))
-  const message = exposed.messageOf(decoded.success, user, headers)
+  const message = exposed.messageOf(decoded.success, user, headers, party)
   return message instanceof Error ? Result.fail(message) : Result.succeed({ exposed, message })
 }
 

@@ -3,7 +3,7 @@
  *
  * A page offers a new token when it has one, or when it is asked because the last is no longer accepted. Without a
  * token of the same user the login *ends*: the connection takes no new request and its streams end, but its running
- * calls are answered.
+ * calls are answered. A check that gets no answer is repeated (FA26).
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -11,7 +11,7 @@ import * as Schedule from "effect/Schedule"
 import { hash } from "node:crypto"
 import type { IncomingHttpHeaders } from "node:http"
 import type { User } from "../../GatewayOptions.ts"
-import { anonymous, type Auth, type Forwarded, guest, recheckAfter } from "../auth.ts"
+import { anonymous, type Auth, type Forwarded, guest, patiently, recheckAfter } from "../auth.ts"
 import { makeChain } from "./chain.ts"
 import * as Wire from "./wire.ts"
 
@@ -99,11 +99,18 @@ export class Login {
 
   #whileAccepted(send: (text: string) => void) {
     return Effect.gen({ self: this }, function* () {
+      let isRefused = false
       for (;;) {
         yield* Effect.timeoutOption(this.#hasOffer.await, recheckAfter)
-        const isOffer = this.#hasOffer.closeUnsafe()
-        const protocols = this.#offered
-        const user = yield* this.#sameUser(protocols)
+        let isOffer = false
+        let protocols: string | undefined
+        const check = Effect.suspend(() => {
+          isOffer = this.#hasOffer.closeUnsafe() || isOffer
+          return this.#sameUser((protocols = this.#offered))
+        })
+        // After a refusal, the streams that are still open belong to a login that is known to have ended.
+        const user: User | undefined = yield* isRefused ? check : patiently(check)
+        isRefused = user === undefined
         if (user !== undefined) {
           this.user = user
           this.#protocols = protocols
