@@ -115,7 +115,7 @@ export const makeEncoder = (makeHash: () => Sha256.Sha256 = Sha256.make) => {
 /** `footprint` is about the heap that the bytes so far will take. @category decoding */
 export const makeDecoder = (
   makeHash: () => Sha256.Sha256 = Sha256.make
-): Decoder & Pick<StateBuilder, "footprint"> => {
+): Decoder & Pick<StateBuilder, "footprint" | "indexing"> => {
   let builder: StateBuilder | undefined
   const begin = (fields: HeaderFields): Builder<Built> => {
     const { add, finish } = (builder = makeStateBuilder(fields))
@@ -131,7 +131,11 @@ export const makeDecoder = (
   const decoder = decoderOf(makeHash(), begin, ({ state }, header): Loaded => {
     return { _tag: "State", state, header }
   })
-  return { ...decoder, footprint: () => builder?.footprint() ?? 0 }
+  return {
+    ...decoder,
+    footprint: () => builder?.footprint() ?? 0,
+    indexing: () => builder?.indexing()
+  }
 }
 
 /** Like `makeDecoder`, but keeps no documents, and so needs little memory. @category decoding */

@@ -23,6 +23,8 @@ export interface StateBuilder {
   readonly finish: () => Work.Steps<State | string>
   /** About the heap that the records so far will take. */
   readonly footprint: () => number
+  /** The collection whose indexes are being built, if any. */
+  readonly indexing: () => string | undefined
 }
 
 /** An entry of an index with a short key. */
@@ -36,6 +38,7 @@ export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilde
   const { keys, keysFootprint, keysSum, resultBytes, sessions } = emptyState
   const results = { keys, keysFootprint, keysSum, resultBytes, sessions }
   let footprint = 0
+  let indexing: string | undefined
   const reader = RecordReader.make(header, {
     collection: (spec, version) => {
       const documents: Array<Stored> = []
@@ -45,7 +48,13 @@ export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilde
           return void documents.push(stored)
         },
         // Builds the indexes, which also validates their keys.
-        finish: () => Collections.restore(spec, version, documents)
+        finish: () => {
+          indexing = spec.name
+          return Work.andThen(Collections.restore(spec, version, documents), (restored) => {
+            indexing = undefined
+            return restored
+          })
+        }
       }
     },
     build: (record) => buildRecords.push(record),
@@ -67,6 +76,7 @@ export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilde
   })
   return {
     add: reader.add,
+    indexing: () => indexing,
     footprint: () => footprint + Footprint.ofResults({ ...emptyState, ...results }),
     *finish() {
       const state = yield* reader.finish()

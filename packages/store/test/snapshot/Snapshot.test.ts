@@ -9,6 +9,7 @@ import { digest } from "../../src/state/Digest.ts"
 import * as State from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import type { Value } from "../../src/value/Value.ts"
+import * as Work from "../../src/Work.ts"
 import { steps } from "../model/commands.ts"
 import * as Describe from "../model/describe.ts"
 import { after, applyAll, bytesOf, decode, entriesOf, header, restored, small } from "./states.ts"
@@ -231,3 +232,21 @@ const filled = (size: number) => {
     })
   )
 }
+
+it("[OB12] a decoder names the collection whose indexes it builds, for as long as it does", () => {
+  const indexes = [{ name: "by_tags", keys: ["tags"], unique: false }]
+  const document = { tags: Array.from({ length: 900 }, (_, at) => at) }
+  const add = (at: number) =>
+    ({ _tag: "AddDocument", collection: "a", document: { _id: `${at}`, ...document } }) as const
+  const state = after(
+    State.empty,
+    [{ _tag: "CreateCollection", collection: "a", indexes }],
+    ...Array.from({ length: 20 }, (_, at) => [add(at)] as const)
+  )
+  const decoder = Snapshot.makeDecoder()
+  const seen = [decoder.indexing()]
+  let work = Work.step(() => decoder.pushInSteps(bytesOf(state)))
+  for (; Work.isPaused(work); work = Work.step(work.resume)) seen.push(decoder.indexing())
+  assert.include(seen, "a")
+  assert.deepStrictEqual([seen[0], decoder.indexing()], [undefined, undefined])
+})

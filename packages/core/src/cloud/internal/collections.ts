@@ -6,6 +6,7 @@ import * as Collection from "../../database/collection/Collection.ts"
 import { Database } from "../../database/node/Database.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
+import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 import * as NodePart from "../NodePart.ts"
@@ -30,14 +31,29 @@ export const createCollections = Effect.fnUntraced(function* (
   if (collections.length === 0) return
   const creation = yield* ensure(collections)
   if (!hasCaughtUp) return
+  const stage = creationStage(withoutGate(yield* Database).documents)
+  ;(yield* CurrentStart).stage = stage
   yield* Effect.timeoutOrElse(Fiber.join(creation), {
     duration: createTimeout,
     orElse: () =>
-      Effect.logWarning(
-        "this node serves before its collections are whole: unless an index is being built, check that a majority of the voters runs, and their disks"
+      Effect.flatMap(stage, (step) =>
+        Effect.logWarning(
+          `this node serves before its collections are whole: ${step.isWork ? `it still ${describeStep(step)}` : "check that a majority of the voters runs, and their disks"}`
+        )
       )
   })
 })
+
+const creationStage = (documents: Documents): Effect.Effect<Step> =>
+  Effect.suspend(() => documents.builds?.({ consistency: "local" }) ?? Effect.undefined).pipe(
+    Effect.orElseSucceed(() => undefined),
+    Effect.map((builds) => {
+      const build = builds?.find(({ failure }) => failure === undefined)
+      if (build === undefined) return { doing: "creates its collections", isWork: false }
+      const doing = `builds new indexes, at ${build.done} of ${build.total} documents`
+      return { doing, detail: build.collection, isWork: true }
+    })
+  )
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {

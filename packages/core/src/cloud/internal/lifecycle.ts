@@ -6,7 +6,6 @@ import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type * as Collection from "../../database/collection/Collection.ts"
 import { Database } from "../../database/node/Database.ts"
@@ -26,6 +25,7 @@ import { tellSimulator } from "../Simulator.ts"
 import * as Announcer from "../Announcer.ts"
 import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
+import { catchUp } from "./catchUp.ts"
 import { createCollections } from "./collections.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
@@ -45,7 +45,8 @@ interface Options {
 export const startNode = Effect.fnUntraced(function* (
   listener: Listener,
   options: Options,
-  cluster: string
+  cluster: string,
+  onReady: Effect.Effect<void>
 ) {
   const server = yield* Server
   const halt = yield* Halt
@@ -92,6 +93,7 @@ export const startNode = Effect.fnUntraced(function* (
   yield* server.open
   yield* report.setState("ready")
   yield* announceState
+  yield* onReady
 
   yield* Effect.forkScoped(reportHalt(halt, report))
   yield* Effect.forkScoped(reportRepairs(report, announceState))
@@ -175,31 +177,6 @@ const leaveIfNeeded = (
       : Effect.void
   )
 }
-
-/** After this long, a node starts serving even if it has not caught up. */
-const catchUpTimeout = "1 minute"
-
-/**
- * Waits until this node has a settled role in the log, and has applied all entries committed by then. If
- * every known address refuses connections, the wait ends early, because services work without the log.
- * Returns whether the node has caught up.
- */
-const catchUp = Effect.gen(function* () {
-  const { barrier } = yield* Database
-  const { awaitIsolated, awaitRole } = yield* LogMember
-  return yield* Effect.andThen(awaitRole, Effect.retry(barrier, Schedule.spaced("20 millis"))).pipe(
-    Effect.as(true),
-    Effect.raceFirst(Effect.as(awaitIsolated, false)),
-    Effect.timeoutOrElse({
-      duration: catchUpTimeout,
-      orElse: () =>
-        Effect.logWarning(
-          "this node serves without having caught up: the log has no leader, or too few voters answer"
-        ).pipe(Effect.as(false))
-    }),
-    Effect.orElseSucceed(() => false)
-  )
-})
 
 /** Builds the state and callbacks that all incoming connections share. */
 const makeConnectionContext = Effect.fnUntraced(function* (

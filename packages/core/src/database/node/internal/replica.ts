@@ -35,6 +35,7 @@ import {
   type Unavailable
 } from "../../../log/ReplicatedLog.ts"
 import * as Sha256 from "../../../sha256.ts"
+import { CurrentStart, describeShare, type Step } from "../../../StartProgress.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import { type AppliedState, makeAppliedState } from "./appliedState.ts"
 import { Checkpoints } from "./integrity/checkpoints.ts"
@@ -154,7 +155,10 @@ const makeApplyLog = Effect.fnUntraced(function* (
     const latest = yield* log.snapshots.latest
     const { index } = yield* appliedState.state
     if (Option.isNone(latest) || latest.value.index <= index) return
-    jumpTo(yield* decodeSnapshot(pacer, log.snapshots.read(latest.value)))
+    const decoder = Snapshot.makeDecoder(Sha256.make)
+    const load = decodeSnapshot(pacer, log.snapshots.read(latest.value), decoder)
+    const step = () => loadingStep(decoder, latest.value.bytes)
+    yield* (yield* CurrentStart).during(step, Effect.map(load, jumpTo))
   }).pipe(
     Effect.tapErrorTag("Corrupt", ({ message }) =>
       // Its bytes are as they were written, so no retry helps. Earlier releases wrote damaged states too.
@@ -238,11 +242,18 @@ const runToEnd = Effect.fnUntraced(function* <A>(pacer: Pacer.Pacer, work: Work.
   return { result, pauses }
 })
 
+const loadingStep = (decoder: ReturnType<typeof Snapshot.makeDecoder>, bytes: number): Step => {
+  const [share, detail] = [describeShare(decoder.offset(), bytes), decoder.indexing()]
+  return detail === undefined
+    ? { doing: `reads a snapshot, at ${share}`, isWork: true }
+    : { doing: `builds the indexes of a snapshot, at ${share}`, detail, isWork: true }
+}
+
 export const decodeSnapshot = Effect.fnUntraced(function* <E>(
   pacer: Pacer.Pacer,
-  chunks: Stream.Stream<Uint8Array, E>
+  chunks: Stream.Stream<Uint8Array, E>,
+  decoder: Snapshot.Decoder = Snapshot.makeDecoder(Sha256.make)
 ) {
-  const decoder = Snapshot.makeDecoder(Sha256.make)
   yield* Stream.runForEach(chunks, (chunk) =>
     Effect.flatMap(
       runToEnd(pacer, new Work.Paused(() => decoder.pushInSteps(chunk))),

@@ -14,6 +14,7 @@ import * as FiberHandle from "effect/FiberHandle"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type { Halt } from "../../../Halt.ts"
+import { CurrentStart, describeShare } from "../../../StartProgress.ts"
 import type { Corrupt, Unavailable } from "../../ReplicatedLog.ts"
 import type { LogStorage } from "../../storage/LogStorage.ts"
 
@@ -57,10 +58,19 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
       yield* Effect.logInfo(
         `this node is far behind; downloading a snapshot of ${bytes} bytes at index ${index} from ${offer.from}`
       )
-      const chunks = Stream.tap(options.fetch(offer), () =>
-        Effect.sync(() => (lastChunkAtMs = nowMs()))
+      let receivedBytes = 0
+      const chunks = Stream.tap(options.fetch(offer), ({ length }) =>
+        Effect.sync(() => {
+          lastChunkAtMs = nowMs()
+          receivedBytes += length
+        })
       )
-      yield* storage.snapshots.write(reference, chunks, { bytes, digest })
+      const step = () => ({
+        doing: `downloads a snapshot, at ${describeShare(receivedBytes, bytes)}`,
+        isWork: nowMs() - lastChunkAtMs < idleMaxMs
+      })
+      const write = storage.snapshots.write(reference, chunks, { bytes, digest })
+      yield* (yield* CurrentStart).during(step, write)
       storedReference = reference
       onComplete(offer)
     }).pipe(
