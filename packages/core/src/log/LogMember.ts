@@ -9,6 +9,7 @@ import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type { RaftFrameResult } from "../rpc/ServerConnection.ts"
 import type { LogRole } from "../rpc/UpdateInfo.ts"
+import type { LeaderChanges } from "./LeaderChanges.ts"
 import type { EngineServers } from "./LogEngine.ts"
 import type { Health, HealthRequest, JoinResponse, JoinRequest } from "./LogServices.ts"
 import type { ReplicatedLog, Unavailable } from "./ReplicatedLog.ts"
@@ -49,6 +50,8 @@ export class LogMember extends Context.Service<
     readonly status: Effect.Effect<LogStatus>
     /** Present if the log is on a server with standbys. */
     readonly servers?: (() => EngineServers) | undefined
+    /** The changes of the leader that this node has seen. A replica sees none. */
+    readonly leaderChanges?: LeaderChanges
     /** The seed addresses that do not respond. Empty once this node has joined or bootstrapped a cloud. */
     readonly unreachableSeeds: () => ReadonlyArray<string>
 

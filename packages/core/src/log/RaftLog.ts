@@ -40,6 +40,7 @@ import * as Scope from "effect/Scope"
 import { Halt } from "../Halt.ts"
 import { Uptime } from "../Uptime.ts"
 import { withDefaults } from "../withDefaults.ts"
+import * as LeaderChanges from "./LeaderChanges.ts"
 import { LogMember } from "./LogMember.ts"
 import { Autopilot } from "./membership/autopilot.ts"
 import * as Bootstrap from "./membership/bootstrap.ts"
@@ -149,7 +150,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   }
 
   const [snapshotNeeded, compactionNeeded] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
-  const { abandon, start } = yield* makeLifecycle({
+  const { abandon, leaderChanges, start } = yield* makeLifecycle({
     id,
     state,
     remote,
@@ -185,7 +186,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const membership = { ...shared, discovery, autopilot, isIsolated, setLeaving, local }
   const health = new HealthMonitor(membership)
-  const member = Member.make({ ...membership, health })
+  const member = { ...Member.make({ ...membership, health }), leaderChanges }
 
   // `begun` is the log that the storage recovered. Without one, `bootstrap.run` creates or joins a log.
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
@@ -231,6 +232,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const platform = yield* makePlatform(config.nowMs)
   const transport = yield* RaftTransport
+  const { changes: leaderChanges, record: onLeaderEvent } = yield* LeaderChanges.make
   /** Owns the fibers of the current `RaftNode`. */
   let nodeScope = yield* Scope.fork(scope)
 
@@ -266,6 +268,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       storage,
       senders,
       checkOrFetchSnapshot,
+      onLeaderEvent,
       defer: platform.defer,
       random: platform.random,
       clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastLogTime(restored) })
@@ -294,7 +297,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
     return Effect.as(Scope.close(nodeScope, Exit.void), true)
   })
 
-  return { start, abandon }
+  return { start, abandon, leaderChanges }
 })
 
 /** Wraps the clock, scheduler and random services in plain functions, because `RaftNode` is synchronous. */

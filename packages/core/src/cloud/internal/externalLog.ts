@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Options as DatabaseOptions } from "../../database/node/Database.ts"
 import { consumers } from "../../functions/topics/storage.ts"
+import * as LeaderChanges from "../../log/LeaderChanges.ts"
 import { type EngineLayer, EngineNode, LogEngine } from "../../log/LogEngine.ts"
 import { LogMember, type LogStatus } from "../../log/LogMember.ts"
 import { LogBarrier } from "../../log/LogServices.ts"
@@ -59,17 +60,31 @@ const replyTimeout = "2 seconds"
 const seedsCheckedMax = 7
 const leaderCheckIntervalMs = 750
 
+/** An engine tells who leads, but not why the one before has stopped. */
+const leaderNoter = (record: (event: LeaderChanges.Elected) => void, engine: string) => {
+  const reason = `has given up the lead at ${engine}, or has not kept it in time`
+  let from: string | undefined
+  return (to: string, term: number) => {
+    if (from !== undefined && from !== to)
+      record({ _tag: "Elected", term, from, to, leaderlessMs: 0, cause: "unknown", reason })
+    from = to
+  }
+}
+
 const make = Effect.gen(function* () {
   const { log, resign, servers, setAside, status } = yield* LogEngine
   const { address } = yield* EngineNode
   const pool = yield* ConnectionPool
+  const { changes, record } = yield* LeaderChanges.make
+  const noteLeader = leaderNoter(record, log.info.engine)
 
   // The engine names the leader, and the leader knows all nodes. So a node needs no seeds.
-  const connectToLeader = Effect.flatMap(status, ({ leader }) =>
-    leader === undefined || leader.address === address
+  const connectToLeader = Effect.flatMap(status, ({ leader, term }) => {
+    if (leader !== undefined) noteLeader(leader.node, term)
+    return leader === undefined || leader.address === address
       ? Effect.void
       : pool.connect(leader.address).pipe(Effect.timeout(replyTimeout), Effect.ignore)
-  )
+  })
   yield* requireSameLog(log, pool)
   yield* Effect.forkScoped(
     Effect.forever(Effect.andThen(coarseSleep(leaderCheckIntervalMs), connectToLeader))
@@ -84,6 +99,7 @@ const make = Effect.gen(function* () {
   const member = LogMember.of({
     local: log,
     servers,
+    leaderChanges: changes,
     status: Effect.zipWith(status, log.leads, ({ leader, ...rest }, leads): LogStatus => ({
       ...rest,
       role: leads ? "leader" : "replica",

@@ -306,9 +306,10 @@ const noLeaderWarning = (
   voters: ReadonlyArray<string>,
   { replies, unreachable }: PollResult
 ) => {
-  const start = "no node leads the log now"
+  // The others may have a leader that this node cannot reach.
   if (unreachable.length > 0)
-    return `${start}; ${unreachable.join(", ")} did not reply: start those that have stopped`
+    return `this node reaches no leader; ${unreachable.join(", ")} did not reply: start those that have stopped, or check the network`
+  const start = "no node leads the log now"
   const intact = voters.filter(
     (voter) => voter === id || replies.some((other) => other.id === voter)
   )

@@ -175,7 +175,7 @@ export class HealthMonitor {
     this.#lastTransferMs = now
     return Effect.andThen(
       Effect.logWarning(`this node transfers leadership of the log: ${problem.reason}`),
-      transferToFirst(raftNode, successors)
+      transferToFirst(raftNode, successors, problem.reason)
     )
   }
 

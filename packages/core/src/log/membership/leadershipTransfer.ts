@@ -28,11 +28,10 @@ interface Options {
  * Tries each responsive voter until one takes over: the most up-to-date first, and voters that are leaving
  * last. Fails with `NoQuorum` if none does. Does nothing if this node is not the leader.
  */
-export const transferLeadership = ({
-  raftNode: getRaftNode,
-  nowMs,
-  autopilot
-}: Options): Effect.Effect<void, Unavailable> =>
+export const transferLeadership = (
+  { raftNode: getRaftNode, nowMs, autopilot }: Options,
+  reason = "it leaves the cloud"
+): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const raftNode = getRaftNode()
     if (raftNode === undefined || !raftNode.isLeader) return Effect.void
@@ -47,20 +46,23 @@ export const transferLeadership = ({
           Number(autopilot.isLeaving(a.id)) - Number(autopilot.isLeaving(b.id)) || b.match - a.match
       )
       .map(({ id }) => id)
-    return Effect.andThen(transferToFirst(raftNode, successors), () =>
+    return Effect.andThen(transferToFirst(raftNode, successors, reason), () =>
       raftNode.isLeader ? Effect.fail(new Unavailable({ reason: "NoQuorum" })) : Effect.void
     )
   })
 
 /** Offers leadership to each of `voters` in turn, until one takes over. */
-export const transferToFirst = (raftNode: RaftNode, voters: ReadonlyArray<IncarnationId>) =>
-  Effect.forEach(voters, (id) => transferTo(raftNode, id), { discard: true })
+export const transferToFirst = (
+  raftNode: RaftNode,
+  voters: ReadonlyArray<IncarnationId>,
+  reason: string
+) => Effect.forEach(voters, (id) => transferTo(raftNode, id, reason), { discard: true })
 
 /** Does nothing once this node has stepped down, so the voters after a successful one are skipped. */
-const transferTo = (raftNode: RaftNode, to: IncarnationId): Effect.Effect<void> =>
+const transferTo = (raftNode: RaftNode, to: IncarnationId, reason: string): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (!raftNode.isLeader) return Effect.void
-    raftNode.enqueue({ _tag: "TransferRequested", to })
+    raftNode.handOver(to, reason)
     const awaitStepDown = pollUntil(() => !raftNode.isLeader)
     return Effect.asVoid(Effect.timeoutOption(awaitStepDown, transferTimeout))
   })

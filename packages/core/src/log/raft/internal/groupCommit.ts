@@ -61,6 +61,7 @@ export class GroupCommit {
     storage: LogStorage["Service"],
     onDurable: (write: CompletedWrite) => void,
     timing: {
+      /** Stands still while the thread does, since a write cannot be seen to end then (OB14). */
       readonly nowMs: () => number
       /** A write that takes longer is slow. */
       readonly slowAfterMs: number
