@@ -7,8 +7,9 @@
  */
 import { Address, Client, CloudNode } from "@distri/core"
 import * as Options from "@distri/core/Options"
+import { OnStart, type StartProgress } from "@distri/core/StartProgress"
 import { Gateway } from "@distri/gateway"
-import { TrustProxy, trustRule } from "@distri/gateway/Http"
+import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
 import { DistriNode } from "@distri/node"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -32,7 +33,9 @@ export interface ServeOptions {
 
 /**
  * Runs the node, and the gateway in its process, as the main program. On SIGTERM the gateway drains, and then
- * the node. Reads the variables of `DistriNode.settings` and `DistriNode.layer`, and:
+ * the node. During a long start, `/health/live` passes, and other requests get a 503 that says how far the node is.
+ *
+ * Reads the variables of `DistriNode.settings` and `DistriNode.layer`, and:
  *
  * - `DISTRI_HTTP`: where the gateway listens. Default `0.0.0.0:8080`, or `127.0.0.1:8080` if all of
  *   `DISTRI_NODES` are loopback addresses.
@@ -69,27 +72,43 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
   if (!["both", "gateway", "node"].includes(role))
     return yield* refusal("DISTRI_ROLE", `"${role}" is no role; write node or gateway, or unset it`)
   const { seeds } = DistriNode.clientSettings()
-  const gateway = startGateway(options, yield* addressOf("DISTRI_HTTP", 8080, seeds)).pipe(
-    Effect.provideService(TrustProxy, yield* trustedProxies),
-    Effect.map(onReady)
-  )
+  const listen = yield* addressOf("DISTRI_HTTP", 8080, seeds)
+  const proxies = yield* trustedProxies
+  const startGateway = (layer: ReturnType<ServeOptions["gateway"]>) =>
+    Effect.map(Effect.provideService(buildGateway(layer), TrustProxy, proxies), onReady)
   if (role === "gateway")
-    return yield* Effect.andThen(gateway, Effect.never).pipe(
+    return yield* Effect.suspend(() => startGateway(options.gateway({ listen }))).pipe(
+      Effect.andThen(Effect.never),
       Effect.scoped,
       Effect.provide(Client.layer({ seeds }))
     )
   const node = options.node(yield* Effect.promise(DistriNode.settings))
   const halted = CloudNode.use((running) => running.halted)
   const dashboard = isApp(options) ? startDashboard(seeds) : Effect.void
-  const beside = Effect.andThen(
-    dashboard,
-    role === "node" ? Effect.sync(() => onReady(undefined)) : gateway
+  const whileNodeRuns = <E, R>(beside: Effect.Effect<void, E, R>) =>
+    dashboard.pipe(
+      Effect.andThen(beside),
+      Effect.andThen(halted),
+      Effect.scoped,
+      Effect.provide(node)
+    )
+  if (role === "node") return yield* whileNodeRuns(Effect.sync(() => onReady(undefined)))
+  const gateway = withOptionsOf(() => options.gateway({ listen }))
+  // `distri dev` holds the requests back itself.
+  if (process.env.DISTRI_UNDER_DEV) return yield* whileNodeRuns(startGateway(gateway.layer))
+  let progress: StartProgress | undefined
+  const reason = Effect.map(
+    Effect.suspend(() => progress?.current ?? Effect.undefined),
+    (step) => `the node is starting${step ? `, and ${step.doing}` : ""}`
   )
-  return yield* Effect.andThen(beside, halted).pipe(Effect.scoped, Effect.provide(node))
-})
+  const takeOver = yield* standIn(gateway.options ?? { listen }, reason)
+  return yield* whileNodeRuns(takeOver(startGateway(gateway.layer))).pipe(
+    Effect.provideService(OnStart, (started) => void (progress = started))
+  )
+}, Effect.scoped)
 
-const startGateway = Effect.fnUntraced(function* ({ gateway }: ServeOptions, listen: string) {
-  const { url } = Context.get(yield* Layer.build(gateway({ listen })), Gateway)
+const buildGateway = Effect.fnUntraced(function* (layer: ReturnType<ServeOptions["gateway"]>) {
+  const { url } = Context.get(yield* Layer.build(layer), Gateway)
   // `distri dev` offers the gateway at another address.
   if (!process.env.DISTRI_UNDER_DEV) yield* Effect.logInfo(`the gateway listens on ${url}`)
   return url

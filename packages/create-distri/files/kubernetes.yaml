@@ -69,6 +69,11 @@ spec:
           # The rest of .env, such as the keys of the bucket; see DEPLOYING.md.
           envFrom: [{ secretRef: { name: distri-env } }]
           readinessProbe: { httpGet: { path: /health/ready, port: 8080 }, periodSeconds: 2 }
+          # Restarts a process whose thread has been blocked for a minute. It passes while the node loads.
+          livenessProbe:
+            httpGet: { path: /health/live, port: 8080 }
+            timeoutSeconds: 10
+            failureThreshold: 6
           # The disruption budget counts a new pod once it has caught up. The probe also fails while another
           # pod is down, so it must never give up: a restart would then cost the majority.
           startupProbe:

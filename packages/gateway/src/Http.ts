@@ -15,6 +15,7 @@ export { trustRule } from "./internal/http/ip.ts"
 export { queryDecoder } from "./internal/http/parameters.ts"
 export { badRequest, Problem } from "./internal/http/problem.ts"
 export type { Route } from "./internal/http/route.ts"
+export { standIn, withOptionsOf } from "./internal/http/standIn.ts"
 export { TrustProxy } from "./internal/http/visitors.ts"
 export { parseDate } from "@distri/core/rpc/codec/isoDates"
 

@@ -3,6 +3,7 @@ import { Client, CloudNode, Collection, db, Query, Service } from "@distri/core"
 import { DistriNode } from "../../../node/src/index.ts"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { standIn, withOptionsOf } from "../../src/Http.ts"
 import { Gateway } from "../../src/index.ts"
 
 export class Notes extends Collection.make("notes", {
@@ -23,20 +24,30 @@ export const nodeLayer = (listen: string) =>
 
 if (process.argv[1] === import.meta.filename) {
   const [listen, seed] = process.argv.slice(2)
-  const Http = Gateway.layer({
-    listen,
-    basePath: "/api",
-    // nginx does not probe `/health/ready`, so a delay would only lengthen the check.
-    stopDelay: 0,
-    services: Api,
-    collections: [Notes],
-    authenticate: async ({ cookies, token: sent = cookies["token"] }) =>
-      sent === token ? { id: "ada" } : undefined
-  }).pipe(Layer.provide(Client.layer({ seeds: [seed!] })), Layer.provide(DistriNode.layer))
+  const { layer, options } = withOptionsOf(() =>
+    Gateway.layer({
+      listen,
+      basePath: "/api",
+      // nginx does not probe `/health/ready`, so a delay would only lengthen the check.
+      stopDelay: 0,
+      services: Api,
+      collections: [Notes],
+      authenticate: async ({ cookies, token: sent = cookies["token"] }) =>
+        sent === token ? { id: "ada" } : undefined
+    })
+  )
+  // As under `serve`, with a node that takes three seconds to start.
+  const start = Effect.flatMap(
+    standIn(options!, Effect.succeed("the node is starting")),
+    (takeOver) => Effect.delay(takeOver(Layer.build(layer)), "3 seconds")
+  )
   const announce = Effect.sync(() => process.send!("ready"))
   DistriNode.runMain(
-    Effect.andThen(announce, Effect.never).pipe(
-      Effect.provide(Http),
+    start.pipe(
+      Effect.andThen(announce),
+      Effect.andThen(Effect.never),
+      Effect.scoped,
+      Effect.provide(Layer.provideMerge(Client.layer({ seeds: [seed!] }), DistriNode.layer)),
       Effect.ensuring(Effect.sync(() => process.disconnect!()))
     )
   )

@@ -1,6 +1,7 @@
 /** Runs the `node:http` server: one fiber for each request, which a disconnect interrupts. */
 import * as Address from "@distri/core/transport/Address"
 import { ListenFailed } from "@distri/core/transport/Transport"
+import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
@@ -92,6 +93,11 @@ export const makeListeners = Effect.fnUntraced(function* (
   return { serve, upgrade, closeSockets }
 })
 
+/** Frees the address of the gateway; see `standIn.ts`. */
+export const CloseStandIn = Context.Reference<Effect.Effect<void>>("@distri/gateway/CloseStandIn", {
+  defaultValue: () => Effect.void
+})
+
 /** Returns the gateway's URL. Drains when the scope closes. */
 export const listen = Effect.fnUntraced(function* (
   settings: Deployment,
@@ -121,6 +127,7 @@ export const listen = Effect.fnUntraced(function* (
 
   // The server does not close upgraded sockets.
   const drain = Effect.andThen(stop(server, settings, resources), Effect.sync(closeSockets))
+  yield* yield* CloseStandIn
   const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
   server.on("error", (error) =>
     fork(Effect.logError("the gateway could not accept a connection", error))

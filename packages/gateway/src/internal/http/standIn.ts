@@ -1,0 +1,79 @@
+/**
+ * Answers at a gateway's address while the node that the gateway needs still starts (OB15): `/health/live` passes,
+ * and every other request gets a 503 with the reason.
+ *
+ * It takes the address, certificate and base path from the options of the gateway, and makes way just before that
+ * listens.
+ */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import type { GatewayOptions } from "../../GatewayOptions.ts"
+import * as Deployment from "./deployment.ts"
+import * as Dispatcher from "./dispatcher.ts"
+import { eventsType, type Exchange } from "./exchange.ts"
+import { Problem } from "./problem.ts"
+import { makeResources } from "./resources.ts"
+import type { Route } from "./route.ts"
+import * as Server from "./server.ts"
+
+/** A quicker start keeps the port closed, at which any proxy takes the next gateway. No probe is that impatient. */
+const opensAfter = "2 seconds"
+
+let onOptions: ((options: GatewayOptions) => void) | undefined
+
+/** `Gateway.layer` calls it. */
+export const noteOptions = (options: GatewayOptions): void => onOptions?.(options)
+
+/** Calls `makeLayer`, and also returns the options that it has given to its first `Gateway.layer`, if any. */
+export const withOptionsOf = <A>(makeLayer: () => A) => {
+  let options: GatewayOptions | undefined
+  onOptions = (given) => (options ??= given)
+  try {
+    return { layer: makeLayer(), options }
+  } finally {
+    onOptions = undefined
+  }
+}
+
+/**
+ * Stands in until the scope closes, or an effect that the result wraps starts a gateway. `reason` is public.
+ * Whatever keeps it from listening, the gateway will report.
+ */
+export const standIn = Effect.fnUntraced(function* (
+  options: GatewayOptions,
+  reason: Effect.Effect<string>
+) {
+  const fiber = yield* Effect.andThen(listen(options, reason), Effect.never).pipe(
+    Effect.scoped,
+    Effect.delay(opensAfter),
+    Effect.ignoreCause,
+    Effect.forkScoped
+  )
+  const close = Fiber.interrupt(fiber)
+  return <A, E, R>(startGateway: Effect.Effect<A, E, R>) =>
+    Effect.ensuring(Effect.provideService(startGateway, Server.CloseStandIn, close), close)
+})
+
+const listen = Effect.fnUntraced(function* (
+  { basePath, errors, hosts, listen, origins, tls }: GatewayOptions,
+  reason: Effect.Effect<string>
+) {
+  const options = { basePath, errors, hosts, listen, origins, tls } as GatewayOptions
+  const settings = yield* Deployment.make(options)
+  const refuse = (exchange: Exchange) => {
+    // An `EventSource` gives up at any status but 200.
+    exchange.isEventSource = exchange.header("accept") === eventsType
+    return Effect.flatMap(reason, (text) => Effect.fail(new Problem(503, text)))
+  }
+  const routes = ["live", "ready", "writes", "rollout"].map((name): Route => ({
+    method: "GET",
+    path: `/health/${name}`,
+    allowsAnyHost: true,
+    isUnlimited: true,
+    handle: name === "live" ? (exchange) => exchange.sendJson('{"status":"ok"}') : refuse
+  }))
+  const resources = makeResources(settings.limits)
+  // Each response then closes its connection, so that none has to be cut for the gateway.
+  yield* resources.draining.open
+  yield* Server.listen(settings, resources, yield* Dispatcher.make(routes, refuse, settings))
+})
