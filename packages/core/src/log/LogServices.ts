@@ -7,6 +7,7 @@
  *
  * The names of the services and of their fields are a wire format.
  */
+import { copyToSlab } from "@distri/raft/wire/copyToSlab"
 import { next as nextIndex, start as startIndex } from "@distri/store/value/LogIndex"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -28,6 +29,7 @@ import {
   LogId,
   LogIndex,
   LogRegressed,
+  type ReplicatedLog,
   SnapshotRef,
   TooLarge,
   Unavailable,
@@ -163,6 +165,26 @@ export class AppendEntry extends Service.make("AppendEntry", {
 }) {}
 
 /**
+ * Like `AppendEntry`, for several entries, and returns the index or the error of each. Nodes of release 0.2.0 and
+ * earlier do not offer it.
+ *
+ * @category protocols
+ */
+export class AppendEntries extends Service.make("distri/AppendEntries", {
+  payload: Schema.Struct({
+    ...logIdentity,
+    entries: Schema.Array(Schema.Struct({ id: Schema.String, data: Schema.Uint8Array })).check(
+      Schema.isMinLength(1)
+    ),
+    timeoutMs: Schema.Number
+  }),
+  success: Schema.Array(Schema.Union([LogIndex, Overloaded, TooLarge, Ambiguous, Unavailable])),
+  error: Schema.Union(commonErrors),
+  access: "internal",
+  repeat: "once"
+}) {}
+
+/**
  * Returns the log index that a linearizable read must wait for (`ReplicatedLog.barrier`).
  *
  * @category protocols
@@ -225,6 +247,7 @@ export class ReadSnapshot extends Service.make("ReadSnapshot", {
  */
 export class LogServices extends RpcGroup.make(
   AppendEntry,
+  AppendEntries,
   LogBarrier,
   ReadEntries,
   ReadSnapshot,
@@ -263,6 +286,8 @@ export class LogServices extends RpcGroup.make(
           // The option `deadline` is a timeout too.
           return { log: logId, index: yield* localLog.append(data, { id, deadline: timeoutMs }) }
         }),
+        "distri/AppendEntries": (request) =>
+          Effect.andThen(checkLog(request), () => appendAll(localLog, request)),
         LogBarrier: Effect.fnUntraced(function* (request) {
           return { log: yield* checkLog(request), index: yield* localLog.barrier }
         }),
@@ -305,6 +330,15 @@ export class LogServices extends RpcGroup.make(
       })
     })
   )
+}
+
+const appendAll = (
+  log: ReplicatedLog["Service"],
+  { entries, timeoutMs }: Service.Payload<typeof AppendEntries>
+) => {
+  // The log keeps the buffers, and must not keep that of the whole request.
+  const copies = entries.map(({ data, id }) => ({ id, data: copyToSlab(data) }))
+  return log.appendAll?.(copies, timeoutMs) ?? Effect.fail(new Unavailable({ reason: "NoLeader" }))
 }
 
 const waitMaxMs = 20_000

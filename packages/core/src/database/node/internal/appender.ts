@@ -31,7 +31,7 @@ export const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appen
 export interface Appender {
   readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
   /**
-   * Makes the first attempt for all proposals in one append, if this node is the leader. The wait ends at
+   * Makes the first attempt for all proposals in one append, if the log can. The wait ends at
    * most one tick of the log's timer after the timeout.
    */
   readonly tryAll: (

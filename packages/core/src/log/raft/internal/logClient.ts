@@ -8,7 +8,13 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { AppendEntry, LogBarrier, ReadEntries, ReadSnapshot } from "../../LogServices.ts"
+import {
+  AppendEntries,
+  AppendEntry,
+  LogBarrier,
+  ReadEntries,
+  ReadSnapshot
+} from "../../LogServices.ts"
 import { callAt, type Caller, CallFailed, type RaftTransport } from "../../RaftTransport.ts"
 import {
   Ambiguous,
@@ -47,6 +53,12 @@ export interface LogClient {
     data: Uint8Array,
     options: { readonly id: string; readonly deadline: Duration.Input }
   ) => Effect.Effect<LogIndex, AppendError>
+  /** Like `append`, with one request. A leader of release 0.2.0 refuses each entry as `Unavailable`. */
+  readonly appendAll: (
+    target: Target,
+    entries: ReadonlyArray<{ readonly id: string; readonly data: Uint8Array }>,
+    deadline: Duration.Input
+  ) => Effect.Effect<ReadonlyArray<LogIndex | AppendError>>
   readonly barrier: (target: Target) => Effect.Effect<LogIndex, Unavailable>
   /** Like `barrier`, but by address. If that node has another log, its id is in `LogRegressed.found`. */
   readonly barrierAt: (
@@ -89,6 +101,8 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
         Effect.catchTag(["LogRegressed", "WrongCluster"], failUnavailable)
       )
   }
+
+  const appendAll = makeAppendAll(transport, cluster)
 
   const requestBarrier = (call: Caller, log: LogId) =>
     awaitReply(call(LogBarrier, { cluster, log }), replyTimeoutMs).pipe(
@@ -133,8 +147,27 @@ export const make = (transport: RaftTransport["Service"], cluster: ClusterId): L
       )
     })
 
-  return { append, barrier, barrierAt, entries, latestSnapshot, readSnapshot }
+  return { append, appendAll, barrier, barrierAt, entries, latestSnapshot, readSnapshot }
 }
+
+const makeAppendAll =
+  (transport: RaftTransport["Service"], cluster: ClusterId): LogClient["appendAll"] =>
+  ({ log, node }, given, deadline) => {
+    const timeoutMs = Duration.toMillis(deadline)
+    const entries = given.map(({ data, id }) => ({ id, data }))
+    const call = transport.call(node)(AppendEntries, { cluster, log, entries, timeoutMs })
+    return awaitReply(call, timeoutMs).pipe(
+      Effect.catch((error) =>
+        Effect.succeed(
+          entries.map(({ id }) => {
+            if (error._tag === "Unavailable") return error
+            if (error._tag !== "CallFailed") return new Unavailable({ reason: error._tag })
+            return error.started ? new Ambiguous({ id }) : new Unavailable({ reason: "NoLeader" })
+          })
+        )
+      )
+    )
+  }
 
 /** Downloads a snapshot chunk by chunk, and retries a chunk if its reply is lost. */
 const fetchChunks = (

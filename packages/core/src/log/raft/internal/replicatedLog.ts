@@ -55,6 +55,7 @@ export const make = (options: Options): Log => {
   return {
     ...local,
     append: append(options),
+    appendAll: appendAll(options),
     barrier: barrier(options),
     entries: (from) =>
       Stream.paginate(from, (index) =>
@@ -116,6 +117,22 @@ const append =
         Effect.flatMap(raftNode.leaderChanged, () => Effect.fail(new Ambiguous({ id })))
       )
     })
+
+/** A follower forwards them in one request, because each request costs the leader more than its entry (RL22). */
+const appendAll =
+  (options: Options): NonNullable<Log["appendAll"]> =>
+  (entries, deadline) => {
+    const raftNode = options.raftNode()
+    if (raftNode === undefined || raftNode.isLeader || options.isClosed())
+      return options.local.appendAll?.(entries, deadline)
+    const target = remoteLeader(options)
+    const bytes = entries.reduce((sum, { data }) => sum + data.length, 0)
+    if (target === undefined || entries.length === 1 || bytes > entryMaxBytes) return undefined
+    return Effect.raceFirst(
+      options.remote.appendAll(target, entries, deadline),
+      Effect.map(raftNode.leaderChanged, () => entries.map(({ id }) => new Ambiguous({ id })))
+    )
+  }
 
 const barrier = (options: Options): Log["barrier"] =>
   Effect.suspend(() => {
@@ -220,6 +237,7 @@ export const makeLocal = (options: LocalOptions): Log => {
           Option.some((index + entries.length) as LogIndex)
         ])
       ),
+    isFollower: () => options.raftNode()?.isLeader !== true,
     hurry: () => options.raftNode()?.requestCommitIndex(),
     snapshots: {
       latest: withNode(latestSnapshot),
