@@ -186,6 +186,27 @@ describe("Wire", () => {
       assert.deepStrictEqual(read(grown(frame)), read(frame))
   })
 
+  it("[FN60] an invitation is one trailing byte, which earlier releases ignore", () => {
+    const load = { inFlight: 1, queued: 2, meanMs: 3, log: "l", version: 4 }
+    const replyOf = (invites: boolean) =>
+      Wire.encodeReply(newest, 1, { outcome: "success", size: 0, load: { ...load, invites } })
+    const target = { service: "Like", mode: "compact" as const }
+    const head = {
+      target,
+      size: 0,
+      remainingMs: 1,
+      idempotencyKey: "k",
+      log: "",
+      seen: 0,
+      user: "u"
+    }
+    const requestOf = (isInvited: boolean) => Wire.encodeRequest(newest, 1, { ...head, isInvited })
+    for (const frameOf of [replyOf, requestOf]) {
+      assert.deepStrictEqual(read(frameOf(true)), read(grown(frameOf(false), [0x49])))
+      assert.notDeepEqual(read(frameOf(true)), read(frameOf(false)))
+    }
+  })
+
   it("[WI3] reassembles a chunked body, and never exceeds the announced size", () => {
     fc.assert(
       fc.property(someSize, (size) => {
@@ -230,9 +251,9 @@ describe("Wire", () => {
 })
 
 /** The frame of a later release, whose head has three bytes more. */
-const grown = (frame: Uint8Array) => {
-  const longer = Bytes.concat([frame, Uint8Array.of(1, 2, 3)])
-  longer[6] = longer[6]! + 3
+const grown = (frame: Uint8Array, trailer = [1, 2, 3]) => {
+  const longer = Bytes.concat([frame, Uint8Array.from(trailer)])
+  longer[6] = longer[6]! + trailer.length
   return longer
 }
 

@@ -5,6 +5,7 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -14,6 +15,7 @@ import {
   Reserve
 } from "../../database/node/DatabaseServicesV2.ts"
 import { OtherNodes, type OutdatedNode } from "../../database/node/internal/otherNodes.ts"
+import type { Reservation } from "../../database/protocol/internal/transaction/protocol.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
@@ -76,6 +78,7 @@ export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
 
       return {
         outdatedFor,
+        showToOthers: yield* makeShowToOthers(self),
         // Returns whether another node granted it. If not, the database uses this node's own queue.
         reserveOnLeader: (reservation) =>
           Effect.flatMap(logStatus, ({ leader }) =>
@@ -89,6 +92,18 @@ export const layer = (self: NodeId, ownLanguage: number, hasEngine: boolean) =>
       }
     })
   )
+
+const makeShowToOthers = Effect.fnUntraced(function* (self: NodeId) {
+  const [{ nodes }, pool] = [yield* NodeTable, yield* ConnectionPool]
+  const fork = yield* FiberSet.makeRuntime()
+  return (reservation: Reservation) => {
+    for (const [node, view] of SubscriptionRef.getUnsafe(nodes)) {
+      if (node === self || !isRunning(view)) continue
+      const call = callNode(pool.connectToNode(node))(Reserve, reservation)
+      fork(Effect.ignore(Effect.timeout(call, "1 second")))
+    }
+  }
+})
 
 /** Longer than the lease of a lost leader, or the backoff of a dial, and then a look for the leader. */
 const meetingMs = 7000

@@ -32,6 +32,8 @@ export interface Commit {
 export interface FunctionHost {
   /** Whether an engine keeps the documents. A read may then wait for a round trip, or fail. */
   readonly isExternal: boolean
+  /** Whether this node's commits go through another node. Absent with an engine. */
+  readonly isFollower: (() => boolean) | undefined
   /** The latest applied state, which may be behind the leader's. */
   readonly current: () => State
   /** Calls `listener` with the current state, and then with each published state. */
@@ -61,6 +63,8 @@ export interface FunctionHost {
   /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
   readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>
   readonly reserve: TransactionHost["reserve"]
+  /** Sends a reservation without a lease to every node, this one included, for their `onReserve`. Does not wait. */
+  readonly showToAll: (reservation: Reservation) => void
   /** `listener` gets each reservation that joins the queue of this node. */
   readonly onReserve: (listener: (reservation: Reservation) => void) => void
 }

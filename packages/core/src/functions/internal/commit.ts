@@ -81,6 +81,7 @@ export const afterFailure = (call: Call, error: WriteError, attempt?: Attempt): 
 export const afterConflict = (call: Call, attempt?: Attempt): Round => {
   const { id, node, turn } = call
   call.mayCommitLate = true
+  call.isContended = true
   // Another attempt with this key may have won.
   if (attempt === undefined || Outcomes.statusOf(node.host.current(), id)._tag !== "Open")
     return retry(call, "stale")

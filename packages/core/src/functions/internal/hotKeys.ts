@@ -2,7 +2,8 @@
  * Tells for which keys a mutation or a consumer has to take a turn (`turns.ts`).
  *
  * A node remembers for a second which reads have caused a conflict: their keys are hot. Only a mutation that
- * reads or writes a hot key pays for the queue.
+ * reads or writes a hot key pays for the queue. Who has a second conflict tells all nodes, because their mutations
+ * may keep winning without one, and would never take a turn (FN62).
  */
 import * as Effect from "effect/Effect"
 import { runRead } from "@distri/store/apply/conflicts"
@@ -10,13 +11,14 @@ import { dryRun } from "@distri/store/apply/Draft"
 import type { Read } from "@distri/store/command/Command"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
-import { Turn } from "../../database/caller/internal/transaction/turns.ts"
+import { capped, Turn } from "../../database/caller/internal/transaction/turns.ts"
 import { collectionKeyOf } from "../../database/protocol/internal/transaction/protocol.ts"
 import type { Attempt } from "./attempt.ts"
 import type { RecordedRead, RecordedWrite } from "./journal.ts"
 
 const hotMs = 1000
 const hotKeysMax = 10_000
+const conflictsBeforeTelling = 1
 /** After this many conflicts a mutation reserves whole collections, which stops the writes into its ranges. */
 const conflictsBeforeEscalation = 3
 
@@ -24,8 +26,8 @@ export type HotKeys = Effect.Success<ReturnType<typeof make>>
 
 export type Kind = "mutation" | "consumer"
 
-/** Begins the name of a consumer's reservation. Part of the wire. */
-const ofConsumer = "consumer/"
+/** Begins the name of a reservation whose keys are hot on the node that gets it. Part of the wire. */
+const marksHot = "consumer/"
 
 export const make = Effect.fnUntraced(function* (
   host: FunctionHost,
@@ -45,9 +47,9 @@ export const make = Effect.fnUntraced(function* (
   // The conflicts of a consumer happen on any node, so the leader's mutations learn of them by its reservations.
   if (kind === "mutation")
     host.onReserve(({ keys, transaction }) => {
-      if (keys.length > 0 && transaction?.startsWith(ofConsumer)) markHot(keys)
+      if (keys.length > 0 && transaction?.startsWith(marksHot)) markHot(keys)
     })
-  const newName = Effect.sync(kind === "mutation" ? newId : () => ofConsumer + newId())
+  const newName = Effect.sync(kind === "mutation" ? newId : () => marksHot + newId())
   const queue = { reserve: host.reserve, newName, leaseMinMs: 1000, scope }
   // A read that follows a write cannot be repeated without it.
   const hasChanged = ({ hash, position, ...read }: RecordedRead) =>
@@ -84,6 +86,8 @@ export const make = Effect.fnUntraced(function* (
         turn.conflicts += 1
         const keys = turn.conflicts > conflictsBeforeEscalation ? exact.map(collectionKeyOf) : exact
         markHot(keys)
+        if (turn.conflicts > conflictsBeforeTelling && keys.length > 0)
+          host.showToAll({ transaction: marksHot + newId(), keys: capped(keys), leaseMs: 0 })
         return keys
       })
   }

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { Database } from "../../database/node/Database.ts"
 import { Keyring } from "../Keyring.ts"
+import { Spread } from "../pure/Spread.ts"
 import * as HotKeys from "./hotKeys.ts"
 import * as Secrecy from "./secrecy.ts"
 import * as SharedCommits from "./sharedCommits.ts"
@@ -28,6 +29,20 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
     const keyring = yield* Keyring
     const formOf = yield* Secrecy.make(host)
     const { documents } = database
-    return { documents, host, random, clock, nowMs, newId, hotKeys, fork, sharing, keyring, formOf }
+    const spread = new Spread()
+    return {
+      documents,
+      host,
+      random,
+      clock,
+      nowMs,
+      newId,
+      hotKeys,
+      fork,
+      sharing,
+      spread,
+      keyring,
+      formOf
+    }
   })
 }) {}

@@ -156,7 +156,7 @@ export const make = (node: Node) => {
       const turn = hotKeys.newTurn()
       yield* turn.take([...Array.from(queue, ({ key }) => key), ...likely])
       // The turn arrives before this node hears of the last holder's commit.
-      if (node.host.isExternal) yield* Effect.ignore(node.host.latest)
+      if (node.host.isExternal || node.host.isFollower?.()) yield* Effect.ignore(node.host.latest)
       const group = yield* runGroup(queue)
       likely = learnFrom(group)
       // A defect goes to the members, so that the queue is still served.

@@ -19,12 +19,15 @@ export interface OtherNodes {
    * false if this node leads or knows no leader, if the call fails, or if the leader changes.
    */
   readonly reserveOnLeader: (reservation: Reservation) => Effect.Effect<boolean>
+  /** Sends the reservation to each other node that runs, in the background, and once. */
+  readonly showToOthers: (reservation: Reservation) => void
 }
 
 /** `CloudNode` provides this. The default is for a database outside a cloud. */
 export const OtherNodes = Context.Reference<OtherNodes>("@distri/core/database/OtherNodes", {
   defaultValue: () => ({
     outdatedFor: () => Effect.succeed([]),
-    reserveOnLeader: () => Effect.succeed(false)
+    reserveOnLeader: () => Effect.succeed(false),
+    showToOthers: () => {}
   })
 })

@@ -80,4 +80,4 @@ export class Turn {
   )
 }
 
-const capped = (keys: ReadonlyArray<string>) => [...new Set(keys)].slice(0, keysMax)
+export const capped = (keys: ReadonlyArray<string>) => [...new Set(keys)].slice(0, keysMax)

@@ -29,7 +29,8 @@ const entriesMax = 2000
 
 /**
  * Returns the function that reserves. It completes when the reservation is granted, which then lasts for
- * `leaseMs`. Empty `keys` release the reservation. A request without `transaction` only waits.
+ * `leaseMs`. Empty `keys` release the reservation. A request without `transaction` only waits. One with a
+ * `transaction` and no lease would hold nothing, and takes no place.
  */
 export const make = Effect.gen(function* () {
   /** By transaction, in the order of arrival. */
@@ -85,7 +86,9 @@ export const make = Effect.gen(function* () {
   return ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
     transaction === undefined
       ? Effect.suspend(() => awaitEarlier(arrivals, keys))
-      : enqueue({ keys, leaseMs, transaction })
+      : leaseMs === 0
+        ? release(transaction)
+        : enqueue({ keys, leaseMs, transaction })
 })
 
 /** Two keys overlap if they are equal, or if one is the whole collection that the other belongs to. */
