@@ -1,6 +1,6 @@
 /**
- * Guards the runs of Effect's `ClusterCron`: a run at a time that the schedule no longer has is skipped, every
- * skip is reported, and a repeated run does not repeat its writes (WF15).
+ * Guards the runs of Effect's `ClusterCron`: a run at a time that the schedule no longer has is skipped, and so is one
+ * that comes too late (`cronOrder.ts`). Every skip is reported, and a repeated run does not repeat its writes (WF15).
  *
  * A run's writes take effect at once, so that it can read them and handle their errors. Each goes with a
  * _receipt_: a document among the run's replies, whose id is a hash of the write.
@@ -21,6 +21,7 @@ import { ShardLost } from "../../ClusterError.ts"
 import { fromLocalReplica, open, Replies, Requests, retryTransient } from "../collections.ts"
 import { cronPrefix, dateOf, hashOf, hashOfWrites } from "../envelopes.ts"
 import type { Ownership } from "../runnerStorage.ts"
+import { makeIsPassedOver } from "./cronOrder.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
@@ -42,6 +43,8 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
   const requests = yield* open(Requests)
   const writerOf = yield* makeWriter(ownership)
   const fixZone = yield* CronZone.make
+  const isPassedOver = yield* makeIsPassedOver
+  const missedAfter = yield* makeMissedAfter
   let skipCount = 0
 
   const report = Effect.fnUntraced(
@@ -55,19 +58,6 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
     (write) => Effect.ignore(write)
   )
 
-  /** The times that have passed since `at`, up to the one that its run has scheduled. */
-  const missedAfter = Effect.fnUntraced(function* (entityType: string, cron: Cron.Cron, at: Date) {
-    const passed = timesAfter(cron, at, yield* Clock.currentTimeMillis)
-    for (const [index, time] of passed.entries()) {
-      const stored = requests.count(
-        { entity: hashOf(entityType, time.toISOString()) },
-        fromLocalReplica
-      )
-      if ((yield* Effect.orElseSucceed(stored, () => 0)) > 0) return passed.slice(0, index)
-    }
-    return passed
-  })
-
   const withChecks = (...[handlers, { protocol, type }]: Parameters<Guard>): Handlers => {
     const schedule = Context.getOrUndefined(protocol.annotations, ClusterCron.CronSchedule)
     if (schedule === undefined) return handlers
@@ -80,6 +70,12 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
       if (!isScheduled(schedule.cron, at)) {
         yield* report(name, id, `${at.toISOString()}, because its schedule has changed`)
         // Schedules the next run, unless another run of this schedule has.
+        return yield* call("start", request)
+      }
+      const isOnSchedule = (time: Date) => isScheduled(schedule.cron, time)
+      if (!schedule.calculateNextRunFromPrevious && (yield* isPassedOver(type, id, isOnSchedule))) {
+        const times = [at, ...(yield* missedAfter(type, schedule.cron, at))]
+        yield* report(name, id, `${describeTimes(times)}, ${becauseLate}`)
         return yield* call("start", request)
       }
       const isTooOld =
@@ -96,11 +92,7 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
       if (isTooOld)
         yield* report(name, id, `${describeTimes([at, ...missed])}, because of skipIfOlderThan`)
       else if (missed.length > 0)
-        yield* report(
-          name,
-          id,
-          `${describeTimes(missed)}, because the run before began or ended too late`
-        )
+        yield* report(name, id, `${describeTimes(missed)}, ${becauseLate}`)
     })
     return { ...handlers, run }
   }
@@ -111,6 +103,23 @@ export const make = Effect.fnUntraced(function* (ownership: Ownership) {
   }
   return { prepare, guard, skipCount: () => skipCount }
 })
+
+const becauseLate = "because the run before began or ended too late"
+
+/** The times that have passed since `at`, up to the one that its run has scheduled. */
+const makeMissedAfter = Effect.map(open(Requests), (requests) =>
+  Effect.fnUntraced(function* (entityType: string, cron: Cron.Cron, at: Date) {
+    const passed = timesAfter(cron, at, yield* Clock.currentTimeMillis)
+    for (const [index, time] of passed.entries()) {
+      const stored = requests.count(
+        { entity: hashOf(entityType, time.toISOString()) },
+        fromLocalReplica
+      )
+      if ((yield* Effect.orElseSucceed(stored, () => 0)) > 0) return passed.slice(0, index)
+    }
+    return passed
+  })
+)
 
 /** A time that a change of the clocks has left out is moved, and so does not match. */
 export const isScheduled = (cron: Cron.Cron, at: Date): boolean =>

@@ -1,6 +1,6 @@
 /**
  * Decides which of the claimed messages may go to their entities now. It parks a request that this release
- * cannot read (WF12), and one that may have ended its process (WF13).
+ * cannot read (WF12), one that may have ended its process (WF13), and a cron run behind an earlier one (WF81).
  */
 import { Database } from "@distri/core/database/node/Database"
 import * as Arr from "effect/Array"
@@ -9,6 +9,7 @@ import * as Queue from "effect/Queue"
 import { retryTransient } from "../collections.ts"
 import { makeIsNew, shorten } from "../envelopes.ts"
 import type { Delivery, Pending } from "../pure/Inbox.ts"
+import { isCronRun, makeParkIfEarly } from "./cronOrder.ts"
 import type { Entities } from "./entities.ts"
 import { updatePending } from "./requestUpdates.ts"
 import * as Suspects from "./suspects.ts"
@@ -23,6 +24,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
   const { entities, entityEngine } = options
   const reportWaiting = yield* makeReportWaiting(options, mailbox)
   const suspects = yield* Suspects.make(options, mailbox)
+  const parkIfEarly = yield* makeParkIfEarly(mailbox)
   /** The requests that are parked for an obstacle, by the type or the entity whose change may remove it. */
   const blocked = new Map<string, Set<string>>()
   entities.onChange((key) => {
@@ -45,6 +47,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Susp
           reportWaiting(request._id, obstacle.cause, obstacle.isGone)
         continue
       }
+      if (kind === "Request" && isCronRun(request) && (yield* parkIfEarly(request))) continue
       if (kind === "Request" && suspects.isInherited(delivery)) {
         if (yield* suspects.detain(delivery, claimed)) continue
         inherited.push(delivery)
