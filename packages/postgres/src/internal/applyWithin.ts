@@ -45,6 +45,7 @@ const writtenEntries = (state: State, name: string): number => {
 
 const entriesOf = (collection: Collection | undefined) =>
   collection?.indexes.reduce(
-    (sum, { base, entries }) => sum + entries.size + (base?.hidden.size ?? 0),
+    (sum, { base, entries, postings }) =>
+      sum + entries.size + (postings?.size ?? 0) + (base?.hidden.size ?? 0),
     0
   ) ?? 0

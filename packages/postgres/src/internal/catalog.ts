@@ -17,7 +17,9 @@ export interface Placed {
 
 export interface DescribedCollection
   extends Placed, Pick<State.Collection, "uid" | "version" | "options" | "bytes" | "sum"> {
-  readonly indexes: ReadonlyArray<Omit<State.Index, "columns" | "entries" | "base"> & Placed>
+  readonly indexes: ReadonlyArray<
+    Omit<State.Index, "columns" | "entries" | "postings" | "base"> & Placed
+  >
 }
 
 export interface Described extends DescribedCollection {

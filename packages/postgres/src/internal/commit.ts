@@ -1,5 +1,6 @@
 /** Turns what the store has done to a state into the rows of one commit. */
 import * as Base from "@distri/store/state/Base"
+import { entriesOf } from "@distri/store/state/Indexes"
 import * as Builds from "@distri/store/state/Builds"
 import type { Collection, Index, State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -131,7 +132,7 @@ class Writer {
     const number = this.#number(base)
     for (const [key] of removed(entries, base)) this.rows.removeEntries.push(entryRow(number, key))
     // An entry has no revision, so one whose key stays is not written.
-    for (const [key, stored] of Tree.entries(entries))
+    for (const [key, stored] of entriesOf(index))
       if (base === undefined || !Base.isHidden(base, key))
         this.rows.entries.push(entryRow(number, key, stored))
     return { number, size: Base.entryCount(index), name, keys, unique, multi, shapes, bytes }

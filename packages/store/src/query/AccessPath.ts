@@ -2,6 +2,7 @@
 import * as Base from "../state/Base.ts"
 import { beginsWith } from "../state/Indexes.ts"
 import * as KeyText from "../state/KeyText.ts"
+import * as Postings from "../state/Postings.ts"
 import type { Collection, Index, Stored } from "../state/State.ts"
 import * as Rank from "../tree/Rank.ts"
 import type { RangeComparator, Tree } from "../tree/Tree.ts"
@@ -35,6 +36,8 @@ export interface AccessPath {
    * then `merged`.
    */
   readonly repeats: "never" | "adjacent" | "anywhere"
+  /** In an index on `$words`: the points of the paths before the words, and the word that the ranges have. */
+  readonly word?: Pick<AccessPath, "points"> & Omit<Postings.Range, "group">
   /** For `$search`, whose rarest word these ranges have (`wordAccess.ts`). */
   readonly words?: { readonly lookup: Lookup; readonly overflow: AccessPath }
 }
@@ -72,7 +75,7 @@ export const rangeCount = ({ points }: AccessPath): number =>
   points.reduce((product, values) => product * values.length, 1)
 
 /** What all keys of range number `at`, counted in index order, begin with. @category getters */
-export const rangePrefix = ({ points }: AccessPath, at: number): string => {
+export const rangePrefix = ({ points }: Pick<AccessPath, "points">, at: number): string => {
   let prefix = ""
   let rest = at
   for (let position = points.length - 1; position >= 0; position -= 1) {
@@ -82,6 +85,13 @@ export const rangePrefix = ({ points }: AccessPath, at: number): string => {
   }
   return prefix
 }
+
+/** Range number `at` of an access path that has a `word`. @category getters */
+export const wordRange = ({ word }: AccessPath, at: number): Postings.Range => ({
+  group: rangePrefix(word!, at),
+  word: word!.word,
+  isPrefix: word!.isPrefix
+})
 
 /** The range of keys that begin with `prefix`, and whose next value is inside the bounds. @category getters */
 export const within = ({ bounds, index }: AccessPath, prefix: string): RangeComparator<string> => {
@@ -94,7 +104,7 @@ export const within = ({ bounds, index }: AccessPath, prefix: string): RangeComp
 
 /**
  * The number of entries in range number `at`. Not for a lookup by id. An engine has to visit them, so it may stop
- * at `max`.
+ * at `max`. For a common word it is an estimate.
  *
  * @category getters
  */
@@ -105,6 +115,8 @@ export const countRange = (
   max = Infinity
 ): number => {
   Work.spend(2 * seekCost)
+  const postings = access.index?.postings
+  if (postings !== undefined) return Postings.estimate(postings, wordRange(access, at))
   const tree = treeOf(collection, access)
   const base = baseOf(collection, access)
   const prefix = rangePrefix(access, at)

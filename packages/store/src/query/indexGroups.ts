@@ -95,7 +95,7 @@ interface Job extends Runs {
 const chooseRuns = (search: Search, scanAccess: AccessPath, { by, isDistinct }: Grouping) => {
   const serving = search.collection.indexes.flatMap((index): ReadonlyArray<Runs> => {
     const columns = [by!].flat().map((path) => index.columns.indexOf(path))
-    if (columns.includes(-1)) return []
+    if (columns.includes(-1) || index.postings !== undefined) return []
     const access = secondaryAccess(index, search.clauses)
     const fixed = access.points.length
     const depth = Math.max(fixed, ...columns.map((column) => column + 1))

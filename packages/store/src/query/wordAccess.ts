@@ -8,14 +8,25 @@
  * With variants, a word may also be two words of the document, with a hyphen between them that the index does not
  * join. So it is looked up as each pair of which the index has the first.
  */
+import { tooManyWords } from "../state/IndexKeys.ts"
 import * as KeyText from "../state/KeyText.ts"
-import type { Collection, Index } from "../state/State.ts"
+import * as Postings from "../state/Postings.ts"
+import type { Collection, Index, Stored } from "../state/State.ts"
 import type { Search } from "../text/Search.ts"
 import { kindOf } from "../text/TextIndex.ts"
 import type { Term } from "../text/Variants.ts"
 import * as Words from "../text/Words.ts"
+import * as Tree from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
-import { type AccessPath, countRange, estimateCost, type Lookup, rangeCount } from "./AccessPath.ts"
+import {
+  type AccessPath,
+  countRange,
+  estimateCost,
+  type Lookup,
+  rangeCount,
+  seekCost,
+  wordRange
+} from "./AccessPath.ts"
 import * as Clauses from "./Clauses.ts"
 
 /** Whether the index has the words of all searched paths, right after its first `fixed` paths. @category predicates */
@@ -34,11 +45,17 @@ const batchSize = 256
 /** `leading` fixes the paths before the words, in an index that `serves` the search. @category constructors */
 export const make = (collection: Collection, leading: AccessPath, search: Search): AccessPath => {
   const { variants, words } = search
-  const exactly = (key: string | boolean): AccessPath => ({
+  const { points } = leading
+  const exactly = (key: string | typeof Words.overflow): AccessPath => ({
     ...leading,
-    points: [...leading.points, [KeyText.of(key)]]
+    points: [...points, [KeyText.of(key)]],
+    word: { points, word: key === Words.overflow ? tooManyWords : key, isPrefix: false }
   })
-  const startingWith = (key: string): AccessPath => ({ ...leading, bounds: [Clauses.prefix(key)] })
+  const startingWith = (key: string): AccessPath => ({
+    ...leading,
+    bounds: [Clauses.prefix(key)],
+    word: { points, word: key, isPrefix: true }
+  })
   const rangesOf = (word: string, isPrefix: boolean): ReadonlyArray<Lookup> => {
     const keys = Words.keysOf(word)
     // The last character of a run is in the last pair already.
@@ -102,13 +119,32 @@ const firstOf = (lookup: Lookup): AccessPath => {
 /** Returns the next items, perhaps none, or undefined at the end. @category models */
 export type Batches<A> = () => ReadonlyArray<A> | undefined
 
-/** Returns each candidate once. `open` reads the documents of a plain access path, or their ids. @category getters */
+/** The candidates of a search whose index is in memory. @category getters */
+export const open = (postings: Postings.Postings, access: AccessPath): Batches<Stored> => {
+  const nextNumbers = intersect(access, (each) => numbersOf(postings, each))
+  return () => nextNumbers()?.map((number) => Tree.get(postings.documents, number)!)
+}
+
+const numbersOf = (postings: Postings.Postings, access: AccessPath): Batches<number> => {
+  const count = rangeCount(access)
+  let opened = 0
+  let next: Batches<number> | undefined
+  return () => {
+    const batch = next?.()
+    if (batch !== undefined || opened === count) return batch
+    Work.spend(seekCost)
+    next = Postings.read(postings, wordRange(access, opened++))
+    return []
+  }
+}
+
+/** Returns each candidate once. `read` reads the numbers or the ids in a plain access path. @category getters */
 export const intersect = <A>(
   { words }: AccessPath,
-  open: (access: AccessPath) => Batches<A>
+  read: (access: AccessPath) => Batches<A>
 ): Batches<A> => {
   function* collect(access: AccessPath, into: Set<A>, among?: Set<A>) {
-    const next = open(access)
+    const next = read(access)
     for (let batch = next(); batch !== undefined; batch = next()) {
       for (const item of batch) if (among === undefined || among.has(item)) into.add(item)
       Work.spend((Work.entryCost / 4) * batch.length)

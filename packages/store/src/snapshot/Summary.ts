@@ -151,7 +151,11 @@ const makeTotals = (empty: Collection, onDocument: OnDocument | undefined): Tota
     _tag: "Put",
     collection: {
       ...empty,
-      indexes: indexes.map(({ size, ...index }) => ({ ...index, base: baseOf(size) })),
+      indexes: indexes.map(({ size, ...index }) => ({
+        ...index,
+        postings: undefined,
+        base: baseOf(size)
+      })),
       bytes: indexes.reduce((total, index) => total + index.bytes, bytes),
       sum,
       base: baseOf(size)

@@ -12,8 +12,9 @@ import * as Fingerprint from "../value/Fingerprint.ts"
 import * as Work from "../Work.ts"
 import { expiryOf } from "./Collections.ts"
 import { documentHash } from "./Digest.ts"
-import { keysOf } from "./IndexKeys.ts"
+import { keysOf, wordsOf } from "./IndexKeys.ts"
 import * as KeyText from "./KeyText.ts"
+import * as PostingsAudit from "./postingsAudit.ts"
 import { hashSession, ofKey, ofSession } from "./resultFingerprints.ts"
 import * as Shapes from "./Shapes.ts"
 import type { Collection, Index, State, Stored } from "./State.ts"
@@ -81,18 +82,20 @@ const checkDocument = (collection: Collection, id: string, stored: Stored): Dama
   return index && `the index "${index.name}" is wrong about the document ${JSON.stringify(id)}`
 }
 
-const isIndexed = (index: Index, { document, rev }: Stored): boolean => {
-  const computed = keysOf(index, document)
-  if (computed._tag !== "Keys") return false
-  const isCounted = Shapes.replace(index.shapes, computed.mask, 0).every((count) => count >= 0)
-  return (
-    isCounted &&
-    computed.keys.every((key) => {
-      Work.spend(lookupCost + key.length)
-      const entry = Tree.get(index.entries, key)
-      return entry?.document === document && entry.rev === rev
-    })
-  )
+const isIndexed = (index: Index, stored: Stored): boolean => {
+  const { document, rev } = stored
+  const computed = (index.postings === undefined ? keysOf : wordsOf)(index, document)
+  if (computed._tag !== "Keys" && computed._tag !== "WordKeys") return false
+  if (Shapes.replace(index.shapes, computed.mask, 0).some((count) => count < 0)) return false
+  if (computed._tag === "WordKeys") {
+    Work.spend(2 * (lookupCost + stored.bytes))
+    return PostingsAudit.has(index.postings!, computed, stored)
+  }
+  return computed.keys.every((key) => {
+    Work.spend(lookupCost + key.length)
+    const entry = Tree.get(index.entries, key)
+    return entry?.document === document && entry.rev === rev
+  })
 }
 
 /** Documents come in the order of their ids, so a lookup in an index misses the processor's caches. */
@@ -108,15 +111,22 @@ function* checkTotals(collection: Collection | undefined): Work.Steps<Damage> {
   })
   if (!isCounted || sum !== collection.sum) return "the documents do not match their checksum"
   for (const index of collection.indexes) {
-    let keyBytes = 0
-    const isRight =
-      (yield* visit(index.entries, (key) => void (keyBytes += KeyText.size(key)))) &&
-      keyBytes === index.bytes &&
-      (index.multi || index.entries.size === collection.documents.size)
-    if (!isRight) return `the index "${index.name}" has entries that no document accounts for`
-    bytes += keyBytes
+    if (!(yield* hasRightTotals(index, collection.documents.size)))
+      return `the index "${index.name}" has entries that no document accounts for`
+    bytes += index.bytes
   }
   return bytes === collection.bytes ? undefined : "the size is wrong"
+}
+
+function* hasRightTotals(index: Index, documentCount: number): Work.Steps<boolean> {
+  const { entries, multi, postings } = index
+  if (postings !== undefined)
+    return (
+      postings.documents.size === documentCount && (yield* PostingsAudit.hasRightBlocks(postings))
+    )
+  let keyBytes = 0
+  const isCounted = yield* visit(entries, (key) => void (keyBytes += KeyText.size(key)))
+  return isCounted && keyBytes === index.bytes && (multi || entries.size === documentCount)
 }
 
 function* checkResults({ keys, keysSum, sessions }: State): Work.Steps<Damage> {

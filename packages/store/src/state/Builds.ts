@@ -117,9 +117,5 @@ export const complete = (collection: Collection, { partial, target }: RunningBui
   }
 }
 
-/** The size of the index entries that the running builds have made so far. @category getters */
-export const bytes = ({ builds }: State): number =>
-  bytesOf(builds.flatMap((build) => (build._tag === "Running" ? build.partial.indexes : [])))
-
 const bytesOf = (indexes: ReadonlyArray<Index>) =>
   indexes.reduce((sum, index) => sum + index.bytes, 0)

@@ -11,12 +11,15 @@ import * as Ascii from "../value/Ascii.ts"
 import { isDate } from "../value/Compare.ts"
 import type { Fields, Value } from "../value/Value.ts"
 import { isWide } from "./KeyText.ts"
-import type { Collection, State, StoredResult } from "./State.ts"
+import type { Collection, Index, State, StoredResult } from "./State.ts"
 
 const pointerBytes = 8
 const bytesPerDocument = 128
 /** Without its key. @category configuration */
 export const bytesPerIndexEntry = 72
+const bytesPerBlock = 80
+const bytesPerMember = 128
+const bytesPerGroup = 400
 const bytesPerIdempotencyKeyOrSession = 400
 
 /**
@@ -30,10 +33,16 @@ export const ofDocument = (document: Fields, isAscii = false): number =>
 
 /** The heap size of a collection, including its indexes. @category getters */
 export const ofCollection = ({ footprint: documentsBytes, indexes }: Collection): number =>
-  indexes.reduce(
-    (sum, { bytes: keyBytes, entries }) => sum + keyBytes + bytesPerIndexEntry * entries.size,
-    documentsBytes
-  )
+  indexes.reduce((sum, index) => sum + ofIndex(index), documentsBytes)
+
+/** The heap size of an index. The length of postings counts twice, as if no character were Latin-1. @category getters */
+export const ofIndex = ({ bytes: keyBytes, entries, postings }: Index): number =>
+  postings === undefined
+    ? keyBytes + bytesPerIndexEntry * entries.size
+    : 2 * postings.length +
+      bytesPerBlock * postings.blockCount +
+      bytesPerGroup * postings.groups.size +
+      bytesPerMember * postings.members.size
 
 /**
  * The heap size of the running builds, which share their documents with the collections. A build over a base

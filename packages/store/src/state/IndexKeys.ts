@@ -141,6 +141,71 @@ export const keysOf = (
   return { _tag: "Keys", keys, multi: true, mask: mask | Shapes.maskOfSeveral(multiAt, reached) }
 }
 
+/** The keys of a document in an index on `$words`, without the parts that they all repeat. @category models */
+export interface WordKeys {
+  readonly _tag: "WordKeys"
+  /** The encoded values at the paths before the words. */
+  readonly group: string
+  /** Distinct, and never empty: it may have only `noWords` or `tooManyWords`. */
+  readonly words: ReadonlyArray<string>
+  /** The total size of the keys that `keysOf` returns. */
+  readonly bytes: number
+  readonly mask: Shapes.Mask
+}
+
+// These two are separators, and so no part of any word.
+const noWords = " "
+/** Stands for `Words.overflow`. @category models */
+export const tooManyWords = "!"
+
+/** Like `keysOf` for an index on `$words`, but builds no keys. @category constructors */
+export const wordsOf = (
+  definition: IndexDefinition,
+  document: Document
+): WordKeys | OperationRefused => {
+  const group = groupOf(definition, document)
+  if (group === undefined) return keysOf(definition, document) as OperationRefused
+  const paths = pathsOf(definition.keys)
+  const wordsAt = paths.findIndex(({ words }) => words !== undefined)
+  let mask = Shapes.maskOf(wordsAt, Shapes.several)
+  for (let at = 0; at < wordsAt; at += 1)
+    if (indexedValueAt(document, paths[at]!) === null) mask |= Shapes.maskOf(at, Shapes.storedNull)
+  // Each further path of words has a null in the key, and then comes the id.
+  const sharedLength = group.length + (paths.length - wordsAt - 1) + document._id.length
+  const texts = textsAt(document, paths[wordsAt]!)
+  const found = Words.keysOfAll(texts, wordsMax(sharedLength))
+  const hasWords = found !== undefined && found.length > 0
+  const words = hasWords ? found : [found === undefined ? tooManyWords : noWords]
+  // The encoding of a string adds a tag and a terminator. Those of null and of a boolean are one character.
+  const baseLength = sharedLength + (hasWords ? 2 : 0)
+  const isWide = KeyText.isWide(group) || KeyText.isWide(document._id)
+  let bytes = 0
+  for (const word of words) {
+    const length = baseLength + word.length
+    if (length > Limits.indexKeyMax) return keysOf(definition, document) as OperationRefused
+    bytes += isWide || KeyText.isWide(word) ? 2 * length : length
+  }
+  return { _tag: "WordKeys", group, words, bytes, mask }
+}
+
+/** `WordKeys.group`, or undefined if one of its paths meets an array. @category getters */
+export const groupOf = ({ keys }: IndexDefinition, document: Document): string | undefined => {
+  const encoded: Array<string> = []
+  for (const path of pathsOf(keys)) {
+    if (path.words !== undefined) break
+    const value = indexedValueAt(document, path)
+    if (value === multiValued) return undefined
+    encoded.push(KeyText.of(value ?? null))
+  }
+  return encoded.join("")
+}
+
+const textsAt = (document: Document, { words }: IndexPath) =>
+  words!.map((each) => textAt(document, each))
+
+const wordsMax = (sharedLength: number) =>
+  Math.min(Limits.wordEntriesMax, Limits.wordEntriesMaxLength / sharedLength)
+
 /**
  * Whether the documents have the same keys for certain, given that they have the same id. An update shares the
  * fields that it leaves alone, so this is cheap.
@@ -188,10 +253,7 @@ const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof 
 /** The values to index for a `multiValued` path. Undefined if the text is too long for `$suffixes`. */
 const expandPath = (document: Document, path: IndexPath, sharedLength: number) => {
   if (path.words !== undefined)
-    return Words.keysOfAll(
-      path.words.map((each) => textAt(document, each)),
-      Math.min(Limits.wordEntriesMax, Limits.wordEntriesMaxLength / sharedLength)
-    )
+    return Words.keysOfAll(textsAt(document, path), wordsMax(sharedLength)) ?? [Words.overflow]
   const reached = values(document, path)
   if (path.kind === undefined) return reached
   // A text index has keys for the elements of an array, but not for the array as a whole.

@@ -22,7 +22,7 @@ const kinds: ReadonlyArray<Kind> = ["$folded", "$suffixes", "$words"]
  * How many UTF-16 code units of a suffix or a word are indexed. A longer search text is looked up by its start, and the
  * filter checks the rest.
  */
-const suffixLengthMax = 16
+export const suffixLengthMax = 16
 
 /** Undefined for an ordinary path. @category getters */
 export const kindOf = (path: string): Kind | undefined =>

@@ -10,7 +10,8 @@
  * do not list is a letter, also what a later Unicode adds.
  */
 import { foldingWith } from "./fold.ts"
-import { suffixAt } from "./TextIndex.ts"
+import { suffixAt, suffixLengthMax } from "./TextIndex.ts"
+import { WordSet } from "./WordSet.ts"
 
 const letter = 0
 const separator = 1
@@ -87,13 +88,23 @@ export const joiners: ReadonlyArray<string> = ["-", "'", "’"]
 
 /** The words and the unspaced runs, in order. @category getters */
 export function* split(folded: string): Generator<string> {
-  for (let at = 0, start = 0, current = separator; at <= folded.length; at += 1) {
-    const next = classOf(folded, at)!
-    if (next === current || next === continuation) continue
-    if (current !== separator) yield folded.slice(start, at)
-    start = at
-    current = next
+  for (let start = 0, end = 0; start < folded.length; start = end) {
+    end = endOfRun(folded, start)
+    const kind = classOf(folded, start)
+    if (kind === letter || kind === unspaced) yield folded.slice(start, end)
   }
+}
+
+/** Where the characters end that have the class of the one at `start`. */
+const endOfRun = (folded: string, start: number): number => {
+  const table = (classes ??= loadClasses())
+  const kind = table[folded.charCodeAt(start)]
+  let at = start + 1
+  for (; at < folded.length; at += 1) {
+    const next = table[folded.charCodeAt(at)]
+    if (next !== kind && next !== continuation) break
+  }
+  return at
 }
 
 /** The ways to cut a word in two, as far as the first part has another key than the whole. @category getters */
@@ -113,16 +124,23 @@ export const keysOf = (word: string): ReadonlyArray<string> => {
 /** The only key of a text that has too many. Every search examines such a text (TX4). @category models */
 export const overflow = true
 
-/** The distinct keys of `texts`, or `overflow` if they are more than `max`. @category getters */
+/** The distinct keys of `texts`, or undefined if they are more than `max`. @category getters */
 export const keysOfAll = (
   texts: ReadonlyArray<string>,
   max: number
-): ReadonlyArray<string | typeof overflow> => {
-  const keys = new Set<string>()
+): ReadonlyArray<string> | undefined => {
+  const keys = new WordSet()
+  const table = (classes ??= loadClasses())
   for (const folded of texts)
-    for (const word of split(folded))
-      for (const key of keysOf(word)) if (keys.add(key).size > max) return [overflow]
-  return [...keys]
+    for (let start = 0, end = 0; start < folded.length; start = end) {
+      const kind = table[folded.charCodeAt(start)]
+      end = kind === letter || kind === unspaced ? endOfRun(folded, start) : start + 1
+      if (kind === letter && end - start <= suffixLengthMax) keys.add(folded, start, end)
+      else if (kind === letter || kind === unspaced)
+        for (const key of keysOf(folded.slice(start, end))) keys.add(key, 0, key.length)
+      if (keys.words.length > max) return undefined
+    }
+  return keys.words
 }
 
 const loadClasses = () => {

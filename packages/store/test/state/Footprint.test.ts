@@ -9,6 +9,7 @@ import { next } from "../../src/value/LogIndex.ts"
 import * as Sha256 from "../../src/value/Sha256.ts"
 import type { Fields } from "../../src/value/Value.ts"
 import { ChangeRing, defaultLimits } from "../../src/watch/ChangeRing.ts"
+import { collectionOf } from "../query/model.ts"
 
 const list = <A>(length: number, make: (at: number) => A) =>
   Array.from({ length }, (_, at) => make(at))
@@ -25,6 +26,30 @@ it.each<readonly [string, Fields, number]>([
 ])("[LI5] the footprint of %s is near what V8 takes", (_, fields, measured) => {
   assert.closeTo(Footprint.ofDocument({ _id: id(0), ...fields }), measured, measured / 6)
 })
+
+// Measured with Node.js 24: the heap of the index per document, over 5,000 documents.
+it.each<readonly [string, (n: number) => Fields, number]>([
+  ["a tenant each", (n) => ({ org: `org${n}`, body: "hello" }), 443],
+  ["common words", () => ({ org: 0, body: list(20, (at) => `word${at}`).join(" ") }), 194],
+  ["rare words", (n) => ({ org: 0, body: list(20, (at) => `x${n}y${at}`).join(" ") }), 443],
+  [
+    "long, rare and wide words",
+    (n) => ({
+      org: 0,
+      body: list(20, (at) => `длинноеслово${(n * 20 + at).toString(36)}`).join(" ")
+    }),
+    1226
+  ]
+])(
+  "[TX12] the footprint of an index on $words with %s bounds what V8 takes",
+  (_, fieldsOf, measured) => {
+    const documents = list(1000, (n) => ({ _id: id(n), ...fieldsOf(4000 + n) }))
+    const index = { name: "search", keys: ["org", "body.$words"], unique: false }
+    const estimated = Footprint.ofIndex(collectionOf(documents, [index]).indexes[0]!) / 1000
+    assert.isAtLeast(estimated, measured)
+    assert.isBelow(estimated, 2 * measured)
+  }
+)
 
 it("[LI5] the footprint follows each change, survives a snapshot, and bounds the ring of changes", () => {
   const collection = "a"

@@ -98,7 +98,7 @@ export interface Options {
   readonly compactAfterBytes?: number | undefined
   /**
    * Soft limit on the total size of documents and index entries. Writes that add more get `DatabaseFull`.
-   * Default 1 GiB.
+   * In memory, an entry of an index on `$words` counts 8 bytes. Default 1 GiB.
    */
   readonly maxBytes?: number | undefined
   /** Soft limit on the number of documents. Default 1,000,000. */

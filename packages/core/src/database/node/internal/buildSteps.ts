@@ -10,7 +10,7 @@ import * as Latch from "effect/Latch"
 import { isNeededByStep } from "@distri/store/apply/emptyLists"
 import type { ContinueBuild, Operation } from "@distri/store/command/Command"
 import * as Base from "@distri/store/state/Base"
-import * as Builds from "@distri/store/state/Builds"
+import * as Size from "@distri/store/state/Size"
 import type { RunningBuild, State } from "@distri/store/state/State"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
@@ -97,7 +97,8 @@ export const run = Effect.fnUntraced(function* (
 const isRunning = (build: State["builds"][number]) => build._tag === "Running"
 
 const hasRoom = (state: State, { heap, maxBytes }: Limits) =>
-  Math.max((state.bytes + Builds.bytes(state)) / maxBytes, heap.utilization(state)) < utilizationMax
+  Math.max((Size.of(state) + Size.ofBuilds(state)) / maxBytes, heap.utilization(state)) <
+  utilizationMax
 
 const stepOf = ({ collection, partial }: RunningBuild): typeof ContinueBuild.Type => ({
   _tag: "ContinueBuild",
