@@ -336,3 +336,33 @@ it.effect(
       assert.isBelow(written, 2 * 1024)
     })
 )
+
+it.effect("[LI15] a long log triggers a snapshot once writes are few", () =>
+  Effect.gen(function* () {
+    const mebibyte = 1024 * 1024
+    const { context, log } = yield* single({})
+    let written = 0
+    const write = (index: LogIndex) =>
+      Effect.sync(() => {
+        written += 1
+        return { id: "", index, bytes: 0 }
+      })
+    const info = { ...log.info, durability: "disk" as const }
+    const kept = { ...log, info, snapshots: { ...log.snapshots, write }, forget: () => {} }
+    const { applied } = yield* Effect.provide(
+      Snapshots.make(24 * mebibyte),
+      Context.add(context, ReplicatedLog, kept)
+    )
+    const state = { ...State.empty, bytes: 200 * mebibyte }
+    const afterHalfAMinute = Effect.fnUntraced(function* (bytes: number) {
+      yield* TestClock.adjust("30 seconds")
+      yield* applied(state, bytes) ?? Effect.void
+      return written
+    })
+    assert.strictEqual(yield* afterHalfAMinute(40 * mebibyte), 0)
+    assert.strictEqual(yield* afterHalfAMinute(100), 0)
+    assert.strictEqual(yield* afterHalfAMinute(40 * mebibyte), 0)
+    assert.strictEqual(yield* afterHalfAMinute(100), 1)
+    assert.strictEqual(yield* afterHalfAMinute(100), 1)
+  })
+)

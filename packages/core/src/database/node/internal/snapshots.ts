@@ -14,6 +14,8 @@
  * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by
  *   half its size if that is more. So the snapshots written while a database fills take time linear in its
  *   size (LI15). Jitter keeps the nodes from all writing at once;
+ * - writes are few, and the log has grown by a quarter of the database's size (at least 16 MiB). A start takes
+ *   several times as long to replay a byte as to load it, and a node that is not busy can spare it that (LI15);
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
  * - the log is in memory, and cannot discard entries without one;
@@ -21,6 +23,7 @@
  *
  * A state is audited before its snapshot counts, so that damage in memory reaches no disk and no other node (DB54).
  */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
@@ -28,6 +31,7 @@ import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { findDamage } from "@distri/store/state/Audit"
+import * as Size from "@distri/store/state/Size"
 import type { State } from "@distri/store/state/State"
 import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
@@ -39,6 +43,10 @@ import type { AppliedState } from "./appliedState.ts"
 const mebibyte = 1024 * 1024
 const pageBytes = 4096
 const eagerMinBytes = 64 * 1024
+/** Writes are few if they add less than `calmBytesPerMs` to the log, over at least `calmWindowMs`. */
+const calmBytesPerMs = 256
+const calmWindowMs = 20_000
+const calmMinBytes = 16 * mebibyte
 /** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
 const sliceBytes = mebibyte / 2
 
@@ -76,7 +84,7 @@ export const make = Effect.fnUntraced(function* (
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
   const jitter = 1 + (yield* Random.next) / 2
-  const growth = makeGrowthTracker(compactAfterBytes, jitter, restartsOften())
+  const growth = makeGrowthTracker(compactAfterBytes, jitter, yield* Clock.Clock)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -163,7 +171,10 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
-const makeGrowthTracker = (compactAfterBytes: number, jitter: number, isEager: boolean) => {
+const makeGrowthTracker = (compactAfterBytes: number, jitter: number, clock: Clock.Clock) => {
+  const isEager = restartsOften()
+  const endsCalmWindow = makeCalmTracker(clock, jitter)
+  let isCalm = false
   // A restart loads all entries since the last snapshot into memory. So their limit is a multiple of
   // `compactAfterBytes`, which scales with the available memory (LI29).
   const logGrowthMaxMiB = Math.min(Math.max(24, (6 * compactAfterBytes) / mebibyte), 128)
@@ -171,8 +182,11 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number, isEager: b
   let bytesSinceSnapshot = 0
   /** The size of the disk pages that the entries since the last snapshot occupy. */
   let diskBytesSinceSnapshot = 0
+  const hasGrown = (state: State, minBytes: number, ratioOfSize: number) =>
+    bytesSinceSnapshot >= minBytes && bytesSinceSnapshot >= ratioOfSize * Size.of(state)
   return {
     recordBatch: (bytes: number, pauses: number) => {
+      isCalm = endsCalmWindow(bytes)
       bytesSinceCompaction += bytes
       // The first pause does not count: a large entry causes one, however quickly it is applied.
       bytesSinceSnapshot += Math.max(bytes, (pauses - 1) * sliceBytes)
@@ -188,10 +202,24 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number, isEager: b
     isCompactionDue: (state: State) =>
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
     isSnapshotDue: (state: State) =>
-      (isEager && bytesSinceSnapshot >= Math.max(eagerMinBytes, state.bytes / 4)) ||
-      bytesSinceSnapshot >=
-        jitter * Math.max(twiceSizeClamped(state, 24, logGrowthMaxMiB), state.bytes / 2) ||
+      (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
+      (isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 4)) ||
+      hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
       diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+  }
+}
+
+/** The function takes the bytes of a batch, and returns true if that ends a window with few writes. */
+const makeCalmTracker = (clock: Clock.Clock, jitter: number) => {
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  let window = { startMs: nowMs(), bytes: 0 }
+  return (bytes: number): boolean => {
+    window.bytes += bytes
+    const elapsedMs = nowMs() - window.startMs
+    if (elapsedMs < jitter * calmWindowMs) return false
+    const isCalm = window.bytes < calmBytesPerMs * elapsedMs
+    window = { startMs: window.startMs + elapsedMs, bytes: 0 }
+    return isCalm
   }
 }
 
