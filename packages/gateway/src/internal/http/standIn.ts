@@ -15,6 +15,7 @@ import { Problem } from "./problem.ts"
 import { makeResources } from "./resources.ts"
 import type { Route } from "./route.ts"
 import * as Server from "./server.ts"
+import { makeAddressOf } from "./visitors.ts"
 
 /** A quicker start keeps the port closed, at which any proxy takes the next gateway. No probe is that impatient. */
 const opensAfter = "2 seconds"
@@ -75,5 +76,6 @@ const listen = Effect.fnUntraced(function* (
   const resources = makeResources(settings.limits)
   // Each response then closes its connection, so that none has to be cut for the gateway.
   yield* resources.draining.open
-  yield* Server.listen(settings, resources, yield* Dispatcher.make(routes, refuse, settings))
+  const dispatch = yield* Dispatcher.make(routes, refuse, settings, yield* makeAddressOf(options))
+  yield* Server.listen(settings, resources, dispatch)
 })
