@@ -36,6 +36,13 @@ simulated.each =
   (name: string, test: (one: A) => Test) =>
     it.live.each(cases)(name, (one) => run(test(one)))
 
+const Compute = Context.Reference<(ms: number) => void>("harness/Compute", {
+  defaultValue: () => () => assert.fail("compute needs simulated time")
+})
+
+/** Holds the thread for `ms`, as a computation does. Timers that become due meanwhile fire late. */
+export const compute = (ms: number) => Effect.map(Compute, (advance) => advance(ms))
+
 /** Each turn takes time, as in an event loop. Otherwise a timer could never fire in the midst of a call. */
 class Kernel extends SimKernel {
   override schedule(owner: SimProcess, task: () => void): void {
@@ -50,8 +57,10 @@ class Kernel extends SimKernel {
 
 const run = Effect.fnUntraced(function* (test: Test) {
   const kernel = new Kernel({ interleaving: undefined, budget: defaultBudget, realNowMs: () => 0 })
-  const random = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test")))
-  const fiber = new SimProcess(kernel, "the test", 0).start(Effect.scoped(test), random)
+  const services = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test"))).pipe(
+    Context.add(Compute, (ms) => void (kernel.nowMs += ms))
+  )
+  const fiber = new SimProcess(kernel, "the test", 0).start(Effect.scoped(test), services)
   while (fiber.pollUnsafe() === undefined) {
     const { eventCount, nowMs, stopReason } = kernel
     if (stopReason !== undefined) assert.fail(stopReason.detail)

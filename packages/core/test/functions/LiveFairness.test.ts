@@ -1,10 +1,9 @@
 /** Slow, hanging and numerous runs delay only their own subscribers, and every group stays at one version. */
-import { assert, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as RpcClient from "effect/rpc/RpcClient"
 import * as LiveGroups from "../../src/client/LiveGroups.ts"
-import { FairQueue } from "../../src/functions/pure/FairQueue.ts"
 import type { Query } from "../../src/index.ts"
 import {
   Behind,
@@ -133,20 +132,6 @@ test("[FN12][FN14] slow middleware delays no other subscription, and has a time 
   assert.deepEqual(seen, [[], [], ["in"]])
   yield* client.synced
   assert.deepEqual(seen, [["ServiceFailed"], ["in"], ["in"]])
-})
-
-it("[FN14] the lane that has used the least time goes first", () => {
-  const queue = new FairQueue<string>(/* runningMax */ 1)
-  for (const item of ["heavy 1", "heavy 2", "light 1", "light 2", "light 3"])
-    queue.push(item.slice(0, 5), item)
-  const order = []
-  for (let item; (item = queue.take());) {
-    const lane = item.slice(0, 5)
-    order.push(item)
-    queue.charge(lane, lane === "heavy" ? 100 : 1)
-    if (item !== "light 2") queue.release(lane)
-  }
-  assert.deepEqual(order, ["heavy 1", "light 1", "light 2", "heavy 2"])
 })
 
 test("[FN7][FN9][FN14] with shared runs and guards of any speed, each client shows one version", function* ({

@@ -200,7 +200,7 @@ export class SimKernel {
       if (this.stopReason !== undefined || isDone()) return
       if (this.timers.nextMs > timeMs) break
       if (this.timers.nextMs > this.nowMs) this.eventCountAtLastAdvance = this.eventCount
-      this.nowMs = this.timers.nextMs
+      this.nowMs = Math.max(this.nowMs, this.timers.nextMs)
       this.hash.mix(Math.round(this.nowMs * 1_000))
       this.queueDueTimers()
     }

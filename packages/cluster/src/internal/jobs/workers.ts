@@ -1,5 +1,6 @@
 /** Runs the handler of `Queue.consume` for each job that this node takes. */
 import { Acting } from "@distri/core/rpc/Actor"
+import { chargeFiber } from "@distri/core/rpc/chargeFiber"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -43,6 +44,7 @@ export const startWorkers = Effect.fnUntraced(function* (
     )
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
+    yield* chargeFiber(`the queue ${definition.name}`)
     const taking = queue.take((value, info) => {
       worker.isBusy = true
       return attempt(value, info)

@@ -3,12 +3,16 @@ import type * as Effect from "effect/Effect"
 import type { Batch, CommitMutations, Sender } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
-import type { ExternalDocuments, Run } from "../../log/ExternalDocuments.ts"
+import type { Work } from "@distri/store/Work"
+import type { ExternalDocuments } from "../../log/ExternalDocuments.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
+import type { Task } from "../../rpc/internal/task.ts"
+import type { Timeshare } from "../../rpc/internal/timeshare.ts"
+import type { Overloaded } from "../../rpc/RpcError.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
 import type { Gate } from "../caller/Gate.ts"
-import type { Pacer } from "../caller/internal/pacer.ts"
+import type { PacedReads } from "./internal/pacedReads.ts"
 import type { MissingIndexes } from "./internal/missingIndexes.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
 import type { ChangeListener } from "./internal/replica.ts"
@@ -48,9 +52,10 @@ export interface FunctionHost {
   readonly latest: Effect.Effect<State, Unavailable>
   readonly groupAt: GroupAt
   /** For work that reads no documents. */
-  readonly pace: Pacer["run"]
+  readonly pace: PacedReads["run"]
   /** For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail. */
-  readonly run: Run
+  readonly run: <A>(begin: () => Work<A>, task?: Task) => Effect.Effect<A, Unavailable | Overloaded>
+  readonly timeshare: Timeshare
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly memory?: ExternalDocuments["memory"] | undefined

@@ -55,7 +55,7 @@ const afterLookup = (
     let checked: number | undefined
     const check = (state: State) =>
       Effect.map(
-        readAt(host, state, service._tag, (reader) =>
+        readAt({ host, name: service._tag, takesTurns: true }, state, (reader) =>
           Effect.provideService(actor.admit(Effect.void), DbRead, reader)
         ),
         () => void (checked = state.index)
@@ -86,7 +86,7 @@ export const visibleTo =
     Effect.flatMap(
       host.latest,
       (state) =>
-        readAt(host, state, place.name, (reader) => {
+        readAt({ host, name: place.name }, state, (reader) => {
           const exact = { ...reader, skips: false }
           return (
             restrictionFor(actor, policies, collection, "read", exact) ??

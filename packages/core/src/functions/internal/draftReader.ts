@@ -82,7 +82,9 @@ export class DraftReader extends Journal {
   }
 
   protected run<A>(begin: () => Work.Work<A>): Effect.Effect<A> {
-    return this.meter.track(Effect.catchEager(this.host.run(begin), (error) => this.leave(error)))
+    return this.meter.track(
+      Effect.catchEager(this.host.run(begin, this.meter.task), (error) => this.leave(error))
+    )
   }
 
   /** For short work, which runs at once unless an engine keeps the collection. */

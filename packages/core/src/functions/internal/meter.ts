@@ -9,6 +9,7 @@ import type { DocumentDecodeError } from "../../database/collection/CollectionEr
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { isSuccessExit } from "../../rpc/codec/bodies.ts"
+import type { Task } from "../../rpc/internal/task.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import * as Limits from "./limits.ts"
 
@@ -20,6 +21,8 @@ export const noRoom = new Overloaded({ reason: "memory", retryAfterMs: 500 })
 export class Meter {
   /** Of the handler. */
   readonly name: string
+  /** Its reads are charged to this. */
+  readonly task: Task
   /** A page ends before the document that would exceed this, unless that is its first. */
   readonly pageMaxBytes: number
   /** Of the pages that could have been shorter. */
@@ -34,10 +37,16 @@ export class Meter {
   #steps = 0
   #heldBytes = 0
 
-  constructor(host: Pick<FunctionHost, "warn">, name: string, pageMaxBytes = pageDefaultBytes) {
+  constructor(
+    host: Pick<FunctionHost, "warn">,
+    name: string,
+    task: Task,
+    pageMaxBytes = pageDefaultBytes
+  ) {
     this.pageMaxBytes = pageMaxBytes
     this.#host = host
     this.name = name
+    this.task = task
   }
 
   /** Warns if `used` is over half of the limit. `where`: the collection, if the limit is that of one read or write. */

@@ -19,6 +19,7 @@ import { copy } from "@distri/store/value/Copy"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
+import { type Task, taskIn } from "../../rpc/internal/task.ts"
 import { isDeclared } from "../../rpc/Policy.ts"
 import { Ruled, type Write } from "../access/ruled.ts"
 import type { DbRead } from "../DbRead.ts"
@@ -34,6 +35,10 @@ export interface Owner {
   readonly holding?: Holding | undefined
   /** A trial would repeat its effects outside the cloud, so plain concurrency starts none. */
   readonly mayHaveEffects?: boolean
+  /** Default: that of the fiber which starts the run. */
+  readonly task?: Task
+  /** Whether it begins only in its turn, if its party is heavy. */
+  readonly takesTurns?: boolean
 }
 
 /** Makes a run of the handler, whose `db` must go through `run`. */
@@ -41,16 +46,20 @@ type Begin<A, E> = (run: Run) => Effect.Effect<A, E>
 
 /** Calls `begin` once, and more often for a trial. A success is that of the last call. */
 export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effect.Effect<A, E> =>
-  Effect.suspend(() => {
-    const run = new Run(owner)
-    return Effect.flatMap(run.start(begin), (fiber) => {
+  Effect.withFiber(({ context }) => {
+    const { host, name, task = taskIn(context, name) } = owner
+    const run = new Run(owner, task)
+    const turn = owner.takesTurns ? host.timeshare.turnOf(task) : undefined
+    const starting = turn ? Effect.andThen(turn, run.start(begin)) : run.start(begin)
+    return Effect.flatMap(starting, (fiber) => {
       const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
       if (exit !== undefined) return exit
+      host.timeshare.follow(fiber, task)
       return Effect.andThen(run.settled(fiber), () => {
         if (run.held === undefined) return Fiber.join(fiber)
         const next =
           misses < missesMax
-            ? Effect.flatMap(trial(owner, begin), (hasPassed) =>
+            ? Effect.flatMap(trial(owner, task, begin), (hasPassed) =>
                 ownRun(owner, begin, hasPassed ? 0 : misses + 1)
               )
             : Effect.die(shared([...run.held.values()][0]!))
@@ -63,8 +72,8 @@ export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effe
 const missesMax = 32
 
 /** Returns whether a site has passed. */
-const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, begin: Begin<A, E>) {
-  const twins = [new Run(owner), new Run(owner)] as const
+const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, task: Task, begin: Begin<A, E>) {
+  const twins = [new Run(owner, task), new Run(owner, task)] as const
   const fibers = [yield* twins[0].start(begin), yield* twins[1].start(begin)]
   const settled = twins.map((twin, at) => twin.settled(fibers[at]!))
   yield* Effect.raceAll(settled)
@@ -104,9 +113,9 @@ export class Run {
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
 
-  constructor(owner: Owner) {
+  constructor(owner: Owner, task: Task) {
     this.#owner = owner
-    this.meter = new Meter(owner.host, owner.name, owner.pageMaxBytes)
+    this.meter = new Meter(owner.host, owner.name, task, owner.pageMaxBytes)
   }
 
   reading(read: DbRead["Service"]): DbRead["Service"] {

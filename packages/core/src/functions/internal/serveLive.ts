@@ -7,6 +7,7 @@ import * as Freshness from "../../database/node/internal/freshness.ts"
 import { memoryBudgets } from "../../memoryBudgets.ts"
 import { PeerIdentity, type Principal } from "../../rpc/Access.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
+import { partyOfCaller } from "../../rpc/internal/task.ts"
 import { Load } from "../../rpc/Load.ts"
 import * as Party from "../../rpc/Party.ts"
 import { Shares } from "../../rpc/pure/Shares.ts"
@@ -22,6 +23,9 @@ import { makeOutcomeOf } from "./liveOutcome.ts"
 import type { Job } from "./liveRunner.ts"
 import * as LiveRuns from "./liveRuns.ts"
 import { Queries } from "./runQuery.ts"
+
+/** A request can have thousands of subscriptions. The event loop runs after each such time. */
+const burstSliceMs = 5
 
 /** What the streams of one node share. */
 interface Shared {
@@ -93,7 +97,13 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
       return yield* redirect("the caller reads no replies")
     // So a first result has all acknowledged writes, and a client that moves here never goes back (FN7).
     yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
-    for (const message of request.subscribe) yield* subscribe(message)
+    const { nowMs } = host.timeshare
+    let pausedAtMs = nowMs()
+    for (const message of request.subscribe) {
+      yield* subscribe(message)
+      if (nowMs() - pausedAtMs >= burstSliceMs)
+        pausedAtMs = yield* Effect.map(Effect.yieldNow, nowMs)
+    }
     for (const { group, token } of request.sync) runs.sync(groupOf(group), token)
   })
   return Stream.interruptWhen(
@@ -178,7 +188,8 @@ const makeSubscriptions = (shared: Shared, outbox: LiveOutbox, caller: Principal
       }
       const group = groupOf(message.group)
       groups.set(group.id, group)
-      subscription.member = runs.join(group, id, jobs.success)
+      const payer = party ?? partyOfCaller(caller.identity)
+      subscription.member = runs.join(group, id, payer, jobs.success)
     })
     // In a fiber, so that slow middleware delays no other subscription (FN14).
     return Effect.map(Effect.forkChild(admission, { startImmediately: true }), (fiber) => {

@@ -20,6 +20,8 @@ import { traced } from "../../database/caller/internal/tracedDocuments.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
+import { taskIn } from "../../rpc/internal/task.ts"
+import { bulkMs } from "../../rpc/internal/timeshare.ts"
 import { Families } from "../pure/Families.ts"
 import type { Attempt } from "./attempt.ts"
 import { afterFailure, timeoutOf, toMutations } from "./commit.ts"
@@ -48,7 +50,7 @@ type Verdict = (call: Call) => Round
 /** All members wait for a handler, so one that pauses for longer runs alone, as does its service for `slowMs`. */
 const pauseMaxMs = 5
 const slowMs = 1000
-/** After this long a group takes no more members, so that the event loop runs. */
+/** After this long a group takes no more members, so that the event loop runs. After a heavy user's, sooner. */
 const groupMaxMs = 20
 /** Both limits, if each read may be a round trip to an engine. Alone, the handlers would hold the key as long. */
 const externalMaxMs = 100
@@ -106,7 +108,7 @@ const makeRunner = (node: Node) => {
 
   const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>) {
     const group: Array<Prepared> = []
-    const endMs = node.nowMs() + groupMs
+    const startMs = node.nowMs()
     let draft = dryRun(node.host.current(), node.clock.currentTimeMillisUnsafe())
     let room = mutationsMax
     for (const waiting of queue) {
@@ -120,7 +122,8 @@ const makeRunner = (node: Node) => {
       }
       // The next member must not read a time that the log will replace with its own.
       if (writesTime(prepared?.attempt.writes ?? []) || room < 2) break
-      if (node.nowMs() >= endMs) break
+      const isShort = !isExternal && node.host.timeshare.isOfHeavyUser(taskIn(waiting.call.context))
+      if (node.nowMs() - startMs >= (isShort ? bulkMs : groupMs)) break
     }
     return group
   })

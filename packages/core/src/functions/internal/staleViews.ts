@@ -7,7 +7,9 @@
 import type { State } from "@distri/store/state/State"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
-import { ReadIndex, type ReadSet } from "./readSet.ts"
+import { ReadIndex, type ReadSet, type Tester } from "./readSet.ts"
+
+const farBehindChanges = 100
 
 export class StaleViews<View> {
   readonly #changesMax: number
@@ -54,15 +56,32 @@ export class StaleViews<View> {
     return newest > this.#checked || this.#late.size > 0 || this.#index.hasExpired(time)
   }
 
+  /** A late view that has missed many changes, if there is one. */
+  farBehind(): View | undefined {
+    const version = this.#changes.at(-farBehindChanges)?.index ?? -Infinity
+    for (const [view, run] of this.#late) if (run.version < version) return view
+    return undefined
+  }
+
   /** Returns the views that may not hold in `state`. `oldestRun`: of the runs that have not ended. */
-  *check({ index: version, time }: State, oldestRun: number): Work.Steps<Set<View>> {
+  *check(
+    { index: version, time }: State,
+    oldestRun: number,
+    tester: Tester<View>
+  ): Work.Steps<Set<View>> {
     const stale = new Set<View>()
-    yield* this.#collect(this.#index, this.#checked, version, stale)
+    yield* this.#collect(this.#index, this.#checked, version, stale, tester)
     const late = Array.from(this.#late).toSorted(([, a], [, b]) => a.version - b.version)
     const lateIndex = new ReadIndex<View>()
     for (const [at, [view, run]] of late.entries()) {
       lateIndex.set(view, run.reads)
-      yield* this.#collect(lateIndex, run.version, late[at + 1]?.[1].version ?? version, stale)
+      yield* this.#collect(
+        lateIndex,
+        run.version,
+        late[at + 1]?.[1].version ?? version,
+        stale,
+        tester
+      )
     }
     // After the last pause, during which changes may have been lost.
     if (this.#checked < this.#lostThrough) for (const view of this.#index.views()) stale.add(view)
@@ -76,10 +95,16 @@ export class StaleViews<View> {
     return stale
   }
 
-  *#collect(index: ReadIndex<View>, after: number, through: number, stale: Set<View>) {
+  *#collect(
+    index: ReadIndex<View>,
+    after: number,
+    through: number,
+    stale: Set<View>,
+    tester: Tester<View>
+  ) {
     const changes = this.#changes
     for (let at = firstAfter(changes, after); (changes[at]?.index ?? Infinity) <= through; at++) {
-      yield* index.collect(changes[at]!, stale)
+      yield* index.collect(changes[at]!, stale, tester)
       if (Work.shouldYield()) yield
     }
   }

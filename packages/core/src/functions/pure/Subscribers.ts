@@ -41,6 +41,8 @@ export interface Run<J> {
 export interface Member<J> {
   readonly id: number
   readonly group: Group<J>
+  /** In whose time its runs are made. */
+  readonly party: string
   readonly jobs: Jobs<J>
   guard: View<J> | undefined
   /** Absent while the guard fails, so that a user without access causes no run of the handler. */
@@ -111,10 +113,11 @@ export class Subscribers<J extends Job> {
     return this.#due.length + this.#joining.length + this.#syncing.size > 0
   }
 
-  join(group: Group<J>, id: number, jobs: Jobs<J>): Member<J> {
+  join(group: Group<J>, id: number, party: string, jobs: Jobs<J>): Member<J> {
     const member: Member<J> = {
       id,
       group,
+      party,
       jobs,
       guard: undefined,
       handler: undefined,
@@ -163,9 +166,11 @@ export class Subscribers<J extends Job> {
     for (const member of view.members) this.#markStale(member)
   }
 
-  /** Begins a step of each group that is due. Returns the new runs, which the caller must `end` or `abandon`. */
-  begin(version: number): Array<Run<J>> {
-    const runs: Array<Run<J>> = []
+  /**
+   * Begins a step of each group that is due. Calls `onWait` for each run that a member waits for, new or not. The
+   * caller must `end` or `abandon` each, later.
+   */
+  begin(version: number, onWait: (run: Run<J>, party: string) => void): void {
     const due = this.#due
     this.#due = []
     for (const group of due) {
@@ -175,13 +180,14 @@ export class Subscribers<J extends Job> {
       group.stale = []
       for (const member of members) {
         if (member.hasLeft) continue
-        member.guardRun = member.guard && this.#pin(step, member.guard, runs)
-        member.handlerRun = member.handler && this.#pin(step, member.handler, runs)
+        member.guardRun = member.guard && this.#pin(step, member.guard)
+        member.handlerRun = member.handler && this.#pin(step, member.handler)
+        for (const run of [member.guardRun, member.handlerRun])
+          if (run !== undefined && run.outcome === undefined) onWait(run, member.party)
         member.isStale = false
       }
       if (step.pending === 0) this.#finish(step)
     }
-    return runs
   }
 
   end(run: Run<J>, outcome: Outcome): void {
@@ -211,7 +217,7 @@ export class Subscribers<J extends Job> {
     for (const step of waiting) if (--step.pending === 0) this.#finish(step)
   }
 
-  #pin(step: Step<J>, view: View<J>, runs: Array<Run<J>>): Run<J> {
+  #pin(step: Step<J>, view: View<J>): Run<J> {
     const { latest } = view
     if (latest !== undefined && latest.outcome === undefined && latest.version < step.version) {
       // Waiting once brings the groups of a slow view into step, where each would otherwise start its own
@@ -219,10 +225,7 @@ export class Subscribers<J extends Job> {
       if (step.group.isRetrying) this.invalidate(view)
       else step.isInVain = true
     }
-    if (view.latest === undefined) {
-      view.latest = { view, version: step.version, outcome: undefined, waiting: [] }
-      runs.push(view.latest)
-    }
+    view.latest ??= { view, version: step.version, outcome: undefined, waiting: [] }
     if (view.latest.outcome === undefined) {
       view.latest.waiting.push(step)
       step.pending += 1

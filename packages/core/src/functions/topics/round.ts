@@ -17,6 +17,7 @@ import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { Attempt, isFault } from "../internal/attempt.ts"
 import { isLarge, toCommit, writesTime } from "../internal/journal.ts"
@@ -110,10 +111,12 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
   let attempt: Attempt
-  return ownRun({ host, name: `the consumer ${topic}/${name}`, mayHaveEffects: true }, (own) => {
+  const task = new Task(background, `the consumer ${topic}/${name}`)
+  const running = ownRun({ host, name: task.service, task, mayHaveEffects: true }, (own) => {
     attempt = new Attempt(host, host.random, draft, own)
     return attempt.provide(handling, context)
-  }).pipe(
+  })
+  return host.timeshare.within(task, running).pipe(
     Effect.flatMap((result) => {
       const slip = Verdict.slipOf(result)
       return slip ? Effect.die(Verdict.errorOf(`the consumer ${name}`, slip)) : Effect.void

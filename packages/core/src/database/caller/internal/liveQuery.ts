@@ -49,7 +49,7 @@ export type OpenChanges<E> = (
 export interface Source<E> {
   readonly read: Documents<E>["read"]
   readonly openChanges: OpenChanges<E>
-  readonly pacer: Pacer
+  readonly pacer: Pick<Pacer, "run">
 }
 
 const documentsMax = 10_000

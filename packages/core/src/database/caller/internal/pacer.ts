@@ -19,6 +19,8 @@ const pausedStepMinMs = 0.25
 /** The minimum time charged for a final step, after which the caller encodes and sends the result. */
 const finalStepMinMs = 0.05
 
+export const minMsOf = (isPaused: boolean): number => (isPaused ? pausedStepMinMs : finalStepMinMs)
+
 export interface Pacer {
   /**
    * Runs one slice synchronously, without sharing it with other work. Returns the result, or the paused work.
@@ -32,9 +34,7 @@ export interface Pacer {
    * queued if the current slice is used up.
    */
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
-  /** Like `run`, but the first step runs in this call, so short work returns an `Exit`. */
-  readonly runEager: Pacer["run"]
-  /** Like `runEager`, but charges no slice for the first step. Single-step jobs therefore finish in call order. */
+  /** Runs the first step in this call, and charges no slice for it. Single-step jobs therefore finish in call order. */
   readonly start: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
 }
 
@@ -50,7 +50,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   let isScheduled = false
 
   const charge = (startMs: number, isPaused: boolean) => {
-    usedMs += Math.max(nowMs() - startMs, isPaused ? pausedStepMinMs : finalStepMinMs)
+    usedMs += Math.max(nowMs() - startMs, minMsOf(isPaused))
   }
 
   /** Schedules the next shared slice, if jobs are queued or the current slice is used up. */
@@ -93,7 +93,7 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
   const enqueueIfPaused = <A>(work: Work.Work<A>) =>
     Work.isPaused(work) ? enqueue(work.resume) : Effect.succeed(work)
 
-  const runEager: Pacer["runEager"] = (begin) => {
+  const runEager: Pacer["run"] = (begin) => {
     if (usedMs >= sliceMs) return enqueue(begin)
     const startMs = nowMs()
     const work = Work.step(begin)
@@ -116,13 +116,12 @@ export const make: Effect.Effect<Pacer> = Effect.gen(function* () {
       return work
     },
     run: (begin) => Effect.suspend(() => runEager(begin)),
-    runEager,
     start: (begin) => enqueueIfPaused(Work.step(begin))
   }
 })
 
 /** An exception in the work becomes a defect of its own fiber, so that the other jobs keep running. */
-const withResultAsEffect =
+export const withResultAsEffect =
   <A>(begin: () => Work.Work<A>) =>
   () =>
     Work.orElse<Effect.Effect<A>>(() => Work.andThen(begin(), Effect.succeed), Effect.die)

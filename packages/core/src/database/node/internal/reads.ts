@@ -14,12 +14,13 @@ import type { State } from "@distri/store/state/State"
 import * as Work from "@distri/store/Work"
 import type { Run } from "../../../log/ExternalDocuments.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import * as Timeshare from "../../../rpc/internal/timeshare.ts"
 import type { Request } from "../../../rpc/RequestContext.ts"
 import { Overloaded } from "../../../rpc/RpcError.ts"
 import { CursorElsewhere, CursorExpired, type ReadError } from "../../protocol/DatabaseError.ts"
 import type { Found, PageOptions, ReadOptions, Documents } from "../../protocol/Documents.ts"
 import * as Lookups from "./lookups.ts"
-import * as Pacer from "../../caller/internal/pacer.ts"
+import * as PacedReads from "./pacedReads.ts"
 import * as ReadConsistency from "./readConsistency.ts"
 import { refuseRead } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
@@ -47,7 +48,7 @@ export interface Reads
     options?: ReadOptions
   ) => Effect.Effect<ReadonlyArray<Found | null>, ReadError>
   /** Divides the reads of this node into time slices, so that they do not block the event loop. */
-  readonly pacer: Pacer.Pacer
+  readonly pacer: PacedReads.PacedReads
   /** Runs a read of documents: with `pacer`, or with the engine if that keeps them. */
   readonly run: Run
   readonly observe: Observe
@@ -67,7 +68,7 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Reads, never, ReplicatedLog | SecureRandom.SecureRandom | Scope.Scope> {
   const { documents: external, info } = yield* ReplicatedLog
   const random = yield* SecureRandom.SecureRandom
-  const pacer = yield* Pacer.make
+  const pacer = PacedReads.make(yield* Timeshare.ofNode)
   const run = external?.run ?? pacer.run
   const { countIn, explainIn, pageIn, prepare } = makeScans(run, observe)
   const runAfter = Lookups.makeRunAfter(replica, run, external)
@@ -172,7 +173,7 @@ const getPinnedState = Effect.fnUntraced(function* (
   return state ?? (yield* new CursorExpired())
 })
 
-/** Runs readers (queries in progress) to completion, in the time slices of `pacer.ts`. */
+/** Runs readers (queries in progress) to completion, in the time slices of `pacedReads.ts`. */
 const makeScans = (runWork: Run, observe: Observe) => {
   const run = <A extends ReadResult>(
     work: () => Work.Work<A | ReadRefused>,

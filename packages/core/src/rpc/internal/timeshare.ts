@@ -1,0 +1,252 @@
+/**
+ * Shares the thread of a node among parties, and keeps the account of who takes its time (FA1 to FA6).
+ *
+ * A *stretch* is a time for which one task has the thread without a pause. Each is charged to the task's party and
+ * service. A task can be made to wait only before its handler starts and at its reads, where it may pause anyway. Most
+ * never do. One waits in the queue if its stretch has grown long, if its party is heavy (`pure/TimeCredits.ts`), or if
+ * the reads of this turn of the event loop have used up their slice.
+ *
+ * A write passes many turns of the event loop, so their length counts as much as the order of the queue. Long tasks and
+ * heavy parties together get `bulkMs` of a turn.
+ *
+ * **Gotcha**: Effect 4.1 has no hook for the moments at which a fiber goes on and stops. `follow` wraps a method that
+ * `Fiber` does not declare. Should Effect drop it, a handler's time after a wait is counted only from its next read on.
+ */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Scheduler from "effect/Scheduler"
+import { type Stretch, TimeAccount, type Usage } from "../pure/TimeAccount.ts"
+import { TimeCredits } from "../pure/TimeCredits.ts"
+import { TimeQueue } from "../pure/TimeQueue.ts"
+import { makeRestLog } from "./restLog.ts"
+import { background, CurrentTask, CurrentTimeshare, isUser, type Task } from "./task.ts"
+
+/** What the reads and the longer stretches of all tasks may take of one turn of the event loop. */
+const sliceMs = 20
+/** A task that has taken this much is long. */
+const longMs = 10
+export const bulkMs = 2
+/** How often a user that rests is looked at again. */
+export const restMs = 5
+/** The least time charged to the slice for an item of the queue, so that it also ends under a frozen clock. */
+const itemMinMs = 0.05
+const longStretchMs = 100
+
+interface Frame {
+  readonly task: Task
+  readonly startMs: number
+  /** Whether a queue has chosen it. */
+  readonly isChosen: boolean
+  /** The time of other tasks that it has woken. */
+  innerMs: number
+}
+
+interface Waiter {
+  readonly task: Task
+  /** Undefined once it has left. */
+  go: (() => void) | undefined
+}
+
+interface Evaluating {
+  evaluate?: (effect: unknown) => void
+}
+
+export class Timeshare {
+  readonly nowMs: () => number
+
+  readonly #context: Context.Context<never>
+  readonly #dispatcher: Scheduler.SchedulerDispatcher
+  readonly #account: TimeAccount
+  readonly #credits = new TimeCredits()
+  readonly #queue = new TimeQueue<Waiter>()
+  readonly #onRest: (party: string, nowMs: number) => void
+  readonly #listeners: Array<(stretch: Stretch) => void> = []
+  #frame: Frame | undefined
+  #waiters = 0
+  /** Of the current slice. It is reset only once it is used up, so a quiet node needs no task for that. */
+  #usedMs = 0
+  #isScheduled = false
+  #hasTimer = false
+
+  constructor(context: Context.Context<never>) {
+    const clock = Context.get(context, Clock.Clock)
+    this.nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    this.#context = context
+    this.#dispatcher = Context.get(context, Scheduler.Scheduler).makeDispatcher()
+    this.#account = new TimeAccount(this.nowMs())
+    this.#onRest = makeRestLog(context, () => this.usage())
+  }
+
+  usage(): Usage {
+    return this.#account.usage(this.nowMs())
+  }
+
+  /** Calls `listener` right after each stretch of 100 ms or more. */
+  onLongStretch(listener: (stretch: Stretch) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** Runs `body` as a stretch of `task`. With `isChosen`, it has its turn, also if its party is heavy. */
+  run<A>(task: Task, body: () => A, isChosen = false): A {
+    const outer = this.#frame
+    if (outer?.task === task && !isChosen) return body()
+    const frame = { task, startMs: this.nowMs(), isChosen, innerMs: 0 }
+    this.#frame = frame
+    try {
+      return body()
+    } finally {
+      const endMs = this.nowMs()
+      this.#frame = outer
+      if (outer !== undefined) outer.innerMs += endMs - frame.startMs
+      this.#charge(task, endMs - frame.startMs - frame.innerMs, endMs)
+    }
+  }
+
+  /** Charges all further stretches of `fiber` to `task`. */
+  follow(fiber: Fiber.Fiber<unknown, unknown>, task: Task): void {
+    const { evaluate } = fiber as Evaluating
+    if (evaluate === undefined || fiber.pollUnsafe() !== undefined) return
+    ;(fiber as Evaluating).evaluate = (effect) => this.run(task, () => evaluate.call(fiber, effect))
+  }
+
+  /** Charges `effect` to `task`, in a fiber that works for others too. */
+  within<A, E>(task: Task, effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.withFiber(({ context }) => {
+      const fork = Effect.runForkWith(Context.add(context, CurrentTask, task))
+      const fiber = this.run(task, () => fork(effect))
+      this.follow(fiber, task)
+      return (
+        fiber.pollUnsafe() ?? Effect.onInterrupt(Fiber.join(fiber), () => Fiber.interrupt(fiber))
+      )
+    })
+  }
+
+  /** Records that a call or a live run of `party` is due. */
+  ask(party: string, nowMs = this.nowMs()): void {
+    if (party !== background) this.#credits.ask(party, nowMs)
+  }
+
+  /** Whether `task` is long, or its party is heavy. */
+  isBulk(task: Task, nowMs = this.nowMs()): boolean {
+    return task.ms > longMs || this.#credits.isHeavy(task.party, nowMs)
+  }
+
+  /** Whether a mutation of `task` would rest, had it not begun. */
+  isOfHeavyUser({ party }: Task): boolean {
+    return isUser(party) && this.#credits.isHeavy(party, this.nowMs())
+  }
+
+  mustRest({ mayRest, party }: Task, nowMs = this.nowMs()): boolean {
+    if (!mayRest || !this.#credits.isHeavy(party, nowMs)) return false
+    this.#onRest(party, nowMs)
+    return true
+  }
+
+  /** Whether `task` may go on with a read. If not, it has to `wait`. */
+  mayRead(task: Task, nowMs = this.nowMs()): boolean {
+    if (this.#usedMs >= sliceMs) return false
+    const frame = this.#frame?.task === task ? this.#frame : undefined
+    const stretchMs = frame === undefined ? 0 : nowMs - frame.startMs - frame.innerMs
+    if (frame?.isChosen !== true && this.mustRest(task, nowMs)) return false
+    if (stretchMs < bulkMs) return true
+    return task.ms + stretchMs <= longMs && this.#credits.isLight(task.party, nowMs)
+  }
+
+  /** Undefined if the handler of `task` may start now. Otherwise waits until it may. */
+  turnOf(task: Task, nowMs = this.nowMs()): Effect.Effect<void> | undefined {
+    const isChosen = this.#frame?.task === task && this.#frame.isChosen
+    if (isChosen || !this.#credits.isHeavy(task.party, nowMs)) return undefined
+    return Effect.callback((resume) => Effect.sync(this.wait(task, () => resume(Effect.void))))
+  }
+
+  /** Calls `go` as a stretch of `task`, in its turn. Returns a function that withdraws it. */
+  wait(task: Task, go: () => void): () => void {
+    const waiter: Waiter = { task, go }
+    // A mutation that has begun must not stand behind one that rests.
+    this.#queue.push(task.party, task.mayRest ? task.service : `${task.service} `, waiter)
+    task.waiting += 1
+    this.#waiters += 1
+    this.#schedule()
+    return () => void leave(waiter)
+  }
+
+  /** Charges a read that has not waited to the slice. */
+  spend(ms: number): void {
+    this.#usedMs += ms
+    if (this.#usedMs >= sliceMs) this.#schedule()
+  }
+
+  #charge(task: Task, ms: number, nowMs: number): void {
+    if (ms <= 0) return
+    const { party, service } = task
+    task.ms += ms
+    // Or each of many calls that begin together would have a long first stretch, all in one turn.
+    if (ms >= bulkMs) this.spend(ms)
+    this.#account.add(party, service, ms, nowMs)
+    this.#credits.charge(party, ms, nowMs)
+    if (ms >= longStretchMs)
+      for (const listener of this.#listeners) listener({ party, service, ms })
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#dispatcher.scheduleTask(() => this.#serve(), 0)
+  }
+
+  /** Serves the queue for one slice. */
+  #serve(): void {
+    let nowMs = this.nowMs()
+    const mayGo = ({ go, task }: Waiter) => go === undefined || !this.mustRest(task, nowMs)
+    this.#usedMs = 0
+    for (let bulkUsedMs = 0; this.#usedMs < sliceMs && bulkUsedMs < bulkMs;) {
+      const waiter = this.#queue.take(mayGo)
+      if (waiter === undefined) break
+      this.#waiters -= 1
+      const go = leave(waiter)
+      if (go === undefined) continue
+      const [startMs, usedMs] = [nowMs, this.#usedMs]
+      this.run(waiter.task, go, /* isChosen */ true)
+      nowMs = this.nowMs()
+      const ms = Math.max(nowMs - startMs, this.#usedMs - usedMs, itemMinMs)
+      this.#queue.charge(ms)
+      this.#usedMs = usedMs + ms
+      if (ms >= bulkMs || this.isBulk(waiter.task, nowMs)) bulkUsedMs += ms
+    }
+    // So that a small read need not wait behind the large ones that have used up this slice.
+    this.#usedMs = 0
+    this.#isScheduled = false
+    if (this.#queue.has(mayGo)) this.#schedule()
+    else if (this.#waiters > 0) this.#scheduleAfterRest()
+  }
+
+  #scheduleAfterRest(): void {
+    if (this.#hasTimer) return
+    this.#hasTimer = true
+    Effect.runForkWith(this.#context)(Effect.sleep(restMs)).addObserver(() => {
+      this.#hasTimer = false
+      this.#schedule()
+    })
+  }
+}
+
+const leave = (waiter: Waiter) => {
+  const { go, task } = waiter
+  if (go !== undefined) task.waiting -= 1
+  waiter.go = undefined
+  return go
+}
+
+/** A database without a node has one of its own. */
+export const ofNode = Effect.map(
+  Effect.context<never>(),
+  (context) => Context.getOrUndefined(context, CurrentTimeshare) ?? new Timeshare(context)
+)
+
+export const layer = Layer.effect(
+  CurrentTimeshare,
+  Effect.map(Effect.context<never>(), (context) => new Timeshare(context))
+)

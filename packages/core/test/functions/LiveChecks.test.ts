@@ -1,0 +1,54 @@
+/** The search for stale views, on a clock that advances whenever it is read. */
+import { assert, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Selection from "@distri/store/query/Selection"
+import { empty } from "@distri/store/state/State"
+import * as PacedReads from "../../src/database/node/internal/pacedReads.ts"
+import * as Checks from "../../src/functions/internal/liveChecks.ts"
+import type { Job } from "../../src/functions/internal/liveRunner.ts"
+import { ReadSet } from "../../src/functions/internal/readSet.ts"
+import { StaleViews } from "../../src/functions/internal/staleViews.ts"
+import type { View } from "../../src/functions/pure/Subscribers.ts"
+import { Timeshare } from "../../src/rpc/internal/timeshare.ts"
+
+/** A change that touches no view is tested against 1,000 of eve's, and then 10 of bob's. */
+const search = Effect.fnUntraced(function* (hasSeveralParties: boolean) {
+  let nanos = 0n
+  const clock = { monotonicTimeNanosUnsafe: () => (nanos += 100_000n) } as Clock.Clock
+  const timeshare = new Timeshare(Context.make(Clock.Clock, clock))
+  const stale = new StaleViews<View<Job>>(100)
+  const selection = Selection.parseRead({ collection: "items", filter: { count: { $gt: 1 } } })
+  for (const party of [...Array<string>(1000).fill("user eve"), ...Array(10).fill("user bob")]) {
+    const reads = new ReadSet()
+    reads.addRange("items", selection as Selection.Selection, [])
+    const view = { job: { service: { _tag: "Search" } }, members: new Set([{ party }]) }
+    stale.set(view as never, 0, reads)
+  }
+  const after = { document: { _id: "x", count: 0 }, bytes: 20 }
+  stale.push(1, [{ kind: "added", collection: "items", id: "x", index: 1, after } as never])
+  const host = { timeshare, pace: PacedReads.make(timeshare).run }
+  const check = Checks.make(host, stale, () => hasSeveralParties)
+  const { found } = yield* check({ ...empty, index: 1 as never }, Infinity)
+  const owners = new Set(Array.from(found, ({ members }) => [...members][0]!.party))
+  return {
+    owners: [...owners],
+    eve: timeshare.usage().parties.find(({ party }) => party === "user eve")!
+  }
+})
+
+it.live("[FA4] a user's tests end after 5 ms, and only that user's views run again", () =>
+  Effect.map(search(true), ({ eve, owners }) => {
+    assert.deepEqual(owners, ["user eve"])
+    assert.equal(eve.service, "Search")
+    assert.closeTo(eve.ms, 5, 0.2)
+  })
+)
+
+it.live("[FA4][FN8] a user who is alone has every range tested", () =>
+  Effect.map(search(false), ({ eve, owners }) => {
+    assert.deepEqual(owners, [])
+    assert.closeTo(eve.ms, 100, 1)
+  })
+)
