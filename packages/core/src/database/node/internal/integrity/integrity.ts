@@ -13,14 +13,13 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { findDamage } from "@distri/store/state/Audit"
-import type { State } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
 import * as Work from "@distri/store/Work"
 import { Halt } from "../../../../Halt.ts"
 import type { ReplicatedLog } from "../../../../log/ReplicatedLog.ts"
-import { coarseSleep, coarseSleepUntil } from "../../../../sharedTimer.ts"
+import { coarseSleep } from "../../../../sharedTimer.ts"
 import * as Pacer from "../../../caller/internal/pacer.ts"
 import type { Integrity } from "../../Integrity.ts"
+import { AuditPace } from "../../pure/AuditPace.ts"
 import { type Digest, judge } from "../../pure/Majority.ts"
 import type { OwnReplica } from "../replica.ts"
 import type { Snapshots } from "../snapshots.ts"
@@ -30,12 +29,8 @@ import * as Repair from "./repair.ts"
 const compareEveryMs = 5000
 /** A dispute counts after this many comparisons in a row: the node that would settle it may only lag. */
 const disputesMin = 3
-/** An audit rests this many times as long as it has worked, so it takes 5 % of a core. */
-const restRatio = 19
 /** The time between two audits. */
 const auditGapMs = 15_000
-/** Without writes, the gap is at least this many times the work of an audit. */
-const idleGapRatio = 200
 
 /** Starts the checks and the repair. `onCondemned` drops what else refers to the damaged state. */
 export const start = Effect.fnUntraced(function* (
@@ -72,37 +67,25 @@ export const start = Effect.fnUntraced(function* (
   }
 })
 
-/** A write replaces its collection. Runners renew their leases also in an idle cloud, so those do not count. */
-export const dataOf = ({ collections }: State) =>
-  Array.from(Tree.entries(collections)).flatMap(([name, each]) =>
-    name === "distri--cluster-leases" ? [] : [each]
-  )
-
 /** Returns one audit, with the gap before it. */
 const makeAudit = Effect.fnUntraced(function* (replica: OwnReplica) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  let last = { seen: new WeakSet(), endedAtMs: nowMs(), workMs: 0 }
-  const isIdle = () => dataOf(replica.current()).every((collection) => last.seen.has(collection))
-  const dueAtMs = () =>
-    last.endedAtMs + Math.max(auditGapMs, isIdle() ? idleGapRatio * last.workMs : 0)
 
   return Effect.gen(function* () {
-    yield* coarseSleepUntil(dueAtMs)
+    const pace = new AuditPace(nowMs(), replica.current().index)
+    yield* coarseSleep(auditGapMs)
     yield* replica.awaitRepair
     const audited = replica.generation()
-    const seen = new WeakSet(dataOf(replica.current()))
     let work: Work.Work<string | undefined> = new Work.Paused(() => findDamage(replica.current))
-    let workMs = 0
     while (Work.isPaused(work)) {
       const startMs = nowMs()
       work = Work.step<string | undefined>(work.resume)
       // The limits are for a simulated clock, and for a process that was suspended during the step.
       const stepMs = Math.min(Math.max(1, nowMs() - startMs), 50)
-      workMs += stepMs
-      if (Work.isPaused(work)) yield* Effect.sleep(restRatio * stepMs)
+      if (Work.isPaused(work))
+        yield* Effect.sleep(pace.restMs(stepMs, nowMs(), replica.current().index))
     }
-    last = { seen, endedAtMs: nowMs(), workMs }
     if (work !== undefined && audited === replica.generation()) replica.condemn(work)
   })
 })
