@@ -80,6 +80,12 @@ export const coarseSleep = (ms: number): Effect.Effect<void> =>
     return coarseSleepUntil(() => dueAtMs)
   })
 
+/**
+ * The pause of a loop whose period is a multiple of 500 ms. Only its first may be up to 250 ms shorter or longer. All
+ * such loops of a process wake together, so their messages share system calls.
+ */
+export const coarsePeriod = (ms: number): Effect.Effect<void> => coarseSleep(ms - tickMs / 2)
+
 const tickUntilEmpty = Effect.fnUntraced(function* (wheel: TimerWheel, clock: Clock.Clock) {
   while (wheel.size > 0) {
     yield* Effect.sleep(tickMs)

@@ -3,13 +3,14 @@ import * as Handshake from "@distri/core/rpc/Handshake"
 import type { Server } from "@distri/core/rpc/Server"
 import { Incarnation, type NodeId, type NodeState, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { encodeAlive, encodeNode } from "@distri/core/rpc/Wire"
+import { coarsePeriod } from "@distri/core/sharedTimer"
 import type { Connection } from "@distri/core/transport/Transport"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { address } from "./wire.ts"
 
 /** Below 3 s, the silence after which a client marks a node as suspect. */
-const heartbeatInterval = "2 seconds"
+const heartbeatMs = 2000
 
 /** After `awaitEnd` the client dials again, and closes this connection when its running calls are answered. */
 export const announce = Effect.fnUntraced(
@@ -38,7 +39,7 @@ export const announce = Effect.fnUntraced(
       yield* connection.send(head, body)
     })
     const heartbeats = Effect.forever(
-      Effect.delay(connection.send(encodeAlive()), heartbeatInterval)
+      Effect.andThen(coarsePeriod(heartbeatMs), connection.send(encodeAlive()))
     )
     yield* sendReport(0, "ready")
     yield* Effect.raceFirst(heartbeats, awaitEnd)

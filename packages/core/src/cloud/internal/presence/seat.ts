@@ -24,6 +24,7 @@ import { WireError } from "../../../rpc/internal/wireError.ts"
 import { redirect } from "../../../rpc/RequestContext.ts"
 import type { RpcError } from "../../../rpc/RpcError.ts"
 import * as Service from "../../../rpc/Service.ts"
+import { coarsePeriod } from "../../../sharedTimer.ts"
 import { entriesMax, type Entry, type Rooms } from "../../pure/Rooms.ts"
 
 /** A full room then fits into one item of a stream. */
@@ -69,7 +70,7 @@ export const serveSeat = Effect.fnUntraced(function* (host: Host, payload: Paylo
   const stay = yield* Effect.raceAllFirst([
     followGuard(host, room, user, isAdmitted.open),
     Effect.andThen(isAdmitted.await, Stream.runForEach(states, put)),
-    Effect.forever(Effect.delay(ask, pingMs))
+    Effect.forever(Effect.andThen(coarsePeriod(pingMs), ask))
   ]).pipe(Effect.forkScoped)
   stay.addObserver(() => (rooms.remove(id, seat), seat.openUnsafe()))
 
