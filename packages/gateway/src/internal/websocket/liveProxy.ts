@@ -11,7 +11,8 @@ import {
   refusal,
   type Request,
   streamSubscriptionsMax,
-  type Subscribe
+  type Subscribe,
+  type Sync
 } from "@distri/core/functions/LiveService"
 import { type Identity, PeerIdentity } from "@distri/core/rpc/Access"
 import { InvalidPayload } from "@distri/core/rpc/codec/JsonCodec"
@@ -25,6 +26,7 @@ import type { User } from "../../GatewayOptions.ts"
 import { type Auth, untilRevoked } from "../auth.ts"
 import type { ExposedQuery, Pages } from "../live/pages.ts"
 import type { Forwarder } from "./databaseProxy.ts"
+import type { Probes } from "./probes.ts"
 
 const subscriptionsMax = 256
 /** Syncs that wait for the cloud. With more, the stream breaks, which answers all of them. */
@@ -45,7 +47,7 @@ interface Usage {
   subscriptions: number
 }
 
-export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => {
+export const liveForwarder = (pages: Pages, auth: Auth, probes: Probes): Forwarder => {
   const usages = new WeakMap<Identity, Usage>()
   return {
     service: LiveService,
@@ -55,7 +57,8 @@ export const liveForwarder = (pages: Pages, auth: Auth): Forwarder => {
         usages.set(connection, usage)
         const judgeNow = ({ headers, payload, query }: Asked) =>
           judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser(), party)
-        return Stream.unwrap(servePage(pages, usage, judgeNow, requests))
+        const startSync = (sync: () => void) => probes.start(connection, sync)
+        return Stream.unwrap(servePage(pages, usage, { judgeNow, startSync }, requests))
       })
   }
 }
@@ -82,10 +85,15 @@ const judge = (
   return message instanceof Error ? Result.fail(message) : Result.succeed({ exposed, message })
 }
 
+interface Connection {
+  readonly judgeNow: (asked: Asked) => Judged
+  readonly startSync: (sync: () => void) => void
+}
+
 const servePage = Effect.fnUntraced(function* (
   pages: Pages,
   usage: Usage,
-  judgeNow: (asked: Asked) => Judged,
+  { judgeNow, startSync }: Connection,
   requests: Stream.Stream<Request>
 ) {
   const outbox = new LiveOutbox()
@@ -96,6 +104,7 @@ const servePage = Effect.fnUntraced(function* (
   })
   const open = new Map<number, { message: LiveGroups.Message; leave: () => void }>()
   let syncs = 0
+  let lastToken = 0
 
   const unsubscribe = (id: number) => {
     open.get(id)?.leave()
@@ -112,17 +121,21 @@ const servePage = Effect.fnUntraced(function* (
     usage.subscriptions += 1
     open.set(id, { message, leave: page.subscribe(message, [id, exposed]) })
   }
+  const onSynced = ({ group, token }: Sync) => {
+    syncs -= 1
+    // A later sync may have overtaken a probe, and has then answered it too.
+    if (token < lastToken && group === shown.id) return
+    shown.id = group
+    lastToken = token
+    outbox.acknowledge(shown, token)
+  }
   const onRequest = (request: Request) => {
     request.unsubscribe.forEach(unsubscribe)
     request.subscribe.forEach(subscribe)
     const sync = request.sync.at(-1)
     if (sync !== undefined) {
       syncs += 1
-      page.sync(() => {
-        syncs -= 1
-        shown.id = sync.group
-        outbox.acknowledge(shown, sync.token)
-      })
+      startSync(() => page.sync(() => onSynced(sync)))
     }
     const isFlooded = syncs > syncsMax || outbox.size > streamSubscriptionsMax
     return isFlooded ? redirect("the page asks faster than it is answered") : Effect.void
