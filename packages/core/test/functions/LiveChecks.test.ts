@@ -42,7 +42,7 @@ it.live("[FA4] a user's tests end after 5 ms, and only that user's views run aga
   Effect.map(search(true), ({ eve, owners }) => {
     assert.deepEqual(owners, ["user eve"])
     assert.equal(eve.service, "Search")
-    assert.closeTo(eve.ms, 5, 0.2)
+    assert.closeTo(eve.ms, 5, 1)
   })
 )
 

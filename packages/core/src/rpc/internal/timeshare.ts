@@ -34,6 +34,8 @@ export const restMs = 5
 /** The least time charged to the slice for an item of the queue, so that it also ends under a frozen clock. */
 const itemMinMs = 0.05
 const longStretchMs = 100
+/** Shorter stretches are added up, and charged to the one that completes this time. On average that is exact. */
+const sampleMs = 0.5
 
 interface Frame {
   readonly task: Task
@@ -65,6 +67,7 @@ export class Timeshare {
   readonly #onRest: (party: string, nowMs: number) => void
   readonly #listeners: Array<(stretch: Stretch) => void> = []
   #frame: Frame | undefined
+  #unchargedMs = 0
   #waiters = 0
   /** Of the current slice. It is reset only once it is used up, so a quiet node needs no task for that. */
   #usedMs = 0
@@ -109,7 +112,9 @@ export class Timeshare {
   follow(fiber: Fiber.Fiber<unknown, unknown>, task: Task): void {
     const { evaluate } = fiber as Evaluating
     if (evaluate === undefined || fiber.pollUnsafe() !== undefined) return
-    ;(fiber as Evaluating).evaluate = (effect) => this.run(task, () => evaluate.call(fiber, effect))
+    // V8 would put a closure that is assigned directly among the old objects, and the fiber would outlive its call.
+    const measured = (effect: unknown) => this.run(task, () => evaluate.call(fiber, effect))
+    ;(fiber as Evaluating).evaluate = measured
   }
 
   /** Charges `effect` to `task`, in a fiber that works for others too. */
@@ -185,8 +190,12 @@ export class Timeshare {
     task.ms += ms
     // Or each of many calls that begin together would have a long first stretch, all in one turn.
     if (ms >= bulkMs) this.spend(ms)
-    this.#account.add(party, service, ms, nowMs)
-    this.#credits.charge(party, ms, nowMs)
+    if (ms < sampleMs) {
+      if ((this.#unchargedMs += ms) < sampleMs) return
+      this.#unchargedMs -= sampleMs
+    }
+    this.#account.add(party, service, Math.max(ms, sampleMs), nowMs)
+    this.#credits.charge(party, Math.max(ms, sampleMs), nowMs)
     if (ms >= longStretchMs)
       for (const listener of this.#listeners) listener({ party, service, ms })
   }

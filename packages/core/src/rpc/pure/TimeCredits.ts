@@ -28,6 +28,8 @@ export class TimeCredits {
   /** A bucket that is absent is full. */
   readonly #buckets = new Map<string, Bucket>()
   #sweptAtMs = -Infinity
+  /** From then on every party is light, which spares most calls the search for a bucket. */
+  #allLightAtMs = -Infinity
   /** The light party that has asked last, and when any other one did. */
   #lastLight: string | undefined
   #lastLightAtMs = -Infinity
@@ -50,13 +52,16 @@ export class TimeCredits {
     const floorMs = this.#hasCompany(party, nowMs) ? -debtMaxMs : -1
     bucket.creditMs = Math.max(creditOf(bucket, nowMs) - ms, floorMs)
     bucket.atMs = nowMs
+    const lightAtMs = nowMs + (burstMs / 2 - bucket.creditMs) / share
+    this.#allLightAtMs = Math.max(this.#allLightAtMs, lightAtMs)
   }
 
   isLight(party: string, nowMs: number): boolean {
-    return this.#creditOf(party, nowMs) >= burstMs / 2
+    return nowMs >= this.#allLightAtMs || this.#creditOf(party, nowMs) >= burstMs / 2
   }
 
   isHeavy(party: string, nowMs: number): boolean {
+    if (nowMs >= this.#allLightAtMs) return false
     return this.#hasCompany(party, nowMs) && this.#creditOf(party, nowMs) < 0
   }
 
