@@ -111,16 +111,12 @@ export const makeAdmit = (
     const arrivedMs = nowMs()
     // A stream has no deadline: its caller limits the time between items.
     const remainingMs = endpoint.streamKind ? Infinity : Math.min(head.remainingMs, timeoutMaxMs)
-    const {
-      eventLoopP99Ms,
-      hasCaughtUp = false,
-      heapRatio,
-      isDelayedByLarge = false
-    } = processLoad()
+    const load = processLoad()
     const party = caller.party ?? Party.of(head, caller)
     const decision = Admission.admit(state, {
       id,
       party,
+      ownsConnection: caller.party !== undefined,
       connection: caller.connection,
       service,
       bytes: head.size,
@@ -128,10 +124,10 @@ export const makeAdmit = (
       isFromOwnHandler: caller.identity._tag === "Node" && caller.identity.node === node,
       remainingMs,
       nowMs: arrivedMs,
-      heapRatio,
-      eventLoopP99Ms,
-      hasCaughtUp,
-      isDelayedByLarge
+      heapRatio: load.heapRatio,
+      eventLoopP99Ms: load.eventLoopP99Ms,
+      hasCaughtUp: load.hasCaughtUp ?? false,
+      isDelayedByLarge: load.isDelayedByLarge ?? false
     })
     if (decision._tag !== "Accepted") return { refusal: toRpcError(decision, head, node, state) }
     const deadlineMs = arrivedMs + remainingMs

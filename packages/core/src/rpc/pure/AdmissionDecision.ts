@@ -6,7 +6,6 @@ import type { Overloaded } from "../RpcError.ts"
 import {
   type Bulkhead,
   canStart,
-  type ConnectionUsage,
   hasMemoryForBody,
   isDue,
   type State,
@@ -18,6 +17,8 @@ export interface Arrival {
   readonly id: number
   readonly connection: number
   readonly party?: string | undefined
+  /** True if the whole connection is that party's, as the socket of a page is. */
+  readonly ownsConnection?: boolean
   /** True if the caller is a node, which gets higher limits for each connection. */
   readonly isFromNode: boolean
   /** True if a handler of this node makes the call. A drain waits for that handler, so it admits the call. */
@@ -94,13 +95,16 @@ export const laneOf = ({ isFromNode, party }: Arrival) =>
 const beyondShare: Decision = { _tag: "Overloaded", reason: "connection", retryAfterMs: 1000 }
 
 /** Whether `party` has its share of a pool for which a request does not wait (FA21). */
-const exceedsShare = (state: State, bulkhead: Bulkhead, usage: ConnectionUsage, party: string) => {
+const exceedsShare = (state: State, bulkhead: Bulkhead, arrival: Arrival, party: string) => {
   const { heldBytes, heldShares, limits } = state
   if (!heldShares.allows(party, limits.heldBytesMax - heldBytes)) return true
   const { isLongLived, queue } = bulkhead
   if (!isLongLived) return !mayTake(queue.sizeOf(party), limits.queueMax - queue.size)
-  const freeOnConnection = limits.connectionWaitsMax - usage.requests
-  return !isDue(bulkhead, party) || usage.shares?.allows(party, freeOnConnection) === false
+  if (!isDue(bulkhead, party)) return true
+  const { requests, shares } = usageOf(state, bulkhead, arrival.connection)
+  return (
+    !arrival.ownsConnection && shares?.allows(party, limits.connectionWaitsMax - requests) === false
+  )
 }
 
 /** The first check that fails gives the reason. Every `Refused` check precedes the `Overloaded` checks. */
@@ -134,7 +138,7 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
   const exceedsConnection = usage.requests >= requestsMax || exceedsConnectionBytes
   // A node's calls come from handlers that may hold the connection's other slots while they wait.
   if (exceedsConnection && !arrival.isFromNode) return overloaded("connection")
-  if (party !== undefined && exceedsShare(state, bulkhead, usage, party)) return beyondShare
+  if (party !== undefined && exceedsShare(state, bulkhead, arrival, party)) return beyondShare
   // Only database services have `decodingBytesMax`. The database limits its own memory, so they are admitted
   // when the heap is nearly full.
   const isDatabaseService = bulkhead.decodingBytesMax !== undefined
