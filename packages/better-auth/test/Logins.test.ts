@@ -116,6 +116,8 @@ for (const [rateLimit, warnings] of [
     const logged = () => node.logs.filter((line) => line.includes("after ten calls"))
     const body = { userId: json.user.id }
     yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body })))
+    // The line is written by a fiber of its own.
+    yield* Effect.sleep(1)
     assert.lengthOf(logged(), warnings)
     assert.equal((yield* node.auth("/api-key/create", {}, login)).status, 200)
     assert.lengthOf(logged(), warnings)

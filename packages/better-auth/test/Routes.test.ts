@@ -39,7 +39,8 @@ test("[AC37] a login lasts while its secret is listed, also that from before the
   const deploy = (...secrets: Array<typeof spring>) =>
     start(BetterAuth.make(Me, { emailAndPassword, secrets: secrets as never }), {
       seeds: [first.address]
-    })
+      // Until its gateway has heard that this node is ready, it uses the others, which have other secrets.
+    }).pipe(Effect.tap(Effect.sleep("1 second")))
   const early = yield* first.signUp("ada")
   const { headers, login } = yield* (yield* deploy(spring)).signIn("ada")
   const logins = [early.login, login, bearer(headers.get("set-auth-token"))]

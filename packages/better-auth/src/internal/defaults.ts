@@ -4,7 +4,6 @@ import type { Gate } from "@distri/core/database/caller/Gate"
 import { addressHeader } from "@distri/core/rpc/Limit"
 import type { BetterAuthOptions } from "better-auth"
 import { isAPIError } from "better-auth/api"
-import { hashPassword, verifyPassword } from "better-auth/crypto"
 import { bearer } from "better-auth/plugins/bearer"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
@@ -14,12 +13,12 @@ import * as Layer from "effect/Layer"
 import { RateLimiter } from "effect/persistence/RateLimiter"
 import * as Predicate from "effect/Predicate"
 import * as Record from "effect/Record"
-import * as Semaphore from "effect/Semaphore"
 import * as Adapter from "./adapter.ts"
 import { withoutKeysAtRoutes } from "./apiKeys.ts"
 import * as Codes from "./codes.ts"
 import { addInvitations, senders } from "./mails.ts"
 import * as Memberships from "./memberships.ts"
+import type { Passwords } from "./passwords.ts"
 import * as Plugins from "./plugins.ts"
 import { noteFault, run } from "./promises.ts"
 import * as Revocations from "./revocations.ts"
@@ -31,23 +30,14 @@ import * as Usable from "./usable.ts"
 export const makeOptions = Effect.fnUntraced(function* (
   settings: Settings,
   gate: Gate,
+  { password }: Passwords,
   isRoute: (path: string) => boolean
 ) {
   const { isDev, isTest, models, options, origin, secret } = settings
   const store = yield* Store.make
   const guards = { checkUser: Usable.make(settings), codes: yield* Codes.make(settings) }
-  // Hashes share four threads with the disk, so a crowd of logins would hold up the log.
-  const threads = Semaphore.makeUnsafe(2)
-  const inTurn = <A>(work: () => Promise<A>) => run(threads.withPermit(Effect.promise(work)))
   const defaults: BetterAuthOptions = {
-    emailAndPassword: {
-      enabled: false,
-      revokeSessionsOnPasswordReset: true,
-      password: {
-        hash: (password) => inTurn(() => hashPassword(password)),
-        verify: (attempt) => inTurn(() => verifyPassword(attempt))
-      }
-    },
+    emailAndPassword: { enabled: false, revokeSessionsOnPasswordReset: true },
     account: { encryptOAuthTokens: true },
     verification: { storeIdentifier: "hashed", disableCleanup: true },
     rateLimit: {
@@ -69,7 +59,7 @@ export const makeOptions = Effect.fnUntraced(function* (
   if (hasMail) addInvitations(settings)
   const plugins = (options.plugins ?? []).map(Memberships.withKnownRoutes)
   const complete: BetterAuthOptions = {
-    ...merge(defaults, options),
+    ...merge(merge(defaults, options), { emailAndPassword: { password } }),
     secret,
     baseURL: origin,
     telemetry: { enabled: false },

@@ -3,7 +3,9 @@ import { Client } from "@distri/core/client/Client"
 import type { Accounts } from "@distri/gateway/Accounts"
 import * as Effect from "effect/Effect"
 import type { Login } from "../BetterAuth.ts"
+import { needsHash } from "./services.ts"
 import type { Settings } from "./settings.ts"
+import * as Spreading from "./spreading.ts"
 import { keyPrefix } from "./users.ts"
 
 const setOrigin = `set BETTER_AUTH_URL, or the option baseURL of BetterAuth.make, to where browsers find the gateway, such as https://app.example.com`
@@ -14,6 +16,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
   const { decodeUser, isDev, origin, path, sendsMail, services } = settings
   /** Then better-auth takes it from the header `Host`, where a gateway admits any IP address (AC26). */
   const lacksOrigin = origin === undefined && !isDev
+  const spread = Spreading.make(settings)
   return {
     path,
     origin,
@@ -29,7 +32,11 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
     respond: (request) =>
       lacksOrigin && sendsMail && !loopback.test(request.headers["host"] ?? "")
         ? Effect.fail({ _tag: "NotAuthorized", message: forgedLinks })
-        : withCure(Client.use(({ call }) => call(services.Respond, request))),
+        : withCure(
+            needsHash(request)
+              ? spread(request)
+              : Client.use(({ call }) => call(services.Respond, request))
+          ),
     authenticate: Effect.fnUntraced(function* ({
       headers,
       token = String(headers["x-api-key"] ?? "")

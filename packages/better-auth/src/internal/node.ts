@@ -13,6 +13,7 @@ import { constTrue } from "effect/Function"
 import * as Layer from "effect/Layer"
 import { makeOptions } from "./defaults.ts"
 import * as Outbox from "./outbox.ts"
+import * as Passwords from "./passwords.ts"
 import { enter } from "./promises.ts"
 import { renewSignatures, type Secrets } from "./secrets.ts"
 import { AccountsUnavailable, KeyLimited, originsHeader } from "./services.ts"
@@ -37,17 +38,23 @@ export const layer = (settings: Settings) =>
     // Whoever writes these collections can log in as anybody.
     isPrivate: true,
     handlers: Layer.unwrap(
-      Database.use(({ host }) =>
-        Effect.map(start(settings, host!.gate), (call) => handlersOf(settings, call, host!.gate))
-      )
+      Effect.gen(function* () {
+        const { gate } = (yield* Database).host!
+        const passwords = yield* Passwords.make(settings)
+        return handlersOf(settings, yield* start(settings, gate, passwords), gate, passwords)
+      })
     )
   })
 
-const start = Effect.fnUntraced(function* (settings: Settings, gate: Gate) {
+const start = Effect.fnUntraced(function* (
+  settings: Settings,
+  gate: Gate,
+  passwords: Passwords.Passwords
+) {
   let auth: Auth | undefined
   const isRoute = (path: string) =>
     Object.values(auth!.api).some((endpoint) => endpoint.path === path)
-  const options = yield* makeOptions(settings, gate, isRoute)
+  const options = yield* makeOptions(settings, gate, passwords, isRoute)
   const outbox = yield* Outbox.make(settings)
   const call: Call = (body, isSure = constTrue) =>
     enter(() => body((auth ??= betterAuth(options))), isSure).pipe(
@@ -73,7 +80,12 @@ const checkMail = ({ emailAndPassword: passwords, emailVerification }: BetterAut
     : Effect.void
 }
 
-const handlersOf = ({ origin, secrets, services }: Settings, call: Call, gate: Gate) =>
+const handlersOf = (
+  { origin, secrets, services }: Settings,
+  call: Call,
+  gate: Gate,
+  { inTurn }: Passwords.Passwords
+) =>
   Layer.mergeAll(
     services.ReadsSealedCodes.toLayer(() => Effect.void),
     services.Respond.toLayer((request) =>
@@ -86,7 +98,8 @@ const handlersOf = ({ origin, secrets, services }: Settings, call: Call, gate: G
           orElse: () => new AccountsUnavailable({ message: "better-auth has not answered in 20 s" })
         }),
         // A promise goes on when its caller gives up, so it has to keep its place in the service's `concurrency`.
-        Effect.uninterruptible
+        Effect.uninterruptible,
+        (answer) => inTurn(request, answer)
       )
     ),
     services.Identify.toLayer((credentials) =>

@@ -1,6 +1,7 @@
 /** The services between a gateway and the nodes. They are no mutations, so the log gets none of their payloads. */
 import type { Identity } from "@distri/core/rpc/Access"
 import * as Service from "@distri/core/rpc/Service"
+import type { AccountRequest } from "@distri/gateway/Accounts"
 import * as Schema from "effect/Schema"
 
 /** The tags of these two give the status at the gateway: 503 and 429. */
@@ -17,6 +18,13 @@ export const Credentials = Schema.Struct({ token: Schema.String, cookie: Schema.
 
 /** The node sets it on each request that a gateway passes on. */
 export const originsHeader = "distri-origins"
+
+const hashingPath =
+  /\/(?:sign-(?:in|up)\/(?:email|username|phone-number)|(?:reset|change|verify)-password)\/*$/
+
+/** Whether it is for one of the usual routes that hash a password. Any other takes turns only for the hash itself. */
+export const needsHash = ({ method, target }: AccountRequest): boolean =>
+  method === "POST" && hashingPath.test(URL.parse(target, "http://host")?.pathname ?? "")
 
 /** A caller names the visitor's address, so it must be one that may vouch for the user. */
 export const make = (trust: ReadonlyArray<string>) => {

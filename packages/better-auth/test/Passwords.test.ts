@@ -1,0 +1,103 @@
+/** The hashing of passwords under a crowd: its turns, its limits, its nodes and its threads. */
+import * as OwnClient from "@distri/core/client/OwnClient"
+import { assert } from "@effect/vitest"
+import * as Stock from "better-auth/crypto"
+import { Clock, Effect, Fiber, Layer, Option } from "effect"
+import { readdirSync } from "node:fs"
+import { getPriority } from "node:os"
+import { BetterAuth } from "../src/index.ts"
+import * as Scrypt from "../src/internal/scrypt.ts"
+import { app, live, Me, password, test } from "./program.ts"
+
+/** Accounts on `count` nodes, whose own `hash` takes `hashMs`. An unknown user costs a hash too. */
+const start = Effect.fnUntraced(function* (count: number, hashMs: number) {
+  const hashes = { running: 0, most: 0, byNode: Array<number>(count).fill(0) }
+  const authAt = (at: number) => {
+    const hash = async () => {
+      hashes.byNode[at]!++
+      hashes.most = Math.max(hashes.most, ++hashes.running)
+      await BetterAuth.run(Effect.sleep(hashMs))
+      hashes.running--
+      return "hash"
+    }
+    return BetterAuth.make(Me, { emailAndPassword: { enabled: true, password: { hash } } })
+  }
+  const seeds = hashes.byNode.map((_, at) => `127.0.0.1:${at + 1}`)
+  const nodes = yield* Effect.forEach(
+    seeds,
+    (listen, at) =>
+      Layer.build(app(authAt(at))({ listen, seeds, drainTimeout: 0, leaveOnStop: false })),
+    { concurrency: "unbounded" }
+  )
+  // As a gateway in the process of the first node has it.
+  const own = yield* Effect.provide(OwnClient.find, nodes[0]!)
+  const client = yield* Layer.build(Option.getOrThrow(own).layer)
+  yield* Effect.sleep("2 seconds")
+  const gateway = authAt(0)
+  const signIn = Effect.fnUntraced(function* (address: string) {
+    const startMs = yield* Clock.currentTimeMillis
+    const { headers, status } = yield* gateway.respond({
+      method: "POST",
+      target: "/api/auth/sign-in/email",
+      headers: { host: "localhost", "content-type": "application/json", "distri-address": address },
+      body: Buffer.from(JSON.stringify({ email: "nobody@example.com", password })),
+      origins: []
+    })
+    const retryAfter = new Map(headers).get("retry-after")
+    return { status, retryAfter, ms: (yield* Clock.currentTimeMillis) - startMs }
+  }, Effect.provide(client))
+  const crowd = (size: number, addressOf = (at: number) => `192.0.2.${at}`) =>
+    Effect.all(
+      Array.from({ length: size }, (_, at) => signIn(addressOf(at))),
+      { concurrency: "unbounded" }
+    )
+  return { crowd, hashes, signIn }
+})
+
+test("[FA24] addresses take turns at a program's own hash, of which two run at once", function* () {
+  const { crowd, hashes, signIn } = yield* start(1, 200)
+  const flood = yield* Effect.forkChild(crowd(30, () => "192.0.2.1"))
+  yield* Effect.sleep(100)
+  assert.isBelow((yield* signIn("192.0.2.2")).ms, 1000)
+  assert.isTrue((yield* Fiber.join(flood)).every(({ status }) => status === 401))
+  assert.deepEqual([hashes.most, hashes.byNode], [2, [31]])
+})
+
+test("[FA24] a crowd beyond the queue is refused at once, and who has waited 15 s then", function* () {
+  const { crowd, hashes } = yield* start(1, 4000)
+  const replies = yield* crowd(140)
+  const refused = replies.filter(({ retryAfter, status }) => status === 503 && retryAfter === "10")
+  assert.lengthOf(
+    refused.filter(({ ms }) => ms < 1000),
+    140 - 128 - 4
+  )
+  assert.isTrue(refused.every(({ ms }) => ms < 16_000))
+  assert.deepEqual([refused.length, hashes.byNode], [130, [10]])
+})
+
+test("[FA25] a gateway spreads sign-ins over the nodes", function* () {
+  const { crowd, hashes } = yield* start(3, 200)
+  yield* crowd(13)
+  assert.deepEqual(hashes.byNode, [5, 4, 4])
+})
+
+const lowThreads = () =>
+  readdirSync("/proc/self/task").filter((id) => getPriority(Number(id)) > getPriority()).length
+
+live(
+  "[FA25] the hashes are better-auth's, and on Linux their thread has a low priority",
+  function* () {
+    const { hash, verify } = yield* Scrypt.make
+    const isLowered = process.platform === "linux" && getPriority() < 19
+    const before = isLowered ? lowThreads() : 0
+    // The ligature is normalised.
+    const typed = "ﬁve apples"
+    yield* Effect.promise(async () => {
+      const stored = await Stock.hashPassword(typed)
+      assert.isTrue(await verify({ hash: stored, password: typed }))
+      assert.isFalse(await verify({ hash: stored, password }))
+      assert.isTrue(await Stock.verifyPassword({ hash: await hash(typed), password: typed }))
+    })
+    if (isLowered) assert.equal(lowThreads(), before + 1)
+  }
+)
