@@ -54,11 +54,18 @@ export type OnChange<A> = (
 
 export type OpenGroup = <A>(onChange: OnChange<A>) => Group<A>
 
+/** Returns the function that hears of each group when it gets its first subscription. */
+export type Spreader = (
+  pool: Pool
+) => Effect.Effect<(group: Wire.Group) => void, never, Scope.Scope>
+
 export interface Options {
   /** Connects to further nodes, for a stream that knows of none to move to. Default: asks all for stats. */
   readonly discover?: Effect.Effect<unknown>
   /** For many groups: spreads the streams over the nodes. */
   readonly spread?: boolean
+  /** With `spread`: moves groups among the streams (`LiveSpreading.ts`). */
+  readonly spreader?: Spreader
   /** A stream with this many subscriptions gets no further group. The rest is for its groups to grow. */
   readonly filledAt?: number
   /** A group that wants to grow beyond this moves to another stream. */
@@ -71,7 +78,8 @@ export const make = Effect.fnUntraced(function* (
     discover = client.collectStats ?? Effect.void,
     filledAt = 2000,
     fullAt = streamSubscriptionsMax,
-    spread = false
+    spread = false,
+    spreader
   }: Options = {}
 ) {
   // The streams run in this context, so they have no subscriber's deadline, user or span.
@@ -90,57 +98,68 @@ export const make = Effect.fnUntraced(function* (
     streamsAt: spread ? streamsAt : undefined
   }
   const pool: Pool = {
-    nowMs: options.nowMs,
+    options,
+    streams,
+    filledAt,
     fullAt,
-    attach: (group) => {
+    make: (address) => new Wire.LiveStream(options, address),
+    attach: (group, given) => {
       const hasRoom = ({ size }: Wire.LiveStream) => size + group.results.entries.size <= filledAt
-      const stream = Array.from(streams.keys()).find(hasRoom) ?? new Wire.LiveStream(options)
+      const stream = given ?? Array.from(streams.keys()).find(hasRoom) ?? pool.make()
+      group.stream = stream
       stream.attach(group)
       if (!streams.has(stream)) streams.set(stream, fork(stream.run))
-      return stream
     },
-    detach: (group, stream) => {
+    detach: (group) => {
+      const stream = group.stream!
+      group.stream = undefined
       stream.detach(group)
       if (stream.size > 0) return
       streams.get(stream)!.interruptUnsafe()
       streams.delete(stream)
     }
   }
-  const open: OpenGroup = (onChange) => openGroup(pool, onChange)
+  const onNew = spreader && (yield* spreader(pool))
+  const open: OpenGroup = (onChange) => openGroup(pool, onChange, onNew)
   return open
 })
 
-interface Pool {
-  readonly nowMs: () => number
+/** The streams. One is open while it has a group. */
+export interface Pool {
+  readonly options: Wire.Options
+  readonly streams: ReadonlyMap<Wire.LiveStream, unknown>
+  readonly filledAt: number
   readonly fullAt: number
-  readonly attach: (group: Wire.Group) => Wire.LiveStream
-  readonly detach: (group: Wire.Group, stream: Wire.LiveStream) => void
+  readonly make: (address?: string) => Wire.LiveStream
+  /** By default to the first stream that has room. */
+  readonly attach: (group: Wire.Group, stream?: Wire.LiveStream) => void
+  readonly detach: (group: Wire.Group) => void
 }
 
-const openGroup = <A>(pool: Pool, onChange: OnChange<A>): Group<A> => {
+const openGroup = <A>(
+  pool: Pool,
+  onChange: OnChange<A>,
+  onNew: ((group: Wire.Group) => void) | undefined
+): Group<A> => {
   const results = new LiveGroup<Wire.Subscription>()
-  /** Absent while the group is empty. */
-  let stream: Wire.LiveStream | undefined
   const release = () => {
     const released = results.release()
     if (released.changed.length > 0) onChange(released.changed as never, released.version)
     for (const onSynced of released.synced) onSynced()
   }
-  const group: Wire.Group = { results, release, id: 0 }
-  const detach = () => {
-    pool.detach(group, stream!)
-    stream = undefined
-  }
+  const group: Wire.Group = { results, release, stream: undefined, id: 0 }
   const unsubscribe = (subscription: Wire.Subscription) => {
     if (!results.delete(subscription)) return
-    stream!.unsubscribe(subscription)
-    if (results.entries.size === 0) detach()
+    group.stream!.unsubscribe(subscription)
+    if (results.entries.size === 0) pool.detach(group)
     release()
   }
   return {
     subscribe: (message, owner) => {
-      if (stream && stream.size >= pool.fullAt && stream.size > results.entries.size) detach()
-      const startMs = pool.nowMs()
+      const size = group.stream?.size ?? 0
+      if (size >= pool.fullAt && size > results.entries.size) pool.detach(group)
+      if (results.entries.size === 0) onNew?.(group)
+      const startMs = pool.options.nowMs()
       const subscription = results.add((serial) => ({
         serial,
         answer: undefined,
@@ -151,14 +170,14 @@ const openGroup = <A>(pool: Pool, onChange: OnChange<A>): Group<A> => {
         id: 0,
         refusals: 0
       }))
-      if (stream === undefined) stream = pool.attach(group)
-      else stream.subscribe(subscription)
+      if (group.stream === undefined) pool.attach(group)
+      else group.stream.subscribe(subscription)
       return () => unsubscribe(subscription)
     },
     sync: (onSynced) => {
       const token = results.sync(onSynced)
-      if (stream === undefined) release()
-      else stream.sync(group)
+      if (group.stream === undefined) release()
+      else group.stream.sync(group)
       return () => results.cancelSync(token)
     }
   }

@@ -41,6 +41,8 @@ export interface Group {
   readonly results: LiveGroup<Subscription>
   /** Shows the results that may be shown. It runs the subscribers' code. */
   readonly release: () => void
+  /** Absent while the group is empty. */
+  stream: LiveStream | undefined
   /** Its number on the stream. */
   id: number
 }
@@ -80,7 +82,7 @@ export class LiveStream {
   /** The node that was chosen for it, unless `Placement` has chosen. */
   address: string | undefined
   readonly #options: Options
-  readonly #groups = new Map<number, Group>()
+  readonly groups = new Map<number, Group>()
   readonly #subscriptions = new Map<number, Subscription>()
   /** Never reused, so that a late frame cannot reach a group that has left and come back. */
   #lastId = 0
@@ -103,8 +105,13 @@ export class LiveStream {
   readonly #isServed = Latch.makeUnsafe(false)
   readonly #isUnserved = Latch.makeUnsafe(true)
 
-  constructor(options: Options) {
+  constructor(options: Options, address?: string) {
     this.#options = options
+    this.address = address
+  }
+
+  get isServed(): boolean {
+    return this.#isServed.isOpen()
   }
 
   get size(): number {
@@ -113,14 +120,14 @@ export class LiveStream {
 
   attach(group: Group): void {
     group.id = ++this.#lastId
-    this.#groups.set(group.id, group)
+    this.groups.set(group.id, group)
     group.results.restart()
     for (const subscription of group.results.entries) this.subscribe(subscription)
   }
 
   detach(group: Group): void {
     for (const subscription of group.results.entries) this.unsubscribe(subscription)
-    this.#groups.delete(group.id)
+    this.groups.delete(group.id)
     this.#toSync.delete(group)
   }
 
@@ -152,7 +159,7 @@ export class LiveStream {
     yield* Effect.forkChild(Effect.forever(Effect.delay(this.#tick, "1 second")))
     const logOutage = Effect.andThen(this.#isUnserved.await, logIfLong(this.#isServed.await))
     yield* Effect.forkChild(Effect.forever(logOutage))
-    if (streamsAt !== undefined) this.address = (yield* this.#choose(this.#ifUp))?.address
+    if (streamsAt !== undefined) this.address ??= (yield* this.#choose(this.#ifUp))?.address
     for (;;) {
       const end = yield* connect
       this.#isServed.closeUnsafe()
@@ -208,7 +215,7 @@ export class LiveStream {
       this.#noRoom
     ])
       pending.clear()
-    for (const { results } of this.#groups.values()) results.restart()
+    for (const { results } of this.groups.values()) results.restart()
     for (const subscription of this.#subscriptions.values()) this.#toSubscribe.add(subscription)
     this.#hasRequest.openUnsafe()
     // The yield gathers the subscriptions of one tick.
@@ -288,7 +295,7 @@ export class LiveStream {
       return this.#roomAt(address) > held ? preferUp(node) : Infinity
     })
     if (best === undefined || best.address === this.address) return
-    const offered = [...this.#queries()].filter((query) => !this.#missing.has(query)).length
+    const offered = [...this.queries()].filter((query) => !this.#missing.has(query)).length
     if (best.offered > offered || (isFull && best.offered === offered))
       return yield* Effect.fail<Move>({ _tag: "Move", address: best.address })
   })
@@ -309,7 +316,7 @@ export class LiveStream {
           touched.add(subscription.group)
         }
       for (const { group: id, token } of synced) {
-        const group = this.#groups.get(id)
+        const group = this.groups.get(id)
         group?.results.acknowledge(token)
         if (group !== undefined) touched.add(group)
       }
@@ -351,7 +358,7 @@ export class LiveStream {
     for (const group of touched) group.release()
   }
 
-  #queries(): Set<string> {
+  queries(): Set<string> {
     return new Set(Array.from(this.#subscriptions.values(), ({ message }) => message.query))
   }
 
@@ -360,7 +367,7 @@ export class LiveStream {
     return Effect.map(Stream.runHead(client.nodes), (nodes) =>
       LiveNode.choose(Option.getOrUndefined(nodes)?.values() ?? [], {
         service: LiveService._tag,
-        queries: this.#queries(),
+        queries: this.queries(),
         costOf: (node) => penaltyOf(node) + (streamsAt?.(node.info.address) ?? 0) + random()
       })
     )

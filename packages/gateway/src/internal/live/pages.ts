@@ -6,6 +6,7 @@
  */
 import { Client } from "@distri/core/client/Client"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
+import { spreader } from "@distri/core/client/LiveSpreading"
 import type { Outcome } from "@distri/core/functions/LiveService"
 import type * as Query from "@distri/core/functions/Query"
 import * as Party from "@distri/core/rpc/Party"
@@ -35,7 +36,7 @@ export interface Pages {
 
 export const make = Effect.fnUntraced(function* ({ forwardHeaders, queries }: Settings) {
   const pages: Pages = {
-    open: yield* LiveGroups.make(yield* Client, { spread: true }),
+    open: yield* LiveGroups.make(yield* Client, { spread: true, spreader }),
     forwardHeaders,
     queries: new Map(queries.map((query) => [query._tag, expose(query)]))
   }
