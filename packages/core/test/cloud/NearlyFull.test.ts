@@ -21,5 +21,10 @@ simulated("[PG19] a node warns at 70 % and at 90 %, and a full database names th
     yield* fill
     const levels = lines.flatMap((line) => /is (\d+) % full.*PostgreSQL/.exec(line)?.[1] ?? [])
     assert.deepStrictEqual(levels, ["70", "90", "70", "90"])
+    assert.match(
+      lines[0]!,
+      /limit maxDocuments .* goes to notes \(7 documents.*raise databaseLimits.maxDocuments/
+    )
+    assert.include(lines[2], "the database is full by its limit maxDocuments")
   }).pipe(Effect.scoped, Effect.provide(Base))
 )

@@ -24,5 +24,6 @@ export const ofBuilds = ({ builds }: State): number =>
     .flatMap((build) => (build._tag === "Running" ? build.partial.indexes : []))
     .reduce((sum, index) => sum + ofIndex(index), 0)
 
-const ofIndex = ({ bytes, postings }: Index) =>
+/** @category getters */
+export const ofIndex = ({ bytes, postings }: Index): number =>
   postings === undefined ? bytes : Math.min(bytes, bytesPerPosting * postings.size)

@@ -46,10 +46,11 @@ import { usingInTransactions, withOnUse } from "../collection/internal/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
 import * as Expiry from "./internal/expiry.ts"
 import { followRevisions } from "./internal/followRevisions.ts"
+import { type Fullness, fullnessOf, warnBeforeFull } from "./internal/fullness.ts"
 import { start as startChecks } from "./internal/integrity/integrity.ts"
 import { guardReads } from "../caller/internal/isolation.ts"
 import * as LiveQuery from "../caller/internal/liveQuery.ts"
-import { limitsOf, type Usage, usageOf, warnBeforeFull } from "./internal/limits.ts"
+import { limitsOf, type Usage, usageOf } from "./internal/limits.ts"
 import { makeHost } from "./internal/makeHost.ts"
 import * as MissingIndexes from "./internal/missingIndexes.ts"
 import { OtherNodes } from "./internal/otherNodes.ts"
@@ -214,6 +215,8 @@ export class Database extends Context.Service<
 
     /** The size of the database, and how close it is to its limits. */
     readonly usage?: () => Usage
+    /** Like `usage`, with the nearest limit and the largest collections. */
+    readonly fullness?: () => Fullness
 
     /** The reads of this node that have examined far more documents than they returned. */
     readonly slowQueries?: Pick<SlowQueries.SlowQueries, "list" | "total">
@@ -297,7 +300,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   yield* Effect.forkScoped(logSnapshots.writeWhenRequested(replica.state))
   const missingIndexes = MissingIndexes.make(replica, reads)
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
-  const warn = warnBeforeFull(() => usageOf(replica.current(), limits), external !== undefined)
+  const warn = warnBeforeFull(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, warn, missingIndexes.check])
   yield* Expiry.run(replica, eachSecond)
   yield* BuildSteps.run(replica, limits, writes.enableLanguage)
@@ -385,6 +388,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     running: replica.ensureRunning,
     ...parts.checks,
     usage: () => usageOf(replica.current(), limits),
+    fullness: () => fullnessOf(replica.current(), limits, external !== undefined),
     slowQueries: parts.slowQueries,
     collections: Effect.map(replica.state, collectionInfos),
     follow: followRevisions(replica, external?.resident),
