@@ -1,10 +1,11 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
-import { Address, Client, type EngineServers, Stats, StorageStats } from "@distri/core"
+import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { sumAll } from "effect/Number"
+import * as Option from "effect/Option"
 import {
   atNode,
   currentStats,
@@ -15,6 +16,7 @@ import {
   type Unreachable,
   withClient
 } from "./Connection.ts"
+import { field, renderDiagnosis, renderLeaderChanges } from "./diagnosis.ts"
 import { escapeControls } from "./escapeControls.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
 import {
@@ -135,25 +137,49 @@ export const nodes = Command.make(
   withClient
 )
 
-const fetchStorage = Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {
-  const { call } = yield* Client
-  const view = (yield* currentViews).find(({ info }) => info.node === node)
-  // A call of a service that the node lacks would count as a refusal.
-  if (!view?.info.services.some(({ name }) => name === StorageStats._tag)) return undefined
-  return yield* Effect.orElseSucceed(
-    call(StorageStats, undefined, briefly(address)),
-    () => undefined
-  )
-})
+/** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
+const fetchFrom = <S extends typeof StorageStats | typeof Diagnosis>(service: S) =>
+  Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {
+    const { call } = yield* Client
+    const view = (yield* currentViews).find(({ info }) => info.node === node)
+    // A call of a service that the node lacks would count as a refusal.
+    if (!view?.info.services.some(({ name }) => name === service._tag)) return undefined
+    // A node that is slow is the one to hear from.
+    const options = { ...briefly(address), timeout: "5 seconds" } as const
+    const reply = yield* Effect.option(call(service as typeof StorageStats, undefined, options))
+    return Option.getOrUndefined(reply) as S["successSchema"]["Type"] | undefined
+  })
 
-const reportStats = Effect.fnUntraced(function* (one: Stats.Stats) {
-  const storage = yield* fetchStorage(one)
-  if (storage === undefined) return yield* report(one, Stats.render(one))
-  const { backupAgeMs: ageMs, problem = "ok" } = storage
-  const lines = [Stats.render(one), "  Storage:".padEnd(28) + problem]
-  if (ageMs !== undefined)
-    lines.push("  Backup Age:".padEnd(28) + (ageMs === null ? "no backup" : formatDuration(ageMs)))
-  yield* report(Object.assign({ storage }, one), lines.join("\n"))
+const fetchStorage = fetchFrom(StorageStats)
+
+const describeStorage = ({
+  backupAgeMs: ageMs,
+  problem
+}: typeof StorageStats.successSchema.Type) => [
+  field("Storage", problem ?? "ok"),
+  ...(ageMs === undefined
+    ? []
+    : [field("Backup Age", ageMs === null ? "no backup" : formatDuration(ageMs))])
+]
+
+const noDiagnosis = field(
+  "Time by User",
+  "unknown: the node runs an earlier release, or did not say"
+)
+
+const inspect = Effect.fnUntraced(function* (one: NodeStatus) {
+  if (!hasReplied(one)) return { json: one, text: `${one.node} (${one.error})`, diagnosed: [] }
+  const [storage, diagnosis] = [yield* fetchStorage(one), yield* fetchFrom(Diagnosis)(one)]
+  const lines = [
+    Stats.render(one),
+    ...(diagnosis === undefined ? [noDiagnosis] : renderDiagnosis(one, diagnosis)),
+    ...(storage === undefined ? [] : describeStorage(storage))
+  ]
+  return {
+    json: Object.assign({}, one, storage && { storage }, diagnosis && { diagnosis }),
+    text: lines.join("\n"),
+    diagnosed: diagnosis === undefined ? [] : [{ node: one.node, diagnosis }]
+  }
 })
 
 export const stats = Command.make(
@@ -161,15 +187,20 @@ export const stats = Command.make(
   { name: optionalArgument("NODE", "The name or address of one node. Default: all") },
   Effect.fnUntraced(function* ({ name }) {
     const { node: address } = yield* atNode(name)
-    for (const one of yield* discoverStats)
-      if (address === undefined || one.address === address)
-        yield* hasReplied(one) ? reportStats(one) : report(one, `${one.node} (${one.error})`)
+    const chosen = (yield* discoverStats).filter(
+      (one) => address === undefined || one.address === address
+    )
+    const all = yield* Effect.forEach(chosen, inspect, { concurrency: 16 })
+    for (const [at, { json, text }] of all.entries())
+      yield* report(json, at > 0 ? `\n${text}` : text)
+    const changes = renderLeaderChanges(all.flatMap(({ diagnosed }) => diagnosed))
+    if (changes.length > 0 && !(yield* JsonFlag)) yield* print(`\n${changes.join("\n")}`)
   })
 ).pipe(
   describe(
-    "Shows the counters and latencies of each node since its start",
+    "Shows the counters of each node, and why it may be slow. That is: who takes its time, what has blocked its thread, how full its database is, and why the leader has changed",
     "distri stats",
-    "distri stats node-a --json"
+    "distri stats node-a --json | jq .diagnosis.time.parties"
   ),
   withClient
 )

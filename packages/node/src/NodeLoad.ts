@@ -20,6 +20,7 @@ import * as os from "node:os"
 import * as perfHooks from "node:perf_hooks"
 import * as Memory from "./internal/memory.ts"
 import { usableCores } from "./internal/processLimits.ts"
+import * as ThreadTimes from "./internal/threadTimes.ts"
 
 const halfWindow = Duration.millis(2500)
 const intervalMs = 10
@@ -87,7 +88,8 @@ const make = Effect.gen(function* () {
       }
     }),
     cores: usableCores(os.availableParallelism(), readOrEmpty),
-    memory
+    memory,
+    thread: yield* ThreadTimes.make
   })
 })
 

@@ -23,6 +23,7 @@ import { Server } from "../rpc/Server.ts"
 import type { Address } from "../transport/Address.ts"
 import { Load } from "../rpc/Load.ts"
 import type { NodeTable } from "../nodes/NodeTable.ts"
+import { Diagnosis } from "./Diagnosis.ts"
 import { EngineStats } from "./EngineStats.ts"
 import { loadChanged } from "./pure/UpdateSchedule.ts"
 import { damagedDigest, type Detailed, Stats } from "./Stats.ts"
@@ -51,6 +52,7 @@ export class StatsSource extends Context.Service<StatsSource, Deferred.Deferred<
 interface StatsReaders {
   readonly server: Server["Service"]
   readonly detailedStats: Effect.Effect<Detailed>
+  readonly diagnose: Effect.Effect<typeof Diagnosis.successSchema.Type>
 }
 
 /**
@@ -71,7 +73,7 @@ const readers = Effect.flatMap(StatsSource, Deferred.await)
 const readDetailedStats = Effect.flatMap(readers, ({ detailedStats }) => detailedStats)
 
 /**
- * The handlers of Stats, DetailedStats, DashboardStats, EngineStats, IndexStats and MissingIndexes.
+ * The handlers of Stats, DetailedStats, DashboardStats, Diagnosis, EngineStats, IndexStats and MissingIndexes.
  *
  * @category layers
  * @since 0.1.0
@@ -85,6 +87,7 @@ export const layerStats = Layer.mergeAll(
       maySeeWork: server.mayCall(SummarizeWork._tag, caller)
     }))
   ),
+  Diagnosis.toLayer(() => Effect.flatMap(readers, ({ diagnose }) => diagnose)),
   EngineStats.toLayer(
     Effect.fnUntraced(function* () {
       const { mayCall } = (yield* readers).server

@@ -195,7 +195,7 @@ export const render = (stats: Stats): string => {
   ]
   return [
     `${stats.node} (${stats.state}, up ${(stats.uptimeMs / 1000).toFixed(1)} s, release ${stats.release})`,
-    ...lines.map(([label, value]) => `  ${`${label}:`.padEnd(26)}${value}`)
+    ...lines.map(([label, value]) => `  ${`${label}:`.padEnd(25)} ${value}`)
   ].join("\n")
 }
 

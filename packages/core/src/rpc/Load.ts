@@ -27,6 +27,24 @@ export interface Memory {
 }
 
 /**
+ * What the thread has done since some moment. All figures only grow.
+ *
+ * @category models
+ */
+export interface ThreadTimes {
+  /** Not idle in the event loop, by the clock. */
+  readonly activeMs: number
+  /** On a processor. */
+  readonly cpuMs: number
+  /** Waiting for a processor. Stays 0 if the system does not tell. */
+  readonly runnableMs: number
+  /** Paused by garbage collection. */
+  readonly gcMs: number
+  /** How often the process has been continued after a signal had stopped it. */
+  readonly resumes: number
+}
+
+/**
  * @category services
  * @since 0.1.0
  */
@@ -47,6 +65,9 @@ export class Load extends Context.Service<
 
     /** If absent, the node does not scale its limits to the available memory. */
     readonly memory?: Memory
+
+    /** If absent, the node does not watch for stalls of its thread. */
+    readonly thread?: () => ThreadTimes
   }
 >()("@distri/core/cloud/Load") {
   /** An idle machine with one core, for tests and for platforms that cannot measure load. */

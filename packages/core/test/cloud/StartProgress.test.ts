@@ -28,7 +28,7 @@ const fill = (machine: Machine) =>
 /** The folder's check reads the snapshot once, before the node loads it. */
 const slowDownLoad = (machine: Machine, readMs: number) => {
   let progress: StartProgress
-  const isLoading = () => /snapshot/.test(Effect.runSync(progress.current as never)!["doing"])
+  const isLoading = () => /snapshot/.test(Effect.runSync(progress.current)?.doing ?? "")
   machine.disk.delayMs = (operation, path) =>
     operation === "readAt" && path.endsWith(".snap") && isLoading() ? readMs : 0
   return Effect.provideService(OnStart, (started) => void (progress = started))

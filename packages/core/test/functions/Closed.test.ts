@@ -102,6 +102,7 @@ const ungated = [
   "Stats",
   "distri/DetailedStats",
   "distri/DashboardStats",
+  "distri/Diagnosis",
   "distri/EngineStats",
   "distri/IndexStats",
   "distri/ReplicaStats",

@@ -7,6 +7,7 @@ import { LogServices } from "../../log/LogServices.ts"
 import { AccessServices } from "../AccessServices.ts"
 import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
+import { Diagnosis } from "../Diagnosis.ts"
 import { EngineStats } from "../EngineStats.ts"
 import { NodeRequest } from "../NodeRequests.ts"
 import { DashboardStats, DetailedStats, PublicServices } from "../PublicServices.ts"
@@ -19,6 +20,7 @@ import * as OtherReplicas from "./otherReplicas.ts"
 const statusServices = PublicServices.add(
   DetailedStats,
   DashboardStats,
+  Diagnosis,
   EngineStats,
   IndexStats,
   ReplicaStats,

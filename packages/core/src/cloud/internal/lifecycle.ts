@@ -17,7 +17,7 @@ import { NameRegistry } from "../../nodes/NameRegistry.ts"
 import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
-import type { NodeState } from "../../rpc/UpdateInfo.ts"
+import type { NodeId, NodeState } from "../../rpc/UpdateInfo.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
@@ -29,6 +29,8 @@ import { catchUp } from "./catchUp.ts"
 import { createCollections } from "./collections.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
+import { makeDiagnose } from "./diagnose.ts"
+import * as Stalls from "./stalls.ts"
 import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
 
@@ -60,10 +62,7 @@ export const startNode = Effect.fnUntraced(function* (
   })
   const { integrity } = yield* Database
   tellSimulator({ findReplicaProblem: integrity?.findProblem })
-  const detailedStats = NodeReport.detailedStats(server, report, cluster)
-  // The handlers of the stats services were built earlier, and wait for this value.
-  yield* Deferred.succeed(yield* NodeReport.StatsSource, { detailedStats, server })
-  yield* registerMetrics(node, report)
+  const watchStalls = yield* publishStats(node, report, cluster)
 
   const connectionContext = yield* makeConnectionContext(cluster, report)
   const awaitDenyList = yield* enforceDenyList(node)
@@ -95,6 +94,7 @@ export const startNode = Effect.fnUntraced(function* (
   yield* announceState
   yield* onReady
 
+  if (watchStalls !== undefined) yield* Effect.forkScoped(watchStalls)
   yield* Effect.forkScoped(reportHalt(halt, report))
   yield* Effect.forkScoped(reportRepairs(report, announceState))
   // Added last, so that it runs first.
@@ -118,6 +118,22 @@ export const startNode = Effect.fnUntraced(function* (
   }
   tellSimulator({ node: started, context: Fiber.getCurrent()!.context })
   return started
+})
+
+/** Supplies the stats services and the metrics. Returns the watch for stalls, which a start would only trip. */
+const publishStats = Effect.fnUntraced(function* (
+  node: NodeId,
+  report: NodeReport.NodeReport,
+  cluster: string
+) {
+  const server = yield* Server
+  const stalls = yield* Stalls.make
+  const detailedStats = NodeReport.detailedStats(server, report, cluster)
+  const diagnose = yield* makeDiagnose(stalls)
+  // The handlers of the stats services were built earlier, and wait for this value.
+  yield* Deferred.succeed(yield* NodeReport.StatsSource, { detailedStats, diagnose, server })
+  yield* registerMetrics(node, report, stalls)
+  return stalls.watch
 })
 
 /** A node is not `ready` while its replica is damaged, so that clients and load balancers turn to the others. */

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { Database } from "../../database/node/Database.ts"
+import * as LeaderChanges from "../../log/LeaderChanges.ts"
 import type { EngineServers } from "../../log/LogEngine.ts"
 import { LogMember } from "../../log/LogMember.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
@@ -11,9 +12,15 @@ import type { RpcError } from "../../rpc/RpcError.ts"
 import { Server } from "../../rpc/Server.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { NodeReport } from "../NodeReport.ts"
+import * as Stall from "../pure/Stall.ts"
+import type { Stalls } from "./stalls.ts"
 
 /** Registers the metrics of a node until the scope closes. */
-export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report: NodeReport) {
+export const registerMetrics = Effect.fnUntraced(function* (
+  node: NodeId,
+  report: NodeReport,
+  stalls: Stalls
+) {
   const instruments = yield* Instruments.make(node)
   const run = Effect.runSyncExitWith(yield* Effect.context<never>())
   // Exporters read synchronously. A source that suspends, as a custom `Load` may, reads as NaN.
@@ -25,7 +32,8 @@ export const registerMetrics = Effect.fnUntraced(function* (node: NodeId, report
   registerProcess(instruments, sample, report)
   yield* registerLog(instruments, sample)
   registerDatabase(instruments, yield* Database)
-  const { servers } = yield* LogMember
+  const { leaderChanges, servers } = yield* LogMember
+  registerCauses(instruments, stalls, leaderChanges)
   if (servers !== undefined) registerEngine(instruments, servers)
 })
 
@@ -106,6 +114,28 @@ const registerLog = Effect.fnUntraced(function* (
   gauge("distri.log.lag", "Committed entries that the node has not applied.", lag)
   gauge("distri.database.version", "The index of the last applied entry.", appliedIndex)
 })
+
+/** Their only attribute is the cause: users are for the operator's eyes (OB18). */
+const registerCauses = (
+  { counter }: Instruments.Instruments,
+  { totalMs }: Stalls,
+  changes: LeaderChanges.LeaderChanges | undefined
+) => {
+  for (const cause of Stall.causes)
+    counter(
+      "distri.node.stalled",
+      "Time in which the thread stood still for half a second or more.",
+      () => totalMs(cause) / 1000,
+      { "distri.reason": cause, unit: "s" }
+    )
+  for (const cause of LeaderChanges.causes)
+    counter(
+      "distri.log.leader_changes",
+      "Changes of the leader that the node has seen.",
+      () => changes?.count(cause) ?? 0,
+      { "distri.reason": cause }
+    )
+}
 
 const registerEngine = ({ gauge }: Instruments.Instruments, servers: () => EngineServers) => {
   const count = (isSynchronous: boolean) => () =>

@@ -8,6 +8,7 @@ import type { ExternalDocuments } from "../../log/ExternalDocuments.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import type { Task } from "../../rpc/internal/task.ts"
 import type { Timeshare } from "../../rpc/internal/timeshare.ts"
+import type { Shares } from "../../rpc/pure/Shares.ts"
 import type { Overloaded } from "../../rpc/RpcError.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
@@ -56,6 +57,8 @@ export interface FunctionHost {
   /** For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail. */
   readonly run: <A>(begin: () => Work<A>, task?: Task) => Effect.Effect<A, Unavailable | Overloaded>
   readonly timeshare: Timeshare
+  /** How many subscriptions to live queries each party holds on this node. */
+  readonly subscriptions: Shares
   /** Present if the states have no keys, because an engine keeps them. */
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly memory?: ExternalDocuments["memory"] | undefined

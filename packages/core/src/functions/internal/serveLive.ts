@@ -60,7 +60,7 @@ export const serveLive = Effect.fnUntraced(function* (
     failWhenBehind: yield* Freshness.make(host.stateFor, "its live queries move to another node"),
     streams: 0,
     subscriptions: 0,
-    countShares: new Shares(),
+    countShares: host.subscriptions,
     byteShares: new Shares(),
     freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
   }

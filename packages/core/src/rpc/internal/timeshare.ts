@@ -87,6 +87,11 @@ export class Timeshare {
     return this.#account.usage(this.nowMs())
   }
 
+  /** Takes a stretch out of the account, because the process was paused in it (OB16). */
+  cancel(stretch: Stretch): void {
+    this.#account.cancel(stretch)
+  }
+
   /** Calls `listener` right after each stretch of 100 ms or more. */
   onLongStretch(listener: (stretch: Stretch) => void): void {
     this.#listeners.push(listener)

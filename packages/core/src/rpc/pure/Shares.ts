@@ -21,6 +21,13 @@ export class Shares {
     return party === undefined || mayTake(this.#held.get(party) ?? 0, free)
   }
 
+  /** The `count` parties that hold the most, with what they hold. */
+  largest(count: number): ReadonlyArray<readonly [string, number]> {
+    return Array.from(this.#held)
+      .toSorted(([, a], [, b]) => b - a)
+      .slice(0, count)
+  }
+
   /** A negative `amount` gives back. */
   add(party: Party, amount: number): void {
     if (party === undefined || amount === 0) return

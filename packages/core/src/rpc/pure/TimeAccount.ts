@@ -60,6 +60,14 @@ export class TimeAccount {
     if (ms > (period.longest?.ms ?? 0)) period.longest = { party, service, ms, atMs: nowMs }
   }
 
+  /** Takes back a recent stretch whose length was not its handler's doing. */
+  cancel({ ms, party, service }: Stretch): void {
+    const cell = [this.#current, this.#previous]
+      .map(({ byParty }) => byParty.get(party)?.get(service))
+      .find((each) => each !== undefined && each.ms >= ms)
+    if (cell !== undefined) cell.ms -= ms
+  }
+
   usage(nowMs: number): Usage {
     this.#advance(nowMs)
     const [byParty, byService] = [new Map<string, Times>(), new Map<string, Times>()]

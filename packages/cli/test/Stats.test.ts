@@ -1,0 +1,54 @@
+/** The text and the JSON of `distri stats`. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { type Diagnosis, renderDiagnosis, renderLeaderChanges } from "../src/diagnosis.ts"
+import { startNode } from "./inProcess.ts"
+
+it.live("[OB17] shows what takes a node's room and time, within 100 columns", () =>
+  Effect.gen(function* () {
+    const node = yield* startNode({ databaseLimits: { maxDocuments: 4 } })
+    for (const _ of [1, 2, 3]) yield* node.succeed("db add notes {}")
+    yield* node.succeed("call Count 3")
+    const text = yield* node.text("stats")
+    assert.match(text, /DB Full: +75 % of maxDocuments: 3 documents[^]*\n +notes +3 /)
+    const [{ diagnosis, node: name }] = yield* node.json("stats")
+    assert.deepStrictEqual([name, diagnosis.database.utilization], ["alpha", 0.75])
+    assert.isNotEmpty(diagnosis.time.services)
+
+    const stall = {
+      agoMs: 90_000,
+      ms: 3000,
+      cause: "handler",
+      reason: "Spin blocked it ".repeat(9)
+    }
+    const rows = [{ party: "user eve", service: "Spin", ms: 3000 }]
+    const time = { windowMs: 30_000, parties: rows, services: rows }
+    const stalled = { ...diagnosis, time, stalls: [{ ...stall, party: "user \u001B[2J\neve" }] }
+    const lines = renderDiagnosis(yield* node.stats, stalled).join("\n")
+    assert.match(lines, /1m 30s ago +Spin blocked it [^]*for user\s+\S+2J eve$/)
+    assert.match(lines, /user eve +3\.00 s +10\.0 % +Spin\n[^]*Spin +3\.00 s +10\.0 % +user eve\n/)
+    assert.notInclude(lines, "\u001B")
+    for (const line of `${text}\n${lines}`.split("\n")) assert.isAtMost(line.length, 100, line)
+  }).pipe(Effect.scoped)
+)
+
+const seen = (node: string, ...changes: Array<[number, string, string, string]>) => ({
+  node,
+  diagnosis: {
+    stalls: [],
+    leaderChanges: changes.map(([term, from, to, reason]) => {
+      return { term, from, to, reason, cause: "silent", agoMs: 60_000 / term, leaderlessMs: 0 }
+    })
+  } satisfies Diagnosis
+})
+
+it("[OB17] tells each change of the leader once, as the former leader does", () => {
+  const lines = renderLeaderChanges([
+    seen("b", [3, "a", "b", "was not heard"], [4, "b", "c", "handed over, because of its disk"]),
+    seen("a", [3, "a", "b", "was blocked"], [4, "b", "c", "handed over"])
+  ])
+  assert.deepStrictEqual(lines.slice(1), [
+    "    20s ago       b leads in term 3: a was blocked",
+    "    15s ago       c leads in term 4: b handed over, because of its disk"
+  ])
+})

@@ -1,0 +1,55 @@
+/** Collects a node's reply to `Diagnosis` from the parts that know. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { Database } from "../../database/node/Database.ts"
+import { LogMember } from "../../log/LogMember.ts"
+import type { Usage } from "../../rpc/pure/TimeAccount.ts"
+import { CurrentRequest } from "../../rpc/RequestContext.ts"
+import { CurrentStart, describeStep } from "../../StartProgress.ts"
+import type { Diagnosis } from "../Diagnosis.ts"
+import { stallMinMs } from "../pure/Stall.ts"
+import type { Stalls } from "./stalls.ts"
+
+type Reply = typeof Diagnosis.successSchema.Type
+
+const subscribersMax = 5
+
+/** Only the list of stalls knows whether a very long stretch was its handler's doing. */
+const withoutStall = ({ longest, ...usage }: Usage) =>
+  longest !== undefined && longest.ms < stallMinMs ? { ...usage, longest } : usage
+
+/** Makes the effect that answers the current caller. */
+export const makeDiagnose = Effect.fnUntraced(function* (stalls: Stalls) {
+  const { fullness, host } = yield* Database
+  const { leaderChanges } = yield* LogMember
+  const progress = yield* CurrentStart
+  return Effect.gen(function* (): Effect.fn.Return<Reply> {
+    const isOperator = (yield* CurrentRequest).isOperator === true
+    const step = yield* progress.current
+    const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const withAge = <A extends { readonly atMs: number }>({ atMs, ...rest }: A) => ({
+      agoMs: nowMs - atMs,
+      ...rest
+    })
+    const database = fullness?.()
+    const forAnyone = {
+      ...(step && { loading: step.doing }),
+      ...(database && { database: { ...database, largest: [] } }),
+      leaderChanges: (leaderChanges?.recent() ?? []).map(withAge),
+      stalls: stalls.recent().map(({ party: _party, ...stall }) => withAge(stall))
+    }
+    if (!isOperator) return forAnyone
+    return {
+      ...forAnyone,
+      ...(step && { loading: describeStep(step) }),
+      ...(database && { database }),
+      stalls: stalls.recent().map(withAge),
+      ...(host && {
+        time: withoutStall(host.timeshare.usage()),
+        subscribers: host.subscriptions
+          .largest(subscribersMax)
+          .map(([party, subscriptions]) => ({ party, subscriptions }))
+      })
+    }
+  })
+})
