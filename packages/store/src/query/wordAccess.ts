@@ -28,6 +28,7 @@ import {
   wordRange
 } from "./AccessPath.ts"
 import * as Clauses from "./Clauses.ts"
+import { NumberSet } from "./NumberSet.ts"
 
 /** Whether the index has the words of all searched paths, right after its first `fixed` paths. @category predicates */
 export const serves = ({ keys }: Index, fixed: number, { paths }: Search): boolean =>
@@ -121,7 +122,11 @@ export type Batches<A> = () => ReadonlyArray<A> | undefined
 
 /** The candidates of a search whose index is in memory. @category getters */
 export const open = (postings: Postings.Postings, access: AccessPath): Batches<Stored> => {
-  const nextNumbers = intersect(access, (each) => numbersOf(postings, each))
+  const nextNumbers = intersect(
+    access,
+    (each) => numbersOf(postings, each),
+    () => new NumberSet()
+  )
   return () => nextNumbers()?.map((number) => Tree.get(postings.documents, number)!)
 }
 
@@ -138,15 +143,22 @@ const numbersOf = (postings: Postings.Postings, access: AccessPath): Batches<num
   }
 }
 
+interface Found<A> extends Iterable<A> {
+  readonly size: number
+  readonly has: (item: A) => boolean
+  readonly add: (item: A) => unknown
+}
+
 /** Returns each candidate once. `read` reads the numbers or the ids in a plain access path. @category getters */
 export const intersect = <A>(
   { words }: AccessPath,
-  read: (access: AccessPath) => Batches<A>
+  read: (access: AccessPath) => Batches<A>,
+  makeSet: () => Found<A> = () => new Set()
 ): Batches<A> => {
-  function* collect(access: AccessPath, into: Set<A>, among?: Set<A>) {
+  function* collect(access: AccessPath, into: Found<A>, among?: Found<A>) {
     const next = read(access)
     for (let batch = next(); batch !== undefined; batch = next()) {
-      for (const item of batch) if (among === undefined || among.has(item)) into.add(item)
+      addAll(into, batch, among)
       Work.spend((Work.entryCost / 4) * batch.length)
       if (Work.shouldYield()) yield []
     }
@@ -154,25 +166,29 @@ export const intersect = <A>(
   }
   function* find(
     lookup: Lookup,
-    into: Set<A>,
-    among?: Set<A>
-  ): Generator<ReadonlyArray<A>, Set<A>> {
+    into: Found<A>,
+    among?: Found<A>
+  ): Generator<ReadonlyArray<A>, Found<A>> {
     if (lookup._tag === "Ranges") return yield* collect(lookup.access, into, among)
     if (lookup._tag === "Any") {
       for (const each of lookup.lookups) yield* find(each, into, among)
       return into
     }
     const [rarest, ...others] = lookup.parts
-    let found = yield* find(rarest!.lookup, new Set(), among)
+    let found = yield* find(rarest!.lookup, makeSet(), among)
     for (const { cost, lookup: other } of others)
-      if (cost <= entriesPerTest * found.size) found = yield* find(other, new Set(), found)
+      if (cost <= entriesPerTest * found.size) found = yield* find(other, makeSet(), found)
     for (const item of found) into.add(item)
     return into
   }
   function* candidates(): Generator<ReadonlyArray<A>, undefined> {
-    const found = [...(yield* collect(words!.overflow, yield* find(words!.lookup, new Set())))]
+    const found = [...(yield* collect(words!.overflow, yield* find(words!.lookup, makeSet())))]
     for (let at = 0; at < found.length; at += batchSize) yield found.slice(at, at + batchSize)
   }
   const batches = candidates()
   return () => batches.next().value
+}
+
+const addAll = <A>(into: Found<A>, batch: ReadonlyArray<A>, among: Found<A> | undefined) => {
+  for (const item of batch) if (among === undefined || among.has(item)) into.add(item)
 }

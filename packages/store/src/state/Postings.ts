@@ -245,6 +245,8 @@ export const estimate = ({ groups }: Postings, { group, isPrefix, word }: Range)
   const blocks = Tree.get(groups, group)
   if (blocks === undefined) return 0
   const end = Block.keyAfter(word, isPrefix)
+  const [firstKey, firstBlock] = Tree.after(blocks, word)!
+  if (firstKey >= end) return Block.read(firstBlock, word, isPrefix).length
   const within = (key: string) => (key <= word ? -1 : key < end ? 0 : 1)
   const first = Rank.start(blocks, within)
   const spanned = Rank.count(blocks, within) + 1
