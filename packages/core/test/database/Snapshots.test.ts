@@ -353,7 +353,7 @@ it.effect("[LI15] a long log triggers a snapshot once writes are few", () =>
       Snapshots.make(24 * mebibyte),
       Context.add(context, ReplicatedLog, kept)
     )
-    const state = { ...State.empty, bytes: 200 * mebibyte }
+    const state = { ...State.empty, bytes: 400 * mebibyte }
     const afterHalfAMinute = Effect.fnUntraced(function* (bytes: number) {
       yield* TestClock.adjust("30 seconds")
       yield* applied(state, bytes) ?? Effect.void

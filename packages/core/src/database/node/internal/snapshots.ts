@@ -14,7 +14,7 @@
  * - the log on disk has grown by twice the database's size (24 to 128 MiB, less with a small heap), or by
  *   half its size if that is more. So the snapshots written while a database fills take time linear in its
  *   size (LI15). Jitter keeps the nodes from all writing at once;
- * - writes are few, and the log has grown by a quarter of the database's size (at least 16 MiB). A start takes
+ * - writes are few, and the log has grown by an eighth of the database's size (at least 16 MiB). A start takes
  *   several times as long to replay a byte as to load it, and a node that is not busy can spare it that (LI15);
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
@@ -203,7 +203,7 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number, clock: Clo
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
     isSnapshotDue: (state: State) =>
       (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
-      (isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 4)) ||
+      (isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8)) ||
       hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
       diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
   }
