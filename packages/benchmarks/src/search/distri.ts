@@ -1,7 +1,9 @@
 /** Distri in `search`: the typed client of one node, or with `engine`, typed calls inside a node on PostgreSQL. */
 import * as Collection from "@distri/core/database/collection/Collection"
-import { bytesPerIndexEntry } from "@distri/store/state/Footprint"
-import { type Keys, keysOf } from "@distri/store/state/IndexKeys"
+import * as Collections from "@distri/store/state/Collections"
+import * as Footprint from "@distri/store/state/Footprint"
+import { start as logStart } from "@distri/store/value/LogIndex"
+import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { join } from "node:path"
@@ -25,9 +27,14 @@ const embedded = async () => {
   const program = [join(import.meta.dirname, "../lists/node.ts")]
   const nodes = await Cloud.start(1, "memory", { program })
   // The heap that the node counts against its limit.
-  let bytes = 0
-  for (const text of drawn.texts)
-    for (const key of (keysOf(index, text) as Keys).keys) bytes += key.length + bytesPerIndexEntry
+  const empty = Collections.make({ uid: logStart, name: "texts", options: {}, indexes: [] })
+  const records = drawn.texts.flatMap((text) => {
+    const made = Collections.toStored(empty, text, logStart)
+    return made._tag === "Stored" ? [made.stored] : []
+  })
+  const built = Work.finish(Collections.restore({ ...empty, indexes: [index] }, logStart, records))
+  if (built._tag !== "Put") throw new Error(`the texts are refused: ${built._tag}`)
+  const bytes = Footprint.ofIndex(built.collection.indexes[0]!)
   return { documents: (await Cloud.connect(nodes)).documents, indexBytes: async () => bytes }
 }
 
