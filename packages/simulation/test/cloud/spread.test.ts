@@ -1,0 +1,70 @@
+/** Mutations that a busy leader leaves to its followers, under any faults. `RUNS=100` tries that many seeds. */
+import { Client, CloudNode, Collection, Database, db, Mutation } from "@distri/core"
+import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Schema from "effect/Schema"
+import * as Sim from "../../src/program/Sim.ts"
+
+class Counts extends Collection.make("counts", {
+  document: Schema.Struct({ _id: Schema.String, count: Schema.Int })
+}) {}
+
+class Count extends Mutation.make("Count", {
+  payload: Schema.String,
+  success: Schema.Struct({ count: Schema.Int, onFollower: Schema.Boolean })
+}) {}
+
+const count = Count.toLayer(function* (_id) {
+  const next = (Option.getOrUndefined(yield* db(Counts).get(_id))?.count ?? 0) + 1
+  yield* db(Counts).replace({ _id, count: next }, { upsert: true })
+  return { count: next, onFollower: (yield* Database).host!.isFollower!() }
+})
+
+const counters = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"]
+const rounds = Array.from({ length: 30 }, (_, at) => at + 1)
+
+/** Counts all at once, so that the nodes are busy, and repeats each call until it has an outcome. */
+const countAll = (round: number) =>
+  Effect.forEach(
+    counters,
+    (counter) =>
+      Client.use(({ call }) => call(Count, counter, { idempotencyKey: `${counter}${round}` })).pipe(
+        Effect.delay(400),
+        Effect.eventually
+      ),
+    { concurrency: "unbounded" }
+  )
+
+const seeds = Array.from({ length: Number(process.env["RUNS"] ?? 2) }, (_, at) => at + 1)
+
+it.effect.each(seeds)(
+  "[FN1] [FN60] mutations on any node take effect once and in order: seed %i @long",
+  Effect.fnUntraced(function* (seed) {
+    let answers: ReadonlyArray<ReadonlyArray<typeof Count.successSchema.Type>> = []
+    const run = Effect.map(Effect.forEach(rounds, countAll), (all) => void (answers = all))
+    const { violations } = yield* Sim.run({
+      seed,
+      nodes: 3,
+      clients: 1,
+      duration: "20 seconds",
+      livenessPhase: "40 seconds",
+      faults: Sim.faults({ partitions: true, resets: true, slowness: true, restarts: true }),
+      node: ({ address, others }) =>
+        CloudNode.layer(RpcGroup.make(Count), {
+          listen: address,
+          seeds: others,
+          collections: [Counts]
+        }).pipe(Layer.provide(count)),
+      client: ({ nodes }) => Effect.provide(run, Client.layer({ seeds: nodes, warm: 3 }))
+    })
+    assert.deepStrictEqual(violations, [])
+    assert.deepEqual(
+      answers.map((all) => all.map((answer) => answer.count)),
+      rounds.map((round) => counters.map(() => round))
+    )
+    assert.isTrue(answers.flat().some(({ onFollower }) => onFollower))
+  })
+)
