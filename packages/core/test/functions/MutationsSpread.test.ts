@@ -9,6 +9,7 @@ import { Spread } from "../../src/functions/pure/Spread.ts"
 import { PreferredNode } from "../../src/nodes/Placement.ts"
 import { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import { address, startClient } from "../../../harness/cloud.ts"
+import type { Running } from "../../../harness/network.ts"
 import { type Body, bodyOf, type Cloud, items, many, Run, RunToo, test } from "./mutations.ts"
 
 const three = { size: 3 }
@@ -27,13 +28,11 @@ function* hot() {
   return yield* place
 }
 
-/** A client that prefers a follower, as the gateway beside it does. */
-const besideFollower = Effect.fnUntraced(function* (cloud: Cloud) {
-  const follower = cloud.nodes.find((each) => each !== cloud.leader)!
-  const node = NodeId.make((yield* follower.node.stats).node)
-  const ports = cloud.nodes.map(({ port }) => port)
-  const client = yield* startClient(ports, 3).pipe(
-    Effect.provideService(PreferredNode, { node, address: address(follower.port) })
+/** A client that prefers one node, as the gateway beside it does. It starts with `warm` connections. */
+const beside = Effect.fnUntraced(function* (cloud: Cloud, own: Running, warm: number) {
+  const node = NodeId.make((yield* own.node.stats).node)
+  const client = yield* startClient([own.port], warm).pipe(
+    Effect.provideService(PreferredNode, { node, address: address(own.port) })
   )
   yield* cloud.stored.add({ _id: "tea", count: 0 })
   const run = (body: Body) => client.call(Run, cloud.payloadOf(body))
@@ -42,8 +41,13 @@ const besideFollower = Effect.fnUntraced(function* (cloud: Cloud) {
     Effect.map(many(8, Effect.replicateEffect(run(body), calls)), (all) => [
       ...new Set(all.map((places) => places.at(-1)))
     ])
-  return { client, crowd, follower, run }
+  return { client, crowd, run }
 })
+
+const besideFollower = (cloud: Cloud) => {
+  const follower = cloud.nodes.find((each) => each !== cloud.leader)!
+  return Effect.map(beside(cloud, follower, 3), (calls) => ({ ...calls, follower }))
+}
 
 test(
   "[FN60] mutations leave a busy leader while their keys are cold",
@@ -56,6 +60,15 @@ test(
     assert.deepEqual(yield* crowd(cold, 25), ["follower"])
     yield* Effect.sleep("1 second")
     assert.deepEqual(yield* Effect.replicateEffect(run(cold), 3), ["leader", "leader", "leader"])
+  },
+  three
+)
+
+test(
+  "[FN60] the gateway beside the leader dials followers for them",
+  function* (cloud) {
+    const { crowd } = yield* beside(cloud, cloud.leader, 1)
+    assert.deepEqual(yield* crowd(cold, 16), ["follower"])
   },
   three
 )
