@@ -20,7 +20,8 @@ class Count extends Mutation.make("Count", {
 const count = Count.toLayer(function* (_id) {
   const next = (Option.getOrUndefined(yield* db(Counts).get(_id))?.count ?? 0) + 1
   yield* db(Counts).replace({ _id, count: next }, { upsert: true })
-  return { count: next, onFollower: (yield* Database).host!.isFollower!() }
+  const { host } = Option.getOrThrow(yield* Effect.serviceOption(Database))
+  return { count: next, onFollower: host!.isFollower!() }
 })
 
 const counters = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"]
