@@ -189,6 +189,12 @@ test("[FA1] a user's live results do not starve behind that user's own calls", f
   assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
 })
 
+test("[FA1] long work gets on while short work fills the turns of the event loop", function* (cloud) {
+  yield* cloud.flood(Report, report)
+  yield* Effect.forkScoped(Effect.forever(compute(30)))
+  assert.isAbove(yield* cloud.partOf("eve", Effect.sleep(3000)), 0.2)
+})
+
 test("[FA2] a user has the node alone, a quarter of it beside another, and then all again", function* ({
   flood,
   partOf,

@@ -1,4 +1,4 @@
-/** The search for stale views, on a clock that advances whenever it is read. */
+/** What a node charges for its thread, on clocks that the tests drive. */
 import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -11,6 +11,8 @@ import type { Job } from "../../src/functions/internal/liveRunner.ts"
 import { ReadSet } from "../../src/functions/internal/readSet.ts"
 import { StaleViews } from "../../src/functions/internal/staleViews.ts"
 import type { View } from "../../src/functions/pure/Subscribers.ts"
+import { Task } from "../../src/rpc/internal/task.ts"
+import { Load } from "../../src/rpc/Load.ts"
 import { Timeshare } from "../../src/rpc/internal/timeshare.ts"
 
 /** A change that touches no view is tested against 1,000 of eve's, and then 10 of bob's. */
@@ -52,3 +54,13 @@ it.live("[FA4][FN8] a user who is alone has every range tested", () =>
     assert.closeTo(eve.ms, 100, 1)
   })
 )
+
+it("[FA6] a task is not charged for the thread's wait for a processor", () => {
+  let [nowMs, runnableMs] = [0, 0]
+  const clock = { monotonicTimeNanosUnsafe: () => BigInt(nowMs * 1e6) } as Clock.Clock
+  const load = { thread: () => ({ runnableMs }) } as Load["Service"]
+  const timeshare = new Timeshare(Context.add(Context.make(Clock.Clock, clock), Load, load))
+  const task = new Task("user bob", "Inbox")
+  timeshare.run(task, () => ([nowMs, runnableMs] = [600, 595]))
+  assert.deepEqual([task.ms, timeshare.usage().parties[0]!.ms], [5, 5])
+})

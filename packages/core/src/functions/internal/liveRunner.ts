@@ -12,7 +12,7 @@ import * as FiberSet from "effect/FiberSet"
 import type { State } from "@distri/store/state/State"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { Task } from "../../rpc/internal/task.ts"
-import { bulkMs, restMs } from "../../rpc/internal/timeshare.ts"
+import { bulkMsAfter, restMs } from "../../rpc/internal/timeshare.ts"
 import { TimeQueue } from "../../rpc/pure/TimeQueue.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
@@ -89,6 +89,8 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, wake: () =>
   const paused = makePaused(host)
   const start = makeStart(host, fork, (result) => (ended.push(result), wake()))
   let hasTimer = false
+  /** When the last slice ended, if it ran out of time. */
+  let cutAtMs = Infinity
 
   const mayGo = ({ open, task }: Queued) => {
     if (open.parties === undefined) return true
@@ -120,7 +122,9 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, wake: () =>
      * queued. `onEnd` gets those that end without a pause.
      */
     runSlice: (checkMs: number, onEnd: (ended: Ended) => void) => {
-      const [maxMs, bulkMaxMs] = [Math.max(sliceMs, checkMs), Math.max(bulkMs, checkMs)]
+      const bulkMaxMs = Math.max(bulkMsAfter(nowMs() - cutAtMs), checkMs)
+      const maxMs = Math.max(sliceMs, bulkMaxMs)
+      cutAtMs = Infinity
       for (let usedMs = 0, bulkUsedMs = 0; usedMs < maxMs && bulkUsedMs < bulkMaxMs;) {
         const next = queue.take(mayGo)
         if (next === undefined) return
@@ -135,6 +139,7 @@ export const make = Effect.fnUntraced(function* (host: FunctionHost, wake: () =>
         usedMs += ms
         if (timeshare.isBulk(task, nowMs())) bulkUsedMs += ms
       }
+      cutAtMs = nowMs()
     },
     /** Passes the runs that had paused, and have ended, to `onEnd`. */
     closeEnded: (onEnd: (ended: Ended) => void) => {

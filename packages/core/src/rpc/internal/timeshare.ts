@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Scheduler from "effect/Scheduler"
+import { Load } from "../Load.ts"
 import { type Stretch, TimeAccount, type Usage } from "../pure/TimeAccount.ts"
 import { TimeCredits } from "../pure/TimeCredits.ts"
 import { TimeQueue } from "../pure/TimeQueue.ts"
@@ -29,11 +30,19 @@ const sliceMs = 20
 /** A task that has taken this much is long. */
 const longMs = 10
 export const bulkMs = 2
+/**
+ * The time for long work in this turn, after the rest of the turn has taken `otherMs`. If turns are long anyway, a
+ * fixed time would starve it.
+ */
+export const bulkMsAfter = (otherMs: number): number =>
+  Math.min(Math.max(bulkMs, otherMs / 2), sliceMs)
 /** How often a user that rests is looked at again. */
 export const restMs = 5
 /** The least time charged to the slice for an item of the queue, so that it also ends under a frozen clock. */
 const itemMinMs = 0.05
 const longStretchMs = 100
+/** Asking the system how long the thread has waited for a processor is costly. */
+const runnableEveryMs = 100
 /** Shorter stretches are added up, and charged to the one that completes this time. On average that is exact. */
 const sampleMs = 0.5
 
@@ -65,6 +74,7 @@ export class Timeshare {
   readonly #credits = new TimeCredits()
   readonly #queue = new TimeQueue<Waiter>()
   readonly #onRest: (party: string, nowMs: number) => void
+  readonly #ownPartOf: (ms: number, nowMs: number) => number
   readonly #listeners: Array<(stretch: Stretch) => void> = []
   #frame: Frame | undefined
   #unchargedMs = 0
@@ -72,6 +82,7 @@ export class Timeshare {
   /** Of the current slice. It is reset only once it is used up, so a quiet node needs no task for that. */
   #usedMs = 0
   #isScheduled = false
+  #scheduledAtMs = 0
   #hasTimer = false
 
   constructor(context: Context.Context<never>) {
@@ -80,6 +91,7 @@ export class Timeshare {
     this.#context = context
     this.#dispatcher = Context.get(context, Scheduler.Scheduler).makeDispatcher()
     this.#account = new TimeAccount(this.nowMs())
+    this.#ownPartOf = makeOwnPartOf(Context.getOrUndefined(context, Load)?.thread)
     this.#onRest = makeRestLog(context, () => this.usage())
   }
 
@@ -190,7 +202,6 @@ export class Timeshare {
   }
 
   #charge(task: Task, ms: number, nowMs: number): void {
-    if (ms <= 0) return
     const { party, service } = task
     task.ms += ms
     // Or each of many calls that begin together would have a long first stretch, all in one turn.
@@ -199,8 +210,10 @@ export class Timeshare {
       if ((this.#unchargedMs += ms) < sampleMs) return
       this.#unchargedMs -= sampleMs
     }
-    this.#account.add(party, service, Math.max(ms, sampleMs), nowMs)
-    this.#credits.charge(party, Math.max(ms, sampleMs), nowMs)
+    const ownMs = this.#ownPartOf(Math.max(ms, sampleMs), nowMs)
+    if (ownMs < ms) task.ms -= ms - ownMs
+    this.#account.add(party, service, ownMs, nowMs)
+    this.#credits.charge(party, ownMs, nowMs)
     if (ms >= longStretchMs)
       for (const listener of this.#listeners) listener({ party, service, ms })
   }
@@ -208,6 +221,7 @@ export class Timeshare {
   #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
+    this.#scheduledAtMs = this.nowMs()
     this.#dispatcher.scheduleTask(() => this.#serve(), 0)
   }
 
@@ -216,7 +230,8 @@ export class Timeshare {
     let nowMs = this.nowMs()
     const mayGo = ({ go, task }: Waiter) => go === undefined || !this.mustRest(task, nowMs)
     this.#usedMs = 0
-    for (let bulkUsedMs = 0; this.#usedMs < sliceMs && bulkUsedMs < bulkMs;) {
+    const bulkMaxMs = bulkMsAfter(nowMs - this.#scheduledAtMs)
+    for (let bulkUsedMs = 0; this.#usedMs < sliceMs && bulkUsedMs < bulkMaxMs;) {
       const waiter = this.#queue.take(mayGo)
       if (waiter === undefined) break
       this.#waiters -= 1
@@ -244,6 +259,18 @@ export class Timeshare {
       this.#hasTimer = false
       this.#schedule()
     })
+  }
+}
+
+/** Takes out of a long stretch what the thread has lately waited for a processor, which is no user's fault. */
+const makeOwnPartOf = (thread: Load["Service"]["thread"]) => {
+  let [runnableMs, readAtMs] = [thread?.().runnableMs ?? 0, -Infinity]
+  return (ms: number, nowMs: number) => {
+    if (thread === undefined || (ms <= longMs && nowMs - readAtMs < runnableEveryMs)) return ms
+    const beforeMs = runnableMs
+    runnableMs = thread().runnableMs
+    readAtMs = nowMs
+    return ms <= longMs ? ms : Math.max(ms - (runnableMs - beforeMs), bulkMs)
   }
 }
 
