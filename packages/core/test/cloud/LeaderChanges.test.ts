@@ -63,9 +63,9 @@ test("[OB13] a follower that loses the leader for a while reports no change", fu
 test("[OB14] a leader blames its disk if that is slow, and not if its thread is", function* () {
   const { followers, leader } = yield* (yield* makeMachines).startThree
   yield* write(leader.port)
-  // Each write spans two stops of the thread, which are too short for an election.
-  leader.disk.delayMs = (operation) => (operation === "sync" ? 600 : 0)
-  yield* Effect.replicateEffect(Effect.andThen(leader.standStill(550), Effect.sleep(310)), 12)
+  // Each write spans a stop of the thread, and so takes over a second. The stops are too short for an election.
+  leader.disk.delayMs = (operation) => (operation === "sync" ? 350 : 0)
+  yield* Effect.replicateEffect(Effect.andThen(leader.standStill(700), Effect.sleep(320)), 8)
   assert.strictEqual(about(leader), "")
   leader.disk.delayMs = (operation) => (operation === "sync" ? 1200 : 0)
   yield* Effect.sleep("10 seconds")

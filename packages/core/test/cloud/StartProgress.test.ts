@@ -7,7 +7,7 @@ import { RestartsOften } from "../../src/RestartsOften.ts"
 import { OnStart, type StartProgress } from "../../src/StartProgress.ts"
 import { type Machine, makeMachines, test } from "./observed.ts"
 
-const addNotes = Effect.fnUntraced(function* ({ stop }: Running, count: number) {
+const addNotes = Effect.fnUntraced(function* ({ stop }: Pick<Running, "stop">, count: number) {
   const { execute } = (yield* startClient([1], 1)).documents
   yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
   const document = { text: "x".repeat(100_000) }
@@ -75,10 +75,14 @@ test("[OB12] a start goes through its folder, the snapshot and the log", functio
 })
 
 test("[LM18] a node whose seeds are down serves only once it has loaded its own data", function* () {
-  const machine = yield* (yield* makeMachines).machine(1, [])
-  yield* fill(machine)
-  const { node } = yield* machine
-    .start({ seeds: ["127.0.0.1:2"] })
-    .pipe(slowDownLoad(machine, 2000))
+  const { machine } = yield* makeMachines
+  const machines = yield* Effect.forEach([1, 2, 3], (port) => machine(port, [1, 2, 3]))
+  const all = yield* Effect.forEach(machines, ({ start }) => start(), { concurrency: 3 }).pipe(
+    Effect.provideService(RestartsOften, true)
+  )
+  const stop = Effect.forEach(all, (one) => one.stop, { concurrency: 3, discard: true })
+  yield* addNotes({ stop }, 2)
+  const { node } = yield* machines[0]!.start().pipe(slowDownLoad(machines[0]!, 6000))
+  assert.isUndefined((yield* node.stats).leader)
   assert.isAbove((yield* node.stats).collections[0]?.documents ?? 0, 0)
 })
