@@ -1,8 +1,8 @@
 /**
  * Waits until a starting node has caught up with the log, and says meanwhile what it does or waits for (OB12).
  *
- * A node that only waits for others starts to serve after a while, because services work without the log. One
- * that still loads does not: its database would look empty (LM18).
+ * A node that only waits for others starts to serve after a while, because services work without the log. The
+ * time in which it loads or applies data does not count towards that (LM18).
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -77,10 +77,6 @@ export const catchUp = Effect.gen(function* () {
   const progress = yield* CurrentStart
   progress.stage = yield* makeStage
   const isWorking = Effect.map(progress.current, (step) => step?.isWork === true)
-  const awaitOwnWork = Effect.repeat(isWorking, {
-    while: (works) => works,
-    schedule: Schedule.spaced("100 millis")
-  })
   const giveUp = Effect.gen(function* () {
     for (let waited = 0; waited < waitMaxSeconds; waited += (yield* isWorking) ? 0 : 1)
       yield* Effect.sleep("1 second")
@@ -93,7 +89,7 @@ export const catchUp = Effect.gen(function* () {
   })
   return yield* Effect.raceAllFirst([
     Effect.as(Effect.andThen(awaitRole, Effect.retry(barrier, Schedule.spaced("20 millis"))), true),
-    Effect.as(Effect.andThen(awaitIsolated, awaitOwnWork), false),
+    Effect.as(awaitIsolated, false),
     Effect.as(giveUp, false)
   ]).pipe(Effect.orElseSucceed(() => false))
 })
