@@ -1,5 +1,6 @@
 /** The hashing of passwords under a crowd: its turns, its limits, its nodes and its threads. */
 import * as OwnClient from "@distri/core/client/OwnClient"
+import { Load } from "@distri/core/rpc/Load"
 import { assert } from "@effect/vitest"
 import * as Stock from "better-auth/crypto"
 import { Clock, Effect, Fiber, Layer, Option } from "effect"
@@ -73,6 +74,13 @@ test("[FA24] a crowd beyond the queue is refused at once, and who has waited 15 
   )
   assert.isTrue(refused.every(({ ms }) => ms < 16_000))
   assert.deepEqual([refused.length, hashes.byNode], [130, [10]])
+})
+
+test("[FA24] while the node's thread is late, a crowd is served more slowly, and a lone sign-in is not", function* () {
+  const late = { cores: 1, sample: Effect.succeed({ eventLoopP99Ms: 200, heapRatio: 0 }) }
+  const { crowd, signIn } = yield* Effect.provideService(start(1, 10), Load, late)
+  assert.isBelow((yield* signIn("192.0.2.1")).ms, 500)
+  assert.isAbove(Math.max(...(yield* crowd(10)).map(({ ms }) => ms)), 1200)
 })
 
 test("[FA25] a gateway spreads sign-ins over the nodes", function* () {

@@ -26,6 +26,8 @@ const waitMax = "15 seconds"
 const turnMax = "1 second"
 /** A function of the program may hang. */
 const hashMax = "20 seconds"
+/** While the event loop is later than this, a crowd's hashes rest in between. */
+const [lateMs, restMaxMs] = [100, 1000]
 
 const busy: AccountResponse = {
   status: 503,
@@ -90,7 +92,8 @@ export type Passwords = Effect.Success<ReturnType<typeof make>>
 export const make = Effect.fnUntraced(function* ({ options }: Settings) {
   const own = options.emailAndPassword?.password
   const scrypt = yield* Scrypt.make
-  const cores = Option.getOrUndefined(yield* Effect.serviceOption(Load))?.cores ?? 1
+  // The node has it, though the type of a part's handlers cannot say so.
+  const { cores, sample } = Option.getOrThrow(yield* Effect.serviceOption(Load))
   // A program's own function may use the pool of libuv, in which the disk needs two threads.
   const atOnce =
     own?.hash || own?.verify
@@ -100,12 +103,19 @@ export const make = Effect.fnUntraced(function* ({ options }: Settings) {
   // Some more, which look their user up meanwhile.
   const requests = new Turns(atOnce + 2)
 
+  // A priority helps neither under the quota of a container, nor against what a sign-in costs the thread itself.
+  const restIfLate = Effect.flatMap(sample, ({ eventLoopP99Ms }) =>
+    requests.waiting.size > 0 && eventLoopP99Ms > lateMs
+      ? Effect.sleep(Math.min(restMaxMs, 3 * eventLoopP99Ms))
+      : Effect.void
+  )
+
   const limited =
     <Input, A>(compute: (input: Input) => Promise<A>) =>
     (input: Input): Promise<A> => {
       // It may use `BetterAuth.run`, and so has to stay in the storage of its request.
       const start = AsyncLocalStorage.bind(async () => compute(input))
-      const computed = Effect.timeout(Effect.promise(start), hashMax)
+      const computed = Effect.andThen(restIfLate, Effect.timeout(Effect.promise(start), hashMax))
       return run(
         Visit.use((visit) => {
           visit.isHashing = true
