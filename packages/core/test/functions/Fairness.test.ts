@@ -93,8 +93,8 @@ const start = Effect.fnUntraced(function* (logs: Array<string>, timeshare: () =>
   yield* client.call(Spin, { ms: 0, reads: 0 }).pipe(as("first"))
 
   /** The longest time from a write of bob until it shows in his live result, of `count` writes. */
-  const worstDelay = Effect.fnUntraced(
-    function* (query: typeof Look = Look, count = 10) {
+  const worstDelay = (query: typeof Look = Look, count = 10) =>
+    Effect.gen(function* () {
       const payload = { id: "x", tab: 0, ms: 0.2, reads: 3 }
       yield* client.subscribe(query, payload, () => {})
       yield* client.synced
@@ -105,10 +105,7 @@ const start = Effect.fnUntraced(function* (logs: Array<string>, timeshare: () =>
         worstMs = Math.max(worstMs, (yield* nowMs) - startMs)
       }
       return worstMs
-    },
-    Effect.scoped,
-    as("bob")
-  )
+    }).pipe(Effect.scoped, as("bob"))
 
   /** Keeps `width` calls in flight. */
   const flood = (

@@ -21,7 +21,7 @@ const search = Effect.fnUntraced(function* (hasSeveralParties: boolean) {
   const clock = { monotonicTimeNanosUnsafe: () => (nanos += 100_000n) } as Clock.Clock
   const timeshare = new Timeshare(Context.make(Clock.Clock, clock))
   const stale = new StaleViews<View<Job>>(100)
-  const selection = Selection.parseRead({ collection: "items", filter: { count: { $gt: 1 } } })
+  const selection = Selection.parseRead({ filter: { count: { $gt: 1 } } })
   for (const party of [...Array<string>(1000).fill("user eve"), ...Array(10).fill("user bob")]) {
     const reads = new ReadSet()
     reads.addRange("items", selection as Selection.Selection, [])
