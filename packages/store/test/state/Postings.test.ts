@@ -110,7 +110,8 @@ it("[TX11] postings have the pairs that were written or built, also in earlier s
     for (const [id, removed] of documents) postings = write(postings, id, removed, undefined)
     assert.deepStrictEqual({ ...postings, nextNumber: 0 }, Postings.empty)
   })
-  fc.assert(property, runs(15))
+  // Shrinking hundreds of writes takes many minutes.
+  fc.assert(property, { ...runs(15), endOnFailure: true })
 })
 
 it("[TX11] a build takes a group with more words than it holds at once @long", () => {
