@@ -4,6 +4,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schedule } from "effect"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import { TestClock } from "effect/testing"
+import * as net from "node:net"
+import { text } from "node:stream/consumers"
 import * as FreePorts from "../../harness/FreePorts.ts"
 import { standIn, withOptionsOf } from "../src/Http.ts"
 import { Gateway } from "../src/index.ts"
@@ -41,7 +43,12 @@ it.effect(
       const events = { headers: { accept: "text/event-stream" } }
       assert.match(yield* ask("/live/Count", events), /^200 event: problem/)
 
+      // A connection that the stand-in has accepted gets its answer from the gateway.
+      const early = net.connect(Number(listen!.split(":")[1]), "127.0.0.1")
+      yield* ask("/health/live")
       yield* TestClock.withLive(takeOver(Layer.build(layer)))
+      early.write("GET /api/nothing HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
+      assert.match(yield* Effect.promise(() => text(early)), /^HTTP.1.1 404/)
       assert.match(yield* ask("/nothing"), /^404 /)
     }).pipe(Effect.scoped, Effect.provide(Cloud))
 )

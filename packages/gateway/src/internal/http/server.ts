@@ -93,16 +93,30 @@ export const makeListeners = Effect.fnUntraced(function* (
   return { serve, upgrade, closeSockets }
 })
 
-/** Frees the address of the gateway; see `standIn.ts`. */
-export const CloseStandIn = Context.Reference<Effect.Effect<void>>("@distri/gateway/CloseStandIn", {
-  defaultValue: () => Effect.void
-})
+/** Returns a server that listens already, if there is one that fits the settings; see `standIn.ts`. */
+export const TakeServer = Context.Reference<
+  (settings: Deployment) => Effect.Effect<http.Server | undefined>
+>("@distri/gateway/TakeServer", { defaultValue: () => () => Effect.undefined })
 
-/** Returns the gateway's URL. Drains when the scope closes. */
+/** Those that only `listen` hears. */
+const ownEvents = [
+  "request",
+  "checkContinue",
+  "checkExpectation",
+  "clientError",
+  "upgrade",
+  "error"
+]
+
+/**
+ * Returns the gateway's URL. Drains when the scope closes, unless the server was given away: `onListening` gets the
+ * function that does so.
+ */
 export const listen = Effect.fnUntraced(function* (
   settings: Deployment,
   resources: Resources,
-  dispatch: Dispatch
+  dispatch: Dispatch,
+  onListening?: (giveAway: () => http.Server) => void
 ) {
   const { address, tls } = settings
   const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -113,8 +127,11 @@ export const listen = Effect.fnUntraced(function* (
     dispatch,
     connections
   )
-  const server = createServer(settings)
-  server.on("connection", (socket: Socket) => connections.add(socket))
+  const taken = yield* (yield* TakeServer)(settings)
+  const server = taken ?? createServer(settings)
+  for (const event of ownEvents) taken?.removeAllListeners(event)
+  const onConnection = (socket: Socket) => connections.add(socket)
+  server.on("connection", onConnection)
   // With a `checkContinue` listener, Node.js leaves `100 Continue` to the code that reads the body.
   server.on("request", serve).on("checkContinue", serve)
   server.on("checkExpectation", ({ socket }) => reject(socket, unknownExpectation))
@@ -127,13 +144,20 @@ export const listen = Effect.fnUntraced(function* (
 
   // The server does not close upgraded sockets.
   const drain = Effect.andThen(stop(server, settings, resources), Effect.sync(closeSockets))
-  yield* yield* CloseStandIn
-  const port = yield* Effect.acquireRelease(bind(server, address), () => drain)
+  let isGivenAway = false
+  const bound = taken ? Effect.sync(() => portOf(taken)) : bind(server, address)
+  const port = yield* Effect.acquireRelease(bound, () => (isGivenAway ? Effect.void : drain))
+  onListening?.(() => {
+    isGivenAway = true
+    return server.off("connection", onConnection)
+  })
   server.on("error", (error) =>
     fork(Effect.logError("the gateway could not accept a connection", error))
   )
   return `${tls ? "https" : "http"}://${Address.withPort(address, port)}`
 })
+
+const portOf = (server: http.Server) => (server.address() as AddressInfo).port
 
 const bind = (server: http.Server, address: Address.Address) =>
   Effect.callback<number, ListenFailed>((resume) => {
@@ -143,7 +167,7 @@ const bind = (server: http.Server, address: Address.Address) =>
       resume(Effect.fail(new ListenFailed({ address, reason, detail })))
     })
     server.listen({ ...Address.parts(address), backlog: 4096 }, () =>
-      resume(Effect.succeed((server.address() as AddressInfo).port))
+      resume(Effect.succeed(portOf(server)))
     )
   })
 

@@ -2,11 +2,13 @@
  * Answers at a gateway's address while the node that the gateway needs still starts (OB15): `/health/live` passes,
  * and every other request gets a 503 with the reason.
  *
- * It takes the address, certificate and base path from the options of the gateway, and makes way just before that
- * listens.
+ * It takes the address, certificate and base path from the options of the gateway, which then takes its server
+ * over. The port never closes in between, since a proxy may come back to it with a request that got the 503.
  */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import type * as http from "node:http"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import * as Deployment from "./deployment.ts"
 import * as Dispatcher from "./dispatcher.ts"
@@ -44,22 +46,49 @@ export const standIn = Effect.fnUntraced(function* (
   options: GatewayOptions,
   reason: Effect.Effect<string>
 ) {
-  const fiber = yield* Effect.andThen(listen(options, reason), Effect.never).pipe(
+  let offer: Offer | undefined
+  const listening = listen(options, reason, (made) => (offer = made))
+  const fiber = yield* Effect.andThen(listening, Effect.never).pipe(
     Effect.scoped,
     Effect.delay(opensAfter),
     Effect.ignoreCause,
     Effect.forkScoped
   )
   const close = Fiber.interrupt(fiber)
+  const take = (settings: Deployment.Deployment) => {
+    const server = offer && isSameServer(offer.settings, settings) ? offer.giveAway() : undefined
+    offer = undefined
+    return Effect.as(close, server)
+  }
   return <A, E, R>(startGateway: Effect.Effect<A, E, R>) =>
-    Effect.ensuring(Effect.provideService(startGateway, Server.CloseStandIn, close), close)
+    Effect.ensuring(Effect.provideService(startGateway, Server.TakeServer, take), close)
 })
 
+interface Offer {
+  readonly settings: Deployment.Deployment
+  readonly giveAway: () => http.Server
+}
+
+const isSameServer = (a: Deployment.Deployment, b: Deployment.Deployment) =>
+  a.address === b.address &&
+  a.basePath === b.basePath &&
+  a.tls === b.tls &&
+  Duration.equals(a.keepAliveTimeout, b.keepAliveTimeout)
+
 const listen = Effect.fnUntraced(function* (
-  { basePath, errors, hosts, listen, origins, tls }: GatewayOptions,
-  reason: Effect.Effect<string>
+  { basePath, errors, hosts, keepAliveTimeout, listen, origins, tls }: GatewayOptions,
+  reason: Effect.Effect<string>,
+  onOffer: (offer: Offer) => void
 ) {
-  const options = { basePath, errors, hosts, listen, origins, tls } as GatewayOptions
+  const options = {
+    basePath,
+    errors,
+    hosts,
+    keepAliveTimeout,
+    listen,
+    origins,
+    tls
+  } as GatewayOptions
   const settings = yield* Deployment.make(options)
   const refuse = (exchange: Exchange) => {
     // An `EventSource` gives up at any status but 200.
@@ -74,8 +103,8 @@ const listen = Effect.fnUntraced(function* (
     handle: name === "live" ? (exchange) => exchange.sendJson('{"status":"ok"}') : refuse
   }))
   const resources = makeResources(settings.limits)
-  // Each response then closes its connection, so that none has to be cut for the gateway.
+  // Each response then closes its connection, so that the gateway counts all that stay.
   yield* resources.draining.open
   const dispatch = yield* Dispatcher.make(routes, refuse, settings, yield* makeAddressOf(options))
-  yield* Server.listen(settings, resources, dispatch)
+  yield* Server.listen(settings, resources, dispatch, (giveAway) => onOffer({ settings, giveAway }))
 })
