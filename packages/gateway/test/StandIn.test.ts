@@ -52,3 +52,27 @@ it.effect(
       assert.match(yield* ask("/nothing"), /^404 /)
     }).pipe(Effect.scoped, Effect.provide(Cloud))
 )
+
+it.effect("[OB19] a proxy's GET gets no answer, and its POST closes the port", () =>
+  Effect.gen(function* () {
+    const [listen] = yield* FreePorts.find(1)
+    const ask = (path: string, init?: RequestInit) =>
+      Effect.tryPromise(() => fetch(`http://${listen}${path}`, { redirect: "manual", ...init }))
+    const { layer, options } = withOptionsOf(() => Gateway.layer({ listen }))
+    const takeOver = yield* standIn(options!, Effect.succeed("the node is starting"))
+    yield* TestClock.adjust("2 seconds")
+    const patiently = Effect.retry({ schedule: Schedule.spaced("20 millis"), times: 500 })
+    yield* TestClock.withLive(patiently(ask("/health/live")))
+
+    const headers = { "x-forwarded-for": "198.18.0.1" }
+    yield* Effect.flip(ask("/tickets", { headers }))
+    assert.strictEqual((yield* ask("/health/live", { headers })).status, 200)
+
+    const again = yield* ask("/call/Add?a=1", { method: "POST", body: "1", headers })
+    assert.deepEqual([again.status, again.headers.get("location")], [307, "?a=1"])
+    yield* Effect.flip(ask("/health/live"))
+
+    yield* TestClock.withLive(takeOver(Layer.build(layer)))
+    assert.strictEqual((yield* ask("/tickets", { headers })).status, 404)
+  }).pipe(Effect.scoped, Effect.provide(Cloud))
+)

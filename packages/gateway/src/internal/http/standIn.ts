@@ -1,9 +1,10 @@
 /**
  * Answers at a gateway's address while the node that the gateway needs still starts (OB15): `/health/live` passes,
- * and every other request gets a 503 with the reason.
+ * and other requests get a 503 with the reason. It takes the address, certificate and base path from the options of
+ * the gateway, which then takes its server over.
  *
- * It takes the address, certificate and base path from the options of the gateway, which then takes its server
- * over. The port never closes in between, since a proxy may come back to it with a request that got the 503.
+ * A proxy that does not check readiness, such as nginx, would pass that 503 on to its visitor. It takes the next
+ * gateway only at a closed port, or if a GET has no answer. So that is what its requests meet (OB19).
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -21,6 +22,8 @@ import { makeAddressOf } from "./visitors.ts"
 
 /** A quicker start keeps the port closed, at which any proxy takes the next gateway. No probe is that impatient. */
 const opensAfter = "2 seconds"
+
+const proxyHeaders = ["x-forwarded-for", "forwarded", "x-real-ip"]
 
 let onOptions: ((options: GatewayOptions) => void) | undefined
 
@@ -47,7 +50,11 @@ export const standIn = Effect.fnUntraced(function* (
   reason: Effect.Effect<string>
 ) {
   let offer: Offer | undefined
-  const listening = listen(options, reason, (made) => (offer = made))
+  const closePort = () => {
+    offer?.giveAway().close()
+    offer = undefined
+  }
+  const listening = listen(options, reason, (made) => (offer = made), closePort)
   const fiber = yield* Effect.andThen(listening, Effect.never).pipe(
     Effect.scoped,
     Effect.delay(opensAfter),
@@ -78,7 +85,8 @@ const isSameServer = (a: Deployment.Deployment, b: Deployment.Deployment) =>
 const listen = Effect.fnUntraced(function* (
   { basePath, errors, hosts, keepAliveTimeout, listen, origins, tls }: GatewayOptions,
   reason: Effect.Effect<string>,
-  onOffer: (offer: Offer) => void
+  onOffer: (offer: Offer) => void,
+  closePort: () => void
 ) {
   const options = {
     basePath,
@@ -95,6 +103,14 @@ const listen = Effect.fnUntraced(function* (
     exchange.isEventSource = exchange.header("accept") === eventsType
     return Effect.flatMap(reason, (text) => Effect.fail(new Problem(503, text)))
   }
+  const turnAway = (exchange: Exchange) => {
+    if (!proxyHeaders.some((name) => exchange.header(name) !== undefined)) return refuse(exchange)
+    const { method } = exchange.request
+    if (method === "GET" || method === "HEAD") return Effect.sync(() => exchange.disconnect())
+    closePort()
+    // The proxy will not send it again, but its client may. The path stays as the client knows it.
+    return exchange.sendEmpty({ location: exchange.search || "?" }, 307)
+  }
   const routes = ["live", "ready", "writes", "rollout"].map((name): Route => ({
     method: "GET",
     path: `/health/${name}`,
@@ -105,6 +121,6 @@ const listen = Effect.fnUntraced(function* (
   const resources = makeResources(settings.limits)
   // Each response then closes its connection, so that the gateway counts all that stay.
   yield* resources.draining.open
-  const dispatch = yield* Dispatcher.make(routes, refuse, settings, yield* makeAddressOf(options))
+  const dispatch = yield* Dispatcher.make(routes, turnAway, settings, yield* makeAddressOf(options))
   yield* Server.listen(settings, resources, dispatch, (giveAway) => onOffer({ settings, giveAway }))
 })
