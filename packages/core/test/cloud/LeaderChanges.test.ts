@@ -13,7 +13,9 @@ const write = Effect.fnUntraced(function* (port: number) {
   const { execute } = (yield* startClient([port], 1)).documents
   yield* execute({ _tag: "CreateCollection", collection: "notes" })
   const add = execute({ _tag: "AddDocument", collection: "notes", document: {} })
-  yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.forkScoped(Effect.ignore(add)), "100 millis")))
+  yield* Effect.forkScoped(
+    Effect.forever(Effect.delay(Effect.forkScoped(Effect.ignore(add)), "100 millis"))
+  )
 })
 
 test("[OB13] all voters say that a leader has handed over at a drain, and nothing of the first election", function* () {
