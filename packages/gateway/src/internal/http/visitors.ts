@@ -25,7 +25,13 @@ export const TrustProxy = Context.Reference<Options["trustProxy"]>("@distri/gate
 export const makeAddressOf = Effect.fnUntraced(function* (options: Options) {
   const { proxyHeader, trustProxy = yield* TrustProxy } = options
   const find = makeFinder({ proxyHeader, trustProxy })
-  return ({ request: { headers, socket } }: Exchange) => find(socket.remoteAddress, headers).address
+  const bySocket = new WeakMap<object, string>()
+  return ({ request: { headers, socket } }: Exchange) => {
+    const address = bySocket.get(socket) ?? find(socket.remoteAddress, headers).address
+    // Without a proxy, all requests of a socket have one address, which is slow to parse.
+    if (!trustProxy) bySocket.set(socket, address)
+    return address
+  }
 })
 
 /** The same, behind `withAddresses`. */
