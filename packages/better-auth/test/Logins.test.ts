@@ -114,8 +114,7 @@ for (const [rateLimit, warnings] of [
     const node = yield* start(auth)
     const { json, login } = yield* node.signUp("ada")
     const logged = () => node.logs.filter((line) => line.includes("after ten calls"))
-    const body = { userId: json.user.id }
-    yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body })))
+    yield* node.onNode(auth.use(({ api }) => api.createApiKey({ body: { userId: json.user.id } })))
     // The line is written by a fiber of its own.
     yield* Effect.sleep(1)
     assert.lengthOf(logged(), warnings)
