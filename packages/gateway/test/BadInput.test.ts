@@ -4,7 +4,7 @@ import { Effect, Fiber } from "effect"
 import { once } from "node:events"
 import { toProblem } from "../src/internal/http/problem.ts"
 import { UnsentResponses } from "../src/internal/http/resources.ts"
-import { eventually, Notes, poll, start, test, testBoth } from "./support.ts"
+import { bearer, byToken, eventually, Notes, poll, start, test, testBoth } from "./support.ts"
 
 const notes = "/collections/notes"
 const changes = `GET ${notes}/changes`
@@ -103,19 +103,28 @@ testBoth(
   function* (how) {
     const { client, events, open, refuses, send } = yield* start({
       ...how,
+      ...byToken,
       limits: { streamsMax: 100 }
     })
+    // One user alone gets only a share of them (FA22).
+    const users = Array.from({ length: 100 }, (_, at) => bearer(`user-${at}`))
+    const ada = bearer("ada")
     yield* Effect.scoped(
       Effect.gen(function* () {
-        const streams = yield* Effect.replicateEffect(events(changes), 100, { concurrency: 50 })
-        yield* refuses(503, "streamsMax", changes)
-        assert.strictEqual((yield* send(`GET ${notes}`)).status, 200)
+        const streams = yield* Effect.forEach(users, (user) => events(changes, undefined, user), {
+          concurrency: 50
+        })
+        yield* refuses(503, "streamsMax", changes, undefined, ada)
+        assert.strictEqual((yield* send(`GET ${notes}`, undefined, ada)).status, 200)
         yield* client.collection(Notes).add({ _id: "a", text: "" })
         for (const next of streams)
           yield* Effect.repeat(next, { until: ({ data }) => data?.id === "a" })
       })
     )
-    yield* poll(Effect.scoped(open(changes)), ({ statusCode }) => statusCode === 200)
+    yield* poll(
+      Effect.scoped(open(changes, undefined, ada)),
+      ({ statusCode }) => statusCode === 200
+    )
   }
 )
 
