@@ -15,7 +15,7 @@ export const makeOutageLog = (what: string): OutageLog => {
       overdue++ > 0
         ? Effect.void
         : Effect.logWarning(
-            `the ${what} of this client stand still, because it reaches no node that is in contact with a majority; they continue when it does. Check its network and its login, and the nodes with "distri nodes"`
+            `the ${what} of this client stand still, because no node that is in contact with a majority has answered for 10 s; they continue when one does. Check its network and login, and "distri stats"`
           )
     ),
     () => Effect.never,
