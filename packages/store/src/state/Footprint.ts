@@ -15,8 +15,8 @@ import type { Collection, Index, State, StoredResult } from "./State.ts"
 
 const pointerBytes = 8
 const bytesPerDocument = 128
-/** Without its key. */
-const bytesPerIndexEntry = 72
+/** Without its key. @category configuration */
+export const bytesPerIndexEntry = 72
 const bytesPerBlock = 80
 const bytesPerMember = 128
 const bytesPerGroup = 400
