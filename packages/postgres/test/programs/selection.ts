@@ -42,6 +42,9 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
     "a retry of a mutation gets its outcome: during the first attempt"
   ],
   "sets the log's time by a node's clock, and not by the server's": ["a leap of the log's time"],
+  "assumes the packed index of words, which only memory has": [
+    "counts an index on $words as it is packed"
+  ],
   "assumes an old language": [
     "in language 2",
     "while a node may not track files",
