@@ -9,6 +9,7 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import type * as http from "node:http"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import * as Deployment from "./deployment.ts"
@@ -18,6 +19,7 @@ import { Problem } from "./problem.ts"
 import { makeResources } from "./resources.ts"
 import type { Route } from "./route.ts"
 import * as Server from "./server.ts"
+import { stopListening } from "./stop.ts"
 import { makeAddressOf } from "./visitors.ts"
 
 /** A quicker start keeps the port closed, at which any proxy takes the next gateway. No probe is that impatient. */
@@ -50,10 +52,15 @@ export const standIn = Effect.fnUntraced(function* (
   reason: Effect.Effect<string>
 ) {
   let offer: Offer | undefined
-  const closePort = () => {
-    offer?.giveAway().close()
+  /** Closed while the port is closing, since the gateway could not bind it yet. */
+  const isSettled = Latch.makeUnsafe(true)
+  const closePort = Effect.suspend(() => {
+    const server = offer?.giveAway()
+    if (server === undefined) return isSettled.await
     offer = undefined
-  }
+    isSettled.closeUnsafe()
+    return Effect.andThen(stopListening(server), isSettled.open)
+  }).pipe(Effect.uninterruptible)
   const listening = listen(options, reason, (made) => (offer = made), closePort)
   const fiber = yield* Effect.andThen(listening, Effect.never).pipe(
     Effect.scoped,
@@ -65,7 +72,7 @@ export const standIn = Effect.fnUntraced(function* (
   const take = (settings: Deployment.Deployment) => {
     const server = offer && isSameServer(offer.settings, settings) ? offer.giveAway() : undefined
     offer = undefined
-    return Effect.as(close, server)
+    return Effect.as(Effect.andThen(isSettled.await, close), server)
   }
   return <A, E, R>(startGateway: Effect.Effect<A, E, R>) =>
     Effect.ensuring(Effect.provideService(startGateway, Server.TakeServer, take), close)
@@ -86,7 +93,7 @@ const listen = Effect.fnUntraced(function* (
   { basePath, errors, hosts, keepAliveTimeout, listen, origins, tls }: GatewayOptions,
   reason: Effect.Effect<string>,
   onOffer: (offer: Offer) => void,
-  closePort: () => void
+  closePort: Effect.Effect<unknown>
 ) {
   const options = {
     basePath,
@@ -107,9 +114,8 @@ const listen = Effect.fnUntraced(function* (
     if (!proxyHeaders.some((name) => exchange.header(name) !== undefined)) return refuse(exchange)
     const { method } = exchange.request
     if (method === "GET" || method === "HEAD") return Effect.sync(() => exchange.disconnect())
-    closePort()
     // The proxy will not send it again, but its client may. The path stays as the client knows it.
-    return exchange.sendEmpty({ location: exchange.search || "?" }, 307)
+    return Effect.andThen(closePort, exchange.sendEmpty({ location: exchange.search || "?" }, 307))
   }
   const routes = ["live", "ready", "writes", "rollout"].map((name): Route => ({
     method: "GET",

@@ -67,7 +67,7 @@ const turnsMax = 1000
  * Closing the port resets the connections that wait to be accepted, so this waits for a turn of the event
  * loop that accepts none. Returns an effect that completes when all connections have closed.
  */
-const stopListening = (server: http.Server) =>
+export const stopListening = (server: http.Server) =>
   Effect.callback<Effect.Effect<void>>((resume) => {
     let hasAccepted = true
     server.on("connection", () => (hasAccepted = true))
