@@ -60,6 +60,9 @@ export const start = async (checkout: string): Promise<Cloud> => {
   return { origin, nodes, variables }
 }
 
+/** Linux shares the processors among sessions first. In sessions of their own, no thread would yield to another node. */
+export const inOneGroup = { detached: false }
+
 const metricsToken = randomBytes(16).toString("hex")
 const program = [
   "--import",
@@ -82,7 +85,8 @@ const makeNode = (address: string, gateway: string, variables: object): Node => 
       running = await Programs.start(process.execPath, args, {
         name: address,
         env,
-        stdio: ["ignore", "inherit", "inherit"]
+        stdio: ["ignore", "inherit", "inherit"],
+        ...inOneGroup
       })
       while ((await get("/health/rollout").catch(() => undefined)) === undefined) {
         if (hasEnded(running.child)) throw new Error(`the node ${address} ended at its start`)
@@ -135,7 +139,8 @@ const startProxy = (folder: string, listen: string, gateways: ReadonlyArray<stri
   )
   return Programs.start("nginx", ["-p", folder, "-c", "nginx.conf", "-e", "stderr"], {
     env: { PATH: `${process.env["PATH"]}:/usr/sbin` },
-    installHint: "apt-get install nginx-light"
+    installHint: "apt-get install nginx-light",
+    ...inOneGroup
   })
 }
 

@@ -1,4 +1,6 @@
 /** Distri in `day`. Its one run is the whole day, from the start of the servers to their end. */
+import { withChannel } from "@distri/harness/launch"
+import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
 import { times } from "../limits/operations.ts"
@@ -16,9 +18,9 @@ const checkout = options.get("checkout")!
 const chosen = options.get("scenes")!.split(",")
 
 const busyScenes: Record<Exclude<SceneName, "idle">, Scenes.Scene> = {
-  reports: Scenes.reports,
-  searches: Scenes.searches,
-  subscriptions: Scenes.subscriptions,
+  reports: Scenes.byHeavyUser("reports"),
+  searches: Scenes.byHeavyUser("searches"),
+  subscriptions: Scenes.byHeavyUser("subscriptions"),
   "sign-ins": Scenes.signIns,
   failover: Scenes.failover,
   deploy: Scenes.deploy
@@ -74,7 +76,13 @@ const prepare = async (orgs: number, { onMark }: Traffic): Promise<Scenes.Stage>
   const pages = await inParallel(seats, ({ org, user }) =>
     openPage(cloud.origin, org, user, onMark)
   )
-  return { cloud, orgs, pages, heavy: pages[0]! }
+  const program = join(import.meta.dirname, "heavyUser.ts")
+  const heavyUser = await Programs.start(process.execPath, [program], {
+    stdio: withChannel,
+    ...Cloud.inOneGroup
+  })
+  await heavyUser.nextMessage()
+  return { cloud, orgs, pages, heavy: pages[0]!, heavyUser }
 }
 
 /** Throws if the check after the scene finds a fault. */

@@ -1,14 +1,14 @@
 /** What happens beside the ordinary work of the pages. Each scene returns its own figures. */
+import type { Launched } from "@distri/harness/launch"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
 import { setTimeout as sleep } from "node:timers/promises"
 import { times } from "../limits/operations.ts"
 import { type Cloud, leaderOf, meter } from "./cloud.ts"
-import { Api, type Page } from "./pages.ts"
-import { ticketsPerOrg, wordOf, words } from "./seed.ts"
-import { Report } from "./services.ts"
-import { type Figures, pick } from "./traffic.ts"
-import { openTab, signIn } from "./visitors.ts"
+import type { Order } from "./heavyUser.ts"
+import type { Page } from "./pages.ts"
+import { ticketsPerOrg } from "./seed.ts"
+import type { Figures } from "./traffic.ts"
+import { signIn } from "./visitors.ts"
 
 export interface Stage {
   readonly cloud: Cloud
@@ -16,6 +16,8 @@ export interface Stage {
   readonly pages: ReadonlyArray<Page>
   /** A page of the one organisation that makes no ordinary writes. Its user is the heavy one. */
   readonly heavy: Page
+  /** Runs `heavyUser.ts`. */
+  readonly heavyUser: Launched
 }
 
 export type Scene = (stage: Stage) => Promise<Figures>
@@ -37,61 +39,10 @@ export const steady: Scene = async ({ cloud, heavy, orgs }) => {
   }
 }
 
-const heavyMs = 20_000
-
-/** The heavy user keeps 32 calls in flight. */
-const calls =
-  (service: unknown, payloadOf: (orgId: string) => object): Scene =>
-  async ({ cloud, heavy }) => {
-    const tab = await openTab(cloud.origin, heavy.headers)
-    const endMs = performance.now() + heavyMs
-    const counts = { served: 0, refused: 0 }
-    const loop = async () => {
-      while (performance.now() < endMs)
-        await tab.call(service, payloadOf(heavy.orgId)).then(
-          () => counts.served++,
-          () => counts.refused++
-        )
-    }
-    void Promise.all(times(32, loop))
-    await sleep(heavyMs)
-    const figures = { ...counts }
-    await tab.close()
-    return figures
-  }
-
-export const reports = calls(Report, (orgId) => ({ orgId, nonce: Math.floor(Math.random() * 1e9) }))
-
-export const searches = calls(Api.Search, (orgId) => ({
-  orgId,
-  text: `${wordOf(0)} ${pick([..."bcdfg"])}`
-}))
-
-/** 20 tabs follow 250 different searches each, and a write to their organisation comes each second. */
-export const subscriptions: Scene = async ({ cloud, heavy }) => {
-  const { headers, orgId, ticketId } = heavy
-  const tabs = await Promise.all(times(20, () => openTab(cloud.origin, headers)))
-  const counts = { served: 0, refused: 0 }
-  const count = (result: Result.Result<unknown, unknown>) =>
-    void (Result.isSuccess(result) ? counts.served++ : counts.refused++)
-  for (const [tab, { client, keep }] of tabs.entries()) {
-    // The texts differ only in what is no word.
-    const texts = times(
-      250,
-      (at) => wordOf(0) + ",".repeat(tab) + ".".repeat(at % 125) + " ".repeat(at / 125)
-    )
-    keep(Effect.forEach(texts, (text) => client.subscribe(Api.Search, { orgId, text }, count)))
-  }
-  const comment = () =>
-    heavy.call(Api.AddComment, { ticketId, text: words(9) }).catch(() => counts.refused++)
-  const comments: Array<Promise<unknown>> = []
-  for (let ms = 0; ms < heavyMs; ms += 1000) {
-    comments.push(comment())
-    await sleep(1000)
-  }
-  await Promise.all([...comments, ...tabs.map((tab) => tab.close())])
-  return counts
-}
+export const byHeavyUser =
+  (act: Order["act"]): Scene =>
+  async ({ cloud: { origin }, heavy: { headers, orgId, ticketId }, heavyUser }) =>
+    (await heavyUser.ask({ act, origin, headers, orgId, ticketId } satisfies Order)) as Figures
 
 /** Within three seconds, each from its own address. */
 export const signIns: Scene = async ({ cloud, orgs }) => {
