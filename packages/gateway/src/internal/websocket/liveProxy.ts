@@ -27,6 +27,7 @@ import { type Auth, untilRevoked } from "../auth.ts"
 import type { ExposedQuery, Pages } from "../live/pages.ts"
 import type { Forwarder } from "./databaseProxy.ts"
 import type { Probes } from "./probes.ts"
+import type { Subscribing } from "./subscribing.ts"
 
 const subscriptionsMax = 256
 /** Syncs that wait for the cloud. With more, the stream breaks, which answers all of them. */
@@ -47,7 +48,12 @@ interface Usage {
   subscriptions: number
 }
 
-export const liveForwarder = (pages: Pages, auth: Auth, probes: Probes): Forwarder => {
+export const liveForwarder = (
+  pages: Pages,
+  auth: Auth,
+  probes: Probes,
+  subscribing: Subscribing
+): Forwarder => {
   const usages = new WeakMap<Identity, Usage>()
   return {
     service: LiveService,
@@ -58,7 +64,9 @@ export const liveForwarder = (pages: Pages, auth: Auth, probes: Probes): Forward
         const judgeNow = ({ headers, payload, query }: Asked) =>
           judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser(), party)
         const startSync = (sync: () => void) => probes.start(connection, sync)
-        return Stream.unwrap(servePage(pages, usage, { judgeNow, startSync }, requests))
+        const turn = subscribing.turn(party!)
+        const asked = Stream.tap(requests, () => Effect.sync(() => subscribing.ask(party!)))
+        return Stream.unwrap(servePage(pages, usage, { judgeNow, startSync, turn }, asked))
       })
   }
 }
@@ -88,12 +96,14 @@ const judge = (
 interface Connection {
   readonly judgeNow: (asked: Asked) => Judged
   readonly startSync: (sync: () => void) => void
+  /** Comes before each new subscription. */
+  readonly turn: Effect.Effect<void>
 }
 
 const servePage = Effect.fnUntraced(function* (
   pages: Pages,
   usage: Usage,
-  { judgeNow, startSync }: Connection,
+  { judgeNow, startSync, turn }: Connection,
   requests: Stream.Stream<Request>
 ) {
   const outbox = new LiveOutbox()
@@ -129,17 +139,17 @@ const servePage = Effect.fnUntraced(function* (
     lastToken = token
     outbox.acknowledge(shown, token)
   }
-  const onRequest = (request: Request) => {
+  const onRequest = Effect.fnUntraced(function* (request: Request) {
     request.unsubscribe.forEach(unsubscribe)
-    request.subscribe.forEach(subscribe)
+    for (const sent of request.subscribe) yield* Effect.map(turn, () => subscribe(sent))
     const sync = request.sync.at(-1)
     if (sync !== undefined) {
       syncs += 1
       startSync(() => page.sync(() => onSynced(sync)))
     }
     const isFlooded = syncs > syncsMax || outbox.size > streamSubscriptionsMax
-    return isFlooded ? redirect("the page asks faster than it is answered") : Effect.void
-  }
+    if (isFlooded) return yield* redirect("the page asks faster than it is answered")
+  })
   // The page then subscribes again, and keeps its results until it has all new ones.
   const recheck = Effect.suspend(() => {
     const isUnchanged = Array.from(open.values()).every(({ message }) => {
