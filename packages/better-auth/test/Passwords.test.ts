@@ -4,6 +4,7 @@ import { Load } from "@distri/core/rpc/Load"
 import { assert } from "@effect/vitest"
 import * as Stock from "better-auth/crypto"
 import { Clock, Effect, Fiber, Layer, Option } from "effect"
+import { scryptSync } from "node:crypto"
 import { readdirSync } from "node:fs"
 import { getPriority } from "node:os"
 import { BetterAuth } from "../src/index.ts"
@@ -100,6 +101,10 @@ live(
     const before = isLowered ? lowThreads() : 0
     // The ligature is normalised.
     const typed = "ﬁve apples"
+    const key = scryptSync(password, "imported", 64, { N: 16_384, r: 16, maxmem: 2 ** 26 })
+    const imported = { hash: `imported:${key.toString("hex")}`, password }
+    assert.isTrue(yield* Effect.promise(() => verify(imported)))
+    if (isLowered) assert.equal(lowThreads(), before + 1)
     yield* Effect.promise(async () => {
       const stored = await Stock.hashPassword(typed)
       assert.isTrue(await verify({ hash: stored, password: typed }))

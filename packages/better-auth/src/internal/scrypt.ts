@@ -27,7 +27,7 @@ parentPort.on("message", ([password, salt]) =>
   parentPort.postMessage(load("node:crypto").scryptSync(password, salt, 64, cost).toString("hex"))
 )`
 
-const form = /^([\da-f]{32}):([\da-f]{128})$/
+const form = /^([^:]+):([\da-f]{128})$/
 
 /** Starts a thread for each hash that is computed at the same time, so the caller has to limit those. */
 export const make = Effect.gen(function* () {
