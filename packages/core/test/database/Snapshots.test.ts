@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
 import type { Database } from "../../src/database/node/Database.ts"
 import * as Snapshots from "../../src/database/node/internal/snapshots.ts"
@@ -364,5 +365,34 @@ it.effect("[LI15] a long log triggers a snapshot once writes are few", () =>
     assert.strictEqual(yield* afterHalfAMinute(40 * mebibyte), 0)
     assert.strictEqual(yield* afterHalfAMinute(100), 1)
     assert.strictEqual(yield* afterHalfAMinute(100), 1)
+  })
+)
+
+it.effect("[LI15] the snapshot of a calm node rests, until another node needs it", () =>
+  Effect.gen(function* () {
+    const mebibyte = 1024 * 1024
+    const { context, log } = yield* single({})
+    let chunks = 0
+    const write = (index: LogIndex, bytes: Stream.Stream<Uint8Array>) =>
+      Stream.runForEach(bytes, () => Effect.sync(() => (chunks += 1))).pipe(
+        Effect.as({ id: "", index, bytes: 0 })
+      )
+    const info = { ...log.info, durability: "disk" as const }
+    const kept = { ...log, info, snapshots: { ...log.snapshots, write }, forget: () => {} }
+    const { applied, request } = yield* Effect.provide(
+      Snapshots.make(24 * mebibyte),
+      Context.add(context, ReplicatedLog, kept)
+    )
+    const state = { ...State.empty, bytes: 100 * mebibyte }
+    for (const bytes of [24 * mebibyte, 100]) {
+      yield* TestClock.adjust("30 seconds")
+      yield* applied(state, bytes) ?? Effect.void
+    }
+    yield* settle
+    assert.strictEqual(chunks, 0)
+    yield* request(state)
+    yield* TestClock.adjust(100)
+    yield* settle
+    assert.strictEqual(chunks, 2)
   })
 )

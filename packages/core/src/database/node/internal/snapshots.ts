@@ -15,7 +15,8 @@
  *   half its size if that is more. So the snapshots written while a database fills take time linear in its
  *   size (LI15). Jitter keeps the nodes from all writing at once;
  * - writes are few, and the log has grown by an eighth of the database's size (at least 16 MiB). A start takes
- *   several times as long to replay a byte as to load it, and a node that is not busy can spare it that (LI15);
+ *   several times as long to replay a byte as to load it, and a node that is not busy can spare it that (LI15).
+ *   Such a snapshot rests between its steps, until something waits for it;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
  * - the log is in memory, and cannot discard entries without one;
@@ -47,6 +48,8 @@ const eagerMinBytes = 64 * 1024
 const calmBytesPerMs = 256
 const calmWindowMs = 20_000
 const calmMinBytes = 16 * mebibyte
+/** A step takes up to about 10 ms. */
+const calmRestMs = 100
 /** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
 const sliceBytes = mebibyte / 2
 
@@ -70,6 +73,8 @@ export interface Snapshots {
   /** Writes a snapshot whenever another node needs one that does not exist yet. */
   readonly writeWhenRequested: (state: Effect.Effect<State>) => Effect.Effect<never>
 }
+
+type Reason = "due" | "requested" | "calm"
 
 /** The replica whose states are encoded. */
 export type Owner = Pick<AppliedState, "condemn" | "damage">
@@ -99,18 +104,23 @@ export const make = Effect.fnUntraced(function* (
    * `compactInMemory`, or the index of the last snapshot written or restored.
    */
   let nextCompactionIndex = logStart
+  /** Whether the snapshot being written may take its time. */
+  let mayRest = false
+  const pause = Effect.suspend(() => (mayRest ? Effect.sleep(calmRestMs) : Effect.yieldNow))
 
   /**
    * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
-   * another snapshot is being written.
+   * another snapshot is being written, except to hurry that one.
    */
-  const takeSnapshot = (state: State, through: LogIndex, isRequested = false) =>
-    Effect.gen(function* () {
+  const takeSnapshot = (state: State, through: LogIndex, reason: Reason = "due") => {
+    mayRest = reason === "calm" && (mayRest || writingIndex === undefined)
+    return Effect.gen(function* () {
       if (owner.damage() !== undefined) return
       writingIndex = state.index
       growth.recordSnapshot()
-      nextCompactionIndex = yield* writeAndCompact(log, state, through, owner)
-      isTailNeeded ||= isRequested
+      const chunks = encodeAudited(state, log.info.cluster, owner, pause)
+      nextCompactionIndex = yield* writeAndCompact(log, state.index, chunks, through)
+      isTailNeeded ||= reason === "requested"
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
       Effect.catchTag("Unavailable", warnAndBackOff),
@@ -118,8 +128,10 @@ export const make = Effect.fnUntraced(function* (
       // Start immediately, so that entries that must follow the snapshot are not compacted first.
       Effect.forkIn(scope, { startImmediately: true })
     )
+  }
 
   const compactInMemory = (state: State) => {
+    mayRest = false
     if (writingIndex !== undefined) return
     log.forget?.(nextCompactionIndex)
     nextCompactionIndex = state.index
@@ -142,7 +154,7 @@ export const make = Effect.fnUntraced(function* (
     return Effect.void
   }
 
-  const request = (state: State) => takeSnapshot(state, nextCompactionIndex, /* isRequested */ true)
+  const request = (state: State) => takeSnapshot(state, nextCompactionIndex, "requested")
 
   return {
     request,
@@ -153,6 +165,8 @@ export const make = Effect.fnUntraced(function* (
     applied: (state: State, bytes: number, pauses = 0) => {
       growth.recordBatch(bytes, pauses)
       if (isOnDisk && growth.isSnapshotDue(state)) return takeSnapshot(state, nextCompactionIndex)
+      if (isOnDisk && growth.isSnapshotWelcome(state))
+        return takeSnapshot(state, nextCompactionIndex, "calm")
       if (!growth.isCompactionDue(state)) return undefined
       if (log.forget === undefined)
         return isOnDisk ? undefined : takeSnapshot(state, nextCompactionIndex)
@@ -201,9 +215,10 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number, clock: Clo
     },
     isCompactionDue: (state: State) =>
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
+    isSnapshotWelcome: (state: State) =>
+      isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8),
     isSnapshotDue: (state: State) =>
       (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
-      (isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8)) ||
       hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
       diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
   }
@@ -226,15 +241,15 @@ const makeCalmTracker = (clock: Clock.Clock, jitter: number) => {
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const writeAndCompact = Effect.fnUntraced(function* (
   log: ReplicatedLog["Service"],
-  state: State,
-  through: LogIndex,
-  owner: Owner
+  version: LogIndex,
+  audited: Stream.Stream<Uint8Array, Unavailable>,
+  through: LogIndex
 ) {
   // The log takes a stream that cannot fail, and discards the snapshot of one that is interrupted.
-  const chunks = encodeAudited(state, log.info.cluster, owner).pipe(
+  const chunks = audited.pipe(
     Stream.catchTag("Unavailable", () => Stream.fromEffect(Effect.interrupt))
   )
-  const { index } = yield* log.snapshots.write(state.index, chunks)
+  const { index } = yield* log.snapshots.write(version, chunks)
   yield* log.trim(through)
   return index
 })
@@ -262,27 +277,32 @@ const twiceSizeClamped = ({ bytes }: State, minMiB: number, maxMiB: number): num
 export const encodeAudited = (
   state: State,
   cluster: string,
-  { condemn, damage }: Owner
+  { condemn, damage }: Owner,
+  pause = Effect.yieldNow
 ): Stream.Stream<Uint8Array, Unavailable> => {
   const ensureSound = Effect.suspend(() =>
     damage() === undefined ? Effect.void : Effect.fail(new Unavailable({ reason: "Behind" }))
   )
   const audit = Effect.gen(function* () {
     let work = Work.step(() => findDamage(() => state))
-    for (; Work.isPaused(work); work = Work.step(work.resume)) yield* Effect.yieldNow
+    for (; Work.isPaused(work); work = Work.step(work.resume)) yield* pause
     if (work !== undefined) condemn(work)
     yield* ensureSound
   })
-  return encode(state, cluster).pipe(
+  return encode(state, cluster, pause).pipe(
     Stream.tap(() => ensureSound),
     Stream.onEnd(audit)
   )
 }
 
 /** Encodes a snapshot, yielding to other fibers between chunks. That is safe because `state` is immutable. */
-export const encode = (state: State, cluster: string): Stream.Stream<Uint8Array> =>
+export const encode = (
+  state: State,
+  cluster: string,
+  pause = Effect.yieldNow
+): Stream.Stream<Uint8Array> =>
   Stream.suspend(() => {
     // The database knows neither Raft's term nor the members, so it leaves these fields empty.
     const chunks = Snapshot.encode(state, { cluster, term: 0, members: [] }, Sha256.make)
-    return Stream.tap(Stream.fromIterable(chunks, { chunkSize: 1 }), () => Effect.yieldNow)
+    return Stream.tap(Stream.fromIterable(chunks, { chunkSize: 1 }), () => pause)
   })
