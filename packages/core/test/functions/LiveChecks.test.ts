@@ -58,9 +58,28 @@ it.live("[FA4][FN8] a user who is alone has every range tested", () =>
 it("[FA6] a task is not charged for the thread's wait for a processor", () => {
   let [nowMs, runnableMs] = [0, 0]
   const clock = { monotonicTimeNanosUnsafe: () => BigInt(nowMs * 1e6) } as Clock.Clock
-  const load = { thread: () => ({ runnableMs }) } as Load["Service"]
+  const load = { thread: () => ({ cpuMs: 0, runnableMs }) } as Load["Service"]
   const timeshare = new Timeshare(Context.add(Context.make(Clock.Clock, clock), Load, load))
   const task = new Task("user bob", "Inbox")
   timeshare.run(task, () => ([nowMs, runnableMs] = [600, 595]))
   assert.deepEqual([task.ms, timeshare.usage().parties[0]!.ms], [5, 5])
+})
+
+it.each([
+  [0, 1 / 4],
+  [0.25, 1 / 8],
+  [3, 1 / 16]
+])("[FA8] a thread that waits %d times as long as it works gives a heavy user %d", (wait, part) => {
+  let [nowMs, usedMs] = [0, 0]
+  const clock = { monotonicTimeNanosUnsafe: () => BigInt(nowMs * 1e6) } as Clock.Clock
+  const load = { thread: () => ({ cpuMs: nowMs, runnableMs: wait * nowMs }) } as Load["Service"]
+  const timeshare = new Timeshare(Context.add(Context.make(Clock.Clock, clock), Load, load))
+  const [eve, bob] = [new Task("user eve", "Report"), new Task("user bob", "Inbox")]
+  for (; nowMs < 20_000; nowMs += 1) {
+    timeshare.ask(bob.party)
+    if (nowMs % 100 === 0) timeshare.run(bob, () => (nowMs += 10))
+    assert.isFalse(timeshare.isOfHeavyUser(bob))
+    while (!timeshare.isOfHeavyUser(eve)) timeshare.run(eve, () => ((nowMs += 1), (usedMs += 1)))
+  }
+  assert.closeTo(usedMs / nowMs, part, 0.01)
 })

@@ -1,5 +1,5 @@
 /**
- * Shares the thread of a node among parties, and keeps the account of who takes its time (FA1 to FA6).
+ * Shares the thread of a node among parties, and keeps the account of who takes its time (FA1 to FA8).
  *
  * A *stretch* is a time for which one task has the thread without a pause. Each is charged to the task's party and
  * service. A task can be made to wait only before its handler starts and at its reads, where it may pause anyway. Most
@@ -19,6 +19,7 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Scheduler from "effect/Scheduler"
 import { Load } from "../Load.ts"
+import { Scarcity } from "../pure/Scarcity.ts"
 import { type Stretch, TimeAccount, type Usage } from "../pure/TimeAccount.ts"
 import { TimeCredits } from "../pure/TimeCredits.ts"
 import { TimeQueue } from "../pure/TimeQueue.ts"
@@ -41,8 +42,6 @@ export const restMs = 5
 /** The least time charged to the slice for an item of the queue, so that it also ends under a frozen clock. */
 const itemMinMs = 0.05
 const longStretchMs = 100
-/** Asking the system how long the thread has waited for a processor is costly. */
-const runnableEveryMs = 100
 /** Shorter stretches are added up, and charged to the one that completes this time. On average that is exact. */
 const sampleMs = 0.5
 
@@ -74,7 +73,7 @@ export class Timeshare {
   readonly #credits = new TimeCredits()
   readonly #queue = new TimeQueue<Waiter>()
   readonly #onRest: (party: string, nowMs: number) => void
-  readonly #ownPartOf: (ms: number, nowMs: number) => number
+  readonly #scarcity: Scarcity
   readonly #listeners: Array<(stretch: Stretch) => void> = []
   #frame: Frame | undefined
   #unchargedMs = 0
@@ -91,7 +90,7 @@ export class Timeshare {
     this.#context = context
     this.#dispatcher = Context.get(context, Scheduler.Scheduler).makeDispatcher()
     this.#account = new TimeAccount(this.nowMs())
-    this.#ownPartOf = makeOwnPartOf(Context.getOrUndefined(context, Load)?.thread)
+    this.#scarcity = new Scarcity(Context.getOrUndefined(context, Load)?.thread, this.nowMs())
     this.#onRest = makeRestLog(context, () => this.usage())
   }
 
@@ -210,10 +209,12 @@ export class Timeshare {
       if ((this.#unchargedMs += ms) < sampleMs) return
       this.#unchargedMs -= sampleMs
     }
-    const ownMs = this.#ownPartOf(Math.max(ms, sampleMs), nowMs)
+    // What the thread has lately waited for a processor is no user's fault.
+    const ownMs =
+      ms > longMs ? Math.max(ms - this.#scarcity.read(nowMs), bulkMs) : Math.max(ms, sampleMs)
     if (ownMs < ms) task.ms -= ms - ownMs
     this.#account.add(party, service, ownMs, nowMs)
-    this.#credits.charge(party, ownMs, nowMs)
+    this.#credits.charge(party, ownMs, nowMs, this.#scarcity.price(nowMs))
     if (ms >= longStretchMs)
       for (const listener of this.#listeners) listener({ party, service, ms })
   }
@@ -259,18 +260,6 @@ export class Timeshare {
       this.#hasTimer = false
       this.#schedule()
     })
-  }
-}
-
-/** Takes out of a long stretch what the thread has lately waited for a processor, which is no user's fault. */
-const makeOwnPartOf = (thread: Load["Service"]["thread"]) => {
-  let [runnableMs, readAtMs] = [thread?.().runnableMs ?? 0, -Infinity]
-  return (ms: number, nowMs: number) => {
-    if (thread === undefined || (ms <= longMs && nowMs - readAtMs < runnableEveryMs)) return ms
-    const beforeMs = runnableMs
-    runnableMs = thread().runnableMs
-    readAtMs = nowMs
-    return ms <= longMs ? ms : Math.max(ms - (runnableMs - beforeMs), bulkMs)
   }
 }
 

@@ -43,14 +43,16 @@ export class TimeCredits {
     this.#lastLightAtMs = nowMs
   }
 
-  charge(party: string, ms: number, nowMs: number): void {
+  /** A party that is not light pays `price` times as much (`Scarcity.ts`). */
+  charge(party: string, ms: number, nowMs: number, price = 1): void {
     if (nowMs - this.#sweptAtMs >= sweepEveryMs) this.#sweep(nowMs)
     let bucket = this.#buckets.get(party)
     if (bucket === undefined)
       this.#buckets.set(party, (bucket = { creditMs: burstMs, atMs: nowMs }))
     // What a party has taken alone was nobody's loss.
     const floorMs = this.#hasCompany(party, nowMs) ? -debtMaxMs : -1
-    bucket.creditMs = Math.max(creditOf(bucket, nowMs) - ms, floorMs)
+    const creditMs = creditOf(bucket, nowMs)
+    bucket.creditMs = Math.max(creditMs - (creditMs < burstMs / 2 ? price * ms : ms), floorMs)
     bucket.atMs = nowMs
     const lightAtMs = nowMs + (burstMs / 2 - bucket.creditMs) / share
     this.#allLightAtMs = Math.max(this.#allLightAtMs, lightAtMs)

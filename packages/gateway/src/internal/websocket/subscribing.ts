@@ -4,11 +4,14 @@
  * A node shares out the runs of live queries. But to check and admit thousands at once takes the gateway and a node
  * seconds, before any of them runs. So they are paced where they enter, by the node's own rule.
  */
+import { Load } from "@distri/core/rpc/Load"
+import { Scarcity } from "@distri/core/rpc/pure/Scarcity"
 import { TimeCredits } from "@distri/core/rpc/pure/TimeCredits"
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
-/** About what one subscription takes of a gateway and a node. So a user gets 100 at once, and then 250 a second. */
+/** About what one subscription takes of a gateway and a node. So a user gets 100 at once, and then up to 250 a second. */
 const costMs = 1
 const restMs = 50
 
@@ -19,15 +22,17 @@ export interface Subscribing {
   readonly turn: (party: string) => Effect.Effect<void>
 }
 
-export const make = Effect.map(Clock.Clock, (clock): Subscribing => {
+export const make = Effect.map(Effect.context<never>(), (context): Subscribing => {
+  const clock = Context.get(context, Clock.Clock)
   const credits = new TimeCredits()
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const scarcity = new Scarcity(Context.getOrUndefined(context, Load)?.thread, nowMs())
   const turn: Subscribing["turn"] = (party) =>
     Effect.suspend(() => {
       // An address may stand for thousands of visitors.
       if (!party.startsWith("user ")) return Effect.void
       if (credits.isHeavy(party, nowMs())) return Effect.delay(turn(party), restMs)
-      return Effect.succeed(credits.charge(party, costMs, nowMs()))
+      return Effect.succeed(credits.charge(party, costMs, nowMs(), scarcity.price(nowMs())))
     })
   return { ask: (party) => credits.ask(party, nowMs()), turn }
 })
