@@ -34,7 +34,9 @@ export type SceneName = (typeof sceneNames)[number]
 const less = (key: string, name: string) => extraMetric(key, name, "less")
 
 const disturbance = (scene: SceneName, name: string): ReadonlyArray<Metric> => [
-  less(`${scene}.liveP99Ms`, `beside ${name}: others' live p99, ms`),
+  less(`${scene}.liveP50Ms`, `beside ${name}: others' live p50, ms`),
+  less(`${scene}.liveP90Ms`, "  p90, ms"),
+  less(`${scene}.liveP99Ms`, "  p99, ms"),
   {
     name: "  times the steady day's",
     compute: ({ extraMetrics }) =>
@@ -49,6 +51,7 @@ const disturbance = (scene: SceneName, name: string): ReadonlyArray<Metric> => [
 
 const steadyMetrics: ReadonlyArray<Metric> = [
   less("steady.liveP50Ms", "the steady day: a live result, p50, ms"),
+  less("steady.liveP90Ms", "  p90, ms"),
   less("steady.liveP99Ms", "  p99, ms"),
   less("steady.writeP50Ms", "  a write, p50, ms"),
   less("steady.writeP99Ms", "  p99, ms"),

@@ -10,6 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { existsSync } from "node:fs"
+import { flushCompileCache } from "node:module"
 import { checkoutUrl, importHelpdesk } from "./helpdesk.ts"
 import { Report, Subjects } from "./services.ts"
 
@@ -20,6 +21,9 @@ const model = await importHelpdesk("model")
 const { completion, delivery, escalation, inbound, ...rest } = await importHelpdesk(
   ..."comments completion escalation orgs rules suggestions tickets webhooks".split(" ")
 )
+
+// A killed process writes no cache, and its successor would strip types, which no installed package needs.
+flushCompileCache()
 
 /** The example's own accounts need a server for their mail. */
 const auth = BetterAuth.make(api.Me, { emailAndPassword: { enabled: true } })

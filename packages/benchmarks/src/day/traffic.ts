@@ -61,6 +61,7 @@ export const makeTraffic = (): Traffic => {
       process.stderr.write(`a page's call failed: ${failure}\n`)
     return {
       liveP50Ms: percentile(liveMs, 0.5),
+      liveP90Ms: percentile(liveMs, 0.9),
       liveP99Ms: percentile(liveMs, 0.99),
       writeP50Ms: percentile(writeMs, 0.5),
       writeP99Ms: percentile(writeMs, 0.99),
