@@ -136,10 +136,21 @@ export type CollectionInfo = typeof CollectionInfo.Type
 
 const jsonBytesOf = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)).length
 
-const fitsInReport = (value: unknown) => {
-  const text = JSON.stringify(value)
-  // A UTF-16 code unit takes at most 3 bytes, so most reports need no exact byte count.
-  return 3 * text.length <= reportMaxBytes || jsonBytesOf(value) <= reportMaxBytes
+interface Lists {
+  readonly services: ReadonlyArray<ServiceInfo>
+  readonly collections?: ReadonlyArray<CollectionInfo> | undefined
+}
+
+/** More than the fields outside the lists take as JSON, and more than an item does without its texts. */
+const [restMaxBytes, itemMaxBytes] = [4096, 128]
+
+/** A UTF-16 code unit takes at most 6 bytes, so most reports need not be written as JSON to be measured. */
+const fitsInReport = (report: Lists) => {
+  let bytes = restMaxBytes
+  for (const { fingerprint, name } of report.services)
+    bytes += itemMaxBytes + 6 * (name.length + fingerprint.length)
+  for (const { name } of report.collections ?? []) bytes += itemMaxBytes + 6 * name.length
+  return bytes <= reportMaxBytes || jsonBytesOf(report) <= reportMaxBytes
 }
 
 const withoutMeanTimes = <A extends { readonly services: ReadonlyArray<ServiceInfo> }>(

@@ -15,10 +15,13 @@ export const mayTake = (held: number, free: number): boolean => held === 0 || he
 /** What each party holds of one pool. */
 export class Shares {
   readonly #held = new Map<string, number>()
+  /** What all hold together, which spares most requests the search for their party. */
+  #total = 0
 
   /** Whether `party` may take more, while `free` is left of the pool. */
   allows(party: Party, free: number): boolean {
-    return party === undefined || mayTake(this.#held.get(party) ?? 0, free)
+    if (party === undefined || mayTake(this.#total, free)) return true
+    return mayTake(this.#held.get(party) ?? 0, free)
   }
 
   /** The `count` parties that hold the most, with what they hold. */
@@ -31,7 +34,9 @@ export class Shares {
   /** A negative `amount` gives back. */
   add(party: Party, amount: number): void {
     if (party === undefined || amount === 0) return
-    const held = (this.#held.get(party) ?? 0) + amount
+    const before = this.#held.get(party) ?? 0
+    const held = Math.max(0, before + amount)
+    this.#total += held - before
     if (held > 0) this.#held.set(party, held)
     else this.#held.delete(party)
   }
