@@ -88,8 +88,7 @@ export const make = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
-  const jitter = 1 + (yield* Random.next) / 2
-  const growth = makeGrowthTracker(compactAfterBytes, jitter, yield* Clock.Clock)
+  const growth = makeGrowthTracker(compactAfterBytes, yield* Random.next, yield* Clock.Clock)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -104,22 +103,19 @@ export const make = Effect.fnUntraced(function* (
    * `compactInMemory`, or the index of the last snapshot written or restored.
    */
   let nextCompactionIndex = logStart
-  /** Whether the snapshot being written may take its time. */
-  let mayRest = false
-  const pause = Effect.suspend(() => (mayRest ? Effect.sleep(calmRestMs) : Effect.yieldNow))
+  const pace = { mayRest: false }
 
   /**
    * Writes a snapshot of `state` in the background, then compacts the log up to `through`. Does nothing while
    * another snapshot is being written, except to hurry that one.
    */
   const takeSnapshot = (state: State, through: LogIndex, reason: Reason = "due") => {
-    mayRest = reason === "calm" && (mayRest || writingIndex === undefined)
+    pace.mayRest = reason === "calm" && (pace.mayRest || writingIndex === undefined)
     return Effect.gen(function* () {
       if (owner.damage() !== undefined) return
       writingIndex = state.index
       growth.recordSnapshot()
-      const chunks = encodeAudited(state, log.info.cluster, owner, pause)
-      nextCompactionIndex = yield* writeAndCompact(log, state.index, chunks, through)
+      nextCompactionIndex = yield* writeAndCompact(log, state, through, owner, pace)
       isTailNeeded ||= reason === "requested"
     }).pipe(
       Effect.ensuring(Effect.sync(() => (writingIndex = undefined))),
@@ -131,7 +127,7 @@ export const make = Effect.fnUntraced(function* (
   }
 
   const compactInMemory = (state: State) => {
-    mayRest = false
+    pace.mayRest = false
     if (writingIndex !== undefined) return
     log.forget?.(nextCompactionIndex)
     nextCompactionIndex = state.index
@@ -164,28 +160,24 @@ export const make = Effect.fnUntraced(function* (
     },
     applied: (state: State, bytes: number, pauses = 0) => {
       growth.recordBatch(bytes, pauses)
-      if (isOnDisk && growth.isSnapshotDue(state)) return takeSnapshot(state, nextCompactionIndex)
-      if (isOnDisk && growth.isSnapshotWelcome(state))
-        return takeSnapshot(state, nextCompactionIndex, "calm")
+      const reason = isOnDisk ? growth.reasonForSnapshot(state) : undefined
+      if (reason !== undefined) return takeSnapshot(state, nextCompactionIndex, reason)
       if (!growth.isCompactionDue(state)) return undefined
       if (log.forget === undefined)
         return isOnDisk ? undefined : takeSnapshot(state, nextCompactionIndex)
       compactInMemory(state)
       return undefined
     },
-    makeRoomWhenFull: (state: Effect.Effect<State>): Effect.Effect<never> =>
+    makeRoomWhenFull: (state) =>
       log.full.pipe(Effect.andThen(state), Effect.flatMap(makeRoom), Effect.forever),
-    writeWhenRequested: (state: Effect.Effect<State>): Effect.Effect<never> =>
-      (log.wanted ?? Effect.never).pipe(
-        Effect.andThen(state),
-        Effect.flatMap(request),
-        Effect.forever
-      )
+    writeWhenRequested: (state) =>
+      Effect.forever(Effect.flatMap(Effect.andThen(log.wanted ?? Effect.never, state), request))
   }
 })
 
 /** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
-const makeGrowthTracker = (compactAfterBytes: number, jitter: number, clock: Clock.Clock) => {
+const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clock.Clock) => {
+  const jitter = 1 + random / 2
   const isEager = restartsOften()
   const endsCalmWindow = makeCalmTracker(clock, jitter)
   let isCalm = false
@@ -215,12 +207,14 @@ const makeGrowthTracker = (compactAfterBytes: number, jitter: number, clock: Clo
     },
     isCompactionDue: (state: State) =>
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
-    isSnapshotWelcome: (state: State) =>
-      isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8),
-    isSnapshotDue: (state: State) =>
-      (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
-      hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
-      diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+    reasonForSnapshot: (state: State): Reason | undefined => {
+      const isDue =
+        (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
+        hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
+        diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
+      if (isDue) return "due"
+      return isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8) ? "calm" : undefined
+    }
   }
 }
 
@@ -241,15 +235,17 @@ const makeCalmTracker = (clock: Clock.Clock, jitter: number) => {
 /** Writes a snapshot, compacts the log up to `through`, and returns the snapshot's index. */
 const writeAndCompact = Effect.fnUntraced(function* (
   log: ReplicatedLog["Service"],
-  version: LogIndex,
-  audited: Stream.Stream<Uint8Array, Unavailable>,
-  through: LogIndex
+  state: State,
+  through: LogIndex,
+  owner: Owner,
+  pace: { readonly mayRest: boolean }
 ) {
+  const pause = Effect.suspend(() => (pace.mayRest ? Effect.sleep(calmRestMs) : Effect.yieldNow))
   // The log takes a stream that cannot fail, and discards the snapshot of one that is interrupted.
-  const chunks = audited.pipe(
+  const chunks = encodeAudited(state, log.info.cluster, owner, pause).pipe(
     Stream.catchTag("Unavailable", () => Stream.fromEffect(Effect.interrupt))
   )
-  const { index } = yield* log.snapshots.write(version, chunks)
+  const { index } = yield* log.snapshots.write(state.index, chunks)
   yield* log.trim(through)
   return index
 })
