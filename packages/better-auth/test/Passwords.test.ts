@@ -114,3 +114,29 @@ live(
     if (isLowered) assert.equal(lowThreads(), before + 1)
   }
 )
+
+test("a full database refuses a sign-in without telling the visitor its sizes", function* () {
+  const auth = BetterAuth.make(Me, {
+    emailAndPassword: { enabled: true },
+    rateLimit: { enabled: true }
+  })
+  const node = yield* Layer.build(
+    app(auth)({ listen: "127.0.0.1:1", databaseLimits: { maxDocuments: 1 } })
+  )
+  const client = yield* Layer.build(
+    Option.getOrThrow(yield* Effect.provide(OwnClient.find, node)).layer
+  )
+  const signIn = (address: string) =>
+    auth.respond({
+      method: "POST",
+      target: "/api/auth/sign-in/email",
+      headers: { host: "localhost", "content-type": "application/json", "distri-address": address },
+      body: Buffer.from("{}"),
+      origins: []
+    })
+  const { message } = yield* Effect.forEach(["10.0.0.1", "10.0.0.2", "10.0.0.3"], signIn).pipe(
+    Effect.flip,
+    Effect.provide(client)
+  )
+  assert.match(message, /^the database is full, so nobody can sign in/)
+})

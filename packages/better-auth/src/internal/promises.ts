@@ -47,8 +47,15 @@ const faults = [
 export const noteFault = (error: Error): void => {
   const call = calls.getStore()
   if (call && faults.some((tag) => Predicate.isTagged(error, tag)))
-    call.fault = new AccountsUnavailable({ message: error.message })
+    call.fault = new AccountsUnavailable({ message: isFull(error) ? noRoom : error.message })
 }
+
+/** The error's own text is for the operator, whom the node's log has warned. */
+const noRoom = "the database is full, so nobody can sign in until its operator makes room"
+
+const isFull = (error: unknown): boolean =>
+  Predicate.isTagged(error, "DatabaseFull") ||
+  (error instanceof Error && isFull(Object(error).reason ?? error.cause))
 
 export const noteFailedRead = (error: unknown): void => {
   const call = calls.getStore()
