@@ -4,6 +4,7 @@ import {
   Client,
   CloudNode,
   Collection,
+  Database,
   db,
   Mutation,
   Presence,
@@ -112,6 +113,26 @@ describe("an App", () => {
       assert.equal(yield* client.call(Count, undefined), 0)
     }).pipe(Effect.provide(TestCloud.layer(app)))
   )
+
+  it.live("[FA9] lists the time of a job under the user as whom it acts", () => {
+    class Owner extends User.make("Owner", Schema.Struct({ id: Schema.String })) {}
+    const work = Effect.sync(() => {
+      for (const endMs = performance.now() + 2; performance.now() < endMs;);
+    })
+    const workers = Mails.consume((id) => Owner.as({ id })(Effect.delay(work, 1)))
+    return Effect.gen(function* () {
+      const { timeshare } = (yield* Database).host!
+      yield* (yield* Client).call(Send, "eve")
+      const find = Effect.sync(() =>
+        timeshare.usage().parties.find(({ party }) => party === "background work for user eve")
+      )
+      const row = yield* Effect.repeat(find, {
+        until: (found) => !!found,
+        schedule: Schedule.spaced("5 millis")
+      })
+      assert.equal(row?.service, "the queue mails")
+    }).pipe(Effect.provide(TestCloud.layer(App.make({ api: [Send], handlers: [send], workers }))))
+  })
 
   it.live("[AP1] has a runner only for its workers, and hides that runner's Client", () =>
     Effect.gen(function* () {

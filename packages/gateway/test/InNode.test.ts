@@ -1,7 +1,16 @@
 /** A gateway to which a node's layer is provided. */
-import { Client, CloudNode, MemoryTransport, PeerIdentity, Service, Transport } from "@distri/core"
+import {
+  Client,
+  CloudNode,
+  Database,
+  MemoryTransport,
+  PeerIdentity,
+  Service,
+  Transport
+} from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Context, Deferred, Effect, Exit, Fiber, Layer, Schema, Scope } from "effect"
+import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcGroup } from "effect/rpc"
 import { Gateway } from "../src/index.ts"
 import { Notes, test } from "./support.ts"
@@ -75,4 +84,21 @@ test("[GW41] refuses at the start what only a node may use", function* () {
   const alone: Effect.Effect<unknown, unknown, Layer.Services<typeof node> | Scope.Scope> =
     Layer.build(Gateway.layer({ listen }))
   assert.include(String(yield* Effect.exit(alone)), "provide a node's layer")
+})
+
+test("[FA9] a route is charged to its visitor's address, under its pattern", function* () {
+  const labels = Effect.sync(() => {
+    for (const endMs = performance.now() + 1; performance.now() < endMs;);
+    return HttpServerResponse.text("done")
+  })
+  const routes = HttpRouter.add("GET", "/labels/:count", Effect.delay(labels, 1))
+  const context = yield* Layer.build(Layer.provideMerge(Gateway.layer({ listen, routes }), node))
+  const { url } = Context.get(context, Gateway)
+  const reply = yield* Effect.promise(() =>
+    fetch(`${url}/labels/7`, { headers: { connection: "close" } })
+  )
+  assert.strictEqual(yield* Effect.promise(() => reply.text()), "done")
+  const { services } = Context.get(context, Database).host!.timeshare.usage()
+  const row = services.find(({ service }) => service === "the route GET /labels/:count")
+  assert.strictEqual(row?.party, "address 127.0.0.1")
 })

@@ -52,6 +52,12 @@ export const CurrentPlace = Context.Reference<Place | undefined>("@distri/core/P
   defaultValue: () => undefined
 })
 
+/** Told when background work begins to act as a user, so that its node can say for whom it takes time (FA9). */
+export const OnActAs = Context.Reference<((user: unknown) => void) | undefined>(
+  "@distri/core/OnActAs",
+  { defaultValue: () => undefined }
+)
+
 /** A layer may be built inside `Me.as` or `asSystem`. Its handlers must not take that actor for their own. */
 export const withoutActor = <R>(context: Context.Context<R>): Context.Context<R> =>
   Context.get(context, Acting) === undefined ? context : Context.add(context, Acting, undefined)
@@ -67,6 +73,7 @@ export const actAs =
     Effect.withFiber(({ context }) => {
       const [outer, place] = [Context.get(context, Acting), Context.get(context, CurrentPlace)]
       const isBackground = place?.isBackground === true
+      if (isBackground) Context.get(context, OnActAs)?.(user)
       const actor: Named = {
         _tag: "Named",
         kind: definition.key,

@@ -44,9 +44,10 @@ export const startWorkers = Effect.fnUntraced(function* (
     )
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
-    yield* chargeFiber(`the queue ${definition.name}`)
+    const beginCharge = yield* chargeFiber(`the queue ${definition.name}`)
     const taking = queue.take((value, info) => {
       worker.isBusy = true
+      beginCharge()
       return attempt(value, info)
     })
     for (;;) {

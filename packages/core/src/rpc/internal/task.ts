@@ -1,7 +1,8 @@
 /** Names the work that shares a node's thread (`timeshare.ts`): for whom it runs, and which handler. */
 import * as Context from "effect/Context"
 import type { Identity } from "../Access.ts"
-import { CurrentPlace } from "../Actor.ts"
+import { Acting, CurrentPlace } from "../Actor.ts"
+import * as Party from "../Party.ts"
 import { type Admitted, CurrentRequest, type Request } from "../RequestContext.ts"
 import type { Timeshare } from "./timeshare.ts"
 
@@ -22,11 +23,22 @@ export class Task {
    * stand for thousands.
    */
   mayRest: boolean
+  /** Under whom the account lists its time. That of background work goes to the user as whom it has last acted. */
+  account: string
 
   constructor(party: string, service: string) {
     this.party = party
     this.service = service
     this.mayRest = isUser(party)
+    this.account = party
+  }
+
+  /** Without a user, its time is that of background work again. */
+  actAs(user: unknown): this {
+    const { id } = Object(user)
+    if (this.party === background)
+      this.account = typeof id === "string" ? `${background} for ${Party.ofUser(id)}` : background
+    return this
   }
 }
 
@@ -58,4 +70,9 @@ export const CurrentTask = Context.Service<Task>("@distri/core/rpc/CurrentTask")
 export const taskIn = (context: Context.Context<never>, name = "Distri"): Task =>
   (Context.get(context, CurrentRequest).admitted as WithTask | undefined)?.task ??
   Context.getOrUndefined(context, CurrentTask) ??
-  new Task(background, Context.get(context, CurrentPlace)?.name ?? name)
+  new Task(background, Context.get(context, CurrentPlace)?.name ?? name).actAs(userIn(context))
+
+const userIn = (context: Context.Context<never>) => {
+  const actor = Context.get(context, Acting)
+  return actor?._tag === "Named" ? actor.user : undefined
+}

@@ -1,5 +1,5 @@
 /**
- * Shares the thread of a node among parties, and keeps the account of who takes its time (FA1 to FA8).
+ * Shares the thread of a node among parties, and keeps the account of who takes its time (FA1 to FA9).
  *
  * A *stretch* is a time for which one task has the thread without a pause. Each is charged to the task's party and
  * service. A task can be made to wait only before its handler starts and at its reads, where it may pause anyway. Most
@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Scheduler from "effect/Scheduler"
+import { OnActAs } from "../Actor.ts"
 import { Load } from "../Load.ts"
 import { Scarcity } from "../pure/Scarcity.ts"
 import { type Stretch, TimeAccount, type Usage } from "../pure/TimeAccount.ts"
@@ -145,6 +146,11 @@ export class Timeshare {
     })
   }
 
+  /** The task that has the thread acts as `user` from now on. */
+  actAs(user: unknown): void {
+    this.#frame?.task.actAs(user)
+  }
+
   /** Records that a call or a live run of `party` is due. */
   ask(party: string, nowMs = this.nowMs()): void {
     if (party !== background) this.#credits.ask(party, nowMs)
@@ -201,7 +207,7 @@ export class Timeshare {
   }
 
   #charge(task: Task, ms: number, nowMs: number): void {
-    const { party, service } = task
+    const { account, party, service } = task
     task.ms += ms
     // Or each of many calls that begin together would have a long first stretch, all in one turn.
     if (ms >= bulkMs) this.spend(ms)
@@ -213,10 +219,10 @@ export class Timeshare {
     const ownMs =
       ms > longMs ? Math.max(ms - this.#scarcity.read(nowMs), bulkMs) : Math.max(ms, sampleMs)
     if (ownMs < ms) task.ms -= ms - ownMs
-    this.#account.add(party, service, ownMs, nowMs)
+    this.#account.add(account, service, ownMs, nowMs)
     this.#credits.charge(party, ownMs, nowMs, this.#scarcity.price(nowMs))
     if (ms >= longStretchMs)
-      for (const listener of this.#listeners) listener({ party, service, ms })
+      for (const listener of this.#listeners) listener({ party: account, service, ms })
   }
 
   #schedule(): void {
@@ -276,7 +282,11 @@ export const ofNode = Effect.map(
   (context) => Context.getOrUndefined(context, CurrentTimeshare) ?? new Timeshare(context)
 )
 
-export const layer = Layer.effect(
-  CurrentTimeshare,
-  Effect.map(Effect.context<never>(), (context) => new Timeshare(context))
+export const layer = Layer.effectContext(
+  Effect.map(Effect.context<never>(), (context) => {
+    const timeshare = new Timeshare(context)
+    return Context.make(CurrentTimeshare, timeshare).pipe(
+      Context.add(OnActAs, (user) => timeshare.actAs(user))
+    )
+  })
 )

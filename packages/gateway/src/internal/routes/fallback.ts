@@ -1,7 +1,9 @@
 /** Serves the application's routes (`GatewayOptions.routes`) with Effect's HTTP server. */
 import type { Client } from "@distri/core/client/Client"
+import { chargeTo } from "@distri/core/rpc/chargeFiber"
 import { CurrentHeaders } from "@distri/core/rpc/Claims"
 import { addressHeader } from "@distri/core/rpc/Limit"
+import { CurrentRequest } from "@distri/core/rpc/RequestContext"
 import type { layerHttpServices } from "@effect/platform-node/NodeHttpServer"
 import * as ByteSize from "effect/ByteSize"
 import type * as Context from "effect/Context"
@@ -61,6 +63,15 @@ const exchanges = new WeakMap<object, Exchange>()
 const withParty = <A, E, R>(route: Effect.Effect<A, E, R>) =>
   HttpServerRequest.use(({ source }) => asParty(exchanges.get(source)!, route))
 
+/** In the process of a node, a route uses that node's thread (FA9). */
+const charged = HttpRouter.middleware((handler) =>
+  Effect.gen(function* () {
+    const [{ route }, { party }] = [yield* HttpRouter.RouteContext, yield* CurrentRequest]
+    const name = `the route ${route.method} ${route.path}`
+    return yield* party === undefined ? handler : chargeTo(party, name, handler)
+  })
+)
+
 /** A `Response` over a stream of Node.js, such as a file, throws an uncaught error if it is cancelled at its end. */
 const withWebBody = (response: HttpServerResponse.HttpServerResponse) => {
   const { body, headers } = response
@@ -85,7 +96,10 @@ export const make = Effect.fnUntraced(function* (
   // This module imports `ws`.
   const NodeHttpServer = yield* importCommonJs(() => import("@effect/platform-node/NodeHttpServer"))
   const platform = yield* Layer.build(NodeHttpServer.layerHttpServices)
-  const routeRequest = yield* Effect.provide(HttpRouter.toHttpEffect(routes), platform)
+  const routeRequest = yield* Effect.provide(
+    HttpRouter.toHttpEffect(Layer.provide(routes, charged.layer)),
+    platform
+  )
   const app = routeRequest.pipe(
     // Replaces a 404 that has no body with the gateway's own 404.
     Effect.filterOrElse(
