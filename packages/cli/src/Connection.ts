@@ -68,11 +68,14 @@ export const discover = Effect.gen(function* () {
   yield* Effect.raceAll((yield* seeds).map(ask)).pipe(
     Effect.catch(() =>
       failCommand(
-        `no node answers (${failures.join("; ")}); start the cloud, or name a node with --address or DISTRI_NODES`
+        `no node answers (${failures.join("; ")})${failures.some(isOfKey) ? "" : "; start the cloud, or name a node with --address or DISTRI_NODES"}`
       )
     )
   )
 })
+
+/** Such a node runs, and its failure names the cure. */
+const isOfKey = (failure: string) => failure.includes("DISTRI_KEY")
 
 export const currentViews = Effect.gen(function* () {
   const nodeTable = yield* Stream.runHead((yield* Client).nodes)
@@ -91,6 +94,9 @@ export const atNode = Effect.fnUntraced(function* (name: string | undefined) {
   if (name === undefined) return {}
   const reports = (yield* discoverViews).map(({ info }) => info)
   const found = reports.find(({ address, node }) => node === name || address === name)
+  // No node reports one that is down or has just begun to start.
+  if (found === undefined && (yield* seeds).includes(name as Address.Address))
+    return { node: Address.Address.make(name) }
   if (found === undefined)
     return yield* notFound(
       "node",

@@ -1,4 +1,5 @@
 /** The text and the JSON of `distri stats`. */
+import { Stats } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Diagnosis, renderDiagnosis, renderLeaderChanges } from "../src/diagnosis.ts"
@@ -14,6 +15,11 @@ it.live("[OB17] shows what takes a node's room and time, within 100 columns", ()
     const [{ diagnosis, node: name }] = yield* node.json("stats")
     assert.deepStrictEqual([name, diagnosis.database.utilization], ["alpha", 0.75])
     assert.isNotEmpty(diagnosis.time.services)
+
+    assert.match(
+      Stats.render({ ...(yield* node.stats), state: "catchingUp", survives: -1 }),
+      /DB Voters: +1, as far as it has read its log/
+    )
 
     const stall = {
       agoMs: 90_000,

@@ -201,6 +201,10 @@ export const render = (stats: Stats): string => {
 
 const describeVoters = (stats: Stats): string => {
   const faultTolerance = describeFaultTolerance(stats.survives)
+  // It knows only the past of its log, and nothing of who answers.
+  const isStarting = stats.state === "starting" || stats.state === "catchingUp"
+  if (stats.voters.length > 0 && isStarting)
+    return `${stats.voters.length}, as far as it has read its log`
   if (stats.voters.length > 0) return `${stats.voters.length}, ${faultTolerance}`
   const reason = usesExternalEngine(stats)
     ? `the log is on the servers of an engine, ${faultTolerance}`

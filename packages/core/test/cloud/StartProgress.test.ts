@@ -1,10 +1,13 @@
 /** What a node says of its start. */
 import { assert } from "@effect/vitest"
+import * as State from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import { warnBeforeFull } from "../../src/database/node/internal/fullness.ts"
 import { startClient } from "../../../harness/cloud.ts"
 import type { Running } from "../../../harness/network.ts"
 import { RestartsOften } from "../../src/RestartsOften.ts"
-import { OnStart, type StartProgress } from "../../src/StartProgress.ts"
+import { CurrentStart, OnStart, StartProgress } from "../../src/StartProgress.ts"
 import { type Machine, makeMachines, test } from "./observed.ts"
 
 const addNotes = Effect.fnUntraced(function* ({ stop }: Pick<Running, "stop">, count: number) {
@@ -85,4 +88,20 @@ test("[LM18] a node whose seeds are down serves only once it has loaded its own 
   const { node } = yield* machines[0]!.start().pipe(slowDownLoad(machines[0]!, 6000))
   assert.isUndefined((yield* node.stats).leader)
   assert.isAbove((yield* node.stats).collections[0]?.documents ?? 0, 0)
+})
+
+test("[OB17] a node warns of a full database only once it has started", function* () {
+  const progress = new StartProgress()
+  const lines: Array<string> = []
+  const limits = { maxBytes: 1e9, maxDocuments: 1, heap: { utilization: () => 0 } } as never
+  const warn = warnBeforeFull(() => ({ ...State.empty, documents: 1 }), limits, false).pipe(
+    Effect.provideService(CurrentStart, progress),
+    Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))]))
+  )
+  progress.stage = Effect.succeed({ doing: "replays the log", isWork: true })
+  yield* warn
+  assert.isEmpty(lines)
+  progress.stage = undefined
+  yield* warn
+  assert.match(lines.join(), /^the database is full/)
 })

@@ -113,7 +113,7 @@ const describeDialError = (error: Error, keyMismatchMessage: string): string => 
   switch (NetTransport.codeOf(error)) {
     case "ERR_SSL_WRONG_VERSION_NUMBER":
     case "ERR_SSL_PACKET_LENGTH_TOO_LONG":
-      return "it speaks no TLS: it is a node without a key (DISTRI_KEY), or another program"
+      return "it speaks no TLS: it is a node without a key (DISTRI_KEY), or another program, such as a gateway"
     case "SELF_SIGNED_CERT_IN_CHAIN":
     case "CERT_SIGNATURE_FAILURE":
     case "DEPTH_ZERO_SELF_SIGNED_CERT":

@@ -15,7 +15,7 @@ export const makeOutageLog = (what: string): OutageLog => {
       overdue++ > 0
         ? Effect.void
         : Effect.logWarning(
-            `the ${what} of this client stand still, because no node that is in contact with a majority has answered for 10 s; they continue when one does. Check its network and login, and "distri stats": a node also holds back a user who takes more than a share`
+            `the ${what} of this client stand still, unserved for 10 s; check its network and login, and "distri stats" for a majority and heavy users`
           )
     ),
     () => Effect.never,

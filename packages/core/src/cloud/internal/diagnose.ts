@@ -31,7 +31,8 @@ export const makeDiagnose = Effect.fnUntraced(function* (stalls: Stalls) {
       agoMs: nowMs - atMs,
       ...rest
     })
-    const database = fullness?.()
+    // A node that starts has only a past state.
+    const database = progress.stage === undefined ? fullness?.() : undefined
     const forAnyone = {
       ...(step && { loading: step.doing }),
       ...(database && { database: { ...database, largest: [] } }),

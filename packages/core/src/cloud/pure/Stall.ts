@@ -63,11 +63,11 @@ export const find = (window: Window): Stall | undefined => {
   return runnableMs > cpuMs
     ? stall(
         "starved",
-        `it waited ${seconds(runnableMs)} for a processor; give the node more of one`
+        `it waited ${seconds(Math.min(ms, runnableMs))} for a processor; give the node more of one`
       )
     : stall(
         "otherCode",
-        "it ran many short calls, or code outside handlers, such as a route or the callback of a promise"
+        "it ran many short calls, or code outside handlers, such as the callback of a promise"
       )
 }
 

@@ -5,6 +5,7 @@ import * as Size from "@distri/store/state/Size"
 import type { Collection, State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Effect from "effect/Effect"
+import { CurrentStart } from "../../../StartProgress.ts"
 import { type Limits, type Usage, usageOf } from "./limits.ts"
 
 export interface Fullness extends Usage {
@@ -62,7 +63,9 @@ const warningLevels = [0.7, 0.9, 1]
 /** Makes an effect that warns once at each level of utilization, and again if that has been well below. */
 export const warnBeforeFull = (current: () => State, limits: Limits, isExternal: boolean) => {
   let warnedLevel = 0
-  return Effect.suspend(() => {
+  return CurrentStart.use(({ stage }) => {
+    // A node that starts passes through past states.
+    if (stage !== undefined) return Effect.void
     const { utilization } = usageOf(current(), limits)
     const level = warningLevels.findLast((each) => utilization >= each) ?? 0
     if (utilization < warnedLevel - 0.1) warnedLevel = level
