@@ -51,6 +51,15 @@ const secondsIn = (times: string) =>
     0
   )
 
+/** Of each check. Whoever has only the end of the log must learn what has failed. */
+const linesOf = new Map<string, Array<string>>()
+
+/** Vitest lists its failures under this heading, and then prints much else. */
+const excerptOf = (lines: ReadonlyArray<string>) => {
+  const start = lines.findIndex((line) => /Failed (Tests|Suites)|Unhandled Errors/.test(line))
+  return start < 0 ? lines.slice(-40) : lines.slice(start, start + 60)
+}
+
 /** Two checks may run at a time, so each line begins with the name of its own. */
 const runAs =
   (name: string): Run =>
@@ -58,8 +67,13 @@ const runAs =
     const child = spawn("sh", ["-c", timed, "sh", ...command], {
       stdio: ["ignore", "pipe", "pipe", "pipe"]
     })
+    const lines: Array<string> = []
+    linesOf.set(name, lines)
     for (const input of [child.stdout!, child.stderr!])
-      createInterface({ input }).on("line", (line) => console.log(`${name.padEnd(12)}| ${line}`))
+      createInterface({ input }).on("line", (line) => {
+        lines.push(`${name.padEnd(12)}| ${line}`)
+        console.log(lines.at(-1))
+      })
     const [[status], times] = await Promise.all([
       once(child, "close"),
       text(child.stdio[3] as Readable)
@@ -127,11 +141,13 @@ if (unknown !== undefined) {
 }
 
 const summary: Array<string> = []
+const excerpts: Array<string> = []
 const runInTurn = async (selected: ReadonlyArray<string>) => {
   for (const name of selected.filter((each) => names.includes(each))) {
     const startMs = performance.now()
     const hasPassed = await checks[name]!(runAs(name))
     if (!hasPassed) process.exitCode = 1
+    if (!hasPassed) excerpts.push(...excerptOf(linesOf.get(name) ?? []))
     const seconds = Math.round((performance.now() - startMs) / 1000)
     const times = `${seconds} s, ${Math.round(processorSeconds.get(name) ?? 0)} s of processor`
     summary.push(`${name.padEnd(12)} ${hasPassed ? "passed" : "FAILED"} in ${times}`)
@@ -140,4 +156,5 @@ const runInTurn = async (selected: ReadonlyArray<string>) => {
 
 for (const lanes of rounds) await Promise.all(lanes.map(runInTurn))
 if (summary.length !== new Set(names).size) throw new Error("a check is in no lane")
+if (excerpts.length > 0) console.log(`\nWhat has failed:\n${excerpts.join("\n")}`)
 console.log(`\n${summary.join("\n")}`)
