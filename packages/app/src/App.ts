@@ -109,13 +109,22 @@ const withoutEngineInTests = (options: Options) =>
 /** Long enough to look into last week's failure. Without a limit, finished work would fill the nodes. */
 const keepFinished = "7 days"
 
+/** Long enough to see a deploy go wrong, and to roll it back. */
+const migrateAfter = "10 minutes"
+
 const nodeLayer = (
   { accounts, name, node, work }: Options,
   parts: Parts,
   settings: CloudNodeOptions<unknown>,
   caller: Caller
 ) => {
-  const own = { ...node, cluster: name, closed: true, collections: parts.collections }
+  const own = {
+    ...node,
+    migrateAfter: node?.migrateAfter ?? migrateAfter,
+    cluster: name,
+    closed: true,
+    collections: parts.collections
+  }
   // The spread keeps the symbols of `DistriNode.settings`.
   const options = { ...settings, ...withDefaults(own as CloudNodeOptions<unknown>, settings) }
   const hasRunner = work === undefined ? parts.workers.size > 0 : work !== false

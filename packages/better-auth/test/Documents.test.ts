@@ -236,6 +236,21 @@ test("[AC22] an organisation goes with its API keys", function* () {
   assert.equal(yield* node.documents.count("auth-apikey"), 0)
 })
 
+test("[RF3] an organisation goes with the program's documents that refer to it", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] })
+  class Notes extends Collection.make("notes", {
+    document: Schema.Struct({ _id: Schema.String, organizationId: Schema.String }),
+    references: { organizationId: { to: auth.collections.organization, onDelete: "cascade" } }
+  }) {}
+  const node = yield* start(auth, { collections: [Notes] })
+  const { login } = yield* node.signUp("ada")
+  const { json } = yield* node.auth("/organization/create", { name: "A", slug: "a" }, login)
+  const ofIt = { organizationId: json.id }
+  yield* Collection.over(node.documents, Notes).add(ofIt)
+  yield* node.auth("/organization/delete", ofIt, login)
+  assert.equal(yield* node.documents.count("notes"), 0)
+})
+
 function* withAdmin() {
   const links: Array<string> = []
   const auth = BetterAuth.make(Me, {

@@ -54,6 +54,19 @@ it.live(
 )
 
 it.live(
+  "[DB73] a read that has had to upgrade documents is named @long",
+  () =>
+    Effect.map(deploy("previous", "by currency"), ({ finding, notes }) => {
+      assert.isUndefined(finding)
+      assert.match(
+        notes!.join(),
+        /Price reads orders by currency, .*: it has examined \d+ documents/
+      )
+    }),
+  timeoutMs
+)
+
+it.live(
   "[SIM31] a compatible deploy passes, and so does its rollback @long",
   () => Effect.map(thereAndBack("good"), ({ finding }) => assert.isUndefined(finding)),
   timeoutMs

@@ -107,6 +107,8 @@ const checkNames = Checked.checker<Options>(
       services: "api",
       workflows: "workers",
       backup: "write node: { backup }",
+      migrate: "write node: { migrateAfter }",
+      migrateAfter: "write node: { migrateAfter }",
       engine: "write node: { engine }",
       storage: "set DISTRI_STORAGE, or write node: { storage }",
       origins: "write gateway: { origins }",

@@ -124,10 +124,9 @@ const methodsOf = ({ read, write }: Store, models: Models, check: Check): Custom
         Effect.suspend(() => body(model, searchOf(model, input.where), input))
       ) as Promise<never>
     }
-  const deleteAll: Body<Target> = (model, search) => removeAll(models, model, search)
   const deleteOne: Body<Target> = Effect.fnUntraced(function* (model, search) {
     const found = yield* find(model, search, { limit: 1 })
-    yield* remove(models, model, found)
+    yield* remove(model, found)
     return firstRow(model, found)
   })
   return {
@@ -144,8 +143,9 @@ const methodsOf = ({ read, write }: Store, models: Models, check: Check): Custom
     ),
     consumeOne: step(write, deleteOne),
     // Without a condition, it must not delete just any.
-    delete: async (input) => void (input.where.length > 0 && (await step(write, deleteAll)(input))),
-    deleteMany: step(write, deleteAll)
+    delete: async (input) =>
+      void (input.where.length > 0 && (await step<Target>(write, removeAll)(input))),
+    deleteMany: step<Target>(write, removeAll)
   }
 }
 
@@ -212,49 +212,37 @@ const updateOne = Effect.fnUntraced(function* (
   return toRow(model, { ...before, ...set })
 })
 
-const among = (model: Model, documents: ReadonlyArray<Fields>, column = "id") => ({
-  $in: documents.flatMap((document) => document[keyOf(model, column)] ?? [])
-})
+const among = (documents: ReadonlyArray<Fields>) => ({ $in: documents.map(({ _id }) => _id!) })
 
 const updateAll = Effect.fnUntraced(function* (model: Model, search: Search, set: Fields) {
-  const filter = search.test ? { _id: among(model, yield* find(model, search)) } : search.filter
+  const filter = search.test ? { _id: among(yield* find(model, search)) } : search.filter
   return (yield* execute(model, { _tag: "UpdateDocuments", filter, set })).matched
 })
 
 /** Well within what one read or write of a mutation may match. */
 const deletesAtOnce = 2000
 
-const removeAll = Effect.fnUntraced(function* (
-  models: Models,
-  model: Model,
-  search: Search
-): Effect.fn.Return<number, unknown, DbRead | DbWrite> {
+const removeAll = Effect.fnUntraced(function* (model: Model, search: Search) {
   for (let total = 0; ;) {
     const found = yield* find(model, search, { limit: deletesAtOnce })
     // The ids of many would not fit into an entry of the log. Read and write take the same: those with the lowest.
     const isFull = found.length === deletesAtOnce
-    yield* remove(models, model, found, isFull && !search.test ? search.filter : undefined)
+    yield* remove(model, found, isFull && !search.test ? search.filter : undefined)
     total += found.length
     if (!isFull) return total
   }
 })
 
-/** better-auth leaves it to foreign keys that a user's memberships and second factors go with the user. */
-const remove = Effect.fnUntraced(function* (
-  models: Models,
+/** The references of the models take a user's memberships and second factors with the user. */
+const remove = (
   model: Model,
   documents: ReadonlyArray<Fields>,
-  filter: Fields = { _id: among(model, documents) }
-): Effect.fn.Return<void, unknown, DbRead | DbWrite> {
-  if (documents.length === 0) return
-  yield* execute(model, { _tag: "DeleteDocuments", filter, limit: documents.length })
-  for (const other of Object.values(models))
-    for (const { field, key, model: target, onDelete = "cascade" } of other.references) {
-      if (target !== model.name) continue
-      const search = { filter: { [key]: among(model, documents, field) } }
-      if (onDelete === "cascade") yield* removeAll(models, other, search)
-      else if ((yield* find(other, search, { limit: 1 })).length === 0) continue
-      else if (onDelete === "set null") yield* updateAll(other, search, { [key]: null })
-      else throw refusal(`${other.name}.${key}`, `refers to this ${model.name}; delete that first`)
-    }
-})
+  filter: Fields = { _id: among(documents) }
+) =>
+  documents.length === 0
+    ? Effect.void
+    : Effect.catchTag(
+        execute(model, { _tag: "DeleteDocuments", filter, limit: documents.length }),
+        "ConditionFailed",
+        ({ message }) => Effect.die(refusal(model.name, message))
+      )

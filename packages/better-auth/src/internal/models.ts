@@ -20,9 +20,7 @@ export interface Model {
   readonly definition: Collection.Any
   /** By field: whether a stored value fits the schema. */
   readonly accepts: Readonly<Record<string, (value: unknown) => boolean>>
-  readonly references: ReadonlyArray<Reference>
 }
-type Reference = NonNullable<DBFieldAttribute["references"]> & { readonly key: string }
 export type Models = Readonly<Record<string, Model>>
 
 /** Other models have a use for what has expired, such as an invitation or a signing key. */
@@ -37,7 +35,8 @@ const undeclared: Readonly<Record<string, Table["indexes"]>> = {
 
 export const make = (options: BetterAuthOptions): Models => {
   const core = getAuthTables({})
-  return Record.map(getAuthTables(options), (table, name) => {
+  const tables = getAuthTables(options)
+  return Record.map(tables, (table, name) => {
     const { id: _, ...fields } = table.fields
     // Documents may be older than a field that the program or another plugin adds to their model.
     const schemas = Record.map(fields, (field, key) =>
@@ -54,7 +53,8 @@ export const make = (options: BetterAuthOptions): Models => {
       ...(expiring.includes(name) && { expires: "expiresAt" })
     } as never)
     const accepts = Record.map(schemas, (schema) => Schema.is(schema as Schema.Codec<unknown>))
-    return { name, fields, definition, accepts, references: referencesOf(name, fields) }
+    Object.assign(definition, { declaredReferences: referencesOf(tables, name) })
+    return { name, fields, definition, accepts }
   })
 }
 
@@ -66,17 +66,45 @@ const isAdded = ({ plugins = [] }: BetterAuthOptions, model: string, key: string
       (!(key in schema[model].fields) || options?.["schema"]?.[model]?.additionalFields?.[key])
   )
 
-const referencesOf = (name: string, fields: Table["fields"]): Array<Reference> => [
-  ...Object.entries(fields).flatMap(([key, { references }]) =>
-    references ? [{ ...references, key }] : []
-  ),
+const referencesOf = (
+  tables: BetterAuthDBSchema,
+  name: string
+): Array<Collection.DeclaredReference> => {
+  const declared = Object.entries(tables[name]!.fields).flatMap(([path, field]) =>
+    field.references ? [{ ...field.references, path, mayBeNull: field.required === false }] : []
+  )
   // The plugin declares none, so a key would outlive its owner.
-  ...(name === "apikey" ? ["user", "organization"] : []).map((model) => ({
-    key: "referenceId",
-    model,
-    field: "id"
+  const owners = (name === "apikey" ? ["user", "organization"] : []).map((model) => ({
+    path: "referenceId",
+    to: `auth-${model}`,
+    model
   }))
-]
+  return [
+    ...declared
+      .filter(({ model }) => model in tables)
+      .map(({ field, mayBeNull, model, onDelete = "cascade", path }) => ({
+        path,
+        to: `auth-${model}`,
+        key: keyOf(tables[model]!, field),
+        onDelete: actionOf(onDelete, mayBeNull),
+        isUnchecked: true
+      })),
+    ...owners
+      .filter(({ model }) => model in tables)
+      .map(({ path, to }) => ({
+        path,
+        to,
+        onDelete: "cascade" as const,
+        isUnchecked: true,
+        isShared: true
+      }))
+  ]
+}
+
+const actionOf = (onDelete: string, mayBeNull: boolean): "cascade" | "clear" | "refuse" => {
+  if (onDelete === "cascade") return onDelete
+  return onDelete === "set null" && mayBeNull ? "clear" : "refuse"
+}
 
 const schemaByType: Readonly<Record<string, Schema.Codec<unknown>>> = {
   number: Schema.Finite,
@@ -113,7 +141,7 @@ const indexesOf = (fields: Table["fields"], declared: NonNullable<Table["indexes
 }
 
 /** The stored name of what better-auth calls `column`. */
-export const keyOf = ({ fields }: Model, column: string): string =>
+export const keyOf = ({ fields }: Pick<Model, "fields">, column: string): string =>
   column === "id"
     ? "_id"
     : (Object.keys(fields).find((key) => fields[key]!.fieldName === column) ?? column)

@@ -59,17 +59,19 @@ export interface DbWritten {
 
 /**
  * A write by id is not a read, so increments of one document do not conflict. A write by filter reads its
- * matches, of which it may have 10,000.
+ * matches, of which it may have 10,000. `Missing` is the error of a write that breaks one of its `references`.
  *
  * @category models
  */
-export interface DbWrites<S extends DocumentSchema> {
+export interface DbWrites<S extends DocumentSchema, Missing = never> {
   /** Returns the id of the document. */
-  readonly add: (document: NewDocument<S>) => Effect.Effect<S["Type"]["_id"], DuplicateKey, DbWrite>
+  readonly add: (
+    document: NewDocument<S>
+  ) => Effect.Effect<S["Type"]["_id"], DuplicateKey | Missing, DbWrite>
   /** Adds all documents or none, and returns their number. */
   readonly addAll: (
     documents: Iterable<NewDocument<S>>
-  ) => Effect.Effect<number, DuplicateKey, DbWrite>
+  ) => Effect.Effect<number, DuplicateKey | Missing, DbWrite>
   readonly update: (
     id: S["Type"]["_id"],
     changes: Changes<S["Encoded"]>,
@@ -80,18 +82,18 @@ export interface DbWrites<S extends DocumentSchema> {
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]> & Upsert
-  ) => Effect.Effect<DbWritten, DuplicateKey, DbWrite>
+  ) => Effect.Effect<DbWritten, DuplicateKey | Missing, DbWrite>
   readonly updateAll: (
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
     options?: Omit<UpdateAllOptions<S["Encoded"]>, "cursor">
-  ) => Effect.Effect<DbWritten, DuplicateKey, DbWrite>
+  ) => Effect.Effect<DbWritten, DuplicateKey | Missing, DbWrite>
   /** Like `updateOne`, but returns the document: as it was, unless `returning` is `"after"`. */
   readonly findOneAndUpdate: (
     filter: FilterOf<S["Encoded"]>,
     changes: Changes<S["Encoded"]>,
     options?: SelectOptions<S["Encoded"]> & Upsert & Returning
-  ) => Effect.Effect<Option.Option<S["Type"]>, DuplicateKey, DbWrite>
+  ) => Effect.Effect<Option.Option<S["Type"]>, DuplicateKey | Missing, DbWrite>
   readonly replace: (
     document: DocumentInput<S>,
     options?: Guard<S["Encoded"]> & Upsert

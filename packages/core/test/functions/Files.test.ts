@@ -84,6 +84,20 @@ test("[FI1] [FI2] a file stays exactly while a document has it", function* () {
   assert.deepStrictEqual([yield* records, yield* holds], [0, /* the cursor */ 1])
 })
 
+test("[RF3] a cascade frees the files of what it deletes", function* () {
+  class Scans extends Collection.make("scans", {
+    document: Schema.Struct({ _id: Schema.String, album: Schema.String, file: StoredFile }),
+    references: { album: { to: Albums, onDelete: "cascade" } }
+  }) {}
+  const { albums, call, client, send, stay } = yield* start({ collections: [Albums, Scans] })
+  for (const album of ["a", "b"]) {
+    yield* albums.add({ _id: album, photos: [] })
+    yield* client.collection(Scans).add({ album, file: yield* send(album) })
+  }
+  yield* call(Clear, { ids: ["a"] })
+  yield* stay("b")
+})
+
 test("[FI2] the sweeper gets past a page of holds", function* () {
   const { albums, send, stay } = yield* start()
   const [first, last] = [yield* send("a"), yield* send("b")].toSorted((a, b) =>

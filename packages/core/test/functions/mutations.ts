@@ -90,7 +90,8 @@ const start = Effect.fnUntraced(function* (
     payloadOf,
     spans,
     /** Starts a node without the options of the test. */
-    start: (port: number) => withHandlers(network.start(port, ports)),
+    start: (port: number, own?: Partial<CloudNodeOptions>) =>
+      withHandlers(network.start(port, ports, own)),
     stored,
     /** Runs `body` as a mutation. Returns its result, or the tag of its error. */
     run: (body: Body, callOptions?: CallOptions) =>

@@ -8,6 +8,7 @@ import { Activity, DurableClock, Workflow } from "effect/workflow"
 export type Release =
   | "previous"
   | "good"
+  | "by currency"
   | "required"
   | "activity"
   | "unique"
@@ -19,13 +20,13 @@ const Before = Schema.Struct(fields)
 const After = Schema.Struct({ ...fields, currency: Schema.String })
 
 const ordersOf = (release: Release) => {
-  const hasCurrency = release === "good" || release === "required"
+  const hasUpgrade = release === "good" || release === "by currency"
+  const hasCurrency = hasUpgrade || release === "required"
   const indexes = { good: [false], unique: [true], unlisted: [true] }[release as string] ?? []
   const Orders = Collection.make("orders", {
     document: (hasCurrency ? After : Before) as typeof Before,
     indexes: indexes.map((unique) => ({ name: "email", keys: ["email"] as const, unique })),
-    upgrades:
-      release === "good" ? [Collection.upgrade(Before, (old) => ({ ...old, currency: "EUR" }))] : []
+    upgrades: hasUpgrade ? [Collection.upgrade(Before, (old) => ({ ...old, currency: "EUR" }))] : []
   })
   return { Orders, extra: hasCurrency ? { currency: "EUR" } : {} }
 }
@@ -74,6 +75,7 @@ export const shop = (release: Release) => (options: CloudNodeOptions) => {
       yield* Effect.orDie(db(Orders).updateOne({ _id: order }, { set: { cents: 50 } }))
     }),
     Price.toLayer(function* ({ order }) {
+      if (release === "by currency") return yield* db(Orders).count(extra as {})
       return Option.getOrUndefined(yield* db(Orders).get(order))?.cents ?? null
     })
   )

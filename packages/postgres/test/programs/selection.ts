@@ -15,9 +15,9 @@ export const files = [
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
   ...inFolder("core/test/functions", "Copies OwnRun EmptyLists Paged MutationsOrder Lookups Rules"),
-  "core/test/functions/Files",
+  ...inFolder("core/test/functions", "Files Outdated References"),
   "core/test/client/Persistence",
-  ...inFolder("cluster/test", "Storage Move Queue QueueKeys Transact Withdrawal Idle")
+  ...inFolder("cluster/test", "Storage Move Queue QueueKeys Transact Withdrawal Withdraw Read Idle")
 ]
 
 /** These count on a rate, so no other test runs beside them. */

@@ -15,6 +15,7 @@ export const isRehearsal = ({ from, previous }: CheckOptions): boolean =>
   from !== undefined || previous !== undefined
 
 const isEarly = ({ phase }: Finding) => phase === "before the deploy"
+const isNote = ({ rule }: Finding) => rule === "Note"
 const isOfRollback = ({ phase }: Finding) => phase.endsWith("rollback")
 
 const withoutInvariants =
@@ -44,7 +45,8 @@ export const rehearse = Effect.fnUntraced(function* (
   const old = nodeOf(previous ?? app)
   const plan = { ...options, seed, backup, old, new: nodeOf(app), rollback: rollback && !!previous }
   const { coverage, findings } = yield* run(plan)
-  const all = [...findings.values()]
+  const all = [...findings.values()].filter((each) => !isNote(each))
+  const remarks = [...findings.values()].filter((each) => isNote(each) && !isEarly(each))
   const control =
     previous === undefined || all.every(isEarly) || all.some(isCertain)
       ? undefined
@@ -55,7 +57,10 @@ export const rehearse = Effect.fnUntraced(function* (
     each.subject !== "the run" &&
     (isEarly(each) || control?.has(keyOf(each)) === true)
   const blamed = all.filter((each) => !isOld(each))
-  const notes = all.filter(isOld).map((each) => `also without the deploy, ${describe(each)}`)
+  const notes = [
+    ...all.filter(isOld).map((each) => `also without the deploy, ${describe(each)}`),
+    ...remarks.map(describe)
+  ]
   const [first] = blamed
   const advice = first && isOfRollback(first) ? [rollbackAdvice] : []
   const detail = [...blamed.map(describe), ...advice, ...notes].join("\n")

@@ -2,6 +2,7 @@
 import * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
 import { upgradeFailed } from "@distri/core/functions/Inspection"
+import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import { findMisfit } from "./declared.ts"
@@ -44,6 +45,19 @@ export const missingIndexes = (database: Database["Service"] | undefined): Array
     subject: `the collection ${collection}`,
     what: `lacks ${what}`,
     cure: `To add it, run: ${command}`
+  }))
+
+/** At twice as many, a mutation fails. */
+const examinedMax = matchesMax / 2
+
+/** The reads that have had to upgrade documents. Their results are right, so only a large one is a fault (DB73). */
+export const outdatedReads = (database: Database["Service"] | undefined): Array<Sighting> =>
+  [...(database?.host?.censuses.slowReads.values() ?? [])].map((read) => ({
+    rule: read.examined > examinedMax ? "OutdatedRead" : "Note",
+    subject: read.handler,
+    what: `reads ${read.collection} by ${read.fields.join(", ")}, which only an upgrade or a default supplies`,
+    cause: `it has examined ${read.examined} documents`,
+    cure: `Until the migration, no index on that helps, and a mutation fails beyond ${matchesMax} documents. Narrow it by another field, or deploy it after the migration.`
   }))
 
 /** The documents that fit neither the schema nor one of its upgrades. */

@@ -30,7 +30,7 @@ import { Director } from "./Director.ts"
 import type { BackupFile } from "./rehearsalBackup.ts"
 import { setupId } from "./Memory.ts"
 import { callForEver } from "./rehearsalCalls.ts"
-import { misfits, missingIndexes, refusedDefinitions } from "./rehearsalData.ts"
+import { misfits, missingIndexes, outdatedReads, refusedDefinitions } from "./rehearsalData.ts"
 import { Findings, isCertain, keyOf, type Sighting, withoutData } from "./rehearsalFindings.ts"
 import { accountsOf, crowd, names, signUp } from "./signUps.ts"
 import { finishWork } from "./workflows.ts"
@@ -217,10 +217,10 @@ class Rehearsal extends Director {
       )
     )
     const sightings = (found ?? []).flat(2).filter((each) => !this.oldMisfits.has(idOf(each)))
-    const missing = this.world.nodes.flatMap(({ cloud }) =>
-      missingIndexes(cloud.context && Context.getOrUndefined(cloud.context, Database))
-    )
-    const once = new Map(missing.map((each) => [keyOf(each), each]))
+    const ofNodes = this.world.nodes
+      .map(({ cloud }) => cloud.context && Context.getOrUndefined(cloud.context, Database))
+      .flatMap((database) => [...missingIndexes(database), ...outdatedReads(database)])
+    const once = new Map(ofNodes.map((each) => [keyOf(each), each]))
     for (const sighting of [...sightings, ...once.values()]) this.findings.add(sighting)
     return sightings.filter(({ id }) => id !== undefined)
   }

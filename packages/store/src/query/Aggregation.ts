@@ -54,6 +54,8 @@ export interface ComputedField {
   readonly name: string
   /** Reads the value that a document adds to the accumulator. */
   readonly input: Getter
+  /** Where `input` looks. A count has none. */
+  readonly path?: string | undefined
   readonly makeAccumulator: () => Accumulator
   readonly isCount: boolean
 }
@@ -142,7 +144,8 @@ const parseField = (name: string, definition: Value): ComputedField | QueryRefus
       `expected { $count: {} }, or one of $sum, $avg, $min and $max with a path, as in { $sum: "total" }`
     )
   const input = isCount ? () => null : parseGetter(operand, `fields.${name}.${operator}`)
-  return typeof input === "function" ? { name, input, makeAccumulator, isCount } : input
+  const path = isCount ? undefined : String(operand)
+  return typeof input === "function" ? { name, input, path, makeAccumulator, isCount } : input
 }
 
 const parseGetter = (pathText: unknown, errorPath: string): Getter | QueryRefused => {

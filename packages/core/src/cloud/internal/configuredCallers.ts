@@ -4,6 +4,7 @@ import { DatabaseServices } from "../../database/node/DatabaseServices.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
+import { DataServices } from "../DataServices.ts"
 import * as NodePart from "../NodePart.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
 
@@ -34,7 +35,7 @@ export const configuredCallers = (
   if (database !== undefined)
     for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
   if (backupDefault !== undefined)
-    for (const name of WorkflowServices.merge(ConsumerServices).requests.keys())
+    for (const name of WorkflowServices.merge(ConsumerServices, DataServices).requests.keys())
       callers.set(name, backupDefault)
   if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
   return callers
@@ -43,6 +44,6 @@ export const configuredCallers = (
 /** The services to which the operator is admitted in any case (AC11). Only the option `backup` can refuse that one. */
 export const forOperator = (backup: Callers | undefined): ReadonlySet<string> =>
   new Set([
-    ...DatabaseServices.merge(WorkflowServices, ConsumerServices).requests.keys(),
+    ...DatabaseServices.merge(WorkflowServices, ConsumerServices, DataServices).requests.keys(),
     ...(backup === undefined ? [BackupService.TakeBackup._tag] : [])
   ])

@@ -29,6 +29,10 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     leaveOnStop: Options.boolean,
     capacity: true,
     collections: true,
+    migrateAfter: (value) =>
+      value === false ||
+      Options.duration(value) === true ||
+      `a duration such as "1 hour", or false`,
     drainTimeout: true,
     closed: Options.boolean,
     database: true,
@@ -61,6 +65,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       directory: "data",
       folder: "data",
       dbLimits: "databaseLimits",
+      migrate: "migrateAfter",
       shutdownTimeout: "drainTimeout",
       callers: "give callers to each service, and database and backup to the node",
       middleware: "give it to a service, or to the group: Services.middleware(Audit)"

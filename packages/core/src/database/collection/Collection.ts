@@ -22,6 +22,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
+import type { DocumentNotFound } from "@distri/store/command/Refusal"
 import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
 import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
@@ -91,10 +92,36 @@ type KeyOf<Encoded> =
   | `${PathOf<Encoded>}.${TextIndex.Kind | "$sparse" | "$folded.$sparse"}`
 
 /**
+ * Says that a field has the `_id` of a document of `to`, or a list of such ids.
+ *
+ * @category models
+ */
+export interface Reference {
+  /** The collection. Give its name if it is defined later, or is this one. */
+  readonly to: { readonly collection: string } | string
+  /**
+   * What a delete of that document does. `cascade` deletes this one too. `clear` sets the field to `null`, removes it,
+   * or takes the id out of its list. `refuse`, the default, fails the delete with `ConditionFailed`.
+   */
+  readonly onDelete?: "cascade" | "clear" | "refuse"
+}
+
+/** A `Reference` with its field. @internal */
+export interface DeclaredReference extends Reference {
+  readonly path: string
+  /** The field of `to` that it names. Default `_id`. */
+  readonly key?: string
+  /** For a library's own collections: a write may name a missing document. */
+  readonly isUnchecked?: boolean
+  /** The field may also name a document of another collection, so a missing one proves nothing. */
+  readonly isShared?: boolean
+}
+
+/**
  * @category models
  * @since 0.1.0
  */
-export interface Options<S extends DocumentSchema> {
+export interface Options<S extends DocumentSchema, Referring extends string = never> {
   readonly document: S & NeverUndefined<S["Encoded"]>
   /** At most 16. They are built when the collection is created; see `CollectionClient.create`. */
   readonly indexes?: ReadonlyArray<IndexOf<S["Encoded"]>>
@@ -109,6 +136,11 @@ export interface Options<S extends DocumentSchema> {
   readonly bytesMax?: number
   /** How to read documents of earlier schemas, oldest first; see `upgrade`. */
   readonly upgrades?: ReadonlyArray<Upgrade>
+  /**
+   * By the path of a field: the collection whose document it names. A write that names a missing one fails with
+   * `DocumentNotFound`. The field gets an index, unless one begins with it.
+   */
+  readonly references?: { readonly [Path in Referring]: Reference }
   /** Says that it needs no rules, since every handler may use all its documents. A closed node demands one of both. */
   readonly open?: boolean
 }
@@ -124,6 +156,8 @@ export interface Definition<S extends DocumentSchema> {
   readonly upgrades?: ReadonlyArray<Upgrade>
   /** The option `open`, under a name that no class of a program has for a member of its own. */
   readonly needsNoRules?: boolean
+  /** @internal */
+  readonly declaredReferences?: ReadonlyArray<DeclaredReference>
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */
@@ -166,6 +200,11 @@ export interface WithRules<S extends DocumentSchema> {
   ): Policy.LayerOf<R | W, User.Identifier<U>>
 }
 
+/** Marks a collection whose writes may fail with `Missing`. The member exists only as a type. @category models */
+export interface WithReferences<Missing = DocumentNotFound> {
+  readonly "~missing"?: Missing
+}
+
 /** What a rule returns. */
 type Allowed<S extends DocumentSchema> = FilterOf<S["Encoded"]> | false
 
@@ -198,6 +237,7 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
     documentsMax: Checked.nonNegative,
     bytesMax: Checked.nonNegative,
     upgrades: Checked.list,
+    references: true,
     open: Checked.boolean
   },
   {
@@ -209,6 +249,8 @@ const checkOptions = Checked.checker<Options<DocumentSchema>>(
       expiresAt: "expires",
       expireAfter: "expires",
       migrations: "upgrades",
+      foreignKeys: "references",
+      relations: "references",
       public: "open",
       isOpen: "open",
       unique: `write indexes: [{ name: "email", keys: ["email"], unique: true }]`
@@ -237,13 +279,19 @@ const checkDefaults = Checked.checker("Collection.over", decoding)
  * @category constructors
  * @since 0.1.0
  */
-export const make = <const Name extends string, S extends DocumentSchema>(
+export const make = <
+  const Name extends string,
+  S extends DocumentSchema,
+  Referring extends PathOf<S["Encoded"]> = never
+>(
   name: Name,
-  options: Options<S>
-): Collection<Name, S> & WithRules<S> => {
+  options: Options<S, Referring>
+): Collection<Name, S> &
+  WithRules<S> &
+  ([Referring] extends [never] ? unknown : WithReferences) => {
   checkOptions(options)
   // JavaScript callers may omit `options`. `over` then reports the missing schema.
-  const { indexes: given, open, ...rest } = options ?? {}
+  const { indexes: given, open, references, ...rest } = options ?? {}
   const indexes = (given ?? []).map((index) => {
     checkIndex(index)
     return pickDefined(index, Object.keys(indexFields))
@@ -253,13 +301,35 @@ export const make = <const Name extends string, S extends DocumentSchema>(
     ...rest,
     ...(open === true && { needsNoRules: true }),
     collection: name,
-    indexes
+    indexes,
+    ...(references && withReferences(references, indexes as never))
   }) as never
   chainOf(definition).check(definition)
   const rules = (user: unknown, body: unknown) =>
     Policy.declare(definition, { collection: definition, user, body })
   return Object.defineProperty(definition, "rules", { value: rules, writable: true })
 }
+
+/** The node checks them, since only it knows all collections. */
+const withReferences = (
+  references: Readonly<Record<string, Reference>>,
+  indexes: Any["indexes"]
+) => {
+  const unindexed = Object.keys(references).filter(
+    (path) => path !== "_id" && !indexes.some(({ keys }) => servesReference(keys, path))
+  )
+  return {
+    declaredReferences: Object.entries(references).map(([path, each]) => ({ ...each, path })),
+    indexes: [
+      ...indexes,
+      ...unindexed.map((path) => ({ name: `by-${path.replaceAll(/\W/g, "-")}`, keys: [path] }))
+    ]
+  }
+}
+
+/** Whether an index with these keys finds the documents that have an id at `path`. @internal */
+export const servesReference = (keys: ReadonlyArray<string>, path: string): boolean =>
+  [path, `${path}.$sparse`].includes(keys[0]!) && !/\$words|\$suffixes/.test(keys.join())
 
 /**
  * Converts a stored document from one earlier schema to the next. If the document does not fit that earlier

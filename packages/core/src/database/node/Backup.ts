@@ -33,6 +33,7 @@ import { inspectFolder } from "../../log/storage/Recovery.ts"
 import * as Options from "../../Options.ts"
 import * as Sha256 from "../../sha256.ts"
 import { bulkLoad, type LoadOptions, loadOptions } from "../caller/BulkLoad.ts"
+import type { ReadError, WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
 import { decodeAll } from "./internal/replica.ts"
@@ -269,13 +270,7 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
   const { drop = false, ...loading } = options
   const onConflict = loading.onConflict ?? "fail"
   if (onConflict === "fail" && !drop) yield* requireEmpty(target, collections)
-  for (const { documents, name } of collections.filter(({ mayHaveFiles }) => mayHaveFiles)) {
-    const check = (each: Document) =>
-      requireFiles(target, name, each, onConflict === "keep" && !drop)
-    yield* Stream.runDrain(
-      Stream.mapEffect(Stream.filter(documents, hasFile), check, { concurrency: 32 })
-    )
-  }
+  yield* checkFiles(target, collections, onConflict === "keep" && !drop)
   return yield* Effect.forEach(
     collections,
     Effect.fnUntraced(function* ({ definition, documents, name }) {
@@ -283,6 +278,20 @@ export const restore = Effect.fnUntraced(function* <E, E2 = never>(
       return { collection: name, created, ...(yield* bulkLoad(target, name, documents, loading)) }
     })
   )
+})
+
+/** Fails if a document to be written has a file that the cloud does not know (BK16). @category combinators */
+export const checkFiles = Effect.fnUntraced(function* <E, E2>(
+  target: Documents<E>,
+  collections: ReadonlyArray<Collection<E2>>,
+  keepsStored: boolean
+): Effect.fn.Return<void, BackupError | ReadError | WriteError | E | E2> {
+  for (const { documents, name } of collections.filter(({ mayHaveFiles }) => mayHaveFiles)) {
+    const check = (each: Document) => requireFiles(target, name, each, keepsStored)
+    yield* Stream.runDrain(
+      Stream.mapEffect(Stream.filter(documents, hasFile), check, { concurrency: 32 })
+    )
+  }
 })
 
 const requireEmpty = Effect.fnUntraced(function* <E>(

@@ -12,6 +12,8 @@ import type { Shares } from "../../rpc/pure/Shares.ts"
 import type { Overloaded } from "../../rpc/RpcError.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
+import type { Censuses } from "./internal/censuses.ts"
+import type { References } from "./internal/references.ts"
 import type { Gate } from "../caller/Gate.ts"
 import type { PacedReads } from "./internal/pacedReads.ts"
 import type { MissingIndexes } from "./internal/missingIndexes.ts"
@@ -63,6 +65,8 @@ export interface FunctionHost {
   readonly recall: ExternalDocuments["recall"] | undefined
   readonly memory?: ExternalDocuments["memory"] | undefined
   readonly gate: Gate
+  readonly references: References
+  readonly censuses: Censuses
   readonly observe: Observe
   readonly warn: Warn
   /** Notes that a handler uses the definition, whose indexes the database may lack. */

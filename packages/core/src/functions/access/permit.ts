@@ -2,6 +2,8 @@
 import * as Effect from "effect/Effect"
 import { DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
 import type { Stored } from "@distri/store/state/State"
+import type { Any } from "../../database/collection/Collection.ts"
+import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
 import { denialOf } from "../../rpc/denial.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Restriction } from "./restriction.ts"
@@ -12,6 +14,9 @@ interface Steps<A> {
   readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
   readonly deny: (error: Error) => Effect.Effect<never>
 }
+
+/** What the writer may read of another collection. Undefined if it has no rule there. */
+export type VisibleIn = (definition: Any) => Effect.Effect<Restriction | undefined>
 
 export class Permit {
   /** Whether the run may go on after a denial, which has changed nothing. */
@@ -33,6 +38,15 @@ export class Permit {
     this.#writable = writable
   }
 
+  /** The top-level fields that its rules test. */
+  get fields(): ReadonlyArray<string> {
+    return fieldsIn([this.#visible.filter, this.#writable.filter])
+  }
+
+  narrow(operation: DbOperation): DbOperation {
+    return "filter" in operation ? this.#visible.narrow(operation) : operation
+  }
+
   /** For the documents that a write has matched, and for what it has made of them. */
   check(documents: ReadonlyArray<Stored | undefined>): Error | undefined {
     const refusal = (rule: string, restriction: Restriction) =>
@@ -47,9 +61,7 @@ export class Permit {
   /** Applies `operation` as if only the visible documents existed, apart from their unique keys. */
   apply<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
     const applying =
-      "id" in operation
-        ? this.#applyById(operation, steps)
-        : steps.apply("filter" in operation ? this.#visible.narrow(operation) : operation)
+      "id" in operation ? this.#applyById(operation, steps) : steps.apply(this.narrow(operation))
     return Effect.catchTag(applying, "DuplicateKey", (error) =>
       Effect.flatMap(steps.get(error.id), (holder) => {
         const { collection, index } = error

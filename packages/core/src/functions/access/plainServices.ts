@@ -2,6 +2,8 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { State } from "@distri/store/state/State"
+import type { Fields } from "@distri/store/value/Value"
+import type { Any } from "../../database/collection/Collection.ts"
 import { type Gate, lacksUser, type Visible } from "../../database/caller/Gate.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { Acting, CurrentPlace, type Named } from "../../rpc/Actor.ts"
@@ -9,6 +11,8 @@ import * as Parts from "../../rpc/codec/Parts.ts"
 import type { UserCheck } from "../../rpc/internal/intercept.ts"
 import { Redirect, redirect } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
+import { type Source, sourceOf } from "../corrections/scan.ts"
+import { upgradesFor } from "../corrections/upgraded.ts"
 import { DbRead } from "../DbRead.ts"
 import { freshUser } from "../internal/fresh.ts"
 import { type Queries, readAt } from "../internal/runQuery.ts"
@@ -88,9 +92,28 @@ export const visibleTo =
       (state) =>
         readAt({ host, name: place.name }, state, (reader) => {
           const exact = { ...reader, skips: false }
-          return (
+          const computing =
             restrictionFor(actor, policies, collection, "read", exact) ??
             Effect.die(lacksUser(place, collection, "read", kindOf(actor)))
+          const definition = [...policies.values()]
+            .map(({ rules }) => rules.get(collection)?.definition)
+            .find(Boolean)
+          return Effect.tap(computing, ({ filter }) =>
+            refuseOutdated(sourceOf(host, state), definition, filter, place.name)
           )
         }) as Effect.Effect<Visible>
     )
+
+/** A client reads the stored documents, and in those a rule could show what it hides in the upgraded ones (DB71). */
+const refuseOutdated = (source: Source, definition: Any | undefined, filter: Fields, who: string) =>
+  Effect.flatMap(
+    definition ? upgradesFor(source, definition, { filter, paths: [] }) : Effect.undefined,
+    (upgrades) =>
+      upgrades === undefined
+        ? Effect.void
+        : Effect.die(
+            new Error(
+              `${who} reads ${definition!.collection} through a client, and its rule tests a field that some documents get only from an upgrade or a default; use db in a query, or run "distri migrate"`
+            )
+          )
+  )

@@ -29,7 +29,7 @@ export interface UserPolicy {
   readonly fits: (user: unknown) => boolean
   readonly lookups: Array<Evaluate<void>>
   /** By collection. */
-  readonly rules: Map<string, Record<Kind, Evaluate<Restriction>>>
+  readonly rules: Map<string, Record<Kind, Evaluate<Restriction>> & { readonly definition: Any }>
 }
 
 /** By the key of the user. */
@@ -140,5 +140,5 @@ const rulesOf = (provided: Policy.Provided, definition: User.Any, prepare: Prepa
         ? deny(`${name} is only for a user, and the call has none; log in`)
         : Effect.map(run(user, reader), toRestriction)
   }
-  return { read: ruleOf("read", read), write: ruleOf("write", write) }
+  return { definition: collection, read: ruleOf("read", read), write: ruleOf("write", write) }
 }

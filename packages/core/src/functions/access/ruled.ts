@@ -2,14 +2,18 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
+import type { Stored } from "@distri/store/state/State"
 import { lacksUser } from "../../database/caller/Gate.ts"
 import type { Any } from "../../database/collection/Collection.ts"
+import { currentForm } from "../../database/collection/internal/upgrades/currentForm.ts"
+import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import { Acting, type Named, type Place, type Resolved } from "../../rpc/Actor.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Owner } from "../internal/ownRun.ts"
 import { kindOf, restrictionFor } from "./actors.ts"
-import { Permit } from "./permit.ts"
+import { Permit, type VisibleIn } from "./permit.ts"
 import { byGate, type Kind } from "./policies.ts"
 import type { Restriction } from "./restriction.ts"
 
@@ -18,7 +22,8 @@ type Reader = DbRead["Service"]
 export type Write = (
   collection: Any,
   operation: DbOperation,
-  permit?: Permit
+  permit?: Permit,
+  visibleIn?: VisibleIn
 ) => ReturnType<DbWrite["Service"]>
 
 type User = Named | Resolved
@@ -57,8 +62,11 @@ export class Ruled {
       ...reader,
       get: (definition, id) =>
         under(definition, (visible) =>
-          Effect.mapEager(reader.get(definition, id), (stored) =>
-            stored && visible.has(stored) ? stored : undefined
+          Effect.flatMapEager(reader.get(definition, id), (stored) =>
+            Effect.mapEager(
+              stored ? asTestedBy(visible, definition, stored) : Effect.undefined,
+              (shown) => (shown && visible.has(shown) ? shown : undefined)
+            )
           )
         ) ?? reader.get(definition, id),
       find: (definition, read) =>
@@ -83,10 +91,13 @@ export class Ruled {
       const mayBeRefused = actor?._tag === "Named" && actor.mayBeRefused === true
       const writing =
         visible === undefined
-          ? write(definition, operation)
+          ? write(definition, operation, undefined, this.#visibleIn)
           : Effect.flatMap(
               Effect.all([visible, this.#restrictionOf(definition, "write")!]),
-              (both) => write(definition, operation, new Permit(collection, ...both, mayBeRefused))
+              (both) => {
+                const permit = new Permit(collection, ...both, mayBeRefused)
+                return write(definition, operation, permit, this.#visibleIn)
+              }
             )
       return Effect.map(writing, (written) => {
         if (sources.has(collection)) this.#known = []
@@ -94,6 +105,15 @@ export class Ruled {
       })
     }
   }
+
+  readonly #visibleIn: VisibleIn = (definition) =>
+    Effect.withFiber((fiber) => {
+      const { gate } = this.#owner.host
+      const actor = fiber.getRef(Acting)
+      const { collection } = definition
+      const isRuled = gate.options.ruled.has(collection) && actor !== undefined
+      return (isRuled ? this.#restrictionOf(definition, "read") : undefined) ?? Effect.undefined
+    })
 
   /** Undefined if the calling fiber may use all documents. */
   #restrictionOf(definition: Any, kind: Kind): Effect.Effect<Restriction> | undefined {
@@ -137,4 +157,12 @@ export class Ruled {
       group: (definition, ...rest) => reader.group(noted(definition), ...rest)
     }
   }
+}
+
+/** A rule sees the fields that an upgrade or a default supplies (DB70). */
+const asTestedBy = ({ filter }: Restriction, definition: Any, stored: Stored) => {
+  const supplied = suppliedBy(definition)
+  return supplied && fieldsIn(filter).some((field) => supplied.differences(field))
+    ? Effect.map(currentForm(definition, stored), (document) => ({ ...stored, document }) as Stored)
+    : Effect.succeed(stored)
 }

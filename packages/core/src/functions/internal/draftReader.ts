@@ -19,10 +19,14 @@ import { storedDefinition } from "../../database/collection/internal/createColle
 import { reject } from "../../database/protocol/internal/refusals.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
+import type { Reading } from "../corrections/reads.ts"
+import type { Source } from "../corrections/scan.ts"
 import type { DbRead } from "../DbRead.ts"
+import { Cascades, markerId } from "../references/storage.ts"
 import { Journal } from "./journal.ts"
 import * as Limits from "./limits.ts"
 import type { Meter } from "./meter.ts"
+import { correctedIn } from "./reader.ts"
 
 /** Ends a run early, at the first read for which it is true. */
 export type Stop = (read: Read) => boolean
@@ -42,6 +46,7 @@ export class DraftReader extends Journal {
   private readonly stop: Stop | undefined
   protected aborted: Exit.Exit<never> | undefined
   protected hasEnded = false
+  private followsCascades = false
 
   constructor(host: FunctionHost, draft: Draft.Draft, meter: Meter, stop?: Stop) {
     super(meter)
@@ -50,6 +55,28 @@ export class DraftReader extends Journal {
     this.draft = { ...draft, updatedBytes: 0, isLarge: false }
   }
 
+  protected readonly reading: Reading = {
+    meter: this.meter,
+    source: () => this.sourceOf(this.draft),
+    followCascades: () => {
+      // The first cascade that is too large creates the collection.
+      if (this.followsCascades || !Draft.getCollection(this.draft, Cascades.collection))
+        return Effect.void
+      this.followsCascades = true
+      return this.get(Cascades.collection, markerId)
+    },
+    dependOn: (definition, { candidates, examined }) => {
+      // Once it has counted, the census may find that this read needs no correction.
+      if (examined > matchesMax && this.host.censuses.running(definition)?.isComplete === false)
+        return this.leave(new Error(`it still looks for outdated ${definition.collection}`))
+      return examined > matchesMax
+        ? this.abort(Limits.errorOf(this.meter.name, Limits.corrected))
+        : this.select(candidates, Limits.corrected)
+    },
+    readerOf: (state) => correctedIn(this.host, state, this.meter)
+  }
+
+  /** Reads the documents as they are stored. */
   protected readonly read: DbRead["Service"] = {
     get: (definition, id) => this.open(definition) ?? this.get(definition.collection, id),
     find: (definition, { skip = 0, ...query }) =>
@@ -68,6 +95,10 @@ export class DraftReader extends Journal {
           (groups) => this.meter.track(groups)
         )
       )
+  }
+
+  protected sourceOf({ state }: Draft.Draft): Source {
+    return { host: this.host, state, run: (begin) => this.run(begin), isForLog: true }
   }
 
   protected abort(error: unknown): Effect.Effect<never> {
@@ -97,6 +128,7 @@ export class DraftReader extends Journal {
   /** Adds the collection to the draft if it is missing. Returns a defect if it cannot be used. */
   protected open(definition: Any): Effect.Effect<never> | undefined {
     this.host.onUse(definition)
+    if (!this.host.references.knows(definition)) return this.abort(unlisted(definition))
     if (Draft.getCollection(this.draft, definition.collection) !== undefined) return undefined
     const creation = { _tag: "CreateCollection", ...storedDefinition(definition) } as const
     const draft = copyOf(this.draft)
@@ -126,7 +158,7 @@ export class DraftReader extends Journal {
     )
   }
 
-  private select(query: Read, limit = Limits.found): Effect.Effect<ReadResult> {
+  protected select(query: Read, limit = Limits.found): Effect.Effect<ReadResult> {
     const { draft } = this
     const position = this.writes.length
     const action = query.count === true ? "count" : "find"
@@ -167,6 +199,11 @@ export class DraftReader extends Journal {
     return Effect.mapEager(result, ({ matches }) => matches[0])
   }
 }
+
+const unlisted = ({ collection }: Any) =>
+  new Error(
+    `${collection} has references, which this node does not know; list it in the option collections`
+  )
 
 export const outlived = () =>
   Effect.die(new Error("the mutation has ended; do not use db in a fiber that outlives it"))

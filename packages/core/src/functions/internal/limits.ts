@@ -68,6 +68,11 @@ export const grouped = limit(
   "documents behind an aggregate or distinct",
   "keep the total in a document, or compute it in a query"
 )
+export const corrected = limit(
+  Store.matchesMax,
+  "documents to examine for a read or a write by a field that an upgrade, a default or a cascade under way changes",
+  `narrow it by another field, run "distri migrate", or wait for the cascade`
+)
 export const changes = limit(Store.large.changesMax, "changed documents", inParts)
 export const updatedBytes = limit(
   Store.large.updatedMaxBytes,
@@ -106,6 +111,11 @@ export const errorOf = (name: string, met: Limit, cause?: Error): Error =>
   Object.assign(
     new Error(`${name} may have at most ${met.max} ${met.what}; ${met.cure}`, cause && { cause }),
     ofPayload.has(met) && { [shownToCaller]: reasonFor("TooLarge") }
+  )
+
+export const tooLargeToCorrect = (name: string, collection: string) =>
+  new Error(
+    `${name} reads more of "${collection}" than a node can hold, by a field that an upgrade, a default or a cascade under way changes; ${corrected.cure}`
   )
 
 /** The errors of the store advise what a client can do. */

@@ -27,9 +27,11 @@ import type {
 import * as IndexBuilds from "../IndexBuilds.ts"
 import { addAll } from "./addAll.ts"
 import { checked, findInTyped } from "./checkedDocuments.ts"
+import { checkingReferences } from "./checkedReferences.ts"
 import { create, storedDefinition } from "./createCollection.ts"
 import * as DocumentCodec from "./documentCodec.ts"
 import { migrate } from "./migration.ts"
+import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { warnOfTextOrder } from "./textOrder.ts"
@@ -45,7 +47,7 @@ export const make = <S extends DocumentSchema, E>(
 ): CollectionClient<S, E> => {
   type Client = CollectionClient<S, E>
   const { collection } = definition
-  const documents = using(given, definition)
+  const documents = documentsFor(given, definition)
   const codec = DocumentCodec.make(definition)
   const writes = makeWrites(documents, definition, codec)
   const { operations } = writes
@@ -75,7 +77,7 @@ export const make = <S extends DocumentSchema, E>(
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     ...makeDefinitionChanges(given, definition),
-    migrate: migrate(documents, definition, codec),
+    migrate: migrate(documents, definition),
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>
@@ -109,6 +111,10 @@ export const make = <S extends DocumentSchema, E>(
         )
   })
 }
+
+/** With the checks that need the definition. */
+const documentsFor = <E>(given: Documents<E>, definition: Definition<DocumentSchema>) =>
+  checkingReferences(refusingOutdated(using(given, definition), definition), definition)
 
 /** These change the indexes, and so are no use that would miss one. */
 const makeDefinitionChanges = <E>(

@@ -246,7 +246,7 @@ const isTransformed = ({ encoding }: SchemaAST.AST): boolean =>
   encoding !== undefined && (encoding.length > 1 || !isDecodingDefault(encoding[0]))
 
 /** Effect represents a default as a step from an optional stored value, which encoding passes through. */
-const isDecodingDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
+export const isDecodingDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
   SchemaAST.isOptional(to) && transformation.encode === SchemaGetter.passthrough()
 
 /** Whether the schema is an array with one element type, as opposed to a tuple. */

@@ -2,12 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as Result from "effect/Result"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { UpdateDocument } from "@distri/store/command/Command"
-import { equals } from "@distri/store/value/Compare"
-import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { MigrationProgress } from "../CollectionClient.ts"
@@ -15,7 +11,7 @@ import type { DocumentDecodeError } from "../CollectionError.ts"
 import type { ReadError, WriteError } from "../../protocol/DatabaseError.ts"
 import type { Documents, Found } from "../../protocol/Documents.ts"
 import type { DocumentCodec } from "./documentCodec.ts"
-import { chainOf, withMissing } from "./upgrades/Step.ts"
+import { migrated } from "./upgrades/currentForm.ts"
 
 /** The operation that stores the upgraded form of a document, or undefined if it needs none. */
 export const replacementOf = ({ collection, upgrade }: DocumentCodec<unknown>, found: Found) =>
@@ -64,35 +60,19 @@ interface PageState {
   readonly progress: MigrationProgress
 }
 
-/** Adds what reads show and the document does not store: the defaults for decoding. */
-const withDefaults = Effect.fnUntraced(function* (schema: DocumentSchema, stored: Fields) {
-  const show = (document: Fields) =>
-    Schema.decodeUnknownEffect(schema)(document).pipe(
-      Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
-      Effect.match({ onFailure: () => undefined, onSuccess: (shown) => normalize(shown as Fields) })
-    )
-  const shown = yield* show(stored)
-  const filled = withMissing(stored, shown)
-  // A schema that reorders a list would give one item the fields of another.
-  return filled === stored || equals(yield* show(filled), shown) ? filled : stored
-})
-
 /** Migrates the documents in `_id` order, and reports the progress after each page. */
 export const migrate = <E>(
   { count, execute, get, read }: Documents<E>,
-  definition: Definition<DocumentSchema>,
-  codec: DocumentCodec<unknown>
+  definition: Definition<DocumentSchema>
 ): Stream.Stream<MigrationProgress, ReadError | WriteError | E> => {
-  const { collection, document: schema } = definition
+  const { collection } = definition
 
   const migrateOne = Effect.fnUntraced(function* (
     found: Found
   ): Effect.fn.Return<Outcome, DocumentDecodeError | ReadError | WriteError | E> {
     const id = String(found.document["_id"])
-    const upgraded = yield* withDefaults(schema, yield* codec.upgrade(found))
-    const retired = yield* Effect.result(chainOf(definition).retire(definition, upgraded))
-    const document = Result.getOrElse(retired, () => upgraded)
-    const outcome = Result.isFailure(retired) ? { failure: { id, issue: retired.failure } } : {}
+    const { document, issue } = yield* migrated(definition, found)
+    const outcome = issue === undefined ? {} : { failure: { id, issue } }
     if (document === found.document) return outcome
     if (yield* tryReplace(execute, replacing(collection, found, document)))
       return { ...outcome, counted: "rewritten" }

@@ -30,7 +30,10 @@ import {
   type TransactionWrite
 } from "../../../collection/Transaction.ts"
 import { withoutOptions } from "../../../collection/internal/checkedDocuments.ts"
+import { requireTargets } from "../../../collection/internal/checkedReferences.ts"
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
+import { findIssue } from "../../../collection/internal/outdatedReads.ts"
+import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
 import { warnOfTextOrder } from "../../../collection/internal/textOrder.ts"
 import { guardRead, guardWrite, Isolation, type Kind } from "../isolation.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
@@ -181,7 +184,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     collection: (collection) =>
       warnOfTextOrder(
         collection as Any,
-        typedCollection(collection as Any, tx, findStored)
+        typedCollection(collection as Any, tx, findStored, orAbort)
       ) as never,
     find: withoutOptions((query: Read) =>
       Effect.map(findStored(query), (found) => found.map(({ document }) => document))
@@ -229,8 +232,9 @@ const codecAndOperationsOf = memoize((definition: Any) => {
 
 const typedCollection = (
   definition: Any,
-  { count, execute }: Transaction,
-  findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>
+  { count, execute: unchecked }: Transaction,
+  findStored: (read: Read) => Effect.Effect<ReadonlyArray<Found>>,
+  orAbort: <A>(step: Effect.Effect<A, WriteError>) => Effect.Effect<A>
 ): TransactionCollection<DocumentSchema> => {
   const { collection } = definition
   const { codec, operations } = codecAndOperationsOf(definition)
@@ -239,13 +243,25 @@ const typedCollection = (
     Effect.flatMap(findStored({ ...rest, collection, filter: filter as never }), (all) =>
       Effect.forEach(all, decode)
     )
+  const refuseOutdated = (query: object) =>
+    Effect.flatMap(
+      findIssue(definition, query, (filter, limit) => findStored({ collection, filter, limit })),
+      (issue) => (issue ? orAbort(new InvalidCommand({ path: "", issue })) : Effect.void)
+    )
+  const checked = <A, E>(query: object, read: Effect.Effect<A, E>) =>
+    suppliedBy(definition) ? Effect.andThen(refuseOutdated(query), read) : read
+  const exists = (name: string, _id: string) => Effect.map(count(name, { _id }), Boolean)
+  const execute: Transaction["execute"] = (operation) =>
+    definition.declaredReferences
+      ? Effect.andThen(orAbort(requireTargets(definition, operation, exists)), unchecked(operation))
+      : unchecked(operation)
   return {
     get: (id) =>
       Effect.map(find({ filter: { _id: String(id) } }), ([document]) =>
         Option.fromUndefinedOr(document)
       ),
-    find: withoutOptions(find),
-    count: (filter) => count(collection, filter as never),
+    find: withoutOptions((query: object = {}) => checked(query, find(query))),
+    count: (filter) => checked({ filter }, count(collection, filter as never)),
     add: (...args) => Effect.flatMap(operations.add(...args), execute),
     update: (...args) => Effect.flatMap(operations.update(...args), execute),
     replace: (...args) => Effect.flatMap(operations.replace(...args), execute),

@@ -14,11 +14,12 @@ import {
 } from "@distri/store/command/Command"
 import type { Preview } from "@distri/store/command/Result"
 import { update as applyUpdate } from "@distri/store/update/Update"
-import { equals, isObject } from "@distri/store/value/Compare"
+import { equals } from "@distri/store/value/Compare"
 import type { Document } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
 import type { DocumentCodec } from "../documentCodec.ts"
 import { replacementOf } from "../migration.ts"
+import { fieldsIn } from "../upgrades/differences.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 
 type Validator = DocumentCodec<unknown>
@@ -59,16 +60,7 @@ export const selectionOf = (update: SingleOperation): Read => {
 
 /** The top-level fields on which it depends whether `operation` writes a document, apart from `_id`. */
 export const testedFieldsOf = (operation: SingleOperation): ReadonlyArray<string> =>
-  namesIn(Object.values(pickDefined(operation, ["filter", "if"]))).filter((name) => name !== "_id")
-
-const namesIn = (filter: unknown): ReadonlyArray<string> =>
-  Array.isArray(filter)
-    ? filter.flatMap(namesIn)
-    : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) => {
-        if (path === "$search" && isObject(operand))
-          return [operand["fields"] ?? []].flat().flatMap((field) => String(field).split(".", 1))
-        return path.startsWith("$") ? namesIn(operand) : path.split(".", 1)
-      })
+  fieldsIn(Object.values(pickDefined(operation, ["filter", "if"]))).filter((name) => name !== "_id")
 
 /**
  * Finds the documents that `operation` would write and that are stored under an earlier schema. Returns the

@@ -16,6 +16,8 @@ export interface Chain {
   readonly check: (definition: Any) => void
   /** Upgrades a document that does not fit the current schema. The result may not fit either. */
   readonly upgrade: (definition: Any, stored: Fields) => Effect.Effect<Fields>
+  /** The result tells whether an upgrade may change a top-level field. */
+  readonly mayChange: (definition: Any) => (field: string) => boolean
   /** The top-level fields that an upgrade removes, and that the current schema does not declare. */
   readonly retiredFields: (definition: Any) => ReadonlyArray<string>
   /** Removes those from a document that fits. Fails with the reason if that would lose a value. */
@@ -44,6 +46,10 @@ const plain: Chain = {
       (earlier, upgrade) => Effect.flatMap(earlier, upgrade),
       Effect.succeed(stored)
     ),
+  mayChange:
+    ({ upgrades = [] }) =>
+    () =>
+      upgrades.length > 0,
   retiredFields: () => [],
   retire: (_, stored) => Effect.succeed(stored)
 }

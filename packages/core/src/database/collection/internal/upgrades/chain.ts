@@ -14,12 +14,16 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema, Upgrade } from "../../Collection.ts"
 import { declaredFieldsOf } from "../schemaFields.ts"
 import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
-import { forgottenFieldOf, isSource, removedFieldsOf } from "./fields.ts"
+import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf } from "./fields.ts"
 import { confusionAt, confusionOf } from "./samples.ts"
 import { type Any, type Chain, type Step, stepOf, withMissing } from "./Step.ts"
 
 export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
-  const step: Step = { from, convert: toNext, chain: { check, upgrade, retiredFields, retire } }
+  const step: Step = {
+    from,
+    convert: toNext,
+    chain: { check, upgrade, mayChange, retiredFields, retire }
+  }
   const run: Upgrade = (stored) =>
     Effect.map(convert(step, stored), (result) => result?.document ?? stored)
   return Object.assign(run, { step })
@@ -116,6 +120,13 @@ const runFrom = Effect.fnUntraced(function* (definition: Any, start: number, sto
   }
   return document
 })
+
+const mayChange: Chain["mayChange"] = (definition) => {
+  const changed = stepsOf(definition).map(
+    (step) => step && changedFieldsOf(step, definition.document)
+  )
+  return (field) => changed.some((fields) => fields?.has(field) ?? true)
+}
 
 const retiredFields: Chain["retiredFields"] = (definition) => {
   const declared = declaredFieldsOf(definition.document.ast)

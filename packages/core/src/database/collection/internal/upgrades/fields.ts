@@ -1,12 +1,15 @@
 /** Finds out from generated documents what an upgrade does with each field. */
+import * as Equal from "effect/Equal"
 import { memoize } from "effect/Function"
 import { equals, isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
-import { schemaAt } from "../schemaFields.ts"
+import { declaredFieldsOf, schemaAt } from "../schemaFields.ts"
 import { convert, see, without } from "./conversion.ts"
+import * as Differences from "./differences.ts"
 import { attempt, samplesOf, withoutUndrawable } from "./samples.ts"
 import type { Step } from "./Step.ts"
+import { fieldsOf } from "./supplied.ts"
 
 const trialsOf = memoize((step: Step) =>
   samplesOf(step.from).flatMap((sample) => {
@@ -34,6 +37,25 @@ export const isSource = (step: Step, name: string): boolean => {
   })
 }
 
+/** The names in the source of the function, except those that it reads with a dot. */
+const wordsIn = (step: Step) => String(step.convert).match(/(?<![.\w$])[\w$]+/g) ?? []
+
+/**
+ * The top-level fields that the upgrade may change: those that it changes in a sample, that it names, or whose schema
+ * is another in `current`. Undefined if no sample shows what it does.
+ */
+export const changedFieldsOf = (step: Step, current: DocumentSchema) => {
+  const trials = trialsOf(step)
+  if (trials.length === 0 || declaredFieldsOf(current.ast) === undefined) return undefined
+  const seen = new Map<string, Differences.Difference>()
+  for (const { document, sample } of trials) Differences.note(seen, sample, document)
+  const earlier = fieldsOf(step.from.ast)
+  const others = fieldsOf(current.ast).filter(
+    ({ name, type }) => !earlier.some((each) => each.name === name && Equal.equals(each.type, type))
+  )
+  return new Set([...seen.keys(), ...wordsIn(step), ...others.map(({ name }) => String(name))])
+}
+
 /** All items of a list have the position 0. */
 const pathsIn = (value: unknown, prefix = ""): ReadonlyArray<string> => {
   if (Array.isArray(value)) return value.flatMap((item) => pathsIn(item, `${prefix}0.`))
@@ -54,7 +76,7 @@ export const forgottenFieldOf = (step: Step, later: DocumentSchema): string | un
   const written = new Set(trials.flatMap((trial) => pathsIn(trial.written)))
   const parents = new Set(["", ...[...written].map(parentOf)])
   // The function may return it only for values that no sample has. To read it with a dot returns nothing.
-  const words = new Set(["_id", ...(String(step.convert).match(/(?<![.\w$])[\w$]+/g) ?? [])])
+  const words = new Set(["_id", ...wordsIn(step)])
   const isForgotten = (path: string) =>
     !written.has(path) &&
     parents.has(parentOf(path)) &&

@@ -1,0 +1,56 @@
+/** Finds out whether all nodes have this node's schema of a collection, so that none would misread a migrated document. */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Rpc from "effect/rpc/Rpc"
+import * as SubscriptionRef from "effect/SubscriptionRef"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
+import type { Any } from "../../../database/collection/Collection.ts"
+import { stepOf } from "../../../database/collection/internal/upgrades/Step.ts"
+import { LogMember } from "../../../log/LogMember.ts"
+import { ConnectionPool } from "../../../nodes/ConnectionPool.ts"
+import { NodeTable } from "../../../nodes/NodeTable.ts"
+import * as Shape from "../../../rpc/codec/Shape.ts"
+import { ListMigrations } from "../../DataServices.ts"
+import { callNode } from "../../NodeCall.ts"
+import { isRunning } from "../otherNodes.ts"
+
+/** A corrected upgrade counts as another schema. */
+export const fingerprintOf = memoize(({ collection, document, upgrades = [] }: Any): string => {
+  const shape = Shape.of(Rpc.make(collection, { success: document }) as never)
+  const sources = upgrades.map((upgrade) => String(stepOf(upgrade)?.convert ?? upgrade))
+  return Fingerprint.of(JSON.stringify([collection, shape.types, sources])).toString(36)
+})
+
+/** Returns why not, for each node that may have another schema. A member that is down may come back with one. */
+export type FindDissent = (definition: Any) => Effect.Effect<ReadonlyArray<string>>
+
+export const make = Effect.fnUntraced(function* (self: string) {
+  const [{ status }, { nodes }, pool] = [yield* LogMember, yield* NodeTable, yield* ConnectionPool]
+  const others = Effect.map(status, ({ learners, voters }) => {
+    const running = [...SubscriptionRef.getUnsafe(nodes).values()].filter(isRunning)
+    const all = new Set([...voters, ...learners, ...running.map(({ info }) => info.node)])
+    return [...all].filter((node) => node !== self).toSorted()
+  })
+  const dissentOf = (definition: Any, node: string) =>
+    callNode(pool.connectToNode(node))(ListMigrations, { count: false }).pipe(
+      Effect.timeout("5 seconds"),
+      Effect.match({
+        onSuccess: (all) =>
+          all.some(({ fingerprint }) => fingerprint === fingerprintOf(definition))
+            ? []
+            : [`${node} has another schema`],
+        onFailure: (error) =>
+          "isNotOffered" in error && error.isNotOffered
+            ? [`${node} has another schema`]
+            : [`${node} does not answer`]
+      })
+    )
+  const findDissent: FindDissent = (definition) =>
+    Effect.flatMap(others, (all) =>
+      Effect.map(
+        Effect.forEach(all, (node) => dissentOf(definition, node), { concurrency: "unbounded" }),
+        (reasons) => reasons.flat()
+      )
+    )
+  return findDissent
+})

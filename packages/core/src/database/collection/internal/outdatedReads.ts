@@ -1,0 +1,102 @@
+/**
+ * Refuses a read or a write by filter of a client that outdated documents would make wrong (DB71). Unlike `db`, a
+ * client cannot read them as they would be migrated, since it does not have the documents.
+ */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { pageDefault, pageMax } from "@distri/store/command/Limits"
+import { InvalidCommand, InvalidQuery } from "@distri/store/command/Refusal"
+import type { Fields } from "@distri/store/value/Value"
+import type { Documents, Found, ReadOptions } from "../../protocol/Documents.ts"
+import { pickDefined } from "../../protocol/internal/pickDefined.ts"
+import { currentForm } from "./upgrades/currentForm.ts"
+import { type Difference, loosen, misread, note, type Tested } from "./upgrades/differences.ts"
+import type { Any } from "./upgrades/Step.ts"
+import { suppliedBy } from "./upgrades/supplied.ts"
+
+type Find<E> = (filter: Fields, limit: number) => Effect.Effect<ReadonlyArray<Found>, E>
+
+/** Of a query, an aggregation or a write by filter, which nothing has validated yet. */
+const testedBy = (request: unknown): Tested => {
+  const { due, fields, filter = {}, groupBy, sort } = Object(request)
+  const computed = Object.values(Object(fields)).flatMap((field) => Object.values(Object(field)))
+  const isOfGroups = (fields ?? groupBy) !== undefined
+  const sorted = isOfGroups || !Array.isArray(sort) ? [] : sort.map((key) => key?.[0])
+  const paths = [due, groupBy, computed, sorted].flat().filter((path) => typeof path === "string")
+  return { filter, paths }
+}
+
+const warned = new WeakSet<Any>()
+
+/** Returns why the stored documents would give `request` a wrong result, if they would. */
+export const findIssue = Effect.fnUntraced(function* <E>(
+  definition: Any,
+  request: unknown,
+  find: Find<E>
+) {
+  const [supplied, tested] = [suppliedBy(definition), testedBy(request)]
+  if (supplied === undefined || misread(tested, supplied.differences).length === 0) return undefined
+  const { differences, outdated } = supplied
+  const findsOnlyOutdated = Object.keys(outdated).length > 0
+  const limit = findsOnlyOutdated ? pageDefault : pageMax
+  const found = yield* find({ $and: [loosen(tested.filter, differences), outdated] }, limit)
+  const seen = new Map<string, Difference>()
+  for (const each of found) note(seen, each.document, yield* currentForm(definition, each))
+  const [field] = misread(tested, (name) => seen.get(name))
+  const { collection } = definition
+  const cure = `run "distri migrate" or the collection's migrate, or use db in a query or a mutation`
+  if (field !== undefined)
+    return `documents of "${collection}" get their "${field}" only from an upgrade or a default, so a client would miss or misplace them; ${cure}`
+  if (!findsOnlyOutdated && found.length === limit && !warned.has(definition)) {
+    warned.add(definition)
+    yield* Effect.logWarning(
+      `a client cannot tell whether "${collection}" has documents of an earlier schema, which its filters would miss; unless it is migrated, ${cure}`
+    )
+  }
+  return undefined
+})
+
+/** `documents`, with that check before each read and each write by filter. */
+export const refusingOutdated = <E>(documents: Documents<E>, definition: Any): Documents<E> => {
+  if (suppliedBy(definition) === undefined) return documents
+  const { collection } = definition
+  const check = (request: unknown, options?: ReadOptions, Refusal = InvalidQuery) => {
+    const consistency = pickDefined(options, ["consistency", "maxLag", "timeout"])
+    const find: Find<never> = (filter, limit) =>
+      documents.read({ collection, filter }, { ...consistency, limit }).pipe(
+        Effect.map(({ found }) => found),
+        // The request itself meets that error, and reports it in its own terms.
+        Effect.orElseSucceed(() => [])
+      )
+    return Effect.flatMap(findIssue(definition, request, find), (issue) =>
+      issue === undefined ? Effect.void : new Refusal({ path: "", issue })
+    ) as Effect.Effect<void>
+  }
+  const { aggregate, count, distinct, execute, live, read, watch } = documents
+  return {
+    ...documents,
+    read: (query, options) => Effect.andThen(check(query, options), read(query, options)),
+    count: (name, filter, options) =>
+      Effect.andThen(check({ filter }, options), count(name, filter, options)),
+    execute: (operation, options) =>
+      "filter" in operation
+        ? Effect.andThen(check(operation, {}, InvalidCommand as never), execute(operation, options))
+        : execute(operation, options),
+    watch: (spec) => Stream.unwrap(Effect.as(check(spec), watch(spec))),
+    ...(aggregate && {
+      aggregate: (query, options) =>
+        Effect.andThen(check({ fields: {}, ...query }, options), aggregate(query, options))
+    }),
+    ...(distinct && {
+      distinct: (name, groupBy, filter, options) =>
+        Effect.andThen(
+          check({ filter, groupBy }, options),
+          distinct(name, groupBy, filter, options)
+        )
+    }),
+    ...(live && {
+      live: (query, options) =>
+        Stream.unwrap(Effect.as(check(query, options), live(query, options)))
+    })
+  }
+}

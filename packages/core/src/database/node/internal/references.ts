@@ -1,0 +1,154 @@
+/** The references among the collections of a node, checked against their schemas (RF1). */
+import * as Context from "effect/Context"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import { columnOf } from "@distri/store/state/IndexKeys"
+import * as Options from "../../../Options.ts"
+import { type Any, type DeclaredReference, servesReference } from "../../collection/Collection.ts"
+import { schemaAt } from "../../collection/internal/schemaFields.ts"
+
+export interface Edge {
+  readonly from: Any
+  readonly path: string
+  readonly to: Any
+  readonly key: string
+  readonly onDelete: "cascade" | "clear" | "refuse"
+  readonly clearsBy: "null" | "unset" | "pull" | undefined
+  readonly isChecked: boolean
+  readonly isShared: boolean
+  /** Whether reads hide or clear what it has left without its document. */
+  readonly hidesOrphans: boolean
+  /** The order of its index. */
+  readonly sort: ReadonlyArray<readonly [string, 1]>
+}
+
+const none: ReadonlyArray<Edge> = []
+
+export class References {
+  readonly edges: ReadonlyArray<Edge>
+  readonly #from: ReadonlyMap<string, ReadonlyArray<Edge>>
+  readonly #to: ReadonlyMap<string, ReadonlyArray<Edge>>
+
+  /** Throws a `TypeError` for a reference that cannot work. A cascade takes the collections in this order. */
+  constructor(collections: ReadonlyArray<Any>) {
+    this.edges = collections.flatMap((from) =>
+      (from?.declaredReferences ?? []).map((each) => edgeOf(from, each, collections))
+    )
+    const by = (nameOf: (edge: Edge) => string) =>
+      new Map(
+        this.edges
+          .map(nameOf)
+          .map((name) => [name, this.edges.filter((edge) => nameOf(edge) === name)])
+      )
+    this.#from = by(({ from }) => from.collection)
+    this.#to = by(({ to }) => to.collection)
+  }
+
+  from(collection: string): ReadonlyArray<Edge> {
+    return this.#from.get(collection) ?? none
+  }
+
+  to(collection: string): ReadonlyArray<Edge> {
+    return this.#to.get(collection) ?? none
+  }
+
+  /** False for a definition that has references, of a collection that has none here. */
+  knows({ collection, declaredReferences }: Any): boolean {
+    return !declaredReferences?.length || this.#from.has(collection)
+  }
+
+  /** These collections, and all in which a delete there may delete documents. */
+  below(collections: Iterable<string>): ReadonlySet<string> {
+    const reached = new Set(collections)
+    for (const name of reached)
+      for (const { from, onDelete } of this.to(name))
+        if (onDelete === "cascade") reached.add(from.collection)
+    return reached
+  }
+}
+
+/** `CloudNode.layer` gives its own to its database. */
+export const CurrentReferences = Context.Reference("@distri/core/References", {
+  defaultValue: () => new References([])
+})
+
+const findIn = Options.issueFinder<Required<DeclaredReference>>(
+  "a reference",
+  {
+    to: true,
+    onDelete: Options.oneOf("cascade", "clear", "refuse"),
+    path: true,
+    key: true,
+    isUnchecked: true,
+    isShared: true
+  },
+  { strict: true, synonyms: { collection: "to", table: "to", ref: "to", cascade: "onDelete" } }
+)
+
+const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyArray<Any>): Edge => {
+  const { isShared, isUnchecked, key = "_id", onDelete = "refuse", path } = reference
+  const refuse = (issue: string) =>
+    new TypeError(`the reference ${from.collection}.${path} ${issue}`)
+  const name = typeof reference.to === "string" ? reference.to : reference.to?.collection
+  if (name === undefined)
+    throw refuse(
+      `names no collection; write ${path}: { to: Users, onDelete: "cascade" }, or to: "users" if that is defined later`
+    )
+  const slip = findIn(reference as never)
+  if (slip !== undefined) throw refuse(`is wrong: ${slip}`)
+  const to = collections.find((each) => each?.collection === name)
+  if (to === undefined)
+    throw refuse(
+      `names "${name}", which this node lacks; list it in collections, or choose from ${collections.map((each) => each?.collection).join(", ")}`
+    )
+  const field = fieldAt(from, path)
+  if (field === undefined) throw refuse("is no field with a text or a list of texts")
+  if (onDelete === "cascade" && field.isList)
+    throw refuse(`is a list, so one missing id would delete its document; use "clear" or "refuse"`)
+  if (onDelete === "clear" && field.clearsBy === undefined)
+    throw refuse("cannot be cleared; make the field Schema.NullOr or Schema.optional")
+  const [index] = from.indexes
+    .filter(({ keys }) => servesReference(keys, path))
+    .toSorted((a, b) => a.keys.length - b.keys.length)
+  return {
+    from,
+    path,
+    to,
+    key,
+    onDelete,
+    clearsBy: field.clearsBy,
+    isChecked: isUnchecked !== true,
+    isShared: isShared === true,
+    hidesOrphans: onDelete !== "refuse" && isShared !== true,
+    sort: field.isList ? [] : (index?.keys.map((each) => [columnOf(each), 1] as const) ?? [])
+  }
+}
+
+/** Undefined unless `path` leads to a text or a list of texts, perhaps inside the objects of one list. */
+const fieldAt = ({ document: { ast } }: Any, path: string) => {
+  const stored = SchemaAST.toEncoded(ast)
+  const own = schemaAt(stored, path)
+  const segments = path.split(".")
+  const field =
+    own ??
+    segments
+      .map((_, at) => schemaAt(stored, segments.toSpliced(at, 0, "0").join(".")))
+      .find(Boolean)
+  if (field === undefined) return undefined
+  const item = schemaAt(field.ast, "0")
+  if (!mayBeText((item ?? field).ast)) return undefined
+  return {
+    isList: own === undefined || item !== undefined,
+    clearsBy: own && (item ? ("pull" as const) : emptyFormOf(own))
+  }
+}
+
+const mayBeText = (ast: SchemaAST.AST): boolean =>
+  ast._tag === "Union"
+    ? ast.types.some(mayBeText)
+    : ["String", "TemplateLiteral", "Literal"].includes(ast._tag)
+
+const emptyFormOf = (field: Schema.Codec<unknown, unknown>): Edge["clearsBy"] => {
+  if (Schema.is(field)(null)) return "null"
+  return SchemaAST.isOptional(field.ast) ? "unset" : undefined
+}

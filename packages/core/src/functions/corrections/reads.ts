@@ -1,0 +1,200 @@
+/**
+ * Gives the reads of `db` the result that they will have once the collection is migrated, and all cascades have ended
+ * (DB70, RF5). Most reads need nothing for that, and go straight to the store.
+ *
+ * The others collect their corrected matches (`scan.ts`) in a collection of their own, on which the usual read runs.
+ */
+import * as Effect from "effect/Effect"
+import type { Read } from "@distri/store/command/Command"
+import * as Base from "@distri/store/state/Base"
+import * as Collections from "@distri/store/state/Collections"
+import { byText, type State, type Stored } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Any } from "../../database/collection/Collection.ts"
+import {
+  loosen,
+  misread,
+  type Tested
+} from "../../database/collection/internal/upgrades/differences.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import type { DbRead } from "../DbRead.ts"
+import * as Limits from "../internal/limits.ts"
+import type { Meter } from "../internal/meter.ts"
+import { type Orphans, orphansAt } from "../references/orphans.ts"
+import { type Correction, pathsOf, scan, type Scanned, type Source } from "./scan.ts"
+import { possibleIn, upgraded, upgradesFor } from "./upgraded.ts"
+
+type Reader = DbRead["Service"]
+
+/** What a query and a mutation do in their own ways. */
+export interface Reading {
+  readonly meter: Meter
+  readonly source: () => Source
+  /** Makes the run depend on which cascades are under way. */
+  readonly followCascades: () => Effect.Effect<unknown>
+  /** Makes the run depend on the documents that it has examined. */
+  readonly dependOn: (definition: Any, scanned: Scanned) => Effect.Effect<unknown>
+  /** Runs a live query again if a document comes to match this. */
+  readonly watchFor?: ((read: Read) => void) | undefined
+  /** A reader of another state, which records nothing. */
+  readonly readerOf: (state: State) => Reader
+}
+
+/** Whether a read of this collection may ever need a correction. */
+export const mayNeed = ({ references }: FunctionHost, definition: Any): boolean =>
+  suppliedBy(definition) !== undefined || references.from(definition.collection).length > 0
+
+export const correcting = (host: FunctionHost, plain: Reader, reading: Reading): Reader => ({
+  ...plain,
+  get: (definition, id) =>
+    host.references.from(definition.collection).length === 0
+      ? plain.get(definition, id)
+      : Effect.flatMapEager(plain.get(definition, id), (stored) =>
+          stored === undefined
+            ? Effect.undefined
+            : Effect.flatMapEager(orphansOf(reading, definition), (orphans) =>
+                orphans ? orphans.correct(definition, stored) : Effect.succeed(stored)
+              )
+        ),
+  find: (definition, read) => {
+    if (!mayNeed(host, definition)) return plain.find(definition, read)
+    const { limit, skip = 0, ...rest } = read
+    const window = limit === undefined ? rest : { ...rest, limit: skip + limit }
+    return answer(reading, plain, definition, window, pathsOf(read), (reader) =>
+      reader.find(definition, read)
+    )
+  },
+  count: (definition, read) => {
+    if (!mayNeed(host, definition)) return plain.count(definition, read)
+    const { collection, filter } = read
+    return answer(reading, plain, definition, { collection, filter }, [], (reader) =>
+      reader.count(definition, read)
+    )
+  },
+  group: (definition, query, grouping) => {
+    if (!mayNeed(host, definition)) return plain.group(definition, query, grouping)
+    const { collection, filter = {} } = query
+    const paths = [grouping.by ?? [], grouping.fields.flatMap(({ path }) => path ?? [])].flat()
+    return answer(reading, plain, definition, { collection, filter }, paths, (reader) =>
+      reader.group(definition, query, grouping)
+    )
+  }
+})
+
+/** Undefined unless a cascade is under way that concerns this collection. */
+export const orphansOf = (
+  reading: Reading,
+  definition: Any
+): Effect.Effect<Orphans | undefined> => {
+  const source = reading.source()
+  if (!source.host.references.from(definition.collection).some((edge) => edge.hidesOrphans))
+    return Effect.undefined
+  return Effect.flatMapEager(reading.followCascades(), () =>
+    Effect.mapEager(orphansAt(source), (orphans) =>
+      orphans?.concern(definition) ? orphans : undefined
+    )
+  )
+}
+
+/** Undefined if the stored documents give `tested` the right result. */
+export const correctionFor = (
+  reading: Reading,
+  definition: Any,
+  tested: Tested
+): Effect.Effect<Correction | undefined> =>
+  Effect.flatMapEager(
+    reading.meter.track(upgradesFor(reading.source(), definition, tested)),
+    (upgrades) =>
+      Effect.mapEager(orphansOf(reading, definition), (orphans): Correction | undefined => {
+        if (orphans === undefined) return upgrades
+        const cleared = orphans.differencesIn(definition)
+        const correct = (stored: Stored) => orphans.correct(definition, stored)
+        return {
+          differences: (field) => cleared(field) ?? upgrades?.differences(field),
+          apply: upgrades
+            ? (stored) => Effect.flatMap(upgraded(definition, stored), correct)
+            : correct
+        }
+      })
+  )
+
+const answer = <A>(
+  reading: Reading,
+  plain: Reader,
+  definition: Any,
+  read: Read,
+  paths: ReadonlyArray<string>,
+  use: (reader: Reader) => Effect.Effect<A>
+): Effect.Effect<A> => {
+  const tested = { filter: read.filter, paths }
+  if (reading.watchFor) watchForOutdated(reading, definition, tested)
+  return Effect.flatMapEager(correctionFor(reading, definition, tested), (correction) =>
+    correction === undefined
+      ? use(plain)
+      : Effect.flatMap(
+          reading.meter.track(collect(reading, definition, correction, read, tested)),
+          (state) => use(state === undefined ? plain : reading.readerOf(state))
+        )
+  )
+}
+
+/** An older release may yet write a document that matches only once it is upgraded. */
+const watchForOutdated = ({ source, watchFor }: Reading, definition: Any, tested: Tested) => {
+  const possible = possibleIn(source(), definition)
+  if (possible === undefined || misread(tested, possible).length === 0) return
+  const filter = { $and: [loosen(tested.filter, possible), suppliedBy(definition)!.outdated] }
+  watchFor!({ collection: definition.collection, filter })
+}
+
+/** Returns a state in which the collection has only the corrected matches, or undefined if none needs that. */
+export const collect = Effect.fnUntraced(function* (
+  reading: Reading,
+  definition: Any,
+  correction: Correction,
+  read: Read,
+  tested: Tested
+) {
+  const source = reading.source()
+  const { state } = source
+  const collection = Tree.get(state.collections, read.collection)
+  if (collection === undefined) return undefined
+  const matches: Array<Stored> = []
+  let bytes = 0
+  const scanned = yield* scan(source, correction, read, (match) => {
+    if ((bytes += match.footprint) <= Base.heldMaxBytes(collection)) matches.push(match)
+  })
+  if (scanned.corrected === 0) return undefined
+  noteSlow(reading, definition, tested, scanned)
+  if (bytes > Base.heldMaxBytes(collection))
+    return yield* Effect.die(Limits.tooLargeToCorrect(reading.meter.name, read.collection))
+  yield* reading.dependOn(definition, scanned)
+  matches.sort((a, b) => byText(a.document._id, b.document._id))
+  const spec = { uid: collection.uid, name: collection.name, options: {}, indexes: [] }
+  const built = yield* source.run(() => Collections.restore(spec, collection.version, matches))
+  const { collection: own } = built as Collections.Put
+  return { ...state, collections: Tree.set(state.collections, own.name, own, Tree.makeEdit()) }
+})
+
+const noteSlow = (
+  { meter, source }: Reading,
+  definition: Any,
+  tested: Tested,
+  scanned: Scanned
+) => {
+  const { censuses, warn } = source().host
+  const census = censuses.running(definition)
+  const fields = census ? misread(tested, census.differences) : []
+  if (fields.length === 0) return
+  const [{ name: handler }, { collection }] = [meter, definition]
+  const subject = `${handler} ${collection}`
+  const examined = Math.max(scanned.examined, censuses.slowReads.get(subject)?.examined ?? 0)
+  censuses.slowReads.set(subject, { handler, collection, fields, examined })
+  if (2 * examined <= Limits.corrected.max) return
+  warn(
+    "outdated",
+    subject,
+    () =>
+      `${handler} examines ${examined} documents of "${collection}", because some get their "${fields[0]}" only from an upgrade or a default; to let it use an index again, run "distri migrate"`
+  )
+}

@@ -1,0 +1,62 @@
+/** The `Correction` that shows outdated documents as they would be after a migration (DB70). */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import type { Stored } from "@distri/store/state/State"
+import type { Document } from "@distri/store/value/Value"
+import type { Any } from "../../database/collection/Collection.ts"
+import { currentForm } from "../../database/collection/internal/upgrades/currentForm.ts"
+import {
+  type Differences,
+  misread,
+  type Tested
+} from "../../database/collection/internal/upgrades/differences.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import type { Correction, Source } from "./scan.ts"
+
+/** An upgrade takes many times as long as a read. So its result is kept, for a bounded number of documents. */
+const keptMax = 100_000
+const cacheOf = memoize<Any, { forms: WeakMap<Stored, Stored>; upgraded: number }>(() => ({
+  forms: new WeakMap(),
+  upgraded: 0
+}))
+
+/** Returns `stored` itself unless it is outdated. */
+export const upgraded = (definition: Any, stored: Stored): Effect.Effect<Stored> => {
+  if (suppliedBy(definition) === undefined) return Effect.succeed(stored)
+  const cache = cacheOf(definition)
+  const known = cache.forms.get(stored)
+  if (known !== undefined) return Effect.succeed(known)
+  return Effect.map(currentForm(definition, stored), (document) => {
+    const form =
+      document === stored.document ? stored : { ...stored, document: document as Document }
+    if (form !== stored && ++cache.upgraded % keptMax === 0) cache.forms = new WeakMap()
+    cache.forms.set(stored, form)
+    return form
+  })
+}
+
+/** What may differ, before any census has been asked. */
+export const possibleIn = ({ host }: Source, definition: Any): Differences | undefined => {
+  const supplied = suppliedBy(definition)
+  const census = supplied && host.censuses.running(definition)
+  return supplied && ((field) => supplied.differences(field) ?? census?.differences(field))
+}
+
+/** Undefined if the stored documents give `tested` the right result. */
+export const upgradesFor = (
+  source: Source,
+  definition: Any,
+  tested: Tested
+): Effect.Effect<Correction | undefined> => {
+  const possible = possibleIn(source, definition)
+  if (possible === undefined || misread(tested, possible).length === 0) return Effect.undefined
+  const census = source.host.censuses.of(definition)
+  // A commit is validated against the latest documents, so an earlier version does not matter to it.
+  const covering = census?.covers(source.isForLog ? Infinity : source.state.index)
+  return Effect.mapEager(covering ?? Effect.succeed(false), (isCovered) => {
+    // A copy, since the census goes on while this reads.
+    const differences = isCovered ? census!.snapshot() : possible
+    if (misread(tested, differences).length === 0) return undefined
+    return { differences, apply: (stored: Stored) => upgraded(definition, stored) }
+  })
+}

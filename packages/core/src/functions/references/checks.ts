@@ -1,0 +1,166 @@
+/** Fails a write of a mutation that would break a reference, before that write is published (RF2, RF4). */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { type Read, operatorNames } from "@distri/store/command/Command"
+import { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
+import type { Stored } from "@distri/store/state/State"
+import { isId } from "@distri/store/value/Canonical"
+import type { Document } from "@distri/store/value/Value"
+import type { Change } from "@distri/store/watch/Change"
+import type { Any } from "../../database/collection/Collection.ts"
+import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
+import { fieldOf } from "../../database/collection/internal/upgrades/differences.ts"
+import type { Edge } from "../../database/node/internal/references.ts"
+import type { Restriction } from "../access/restriction.ts"
+import { noCorrection, scan, type Source } from "../corrections/scan.ts"
+import { upgraded } from "../corrections/upgraded.ts"
+import type { DbOperation } from "../DbWrite.ts"
+import { edgesTo, getTarget, goneWith, idsOf, visitReferrers } from "./edges.ts"
+import { Orphans } from "./orphans.ts"
+import { begunIn, remainders, valuesMax } from "./storage.ts"
+
+/** A write that has been applied to a copy of the draft. */
+export interface Applied {
+  readonly definition: Any
+  readonly operation: DbOperation
+  readonly changes: ReadonlyArray<Change>
+  /** The copy. */
+  readonly after: Source
+}
+
+/** The steps of an attempt. Its commit validates what they read. */
+export interface Steps {
+  readonly get: (collection: string, id: string) => Effect.Effect<unknown>
+  /** Makes the run depend on which of these documents exist, but not on their contents. */
+  readonly dependOnIds: (definition: Any, ids: ReadonlyArray<string>) => Effect.Effect<unknown>
+  readonly followCascades: () => Effect.Effect<unknown>
+  /** Undefined if the writer has no rule there. */
+  readonly visibleIn: (definition: Any) => Effect.Effect<Restriction | undefined>
+}
+
+/** Whether `operation` may give the field at `path` a value. */
+const mayWrite = (operation: DbOperation, path: string): boolean =>
+  !operation._tag.startsWith("Update") ||
+  "replace" in operation ||
+  "rename" in operation ||
+  "upsert" in operation ||
+  operatorNames.some((name) =>
+    Object.keys(Object(operation)[name] ?? {}).some((each) => fieldOf(each) === fieldOf(path))
+  )
+
+/** An id that a document had before is not checked, so that one from before the reference can still be changed. */
+export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
+  const { after: source, changes, definition, operation } = applied
+  const written = changes.filter(({ after }) => after !== undefined)
+  const edges = source.host.references.from(definition.collection)
+  for (const edge of edges.filter(
+    ({ isChecked, path }) => isChecked && mayWrite(operation, path)
+  )) {
+    const [all, added] = [new Set<string>(), new Set<string>()]
+    for (const { after, before } of written) {
+      const earlier = before ? yield* idsOf(definition, edge.path, before) : []
+      for (const id of idsAt(after!.document, edge.path)) {
+        all.add(id)
+        if (!earlier.includes(id)) added.add(id)
+      }
+    }
+    yield* steps.dependOnIds(edge.to, [...all].filter(isId))
+    if (added.size > 0) yield* requireAll(source, edge, added, steps)
+  }
+})
+
+const requireAll = Effect.fnUntraced(function* (
+  source: Source,
+  edge: Edge,
+  ids: Iterable<string>,
+  steps: Steps
+) {
+  const { to } = edge
+  yield* steps.followCascades()
+  const orphans = new Orphans(source, yield* begunIn(source))
+  const visible = yield* steps.visibleIn(to)
+  for (const id of ids) {
+    const target = isId(id) ? yield* getTarget(source, edge, id) : undefined
+    const exists =
+      target !== undefined &&
+      !(orphans.concern(to) && (yield* orphans.isGone(edge, id))) &&
+      (visible === undefined || visible.has(yield* upgraded(to, target)))
+    if (exists) continue
+    yield* steps.get(to.collection, id)
+    return yield* new DocumentNotFound({ collection: to.collection, id })
+  }
+})
+
+/** A new document under the id of a deleted one would bring back what the cascade has not reached. */
+export const checkReuse = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
+  const { after: source, changes, definition } = applied
+  const { collection } = definition
+  const ids = changes.flatMap(({ id, kind }) => (kind === "added" ? id : []))
+  if (ids.length === 0 || source.host.references.to(collection).length === 0) return
+  yield* steps.followCascades()
+  if (!new Orphans(source, yield* begunIn(source)).affected.has(collection)) return
+  const filter = { ...remainders.filter, collection, key: "_id", values: { $in: ids } }
+  const read: Read = { ...remainders, filter, limit: 1 }
+  let taken: Stored | undefined
+  yield* scan(source, noCorrection, read, (match) => (taken = match))
+  if (taken === undefined) return
+  yield* steps.get(remainders.collection, taken.document._id)
+  const id = idsAt(taken.document, "values").find((each) => ids.includes(each))!
+  const value = `"${id}" of "${collection}" was deleted, and what referred to it is still being deleted; use another id, or try again later`
+  const error = new DuplicateKey({ collection, index: "_id", id })
+  return yield* Object.defineProperty(error, "message", { value })
+})
+
+/** A document that the same cascade deletes refuses nothing. So this walks all of it that leads to a `refuse`. */
+export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
+  const { after: source, changes, definition } = applied
+  const { references } = source.host
+  const leadsToRefusal = (collection: string) =>
+    [...references.below([collection])].some((name) =>
+      references.to(name).some(({ onDelete }) => onDelete === "refuse")
+    )
+  const deleted = deletedIn(changes)
+  if (deleted.length === 0 || !leadsToRefusal(definition.collection)) return
+  const orphans = new Orphans(source, [definition.collection, ...(yield* begunIn(source))])
+  const visited = new Set<string>()
+  const queue = goneWith(references, definition.collection, deleted)
+  for (const gone of queue)
+    for (const edge of edgesTo(references, gone)) {
+      const { collection } = edge.from
+      const isFollowed = edge.onDelete === "cascade" && leadsToRefusal(collection)
+      if (!isFollowed && edge.onDelete !== "refuse") continue
+      const found: Array<Stored> = []
+      for (const values of Arr.chunksOf(gone.values, valuesMax))
+        yield* visitReferrers(source, edge, values, (match) => found.push(match))
+      if (isFollowed) {
+        const unseen = found.filter(({ document }) =>
+          isNew(visited, `${collection} ${document._id}`)
+        )
+        const documents = unseen.map(({ document }) => document)
+        queue.push(...goneWith(references, collection, documents))
+      } else yield* requireOrphans(orphans, edge, found, gone.values, steps)
+    }
+})
+
+export const deletedIn = (changes: ReadonlyArray<Change>): Array<Document> =>
+  changes.flatMap(({ before, kind }) => (kind === "deleted" ? [before!.document] : []))
+
+const isNew = (seen: Set<string>, name: string) => seen.size < seen.add(name).size
+
+const requireOrphans = Effect.fnUntraced(function* (
+  orphans: Orphans,
+  { from, path, to }: Edge,
+  referrers: ReadonlyArray<Stored>,
+  values: ReadonlyArray<string>,
+  steps: Steps
+) {
+  for (const stored of referrers) {
+    if ((yield* orphans.correct(from, stored)) === undefined) continue
+    yield* steps.get(from.collection, stored.document._id)
+    const id = idsAt(stored.document, path).find((each) => values.includes(each))
+    // Not the id of the referrer, which the rules may hide.
+    return yield* new ConditionFailed({
+      issue: `"${id}" of "${to.collection}" cannot be deleted, because "${path}" of a document of "${from.collection}" refers to it; delete or change that first`
+    })
+  }
+})

@@ -1,0 +1,117 @@
+/** Follows a reference in both directions, and words what a delete does along it. */
+import * as Effect from "effect/Effect"
+import type { DeleteDocument, Operators, UpdateDocument } from "@distri/store/command/Command"
+import type { Stored } from "@distri/store/state/State"
+import { update } from "@distri/store/update/Update"
+import type { Document } from "@distri/store/value/Value"
+import type { Any } from "../../database/collection/Collection.ts"
+import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
+import { fieldOf } from "../../database/collection/internal/upgrades/differences.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import type { Edge, References } from "../../database/node/internal/references.ts"
+import { getStored, noCorrection, scan, type Source, type Visit } from "../corrections/scan.ts"
+import { upgraded, upgradesFor } from "../corrections/upgraded.ts"
+import type { Gone } from "./storage.ts"
+
+/** The ids that `stored` has at `path`, which only its upgrade may supply. */
+export const idsOf = (
+  definition: Any,
+  path: string,
+  stored: Stored
+): Effect.Effect<Array<string>> =>
+  suppliedBy(definition)?.differences(fieldOf(path)) === undefined
+    ? Effect.succeed(idsAt(stored.document, path))
+    : Effect.map(upgraded(definition, stored), ({ document }) => idsAt(document, path))
+
+export const getTarget = (
+  source: Source,
+  { key, to: { collection } }: Pick<Edge, "key" | "to">,
+  value: string
+): Effect.Effect<Stored | undefined> => {
+  if (key === "_id") return getStored(source, collection, value)
+  let found: Stored | undefined
+  const read = { collection, filter: { [key]: value }, limit: 1 }
+  return Effect.map(
+    scan(source, noCorrection, read, (match) => (found = match)),
+    () => found
+  )
+}
+
+/** For the stored documents that have one of `values` at the field of `edge`. */
+export const referring = ({ from, path }: Edge, values: ReadonlyArray<string>) => ({
+  collection: from.collection,
+  filter: { [path]: { $in: values } }
+})
+
+export const visitReferrers = Effect.fnUntraced(function* (
+  source: Source,
+  edge: Edge,
+  values: ReadonlyArray<string>,
+  visit: Visit,
+  limit?: number
+) {
+  const read = { ...referring(edge, values), sort: edge.sort, ...(limit && { limit }) }
+  const tested = { filter: read.filter, paths: [] }
+  const upgrades = yield* upgradesFor(source, edge.from, tested)
+  // Any order will do, and that of the index may be affected.
+  yield* scan(source, upgrades ?? noCorrection, upgrades ? { ...read, sort: [] } : read, visit)
+})
+
+export interface Referrer {
+  /** As reads show it. */
+  readonly document: Document
+  readonly stored: Stored
+}
+
+export const findReferrers = (
+  source: Source,
+  edge: Edge,
+  values: ReadonlyArray<string>,
+  limit: number
+): Effect.Effect<Array<Referrer>> => {
+  const found: Array<Referrer> = []
+  const keep: Visit = ({ document }, stored) => found.push({ document, stored })
+  return Effect.as(visitReferrers(source, edge, values, keep, limit), found)
+}
+
+/** What others may refer to among the deleted `documents` of `collection`. */
+export const goneWith = (
+  references: References,
+  collection: string,
+  documents: ReadonlyArray<Document>
+): Array<Gone> =>
+  [...new Set(references.to(collection).map(({ key }) => key))]
+    .map((key) => ({ collection, key, values: documents.flatMap((each) => idsAt(each, key)) }))
+    .filter(({ values }) => values.length > 0)
+
+export const edgesTo = (references: References, { collection, key }: Gone): Array<Edge> =>
+  references.to(collection).filter((edge) => edge.key === key)
+
+const clearing = ({ clearsBy, path }: Edge, ids: ReadonlyArray<string>): Operators => {
+  if (clearsBy === "pull") return { pull: { [path]: { $in: ids } } }
+  return clearsBy === "null" ? { set: { [path]: null } } : { unset: [path] }
+}
+
+export const cleared = (edge: Edge, document: Document, ids: ReadonlyArray<string>): Document => {
+  const result = update(document, {
+    _tag: "UpdateDocument",
+    collection: edge.from.collection,
+    id: document._id,
+    ...clearing(edge, ids)
+  })
+  return result._tag === "Updated" ? result.document : document
+}
+
+/** The write that `edge` asks for once `values` are gone. */
+export const writeFor = (
+  edge: Edge,
+  { document, stored }: Referrer,
+  values: ReadonlyArray<string>
+): typeof DeleteDocument.Type | typeof UpdateDocument.Type => {
+  const place = { collection: edge.from.collection, id: document._id }
+  if (edge.onDelete === "cascade") return { _tag: "DeleteDocument", ...place }
+  const ids = idsAt(document, edge.path).filter((id) => values.includes(id))
+  const changes =
+    document === stored.document ? clearing(edge, ids) : { replace: cleared(edge, document, ids) }
+  return { _tag: "UpdateDocument", ...place, ...changes }
+}

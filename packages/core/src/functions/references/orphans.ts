@@ -1,0 +1,117 @@
+/**
+ * Shows one state as it will be once its cascades have ended (RF5).
+ *
+ * A cascade deletes from the top down. So it has yet to delete a document exactly if a chain of references with
+ * `cascade` leads from there to a missing one.
+ */
+import * as Effect from "effect/Effect"
+import type { Stored } from "@distri/store/state/State"
+import type { Any } from "../../database/collection/Collection.ts"
+import {
+  type Differences,
+  fieldOf,
+  varies
+} from "../../database/collection/internal/upgrades/differences.ts"
+import type { Edge } from "../../database/node/internal/references.ts"
+import type { Source } from "../corrections/scan.ts"
+import { upgraded } from "../corrections/upgraded.ts"
+import { cleared, getTarget, idsOf } from "./edges.ts"
+import { begunIn } from "./storage.ts"
+
+/** Undefined unless a cascade is under way. */
+export const orphansAt = (source: Source): Effect.Effect<Orphans | undefined> =>
+  Effect.mapEager(begunIn(source), (begun) =>
+    begun.length === 0 ? undefined : new Orphans(source, begun)
+  )
+
+/** A document that the search has reached, and the one that refers to it. */
+interface Reached {
+  readonly edge: Edge
+  readonly value: string
+  readonly name: string
+  readonly from: Reached | undefined
+}
+
+const nameOf = ({ key, to }: Edge, value: string) => `${to.collection} ${key} ${value}`
+
+export class Orphans {
+  /** The collections in which a cascade may be deleting. */
+  readonly affected: ReadonlySet<string>
+
+  readonly #source: Source
+  readonly #verdicts = new Map<string, boolean>()
+
+  constructor(source: Source, begun: Iterable<string>) {
+    this.#source = source
+    this.affected = source.host.references.below(begun)
+  }
+
+  concern(definition: Any): boolean {
+    return this.#edgesFrom(definition).length > 0
+  }
+
+  /** The fields that may be cleared. */
+  differencesIn(definition: Any): Differences {
+    const fields = this.#edgesFrom(definition, "clear").map(({ path }) => fieldOf(path))
+    return (field) => (fields.includes(field) ? varies : undefined)
+  }
+
+  /** Undefined for an orphan. Returns `stored` itself if no cascade will change it. */
+  correct(definition: Any, stored: Stored): Effect.Effect<Stored | undefined> {
+    return Effect.gen({ self: this }, function* () {
+      let shown = stored
+      for (const edge of this.#edgesFrom(definition)) {
+        const gone: Array<string> = []
+        for (const id of yield* idsOf(definition, edge.path, stored))
+          if (yield* this.isGone(edge, id)) gone.push(id)
+        if (gone.length === 0) continue
+        if (edge.onDelete === "cascade") return undefined
+        if (shown === stored) shown = yield* upgraded(definition, stored)
+        shown = { ...shown, document: cleared(edge, shown.document, gone) }
+      }
+      return shown
+    })
+  }
+
+  /** Whether the document that `value` names along `edge` is missing, or an orphan. */
+  isGone(edge: Edge, value: string): Effect.Effect<boolean> {
+    const name = nameOf(edge, value)
+    const known = this.#verdicts.get(name)
+    return known === undefined
+      ? this.#search({ edge, value, name, from: undefined })
+      : Effect.succeed(known)
+  }
+
+  /** Breadth first, so that a circle or a long chain takes each of its documents once. */
+  #search(start: Reached): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function* () {
+      const reached = new Map([[start.name, start]])
+      for (const current of reached.values()) {
+        const known = this.#verdicts.get(current.name)
+        if (known === false) continue
+        const target = known
+          ? undefined
+          : yield* getTarget(this.#source, current.edge, current.value)
+        if (target === undefined) {
+          for (let each: Reached | undefined = current; each; each = each.from)
+            this.#verdicts.set(each.name, true)
+          return true
+        }
+        for (const edge of this.#edgesFrom(current.edge.to, "cascade"))
+          for (const value of yield* idsOf(edge.from, edge.path, target)) {
+            const name = nameOf(edge, value)
+            if (!reached.has(name)) reached.set(name, { edge, value, name, from: current })
+          }
+      }
+      for (const name of reached.keys()) this.#verdicts.set(name, false)
+      return false
+    })
+  }
+
+  #edgesFrom({ collection }: Any, onDelete?: Edge["onDelete"]): Array<Edge> {
+    return this.#source.host.references
+      .from(collection)
+      .filter((edge) => edge.hidesOrphans && this.affected.has(edge.to.collection))
+      .filter((edge) => onDelete === undefined || edge.onDelete === onDelete)
+  }
+}

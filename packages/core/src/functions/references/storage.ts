@@ -1,0 +1,100 @@
+/**
+ * What is left of the cascades that were too large for their mutation. The collection is a stored format.
+ *
+ * A *remainder* names deleted documents to which others may still refer. One more document, the *marker*, lists the
+ * collections in which those cascades have begun. Reads depend only on that, and so not on each step of a cascade.
+ */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type { AddDocument, UpdateDocument } from "@distri/store/command/Command"
+import * as Base from "@distri/store/state/Base"
+import type { Collection as Kept, State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Collection from "../../database/collection/Collection.ts"
+import type { Edge, References } from "../../database/node/internal/references.ts"
+import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
+import { getStored, type Source } from "../corrections/scan.ts"
+
+export const markerId = "marker"
+
+const Remainder = Schema.Struct({
+  /** Its depth in the cascade as nine digits, `-`, and a unique text. So it sorts before the marker. */
+  _id: Schema.String,
+  collection: Schema.String,
+  /** The field by which others refer to the documents, and its values. */
+  key: Schema.String,
+  values: Schema.Array(Schema.String)
+})
+export type Remainder = typeof Remainder.Type
+export type Gone = Omit<Remainder, "_id">
+
+const Marker = Schema.Struct({
+  _id: Schema.Literal(markerId),
+  collections: Schema.Array(Schema.String),
+  /** Those that the nodes which have begun them know, as `collection.path`. */
+  references: Schema.Array(Schema.String),
+  /** Each cascade that begins changes the marker. */
+  begun: Schema.Natural
+})
+
+export class Cascades extends Collection.make(`${systemPrefix}cascades-v1`, {
+  document: Schema.Union([Remainder, Marker])
+}) {}
+
+const { collection } = Cascades
+
+export const remainders = { collection, filter: { _id: { $lt: markerId } } }
+
+/** Of one remainder, and of one read for the documents that refer to them. */
+export const valuesMax = 200
+
+/** `unique` is a new id. `parent` is the remainder from which these follow. */
+export const addRemainders = (
+  gone: Gone,
+  unique: string,
+  parent?: Remainder
+): Array<typeof AddDocument.Type> => {
+  const depth = String(parent === undefined ? 0 : parseInt(parent._id) + 1).padStart(9, "0")
+  return Arr.chunksOf(gone.values, valuesMax).map((values, at) => ({
+    _tag: "AddDocument",
+    collection,
+    document: { ...gone, _id: `${depth}-${unique}-${at}`, values }
+  }))
+}
+
+export const nameOf = ({ from, path }: Edge): string => `${from.collection}.${path}`
+
+/** The writes that leave a cascade to the leader. */
+export const begin = (references: References, gone: Gone, unique: string) => {
+  const edges = [...references.below([gone.collection])].flatMap((name) => references.to(name))
+  const mark: typeof UpdateDocument.Type = {
+    _tag: "UpdateDocument",
+    collection,
+    id: markerId,
+    upsert: true,
+    addToSet: { collections: gone.collection, references: { $each: edges.map(nameOf) } },
+    inc: { begun: 1 }
+  }
+  return [mark, ...addRemainders(gone, unique)]
+}
+
+/** Undefined unless a cascade is under way. */
+export const keptIn = ({ collections }: State): Kept | undefined => {
+  const kept = Tree.get(collections, collection)
+  return kept !== undefined && Base.size(kept) > 0 ? kept : undefined
+}
+
+/** An engine is asked once for each version. */
+const known = new WeakMap<Kept, ReadonlyArray<string>>()
+
+/** The collections in which a cascade has begun. */
+export const begunIn = (source: Source): Effect.Effect<ReadonlyArray<string>> => {
+  const kept = keptIn(source.state)
+  if (kept === undefined || known.has(kept)) return Effect.succeed(known.get(kept!) ?? [])
+  return Effect.mapEager(getStored(source, collection, markerId), (marker) => {
+    const names = (marker?.document["collections"] ?? []) as ReadonlyArray<string>
+    known.set(kept, names)
+    return names
+  })
+}

@@ -1,0 +1,291 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Option, Schedule, Schema, Stream } from "effect"
+import { References } from "../../src/database/node/internal/references.ts"
+import { CascadedMax } from "../../src/functions/references/cascade.ts"
+import { ListCascades } from "../../src/cloud/DataServices.ts"
+import { Collection, db } from "../../src/index.ts"
+import { bodyOf, type Cloud, look, Look, test as testWith } from "./mutations.ts"
+
+const _id = Schema.String
+
+class Orgs extends Collection.make("orgs", {
+  document: Schema.Struct({ _id, until: Schema.optionalKey(Schema.Date) }),
+  expires: "until"
+}) {}
+class Staff extends Collection.make("staff", {
+  document: Schema.Struct({ _id, org: Schema.String }),
+  references: { org: { to: Orgs, onDelete: "cascade" } }
+}) {}
+class Tickets extends Collection.make("tickets", {
+  document: Schema.Struct({
+    _id,
+    org: Schema.String,
+    owner: Schema.optionalKey(Schema.String),
+    reviewer: Schema.optionalKey(Schema.NullOr(Schema.String)),
+    watchers: Schema.optionalKey(Schema.Array(Schema.String)),
+    author: Schema.optionalKey(Schema.String),
+    views: Schema.optionalKey(Schema.Int)
+  }),
+  references: {
+    org: { to: Orgs, onDelete: "cascade" },
+    owner: { to: Staff, onDelete: "clear" },
+    reviewer: { to: Staff, onDelete: "clear" },
+    watchers: { to: Staff, onDelete: "clear" },
+    author: { to: Staff }
+  }
+}) {}
+class Comments extends Collection.make("comments", {
+  document: Schema.Struct({ _id, ticket: Schema.String }),
+  references: { ticket: { to: "tickets", onDelete: "cascade" } }
+}) {}
+
+const collections = [Orgs, Staff, Tickets, Comments]
+const [orgs, staff, tickets, comments] = [db(Orgs), db(Staff), db(Tickets), db(Comments)]
+
+const test: typeof testWith = (name, body, options) =>
+  testWith(name, body, { collections, ...options })
+
+type Step = Effect.Effect<unknown, any, any>
+
+/** Returns the message of an error that the mutation has caught. */
+const run = (cloud: Cloud, step: Step) =>
+  cloud.run(bodyOf(Effect.match(step, { onSuccess: () => "done", onFailure: (it) => it.message })))
+
+/** Leaves the whole cascade to the leader. */
+const later = (step: Step): Step => Effect.provideService(step, CascadedMax, 0)
+
+const storedIds = ({ client }: Cloud, collection: string) =>
+  Effect.map(client.documents.distinct(collection, "_id"), (ids) => ids.join())
+
+const untilSwept = ({ client }: Cloud) =>
+  Effect.repeat(client.call(ListCascades, undefined), {
+    until: ({ length }) => length === 0,
+    schedule: Schedule.spaced("50 millis")
+  })
+
+/** The organisations `a` and `b`, each with one of everything. */
+const fill = (cloud: Cloud) =>
+  cloud.run(function* () {
+    for (const org of ["a", "b"]) {
+      yield* orgs.add({ _id: org })
+      yield* staff.add({ _id: `s${org}`, org })
+      yield* tickets.add({ _id: `t${org}`, org, author: `s${org}` })
+      yield* comments.add({ _id: `c${org}`, ticket: `t${org}` })
+    }
+  })
+
+it("[RF1] a reference that cannot work is refused, and one that can gets an index", () => {
+  const document = Schema.Struct({ _id, org: Schema.String, n: Schema.Int, all: Schema.Array(_id) })
+  const make = (references: object) => Collection.make("x", { document, references } as never)
+  for (const [references, cure] of [
+    [{ org: { to: "org" } }, `names "org", which this node lacks`],
+    [{ org: Orgs }, "names no collection"],
+    [{ org: { to: Orgs, onDelete: "set null" } }, `"cascade"`],
+    [{ org: { to: Orgs, ondelete: "cascade" } }, "onDelete"],
+    [{ orgg: { to: Orgs } }, "x.orgg is no field with a text"],
+    [{ n: { to: Orgs } }, "x.n is no field with a text"],
+    [{ org: { to: Orgs, onDelete: "clear" } }, "Schema.NullOr or Schema.optional"],
+    [{ all: { to: Orgs, onDelete: "cascade" } }, "is a list"]
+  ] as const)
+    assert.throws(() => new References([Orgs, make(references)]), cure)
+  assert.deepEqual(Staff.indexes, [{ name: "by-org", keys: ["org"] }])
+  const indexes = [{ name: "own", keys: ["org", "n"] }] as const
+  const indexed = Collection.make("x", { document, indexes, references: { org: { to: Orgs } } })
+  assert.deepEqual<unknown>(indexed.indexes, indexes)
+})
+
+test("[RF2] a write that names a missing document fails, and changes nothing", function* (cloud) {
+  yield* fill(cloud)
+  const missing = `"staff" has no document "nobody"`
+  for (const write of [
+    tickets.add({ org: "a", owner: "nobody" }),
+    tickets.addAll([{ org: "a" }, { org: "a", watchers: ["sa", "nobody"] }]),
+    tickets.update("ta", { push: { watchers: "nobody" } }),
+    tickets.updateAll({}, { set: { reviewer: "nobody" } }),
+    tickets.replace({ _id: "new", org: "a", author: "nobody" }, { upsert: true })
+  ])
+    assert.equal(yield* run(cloud, write), missing)
+  const direct = cloud.client.collection(Tickets)
+  const writes: Array<Effect.Effect<unknown, Error>> = [
+    direct.add({ org: "a", owner: "nobody" }),
+    direct.update("ta", { addToSet: { watchers: { $each: ["sa", "nobody"] } } }),
+    cloud.client.transaction((tx) => tx.collection(Tickets).add({ org: "a", owner: "nobody" }))
+  ]
+  for (const write of writes) assert.equal((yield* Effect.flip(write)).message, missing)
+  assert.deepEqual(yield* look(cloud, bodyOf(tickets.find({ filter: { org: "a" } }))), [
+    { _id: "ta", org: "a", author: "sa" }
+  ])
+})
+
+test("[RF2] a document from before the reference can still be changed", function* (cloud) {
+  const document = { _id: "old", org: "gone" }
+  yield* cloud.client.documents.execute({ _tag: "AddDocument", collection: "tickets", document })
+  assert.equal(yield* run(cloud, tickets.replace({ ...document, views: 1 })), "done")
+})
+
+for (const isDeleteFirst of [true, false])
+  test(`[RF2] no orphan comes of a ${isDeleteFirst ? "delete during an add" : "add during a delete"}`, function* (cloud) {
+    yield* fill(cloud)
+    const [add, remove] = [comments.add({ _id: "new", ticket: "ta" }), tickets.delete("ta")]
+    const outside = yield* Effect.context<never>()
+    const between = yield* Effect.cached(
+      Effect.setContext(run(cloud, isDeleteFirst ? remove : add), outside)
+    )
+    yield* run(
+      cloud,
+      Effect.andThen<unknown, any, any, unknown, any, any>(isDeleteFirst ? add : remove, between)
+    )
+    assert.equal(yield* storedIds(cloud, "comments"), "cb")
+  })
+
+test("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
+  yield* fill(cloud)
+  const set = { owner: "x", reviewer: "x", watchers: ["x", "sb"] }
+  yield* run(
+    cloud,
+    Effect.andThen(staff.add({ _id: "x", org: "a" }), tickets.update("tb", { set }))
+  )
+  assert.equal(yield* run(cloud, orgs.delete("a")), "done", cloud.takeLog())
+  const ids = yield* Effect.forEach(collections, ({ collection }) => storedIds(cloud, collection))
+  assert.deepEqual(ids, ["b", "sb", "tb", "cb"])
+  const { document } = Option.getOrThrow<any>(yield* cloud.client.documents.get("tickets", "tb"))
+  assert.deepEqual(document, {
+    _id: "tb",
+    org: "b",
+    author: "sb",
+    reviewer: null,
+    watchers: ["sb"]
+  })
+})
+
+test("[RF4] a delete is refused for a document that its cascade would leave", function* (cloud) {
+  yield* fill(cloud)
+  const refusal = `"sa" of "staff" cannot be deleted, because "author" of a document of "tickets" refers to it`
+  assert.include(yield* run(cloud, staff.delete("sa")), refusal)
+  yield* run(cloud, tickets.update("tb", { set: { author: "sa" } }))
+  for (const remove of [orgs.delete("a"), later(orgs.deleteAll({ _id: "a" }))])
+    assert.include(yield* run(cloud, remove), refusal)
+  assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
+  assert.equal(yield* run(cloud, orgs.deleteAll({})), "done")
+})
+
+const failure = (step: Step) => Effect.map(Effect.flip(step), ({ _tag }) => _tag)
+
+test("[RF5] db shows nothing of a cascade that is under way", function* (cloud) {
+  yield* fill(cloud)
+  yield* run(cloud, tickets.update("tb", { set: { owner: "sa" } }))
+  const seen = yield* cloud.run(function* () {
+    yield* later(orgs.delete("a"))
+    return [
+      Option.isSome(yield* comments.get("ca")),
+      yield* comments.count(),
+      yield* comments.distinct("ticket"),
+      yield* tickets.find({ limit: 1 }),
+      yield* tickets.count({ owner: { $exists: false } }),
+      yield* failure(comments.add({ ticket: "ta" })),
+      yield* failure(tickets.update("ta", { set: { org: "b" } })),
+      yield* failure(orgs.add({ _id: "a" })),
+      (yield* comments.deleteAll({})).matched
+    ]
+  })
+  const ofB = { _id: "tb", org: "b", author: "sb" }
+  const failures = ["DocumentNotFound", "DocumentNotFound", "DuplicateKey"]
+  assert.deepEqual(seen, [false, 1, ["tb"], [ofB], 1, ...failures, 1], cloud.takeLog())
+  yield* untilSwept(cloud)
+  assert.equal(yield* run(cloud, orgs.add({ _id: "a" })), "done")
+})
+
+const addTickets = (cloud: Cloud, count: number) =>
+  cloud.run(function* () {
+    const ids = Array.from({ length: count }, (_, at) => `t${at}`)
+    yield* tickets.addAll(ids.map((id) => ({ _id: id, org: "a" })))
+    yield* comments.addAll(ids.map((ticket) => ({ ticket })))
+  })
+
+test("[RF6] the leader finishes a large cascade, and a live query loses it all at once", function* (cloud) {
+  yield* fill(cloud)
+  yield* addTickets(cloud, 600)
+  const counts: Array<unknown> = []
+  const live = cloud.client.live!(Look, cloud.payloadOf(bodyOf(comments.count())))
+  yield* Effect.forkScoped(
+    Stream.runForEach(live, ({ value }) => Effect.sync(() => counts.push(value)))
+  )
+  const until = (length: number) =>
+    Effect.repeat(Effect.sleep(10), { until: () => counts.length >= length })
+  yield* until(1)
+  assert.equal(yield* run(cloud, orgs.delete("a")), "done", cloud.takeLog())
+  yield* untilSwept(cloud)
+  yield* until(2)
+  assert.deepEqual(counts, [602, 1])
+  assert.equal(yield* storedIds(cloud, "comments"), "cb")
+  assert.equal(yield* storedIds(cloud, "tickets"), "tb")
+})
+
+test(
+  "[RF6] a full database lets a tenant be deleted",
+  function* (cloud) {
+    yield* fill(cloud)
+    const add = () => cloud.run(bodyOf(comments.add({ ticket: "ta" })))
+    while ((yield* add()) !== "ServiceFailed");
+    assert.equal(yield* run(cloud, later(orgs.delete("a"))), "done", cloud.takeLog())
+    yield* untilSwept(cloud)
+    assert.equal(yield* storedIds(cloud, "comments"), "cb")
+  },
+  { databaseLimits: { maxDocuments: 20 } }
+)
+
+test("[RF7] a delete by a client and an expiry cascade a little later", function* (cloud) {
+  yield* fill(cloud)
+  const direct = cloud.client.collection(Orgs)
+  yield* direct.delete("a")
+  yield* direct.update("b", { currentDate: { until: true } })
+  yield* Effect.repeat(storedIds(cloud, "comments"), {
+    until: (ids) => ids === "",
+    schedule: Schedule.spaced("200 millis")
+  })
+  yield* untilSwept(cloud)
+  assert.equal(yield* storedIds(cloud, "staff"), "")
+})
+
+class Notes extends Collection.make("notes", {
+  document: Schema.Struct({ _id, org: Schema.String, by: Schema.NullOr(Schema.String) }),
+  references: { org: { to: Orgs, onDelete: "cascade" }, by: { to: Staff, onDelete: "clear" } },
+  upgrades: [
+    Collection.upgrade(Schema.Struct({ _id, tenant: Schema.String, who: Schema.String }), (it) => ({
+      org: it.tenant,
+      by: it.who
+    }))
+  ]
+}) {}
+
+for (const [when, how] of [
+  ["at once", (it: Step) => it],
+  ["later", later]
+] as const)
+  test(
+    `[RF3] a cascade follows a field that only an upgrade supplies, ${when}`,
+    function* (cloud) {
+      yield* fill(cloud)
+      for (const tenant of ["a", "b"]) {
+        const document = { _id: tenant, tenant, who: "sa" }
+        yield* cloud.client.documents.execute({
+          _tag: "AddDocument",
+          collection: "notes",
+          document
+        })
+      }
+      assert.equal(yield* run(cloud, how(orgs.delete("a"))), "done", cloud.takeLog())
+      yield* untilSwept(cloud)
+      const { found } = yield* cloud.client.documents.read({ collection: "notes" })
+      assert.deepEqual(
+        found.map(({ document }: any) => document),
+        [{ _id: "b", org: "b", by: null }]
+      )
+    },
+    { collections: [...collections, Notes] }
+  )
+
+test("[RF1] a mutation refuses references that its node does not know", function* (cloud) {
+  assert.equal(yield* run(cloud, db(Notes).add({ org: "a", by: null })), "ServiceFailed")
+  assert.include(cloud.takeLog(), "notes has references, which this node does not know")
+})
