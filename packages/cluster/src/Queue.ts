@@ -16,6 +16,7 @@
  *
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
+import type { DbWrite } from "@distri/core/functions/DbWrite"
 import { witnessed, witnessedWrite } from "@distri/core/functions/Inspection"
 import * as Options from "@distri/core/Options"
 import * as Duration from "effect/Duration"
@@ -32,6 +33,7 @@ import {
   type NeedsOf
 } from "./internal/attempts.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
+import * as Withdrawals from "./internal/jobs/withdrawals.ts"
 import { startWorkers } from "./internal/jobs/workers.ts"
 
 /** @category configuration */
@@ -46,8 +48,13 @@ export interface QueueOptions {
 export interface OfferOptions {
   /** The job starts no earlier than this time after its commit. */
   readonly delay?: Duration.Input | undefined
-  /** While the queue has a job with this id, also one that has ended, the offer has no effect. */
+  /** Names the job, for `withdraw`. A queue has one job with each id, also for a while after that has ended. */
   readonly id?: string | undefined
+  /**
+   * What to do if the queue has a job with this `id`: `keep` that, or `replace` it, which needs a mutation. By default
+   * it is kept, and a warning says so, unless it is still open and has the same value.
+   */
+  readonly ifExists?: "keep" | "replace" | undefined
   /**
    * The jobs of a queue that have the same key run one after the other, in the order of their offers, on all nodes
    * together. One that is delayed, waits for a retry or is given up makes the later ones wait.
@@ -81,6 +88,11 @@ export interface Queue<Name extends string, S extends Schema.Top> {
    */
   readonly offer: (value: S["Type"], options?: OfferOptions) => Effect.Effect<string>
   /**
+   * Deletes the job with this id, exactly if the mutation commits, and returns whether it had yet to complete. An
+   * attempt that has begun may go on, but commits no further block, and is the last. The id is free again.
+   */
+  readonly withdraw: (id: string) => Effect.Effect<boolean, never, DbWrite>
+  /**
    * Runs the jobs on this node. Provide `ClusterDistri.layer` to this layer. The handler may do I/O, and runs at
    * least once for each job. If it fails, the job is tried again later.
    */
@@ -108,6 +120,8 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   const definition = { ...options, name, schema, hasConsume: true }
   const add = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
+    if (options.ifExists !== undefined && options.id === undefined)
+      throw new TypeError(`ifExists of an offer to the queue ${name} needs the option id`)
     return Effect.catchDefect(offerAnywhere(definition, value, options), (defect) =>
       Effect.die(
         Schema.isSchemaError(defect)
@@ -117,6 +131,13 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     )
   })
   const offer = witnessedWrite(`${name}.offer`, add)
+  const withdraw = witnessedWrite(`${name}.withdraw`, (id: unknown) => {
+    if (typeof id !== "string")
+      throw new TypeError(
+        `withdraw of the queue ${name} takes the id that offer has got or returned`
+      )
+    return Withdrawals.withdraw(name, id, "withdraw")
+  })
   const consume = (
     handler: (value: unknown, info: JobInfo) => unknown,
     options: ConsumeOptions = {}
@@ -132,7 +153,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     )
   }
   // A function, so that a class can extend it and inherit these as static members.
-  return Object.assign(function () {}, { queue: name, schema, offer, consume }) as never
+  return Object.assign(function () {}, { queue: name, schema, offer, withdraw, consume }) as never
 }
 
 const checkMake = Options.checker<QueueOptions>(
@@ -168,7 +189,7 @@ const delay: Options.Rule = (value) => {
 
 const checkOffer = Options.checker<OfferOptions>(
   "offer",
-  { delay, id: Options.text, key: Options.text },
+  { delay, id: Options.text, ifExists: Options.oneOf("keep", "replace"), key: Options.text },
   { strict: true, synonyms: { jobId: "id", startAfter: "delay", group: "key", groupId: "key" } }
 )
 

@@ -1,6 +1,6 @@
 /** A closed cloud whose code runs, at any place, what a test gives it. */
 import { BetterAuth } from "@distri/better-auth"
-import { ClusterDistri, CronJob, Queue, transact } from "@distri/cluster"
+import { ClusterDistri, CronJob, Queue, read, transact } from "@distri/cluster"
 import {
   Client,
   CloudNode,
@@ -28,6 +28,7 @@ const forCron: Array<number> = []
 const run = (at: number) => Effect.suspend(() => steps[at]!) as Effect.Effect<void>
 const end = (at: number) => Effect.asVoid(Deferred.succeed(endings[at]!, undefined))
 const inBlock = (at: number) => transact(`step ${at}`, () => run(at))
+const inJob: Record<string, typeof inBlock> = { job: run, "read in a job": (at) => read(run(at)) }
 const inTurn = <E, R>(
   all: ReadonlyArray<number>,
   each: (at: number) => Effect.Effect<void, E, R>
@@ -96,7 +97,7 @@ const workers = Layer.mergeAll(
   // The second consumer gets its event once the first has committed.
   Happened.consume("run", (at) => Effect.andThen(run(at), Ended.publish(at))),
   Ended.consume("end", end),
-  Jobs.consume(({ all, place }) => inTurn(all, place === "job" ? run : inBlock)),
+  Jobs.consume(({ all, place }) => inTurn(all, inJob[place] ?? inBlock)),
   CronJob.make("tick", "* * * * * *", { zone: "UTC" }, () => inTurn(forCron.splice(0), run)),
   Flow.toLayer(({ all, place }) =>
     inTurn(all, (at): Effect.Effect<void, never, any> =>
@@ -166,6 +167,7 @@ export const places: ReadonlyArray<Place> = [
   { name: "hook", kinds: ["narrowed", "direct"], hasCaller: false, run: calling(Hook) },
   background("consumer", writes),
   background("job", clients),
+  background("read in a job", reads),
   background("block of a job", writes),
   background("step", writes),
   background("activity", clients),

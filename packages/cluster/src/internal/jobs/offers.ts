@@ -25,6 +25,7 @@ import {
 } from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
 import { warnIfOther } from "./sharedIds.ts"
+import { withdraw } from "./withdrawals.ts"
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
@@ -40,12 +41,13 @@ interface Definition {
 export const offerAnywhere = Effect.fnUntraced(function* (
   { name, schema, hasConsume }: Definition,
   value: unknown,
-  { deduplicate, id: givenId, key, ...options }: Options
+  { deduplicate, id: givenId, ifExists, key, ...options }: Options
 ) {
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
   const element = yield* Schema.encodeEffect(exactJson(schema))(value)
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
+  if (ifExists === "replace") yield* withdraw(name, givenId!, "replace")
   const runner = yield* write === undefined
     ? runnerOutsideMutation(context, name)
     : runnerOfMutation
@@ -61,7 +63,8 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     element,
     delay,
     deduplicate,
-    isCustomId: givenId !== undefined
+    isCustomId: givenId !== undefined,
+    ifExists
   }
   if (write === undefined)
     yield* addAtOnce(Context.get(runner.services, PersistedQueueStore), offer)

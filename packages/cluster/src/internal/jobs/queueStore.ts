@@ -40,8 +40,11 @@ const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) 
     (cause) => new PersistedQueue.PersistedQueueError({ message: cause.message, cause })
   )
 
-/** What Effect's queue gives its store, and the key of `Queue`. */
-export type Offer = Parameters<Store["offer"]>[0] & { readonly key?: string | undefined }
+/** What Effect's queue gives its store, and what `Queue` adds. */
+export type Offer = Parameters<Store["offer"]>[0] & {
+  readonly key?: string | undefined
+  readonly ifExists?: "keep" | "replace" | undefined
+}
 
 /** The writes that add a job. They fail with `ConditionFailed` if the queue has a job with this id. */
 export type OperationsOfOffer = (

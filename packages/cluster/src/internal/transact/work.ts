@@ -1,6 +1,7 @@
 /** Finds the job, run or message in which `transact` was called, and runs the block as a part of it. */
 import { Database } from "@distri/core/database/node/Database"
 import * as LocalMutations from "@distri/core/functions/LocalMutations"
+import * as LocalQueries from "@distri/core/functions/LocalQueries"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -22,11 +23,18 @@ import { asStep } from "./step.ts"
 /** `ClusterDistri.layer` provides it, beside the services in its type. */
 export class Blocks extends Context.Service<
   Blocks,
-  Receipts.Node & { readonly run: LocalMutations.Run }
+  Receipts.Node & { readonly run: LocalMutations.Run; readonly read: LocalQueries.Run }
 >()("@distri/cluster/Blocks") {}
 
 export const makeBlocks = Effect.fnUntraced(function* (ownership: Ownership) {
-  return Blocks.of({ database: yield* Database, ownership, run: yield* LocalMutations.make })
+  const database = yield* Database
+  const run = yield* LocalMutations.make
+  // Made at its first use, since few nodes need it.
+  const making = Effect.provideContext(LocalQueries.make, yield* Effect.context<Database>())
+  let made: LocalQueries.Run | undefined
+  const read: LocalQueries.Run = (...args) =>
+    made?.(...args) ?? Effect.flatMap(making, (each) => (made = each)(...args))
+  return Blocks.of({ database, ownership, run, read })
 })
 
 type Ending = Effect.Effect<unknown, unknown>

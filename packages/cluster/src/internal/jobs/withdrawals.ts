@@ -1,0 +1,38 @@
+/** Takes a job out of its queue, with the commit of a mutation (WF82). */
+import { DbRead } from "@distri/core/functions/DbRead"
+import { type DbOperation, DbWrite } from "@distri/core/functions/DbWrite"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { type Job, Jobs } from "../collections.ts"
+import { hashOf } from "../envelopes.ts"
+import { CurrentJob } from "./currentJob.ts"
+
+const refuse = (issue: string) => Effect.die(new Error(issue))
+
+/** Deletes the job, so that its id is free, and a worker that has it loses its claim. False if it had completed. */
+export const withdraw = Effect.fnUntraced(function* (
+  name: string,
+  id: string,
+  purpose: "withdraw" | "replace"
+) {
+  const context = yield* Effect.context<never>()
+  const write = Context.getOrUndefined(context, DbWrite)
+  if (write === undefined)
+    return yield* refuse(
+      `only a mutation can ${purpose} a job of the queue ${name}; do that there, in a consumer, or in a block of transact`
+    )
+  const place = { collection: Jobs.collection, id: hashOf(name, id) }
+  const stored = yield* Context.getUnsafe(context, DbRead).get(Jobs, place.id)
+  if (stored === undefined) return false
+  // The commit of a block needs the document of its own job. Its worker deletes that after this attempt.
+  const isOwn = Context.get(context, CurrentJob)?._id === place.id
+  if (isOwn && purpose === "replace")
+    return yield* refuse(
+      `a job of the queue ${name} cannot replace itself; give the next one another id`
+    )
+  const operation: DbOperation = isOwn
+    ? { _tag: "UpdateDocument", ...place, set: { isWithdrawn: true } }
+    : { _tag: "DeleteDocument", ...place }
+  yield* Effect.orDie(write(Jobs, operation))
+  return (stored.document as Job).state !== "completed"
+})

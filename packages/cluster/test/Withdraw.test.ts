@@ -1,0 +1,81 @@
+import { db } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Effect, Latch } from "effect"
+import { simulated } from "../../harness/simulated.ts"
+import { transact } from "../src/index.ts"
+import { failureOf } from "./runners.ts"
+import { Customers, Mails, start, until } from "./withMutations.ts"
+
+const startSending = Effect.suspend(() => {
+  const sent: Array<string> = []
+  return Effect.map(
+    start((value) => Effect.sync(() => sent.push(value))),
+    (cloud) => ({ ...cloud, sent })
+  )
+})
+
+simulated("[WF82] a job is withdrawn exactly if the mutation commits, and its line goes on", () =>
+  Effect.gen(function* () {
+    const { mutate, sent } = yield* startSending
+    yield* mutate(Mails.offer("first", { id: "1", key: "k", delay: "1 hour" }))
+    yield* mutate(Mails.offer("second", { id: "2", key: "k" }))
+    yield* Effect.flip(mutate(Effect.andThen(Mails.withdraw("2"), Effect.fail("no"))))
+    assert.deepEqual(yield* mutate(Effect.forEach(["1", "1", "3"], Mails.withdraw)), [
+      true,
+      false,
+      false
+    ])
+    yield* until(() => sent.length > 0)
+    yield* mutate(Mails.offer("again", { id: "1" }))
+    yield* until(() => sent.length > 1)
+    assert.deepEqual(sent, ["second", "again"])
+  })
+)
+
+simulated("[WF82] an attempt that has begun commits no further block, and is the last", () =>
+  Effect.gen(function* () {
+    const [attempts, go] = [[] as Array<string>, Latch.makeUnsafe()]
+    const { mutate } = yield* start(
+      Effect.fnUntraced(function* (value) {
+        attempts.push(value)
+        yield* go.await
+        yield* transact(function* () {
+          if (value === "itself") yield* Mails.withdraw(value)
+          yield* db(Customers).add({ _id: value, email: "" })
+        })
+        if (value !== "last") yield* Effect.fail("again, please")
+      })
+    )
+    yield* mutate(Mails.offer("running", { id: "running" }))
+    yield* until(() => attempts.length > 0)
+    assert.isTrue(yield* mutate(Mails.withdraw("running")))
+    yield* go.open
+    yield* mutate(Mails.offer("itself", { id: "itself" }))
+    yield* mutate(Mails.offer("last", { delay: "2 seconds" }))
+    yield* until(() => attempts.includes("last"))
+    assert.deepEqual(attempts, ["running", "itself", "last"])
+    assert.deepEqual(yield* mutate(db(Customers).distinct("_id", { _id: { $ne: "last" } })), [
+      "itself"
+    ])
+  })
+)
+
+simulated("[WF83] an offer with a used id replaces, keeps, or is logged", () =>
+  Effect.gen(function* () {
+    const { log, mutate, onNode, sent } = yield* startSending
+    yield* mutate(Mails.offer("at ten", { id: "r", delay: "1 hour" }))
+    yield* mutate(Mails.offer("at nine", { id: "r", ifExists: "keep" }))
+    yield* mutate(Mails.offer("now", { id: "r", ifExists: "replace" }))
+    yield* until(() => sent.length > 0)
+    yield* Effect.sleep("500 millis")
+    assert.notInclude(log(), "no effect")
+    yield* mutate(Mails.offer("now", { id: "r" }))
+    assert.include(log(), `the job "r" of the queue mails has completed, so a new offer`)
+    yield* mutate(Mails.offer("once more", { id: "r", ifExists: "replace" }))
+    yield* until(() => sent.length > 1)
+    assert.deepEqual(sent, ["now", "once more"])
+    assert.throws(() => Mails.offer("", { ifExists: "keep" }), "needs the option id")
+    const outside = onNode(Mails.offer("", { id: "r", ifExists: "replace" }))
+    assert.include(yield* failureOf(outside), "only a mutation can replace a job")
+  })
+)
