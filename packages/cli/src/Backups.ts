@@ -33,6 +33,7 @@ import {
 } from "./Output.ts"
 import { print, StandardStreams, failCommand, type UserError, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
+import * as Filtered from "./restore/filtered.ts"
 
 const countDocuments = (collections: Backup.Summary["collections"]) =>
   sumAll(collections.map(({ count }) => count))
@@ -98,47 +99,63 @@ export const backup = Command.make(
   withClient
 )
 
+const restoreFlags = {
+  location: argument(
+    "FILE",
+    "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its newest backup"
+  ),
+  check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
+  data: repeatableFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
+  all: booleanFlag("all", "Running cloud: restores all collections"),
+  names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
+  newName: textFlag("as", "NAME", "Restores one collection under another name"),
+  filter: textFlag(
+    "filter",
+    "FILTER",
+    "Restores only the matches, and what their delete has taken with it. Replaces, unless --on-conflict says keep"
+  ),
+  yes: booleanFlag("yes", "Confirms --filter. Without it, the command shows what would change"),
+  onConflict,
+  drop: booleanFlag(
+    "drop",
+    "Also deletes the documents that the backup lacks: of each collection, or of the matches of --filter"
+  )
+}
+
+type RestoreFlags = Command.Command.Config.Infer<typeof restoreFlags>
+
+const findConflict = (flags: RestoreFlags): string | undefined => {
+  const { all, check, data, drop, filter, names, newName, onConflict: conflicts, yes } = flags
+  if ([check, data.length > 0, all, names.length > 0].filter(Boolean).length !== 1)
+    return filter === undefined
+      ? "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
+      : "--filter needs either --all or --collection NAME"
+  if (newName !== undefined && names.length !== 1) return "--as needs exactly one --collection"
+  if (data.length > 0 && (drop || conflicts))
+    return "--drop and --on-conflict are for a running cloud; leave them out with --data"
+  if (filter !== undefined && (check || data.length > 0 || newName !== undefined))
+    return "--filter is for a running cloud, and goes with neither --check, --data nor --as"
+  if (filter !== undefined && conflicts === "fail")
+    return "with --filter, --on-conflict is keep or replace"
+  if (filter === undefined && yes)
+    return "--yes is for --filter; without that, a restore does not ask"
+  return drop && conflicts && filter === undefined
+    ? "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
+    : undefined
+}
+
 export const restore = Command.make(
   "restore",
-  {
-    location: argument(
-      "FILE",
-      "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its newest backup"
-    ),
-    check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
-    data: repeatableFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
-    all: booleanFlag("all", "Running cloud: restores all collections"),
-    names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
-    newName: textFlag("as", "NAME", "Restores one collection under another name"),
-    onConflict,
-    drop: booleanFlag(
-      "drop",
-      "Deletes each collection first, including documents that the backup lacks"
-    )
-  },
+  restoreFlags,
   Effect.fnUntraced(
-    function* ({ all, check, data, location, names, newName, ...options }) {
-      const modes = [check, data.length > 0, all, names.length > 0]
-      if (
-        !modes.includes(true) &&
-        location !== "-" &&
-        (yield* Files.sizeOf(location)) === undefined
-      )
+    function* (flags) {
+      const { all, check, data, filter, location, names, newName, yes, ...options } = flags
+      const hasMode = check || all || data.length + names.length > 0 || filter !== undefined
+      if (!hasMode && location !== "-" && (yield* Files.sizeOf(location)) === undefined)
         return yield* listBackups(location)
-      if (modes.filter(Boolean).length !== 1)
-        return yield* failCommand(
-          "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
-        )
-      if (newName !== undefined && names.length !== 1)
-        return yield* failCommand("--as needs exactly one --collection")
-      if (data.length > 0 && (options.drop || options.onConflict))
-        return yield* failCommand(
-          "--drop and --on-conflict are for a running cloud; leave them out with --data"
-        )
-      if (options.drop && options.onConflict)
-        return yield* failCommand(
-          "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
-        )
+      const conflict = findConflict(flags)
+      if (conflict !== undefined) return yield* failCommand(conflict)
+      const part = filter === undefined ? undefined : yield* Filtered.parseFilter(filter)
       if (check)
         yield* noteIgnored(
           { drop: options.drop, "on-conflict": !!options.onConflict },
@@ -147,24 +164,16 @@ export const restore = Command.make(
       const { bytes: source, file, size } = yield* BackupSource.open(location)
       const bytes = Progress.ofBytes(source, "verifying", size)
       if (data.length > 0) return yield* prepareFolders(data, bytes, file)
-      if (check) {
-        const contents = yield* verifyWithKeys(bytes, file)
-        const { json, text } = summarize(file, contents)
-        const list = table(contents.collections, {
-          COLLECTION: ({ name }) => name,
-          DOCUMENTS: ({ count }) => count
-        })
-        const hasFiles = contents.collections.some(({ mayHaveFiles }) => mayHaveFiles)
-        const note = hasFiles
-          ? "\nThe bytes of its files are in the storage, and were not checked."
-          : ""
-        return yield* report(json, `verified ${text}${note}\n\n${list}`)
-      }
+      if (check) return yield* Effect.flatMap(verifyWithKeys(bytes, file), (it) => show(file, it))
       const collections = yield* openCollections(file, source)
       const known = collections.map(({ name }) => name)
       for (const name of names)
         if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
       const selected = collections.filter(({ name }) => all || names.includes(name))
+      if (part !== undefined) {
+        const how = { ...part, yes, drop: options.drop, keeps: options.onConflict === "keep" }
+        return yield* Effect.provide(Filtered.restore(collections, selected, how), clientLayer)
+      }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
         options
@@ -179,10 +188,22 @@ export const restore = Command.make(
     "distri restore s3://shop/production",
     "distri restore shop.backup --data /var/lib/shop",
     "distri restore shop.backup --collection orders --on-conflict keep",
+    `distri restore s3://shop/production --all --filter '{"organizationId":"o1"}'`,
     "distri restore shop.backup --collection orders --as orders-old",
     "gunzip < shop.backup.gz | distri restore - --check"
   )
 )
+
+const show = (file: string, contents: Backup.Summary) => {
+  const { json, text } = summarize(file, contents)
+  const list = table(contents.collections, {
+    COLLECTION: ({ name }) => name,
+    DOCUMENTS: ({ count }) => count
+  })
+  const hasFiles = contents.collections.some(({ mayHaveFiles }) => mayHaveFiles)
+  const note = hasFiles ? "\nThe bytes of its files are in the storage, and were not checked." : ""
+  return report(json, `verified ${text}${note}\n\n${list}`)
+}
 
 const listBackups = Effect.fnUntraced(function* (location: string) {
   const all = yield* BackupSource.list(location)

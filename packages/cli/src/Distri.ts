@@ -11,6 +11,7 @@ import { client } from "./ClientKey.ts"
 import { compat } from "./Compat.ts"
 import { AddressFlag } from "./Connection.ts"
 import { dashboard } from "./Dashboard.ts"
+import { cascades } from "./db/Cascades.ts"
 import { exportCommand } from "./db/Export.ts"
 import { importCommand } from "./db/Import.ts"
 import { index } from "./db/Indexes.ts"
@@ -18,6 +19,7 @@ import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, update } from "./db/Writes.ts"
 import { engine } from "./Engine.ts"
 import { dev } from "./dev/Dev.ts"
+import { migrate } from "./Migrate.ts"
 import { describe, JsonFlag } from "./Output.ts"
 import { enrol, invite, peers } from "./Peers.ts"
 import { ready } from "./Ready.ts"
@@ -47,6 +49,7 @@ const db = Command.make("db").pipe(
     drop,
     index,
     watch,
+    cascades,
     exportCommand,
     importCommand
   ])
@@ -70,7 +73,7 @@ export const distri = Command.make("distri").pipe(
       group: "Cloud",
       commands: [dev, dashboard, nodes, stats, top, ready, services, call, check, compat]
     },
-    { group: "Data", commands: [db, backup, restore, recover, engine] },
+    { group: "Data", commands: [db, migrate, backup, restore, recover, engine] },
     { group: "Work", commands: [workflows, queues, consumers] },
     { group: "Access", commands: [client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }

@@ -123,9 +123,9 @@ export const bugs: ReadonlyArray<Bug> = [
     example: "conduit",
     patches: [
       [
-        "articles.ts",
-        "db(Articles).delete(id)\n  yield* ArticleDeleted.publish({ id })",
-        "db(Articles).delete(id)"
+        "model.ts",
+        `"createdAt"] }],\n  references: { article: { to: Articles, onDelete: "cascade" } },`,
+        `"createdAt"] }],`
       ]
     ],
     invariant: `

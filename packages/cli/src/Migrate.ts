@@ -1,0 +1,112 @@
+/** `distri migrate`: rewrites the documents that need an upgrade, with the schemas that the nodes have. */
+import { Client } from "@distri/core"
+import { ListMigrations, Migrate, type MigrationStatus } from "@distri/core/cloud/DataServices"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { atNode, discoverViews, withClient } from "./Connection.ts"
+import { booleanFlag, optionalArgument } from "./Flags.ts"
+import { explainErrors, noteHints } from "./operator/Operator.ts"
+import {
+  describe,
+  formatDuration,
+  formatNumber,
+  note,
+  notFound,
+  plural,
+  reportAll
+} from "./Output.ts"
+import { failCommand } from "./Program.ts"
+import * as Progress from "./Progress.ts"
+
+/** The leader if it has the service, since only that knows when it will migrate. */
+const findNode = Effect.map(discoverViews, (views) => {
+  const offering = views
+    .filter(({ info, status }) => status === "up" && info.state === "ready")
+    .filter(({ info }) => info.services.some(({ name }) => name === ListMigrations._tag))
+  return (offering.find(({ info }) => info.role === "leader") ?? offering[0])?.info.node
+})
+
+const showStatus = Effect.fnUntraced(function* (all: ReadonlyArray<MigrationStatus>) {
+  yield* reportAll(all, {
+    COLLECTION: ({ collection }) => collection,
+    DOCUMENTS: ({ documents }) => documents,
+    OUTDATED: ({ outdated }) => outdated ?? "still counting",
+    AUTOMATIC: ({ dueInMs }) => (dueInMs === undefined ? "-" : `in ${formatDuration(dueInMs)}`)
+  })
+  if (all.some(({ outdated }) => outdated !== 0))
+    yield* noteHints(["To migrate now, which may end the way back: distri migrate"])
+})
+
+const migrateOne = Effect.fnUntraced(function* (node: string, collection: string, force: boolean) {
+  const show = yield* Progress.line
+  const failed: Array<{ readonly id: string; readonly issue: string }> = []
+  let totals = { scanned: 0, rewritten: 0, undecodable: 0 }
+  const progress = (yield* Client).stream(Migrate, { collection, force }, yield* atNode(node))
+  yield* Stream.runForEach(progress, ({ failed: fresh, total, ...sums }) => {
+    totals = sums
+    failed.push(...fresh)
+    show(`${collection}: ${formatNumber(sums.scanned)} of ${formatNumber(total)} read`)
+    return Effect.void
+  })
+  const { rewritten, scanned, undecodable } = totals
+  return { collection, scanned, rewritten, failures: Math.max(undecodable, failed.length), failed }
+}, Effect.scoped)
+
+export const migrate = Command.make(
+  "migrate",
+  {
+    only: optionalArgument("COLLECTION", "Default: all that have an upgrade or a default"),
+    dryRun: booleanFlag(
+      "dry-run",
+      "Only counts the documents, and says when the nodes migrate them"
+    ),
+    force: booleanFlag("force", "Migrates although a node has another schema, or does not answer")
+  },
+  Effect.fnUntraced(
+    function* ({ dryRun, force, only }) {
+      const node = yield* findNode
+      const options = { ...(yield* atNode(node)), timeout: "30 seconds" } as const
+      const all = node
+        ? yield* (yield* Client).call(ListMigrations, { count: dryRun }, options)
+        : []
+      if (node === undefined || all.length === 0)
+        return yield* note("no collection that the nodes list has an upgrade or a default")
+      const names = all.map(({ collection }) => collection)
+      if (only !== undefined && !names.includes(only))
+        return yield* notFound("collection with an upgrade", only, names)
+      const selected = all.filter(({ collection }) => (only ?? collection) === collection)
+      if (dryRun) return yield* showStatus(selected)
+      const results = yield* Effect.forEach(selected, (each) =>
+        migrateOne(node, each.collection, force)
+      )
+      yield* reportAll(results, {
+        COLLECTION: ({ collection }) => collection,
+        READ: ({ scanned }) => scanned,
+        REWRITTEN: ({ rewritten }) => rewritten,
+        FAILED: ({ failures }) => failures
+      })
+      yield* noteHints(
+        results.flatMap(({ collection, failed }) =>
+          failed.map(({ id, issue }) => `${collection} ${id}: ${issue}`)
+        )
+      )
+      const failures = results.reduce((sum, each) => sum + each.failures, 0)
+      if (failures > 0)
+        yield* failCommand(
+          `not migrated: ${plural(failures, "document")}; correct the upgrade, or change them with distri db update, and repeat the command`
+        )
+    },
+    Effect.catchTag("StreamBroken", () =>
+      failCommand("the node has gone away; what is rewritten stays so, so repeat the command")
+    ),
+    (command) => explainErrors(command)
+  )
+).pipe(
+  describe(
+    "Rewrites the documents that need an upgrade or a default, while writes continue. The previous release may not read them afterwards. If the cloud has a key, this needs the cloud key",
+    "distri migrate --dry-run",
+    "distri migrate bookings"
+  ),
+  withClient
+)

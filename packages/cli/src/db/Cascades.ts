@@ -1,0 +1,42 @@
+/** `distri db cascades`, and what other commands ask about references. */
+import { Client } from "@distri/core"
+import { ListCascades, ListReferences } from "@distri/core/cloud/DataServices"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import { discoverViews, withClient } from "../Connection.ts"
+import { explainErrors } from "../operator/Operator.ts"
+import { describe, note, reportAll } from "../Output.ts"
+
+/** Nodes without references do not offer these services. */
+const isOffered = Effect.map(discoverViews, (views) =>
+  views.some(({ info }) => info.services.some(({ name }) => name === ListCascades._tag))
+)
+
+export const listCascades = Effect.gen(function* () {
+  return (yield* isOffered) ? yield* (yield* Client).call(ListCascades, undefined) : []
+})
+
+export const listReferences = Effect.gen(function* () {
+  return (yield* isOffered) ? yield* (yield* Client).call(ListReferences, undefined) : []
+})
+
+export const cascades = Command.make("cascades", {}, () =>
+  explainErrors(
+    Effect.flatMap(listCascades, (all) =>
+      all.length === 0
+        ? note("no cascade is under way")
+        : reportAll(all, {
+            COLLECTION: ({ collection }) => collection,
+            DELETED: ({ deleted }) => deleted,
+            REFERRING: ({ referring }) => referring,
+            IDS: ({ deleted, ids }) => ids.slice(0, 3).join(", ") + (deleted > 3 ? ", ..." : "")
+          })
+    )
+  )
+).pipe(
+  describe(
+    "Lists the deleted documents whose cascade is under way, and how many still refer to them. If the cloud has a key, this needs the cloud key",
+    "distri db cascades"
+  ),
+  withClient
+)
