@@ -2,7 +2,6 @@
 import { App } from "distri/app"
 import * as Api from "./api.ts"
 import * as articles from "./articles.ts"
-import { cascade } from "./cascade.ts"
 import * as comments from "./comments.ts"
 import { errors } from "./errors.ts"
 import * as Model from "./model.ts"
@@ -21,9 +20,6 @@ export const app = App.make({
   api: Api,
   collections: Model,
   handlers: [users, articles, comments],
-  workers: [cascade],
-  // A consumer of a topic needs no runner of jobs and workflows.
-  work: false,
   provide: [passwords],
   page: "page",
   node: { engine: await loadEngine(process.env["CONDUIT_POSTGRES"]) },

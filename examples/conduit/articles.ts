@@ -2,7 +2,6 @@
 import { type Collection, db } from "distri"
 import { DateTime, Effect, Option, Random } from "effect"
 import * as Api from "./api.ts"
-import { ArticleDeleted } from "./cascade.ts"
 import { Articles, Favorites, Follows } from "./model.ts"
 import { findUser, myself, profileOf } from "./users.ts"
 
@@ -124,11 +123,10 @@ export const update = Api.UpdateArticle.toLayer(function* ({ article: changes, s
   return yield* presentOne(article)
 })
 
-/** The consumer in `cascade.ts` deletes its comments and favourites afterwards. */
+/** Its comments and favourites go with it, by their `references`. */
 export const remove = Api.DeleteArticle.toLayer(function* ({ slug }) {
   const { _id: id } = yield* myArticle(slug)
   yield* db(Articles).delete(id)
-  yield* ArticleDeleted.publish({ id })
 })
 
 /** The count changes only with the favourite, so a repeated call changes nothing. */

@@ -56,6 +56,7 @@ export class Favorites extends Collection.make("favorites", {
     { name: "user", keys: ["user"] },
     { name: "article", keys: ["article"] }
   ],
+  references: { article: { to: Articles, onDelete: "cascade" } },
   open: true
 }) {}
 
@@ -70,5 +71,6 @@ export class Comments extends Collection.make("comments", {
     createdAt: Schema.Date
   }),
   indexes: [{ name: "article", keys: ["article", "createdAt"] }],
+  references: { article: { to: Articles, onDelete: "cascade" } },
   open: true
 }) {}

@@ -18,6 +18,7 @@ import * as Mutations from "./mutations.ts"
 import * as Blog from "./queriesAndMutations.ts"
 import * as RateLimiter from "./rateLimiter.ts"
 import { addSale, Sales, salesByWeek } from "./recipes.ts"
+import * as References from "./references.ts"
 import * as Routes from "./routes.ts"
 import * as Rules from "./rules.ts"
 import * as Services from "./services.ts"
@@ -73,16 +74,31 @@ it.effect("the rules let an agent close a ticket, and its holder see that", () =
 const eventually = <E>(holds: Effect.Effect<boolean, E>) =>
   Effect.repeat(holds, { until: (yes) => yes, schedule: Schedule.spaced("10 millis") })
 
-it.effect("the consumer of an event deletes the comments of an article", () =>
+it.effect("the consumer of an event locks the comments of an article", () =>
   Effect.gen(function* () {
     const articles = yield* TestCloud.collection(Articles)
     const comments = yield* TestCloud.collection(Comments)
     yield* articles.add({ _id: "a", title: "Hello" })
     yield* comments.add({ article: "a", text: "Hi" })
     const client = yield* Client
-    yield* client.call(Events.DeleteArticle, { id: "a" })
-    yield* eventually(Effect.map(comments.count({}), (count) => count === 0))
+    yield* client.call(Events.ArchiveArticle, { id: "a" })
+    yield* eventually(Effect.map(comments.count({ isLocked: true }), (count) => count === 1))
   }).pipe(Effect.provide(TestCloud.layer(Events.app)))
+)
+
+it.effect("a project takes its tasks with it, and keeps its owner until then", () =>
+  Effect.gen(function* () {
+    const tasks = yield* TestCloud.collection(References.Tasks)
+    yield* (yield* TestCloud.collection(References.People)).add({ _id: "ada", name: "Ada" })
+    yield* (yield* TestCloud.collection(References.Projects)).add({ _id: "p", ownerId: "ada" })
+    yield* tasks.add({ projectId: "p", parentId: null, assigneeId: "ada" })
+    const { call } = yield* Client
+    const refusal = yield* Effect.flip(call(References.DeletePerson, "ada"))
+    assert.strictEqual(refusal._tag, "StillAnOwner")
+    yield* call(References.DeleteProject, "p")
+    assert.strictEqual(yield* tasks.count({}), 0)
+    yield* call(References.DeletePerson, "ada")
+  }).pipe(Effect.provide(TestCloud.layer(References.app)))
 )
 
 it.effect("the workflow reserves a product", () =>

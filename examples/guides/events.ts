@@ -3,32 +3,34 @@ import { App } from "distri/app"
 import { Effect, Schema } from "effect"
 import { Articles, Comments } from "./shop.ts"
 
-export class DeleteArticle extends Mutation.make("DeleteArticle", {
+export class ArchiveArticle extends Mutation.make("ArchiveArticle", {
   payload: Schema.Struct({ id: Schema.String })
 }) {}
 
-class ArticleDeleted extends Topic.make("ArticleDeleted", Schema.Struct({ id: Schema.String })) {}
+class ArticleArchived extends Topic.make("ArticleArchived", Schema.Struct({ id: Schema.String })) {}
 
-const deleteArticle = DeleteArticle.toLayer(function* ({ id }) {
-  yield* db(Articles).delete(id)
-  yield* ArticleDeleted.publish({ id })
+const archiveArticle = ArchiveArticle.toLayer(function* ({ id }) {
+  yield* db(Articles).update(id, { set: { isArchived: true } })
+  yield* ArticleArchived.publish({ id })
 })
 
-const cascade = ArticleDeleted.consume("cascade", function* ({ id }) {
-  const { matched } = yield* db(Comments).deleteAll({ article: id }, { limit: 1000 })
+const lockComments = ArticleArchived.consume("lock", function* ({ id }) {
+  const unlocked = { article: id, isLocked: { $ne: true } }
+  const changes = { set: { isLocked: true } }
+  const { matched } = yield* db(Comments).updateAll(unlocked, changes, { limit: 1000 })
   // There may be more comments, so ask for another round.
-  if (matched === 1000) yield* ArticleDeleted.publish({ id })
+  if (matched === 1000) yield* ArticleArchived.publish({ id })
 })
 
 export const app = App.make({
   name: "blog",
-  api: [DeleteArticle],
+  api: [ArchiveArticle],
   collections: [Articles, Comments],
-  handlers: [deleteArticle],
-  workers: [cascade]
+  handlers: [archiveArticle],
+  workers: [lockComments]
 })
 
-export const removeFromSearch = ArticleDeleted.consume("search", ({ id }, event) =>
+export const removeFromSearch = ArticleArchived.consume("search", ({ id }, event) =>
   Effect.tryPromise((signal) =>
     fetch(`https://search.example/articles/${id}`, {
       method: "DELETE",

@@ -1,6 +1,6 @@
 import { Collection, db, Mutation } from "distri"
 import { App } from "distri/app"
-import { Queue, transact } from "distri/cluster"
+import { Queue, read, transact } from "distri/cluster"
 import { Effect, Schedule, Schema } from "effect"
 
 export class Tickets extends Collection.make("tickets", {
@@ -19,13 +19,14 @@ class Reminders extends Queue.make("reminders", Schema.Struct({ ticketId: Schema
 
 export const openTicket = OpenTicket.toLayer(function* ({ title }) {
   const ticketId = yield* db(Tickets).add({ title, reminders: 0 })
-  yield* Reminders.offer({ ticketId }, { delay: "4 hours" })
+  yield* Reminders.offer({ ticketId }, { id: ticketId, delay: "4 hours" })
   return ticketId
 })
 
 export const remind = Reminders.consume(
   function* ({ ticketId }, job) {
-    yield* sendMail(`Please look at ticket ${ticketId}`, { idempotencyKey: job.id })
+    const { title } = yield* read(db(Tickets).getOrFail(ticketId))
+    yield* sendMail(`Please look at "${title}"`, { idempotencyKey: job.id })
     yield* transact(function* () {
       yield* db(Tickets).update(ticketId, { inc: { reminders: 1 } })
     })
@@ -49,4 +50,13 @@ class Webhooks extends Queue.make("webhooks", Schema.String, {
 export const tell = Effect.fn(function* (customer: string) {
   yield* Webhooks.offer("opened", { key: customer })
   yield* Webhooks.offer("closed", { key: customer })
+})
+
+class CloseTicket extends Mutation.make("CloseTicket", {
+  payload: Schema.Struct({ ticketId: Schema.String })
+}) {}
+
+export const closeTicket = CloseTicket.toLayer(function* ({ ticketId }) {
+  yield* db(Tickets).delete(ticketId)
+  yield* Reminders.withdraw(ticketId)
 })

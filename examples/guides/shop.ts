@@ -26,12 +26,21 @@ export class Messages extends Collection.make("messages", {
 }) {}
 
 export class Articles extends Collection.make("articles", {
-  document: Schema.Struct({ _id: Schema.String, title: Schema.String }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    title: Schema.String,
+    isArchived: Schema.optionalKey(Schema.Boolean)
+  }),
   open: true
 }) {}
 
 export class Comments extends Collection.make("comments", {
-  document: Schema.Struct({ _id: Schema.String, article: Schema.String, text: Schema.String }),
+  document: Schema.Struct({
+    _id: Schema.String,
+    article: Schema.String,
+    text: Schema.String,
+    isLocked: Schema.optionalKey(Schema.Boolean)
+  }),
   indexes: [{ name: "article", keys: ["article"] }],
   open: true
 }) {}

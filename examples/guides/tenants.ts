@@ -3,8 +3,8 @@ import { organization } from "better-auth/plugins/organization"
 import { asSystem, Collection, db, Files, Mutation, StoredFile, User } from "distri"
 import { App } from "distri/app"
 import { BetterAuth } from "distri/better-auth"
-import { Queue, transact } from "distri/cluster"
-import { Schema, Stream } from "effect"
+import { Queue, read, transact } from "distri/cluster"
+import { Option, Schema, Stream } from "effect"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String, sessionId: Schema.String })) {}
 
@@ -20,7 +20,8 @@ class Reports extends Collection.make("reports", {
     file: StoredFile,
     lines: Schema.Int
   }),
-  indexes: [{ name: "tenant", keys: ["organizationId"] }]
+  indexes: [{ name: "tenant", keys: ["organizationId"] }],
+  references: { organizationId: { to: auth.collections.organization, onDelete: "cascade" } }
 }) {}
 
 function* ofMyOrganizations(me: { id: string }) {
@@ -43,14 +44,14 @@ const addReport = AddReport.toLayer(function* ({ organizationId, file }) {
 })
 
 const countLines = Counts.consume(function* ({ reportId }) {
-  const load = () => asSystem(db(Reports).getOrFail(reportId))
-  const report = yield* transact("load", load, { success: Reports.document })
+  const report = yield* read(asSystem(db(Reports).get(reportId)))
+  if (Option.isNone(report)) return
 
-  const text = Stream.decodeText(Files.read(report.file))
+  const text = Stream.decodeText(Files.read(report.value.file))
   const lines = yield* Stream.runCount(Stream.splitLines(text))
 
-  yield* transact("store", function* () {
-    yield* asSystem(db(Reports).update(reportId, { set: { lines } }))
+  yield* transact(function* () {
+    yield* asSystem(db(Reports).updateOne({ _id: reportId }, { set: { lines } }))
   })
 })
 
