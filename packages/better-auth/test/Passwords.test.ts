@@ -90,28 +90,31 @@ test("[FA25] a gateway spreads sign-ins over the nodes", function* () {
   assert.deepEqual(hashes.byNode, [5, 4, 4])
 })
 
-const lowThreads = () =>
-  readdirSync("/proc/self/task").filter((id) => getPriority(Number(id)) > getPriority()).length
+const threads = () => readdirSync("/proc/self/task")
+
+/** The threads of earlier tests may end at any moment. */
+const lowThreadsBesides = (earlier: ReadonlyArray<string>) =>
+  threads().filter((id) => !earlier.includes(id) && getPriority(Number(id)) > getPriority())
 
 live(
   "[FA25] the hashes are better-auth's, and on Linux their thread has a low priority",
   function* () {
     const { hash, verify } = yield* Scrypt.make
     const isLowered = process.platform === "linux" && getPriority() < 19
-    const before = isLowered ? lowThreads() : 0
+    const before = isLowered ? threads() : []
     // The ligature is normalised.
     const typed = "ﬁve apples"
     const key = scryptSync(password, "imported", 64, { N: 16_384, r: 16, maxmem: 2 ** 26 })
     const imported = { hash: `imported:${key.toString("hex")}`, password }
     assert.isTrue(yield* Effect.promise(() => verify(imported)))
-    if (isLowered) assert.equal(lowThreads(), before + 1)
+    if (isLowered) assert.lengthOf(lowThreadsBesides(before), 1)
     yield* Effect.promise(async () => {
       const stored = await Stock.hashPassword(typed)
       assert.isTrue(await verify({ hash: stored, password: typed }))
       assert.isFalse(await verify({ hash: stored, password }))
       assert.isTrue(await Stock.verifyPassword({ hash: await hash(typed), password: typed }))
     })
-    if (isLowered) assert.equal(lowThreads(), before + 1)
+    if (isLowered) assert.lengthOf(lowThreadsBesides(before), 1)
   }
 )
 

@@ -285,6 +285,17 @@ for (const [when, how] of [
     { collections: [...collections, Notes] }
   )
 
+test(
+  "[RF2] a migration rewrites a document that names a missing one",
+  function* ({ client }) {
+    const document = { tenant: "gone", who: "gone" }
+    yield* client.documents.execute({ _tag: "AddDocument", collection: "notes", document })
+    yield* Stream.runDrain(client.collection(Notes).migrate)
+    assert.equal(yield* client.collection(Notes).count({ org: "gone" }), 1)
+  },
+  { collections: [...collections, Notes] }
+)
+
 test("[RF1] a mutation refuses references that its node does not know", function* (cloud) {
   assert.equal(yield* run(cloud, db(Notes).add({ org: "a", by: null })), "ServiceFailed")
   assert.include(cloud.takeLog(), "notes has references, which this node does not know")

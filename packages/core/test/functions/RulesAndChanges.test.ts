@@ -26,7 +26,11 @@ class Drafts extends Collection.make("drafts", {
 const rule = () => Effect.succeed({ isSecret: { $ne: true } })
 
 test("[DB70] a rule sees a field that only an upgrade supplies", function* (takeLog) {
-  const policy = Layer.merge(lookup, Drafts.rules(Me, { read: rule, write: rule }))
+  const policy = Layer.mergeAll(
+    lookup,
+    Tickets.rules(Me, { read: inOrgs }),
+    Drafts.rules(Me, { read: rule, write: rule })
+  )
   const { call, store } = yield* start(policy)
   yield* store(db(OldDrafts).addAll(["open", "secret"].map((_id) => ({ _id, status: _id }))))
   const drafts = db(Drafts)

@@ -39,7 +39,7 @@ export const keepMigrated = Effect.fnUntraced(function* (
   const hasWork = () =>
     census.ids.size > failed.size || [...census.ids].some((id) => !failed.has(id))
   for (;;) {
-    while (!hasWork()) yield* census.nextStep
+    while (!hasWork()) yield* Effect.andThen(census.nextStep, Effect.sleep(lookEveryMs))
     if (!(yield* awaitTurn(migrator, definition, census))) continue
     const before = new Set(census.ids)
     const hasEnded = yield* migrate(migrator, definition)

@@ -77,7 +77,8 @@ export const make = <S extends DocumentSchema, E>(
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     ...makeDefinitionChanges(given, definition),
-    migrate: migrate(documents, definition),
+    // A document may name a missing one already, which must not keep it from being migrated.
+    migrate: migrate(using(given, definition), definition),
     // The cast narrows `Written` to `Added`. Despite `never`, `add` can fail, as `Client` declares.
     add: (document, options) =>
       Effect.flatMap(operations.add(document), (operation) =>

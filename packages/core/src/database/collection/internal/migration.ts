@@ -89,9 +89,23 @@ export const migrate = <E>(
       })
     ) as Effect.Effect<Outcome, ReadError | WriteError | E>
 
+  /** One entry of the log for a page. Fails, and writes nothing, if any document needs care. */
+  const migrateTogether = Effect.fnUntraced(function* (page: ReadonlyArray<Found>) {
+    const operations: Array<typeof UpdateDocument.Type> = []
+    for (const found of page) {
+      const { document, issue } = yield* migrated(definition, found)
+      if (issue !== undefined) return yield* Effect.fail(issue)
+      if (document !== found.document) operations.push(replacing(collection, found, document))
+    }
+    if (operations.length > 0) yield* execute({ _tag: "Batch", operations })
+    return operations.map((): Outcome => ({ counted: "rewritten" }))
+  })
+
   const migratePage = Effect.fnUntraced(function* ({ cursor, progress }: PageState) {
     const { found: page, next } = yield* read({ collection }, { cursor })
-    const outcomes = yield* Effect.forEach(page, migrateOrList, { concurrency: "unbounded" })
+    const outcomes = yield* migrateTogether(page).pipe(
+      Effect.catch(() => Effect.forEach(page, migrateOrList, { concurrency: "unbounded" }))
+    )
     const countOf = (kind: Outcome["counted"]) =>
       outcomes.filter(({ counted }) => counted === kind).length
     const failures = outcomes.flatMap(({ failure }) => failure ?? [])

@@ -32,7 +32,10 @@ export class References {
   /** Throws a `TypeError` for a reference that cannot work. A cascade takes the collections in this order. */
   constructor(collections: ReadonlyArray<Any>) {
     this.edges = collections.flatMap((from) =>
-      (from?.declaredReferences ?? []).map((each) => edgeOf(from, each, collections))
+      (from?.declaredReferences ?? [])
+        // A program cannot correct what a library declares.
+        .filter(({ isUnchecked, path }) => !isUnchecked || fieldAt(from, path) !== undefined)
+        .map((each) => edgeOf(from, each, collections))
     )
     const by = (nameOf: (edge: Edge) => string) =>
       new Map(
@@ -103,7 +106,7 @@ const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyAr
     )
   const field = fieldAt(from, path)
   if (field === undefined) throw refuse("is no field with a text or a list of texts")
-  if (onDelete === "cascade" && field.isList)
+  if (onDelete === "cascade" && field.isList && !isUnchecked)
     throw refuse(`is a list, so one missing id would delete its document; use "clear" or "refuse"`)
   if (onDelete === "clear" && field.clearsBy === undefined)
     throw refuse("cannot be cleared; make the field Schema.NullOr or Schema.optional")

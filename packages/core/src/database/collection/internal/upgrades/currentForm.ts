@@ -28,9 +28,9 @@ export const migrated = Effect.fnUntraced(function* (
     : { document: filled, issue: retired.failure }
 })
 
-/** The document as reads show it. One that fits no schema stays as it is. */
+/** The document as reads show it. One that fits no schema, or at which the schema throws, stays as it is. */
 export const currentForm = (definition: Any, found: Found): Effect.Effect<Fields> =>
-  Effect.match(migrated(definition, found, suppliedBy(definition)?.hasDefaults), {
+  Effect.matchCause(migrated(definition, found, suppliedBy(definition)?.hasDefaults), {
     onSuccess: ({ document }) => document,
     onFailure: () => found.document
   })
