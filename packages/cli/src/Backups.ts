@@ -172,7 +172,10 @@ export const restore = Command.make(
       const selected = collections.filter(({ name }) => all || names.includes(name))
       if (part !== undefined) {
         const how = { ...part, yes, drop: options.drop, keeps: options.onConflict === "keep" }
-        return yield* Effect.provide(Filtered.restore(collections, selected, how), clientLayer)
+        return yield* Effect.provide(
+          Filtered.restore(collections, all ? known : names, how),
+          clientLayer
+        )
       }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),

@@ -32,10 +32,13 @@ const showStatus = Effect.fnUntraced(function* (all: ReadonlyArray<MigrationStat
     COLLECTION: ({ collection }) => collection,
     DOCUMENTS: ({ documents }) => documents,
     OUTDATED: ({ outdated }) => outdated ?? "still counting",
+    UNFIT: ({ unfit }) => unfit ?? "-",
     AUTOMATIC: ({ dueInMs }) => (dueInMs === undefined ? "-" : `in ${formatDuration(dueInMs)}`)
   })
-  if (all.some(({ outdated }) => outdated !== 0))
-    yield* noteHints(["To migrate now, which may end the way back: distri migrate"])
+  if (all.some(({ outdated, unfit }) => outdated !== 0 || unfit !== 0))
+    yield* noteHints([
+      "To migrate now, and to see which documents fail: distri migrate. That may end the way back"
+    ])
 })
 
 const migrateOne = Effect.fnUntraced(function* (node: string, collection: string, force: boolean) {
@@ -88,7 +91,9 @@ export const migrate = Command.make(
       })
       yield* noteHints(
         results.flatMap(({ collection, failed }) =>
-          failed.map(({ id, issue }) => `${collection} ${id}: ${issue}`)
+          failed.map(({ id, issue }) =>
+            issue.startsWith(`"${id}"`) ? issue : `"${id}" of "${collection}": ${issue}`
+          )
         )
       )
       const failures = results.reduce((sum, each) => sum + each.failures, 0)

@@ -21,11 +21,11 @@ it.live("[CM18] migrate needs no code, and names the documents that fail", () =>
     for (const document of ['{"_id":"a","euros":2}', '{"_id":"b","euros":"two"}'])
       yield* succeed(`db add prices ${document}`)
     const [status] = yield* json("migrate --dry-run")
-    assert.include(status, { collection: "prices", documents: 2, outdated: 1 })
+    assert.include(status, { collection: "prices", documents: 2, outdated: 1, unfit: 1 })
     assert.include(yield* error("migrate price"), "prices")
     const { stderr, stdout } = yield* fail("migrate")
     assert.match(stdout, /prices +2 +1 +1/)
-    assert.match(stderr, /prices b: .*does not fit/)
+    assert.match(stderr, /^"b" of "prices", .*does not fit/m)
     assert.include(yield* text("db get prices a"), "200")
     yield* succeed("db delete prices b")
     assert.include((yield* json("migrate"))[0], { rewritten: 0, failures: 0 })
@@ -42,8 +42,19 @@ it.live("[CM18] migrate and db cascades say so if the nodes have nothing of the 
 
 class Orgs extends Collection.make("orgs", { document: Schema.Struct({ _id }) }) {}
 class Tickets extends Collection.make("tickets", {
-  document: Schema.Struct({ _id, org: Schema.String, text: Schema.String }),
-  references: { org: { to: Orgs, onDelete: "cascade" } }
+  document: Schema.Struct({
+    _id,
+    org: Schema.String,
+    text: Schema.String,
+    partner: Schema.optionalKey(Schema.String)
+  }),
+  references: { org: { to: Orgs, onDelete: "cascade" }, partner: { to: Orgs, onDelete: "clear" } },
+  upgrades: [
+    Collection.upgrade(Schema.Struct({ _id, tenant: Schema.String }), ({ tenant }) => ({
+      org: tenant,
+      text: "old"
+    }))
+  ]
 }) {}
 class Comments extends Collection.make("comments", {
   document: Schema.Struct({ _id, ticket: Schema.String }),
@@ -58,7 +69,14 @@ const startTenants = Effect.gen(function* () {
   const comments = Collection.over(documents, Comments)
   const ids = ["a1", "a2", "a3", "a4", "b1", "b2"]
   yield* orgs.addAll([{ _id: "a" }, { _id: "b" }])
-  yield* tickets.addAll(ids.map((id) => ({ _id: id, org: id[0]!, text: "old" })))
+  yield* tickets.addAll(ids.slice(1).map((id) => ({ _id: id, org: id[0]!, text: "old" })))
+  // The backup has this one in the form of an earlier release.
+  yield* documents.execute({
+    _tag: "AddDocument",
+    collection: "tickets",
+    document: { _id: "a1", tenant: "a" }
+  })
+  yield* tickets.update("a4", { set: { partner: "b" } })
   yield* comments.addAll(ids.map((id) => ({ _id: id, ticket: id })))
   const folder = mkdtempSync(join(tmpdir(), "distri-"))
   yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(folder, { recursive: true })))
@@ -117,4 +135,22 @@ it.live(
       assert.deepEqual(yield* show, before)
       assert.equal(yield* comments.count(), 6)
     })
+)
+
+it.live("[BK19] a restore goes on where it was interrupted, and brings back no deleted id", () =>
+  Effect.gen(function* () {
+    const { comments, file, orgs, succeed, tickets } = yield* startTenants
+    yield* comments.deleteAll({})
+    yield* tickets.deleteAll({ _id: { $ne: "a2" } })
+    yield* orgs.delete("b")
+    const { stderr } = yield* succeed(
+      `restore ${file} --collection orgs --filter {"_id":"a"} --yes`
+    )
+    assert.include(
+      stderr,
+      "tickets.partner names 1 deleted document of orgs, such as b, so it is cleared"
+    )
+    assert.deepEqual(yield* comments.distinct("_id"), ["a1", "a2", "a3", "a4"])
+    assert.deepEqual(yield* tickets.distinct("partner"), [])
+  })
 )

@@ -1,8 +1,8 @@
 import { db } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Effect, Latch } from "effect"
+import { Effect, Latch, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { transact } from "../src/index.ts"
+import { Queue, transact } from "../src/index.ts"
 import { failureOf } from "./runners.ts"
 import { Customers, Mails, start, until } from "./withMutations.ts"
 
@@ -77,5 +77,19 @@ simulated("[WF83] an offer with a used id replaces, keeps, or is logged", () =>
     assert.throws(() => Mails.offer("", { ifExists: "keep" }), "needs the option id")
     const outside = onNode(Mails.offer("", { id: "r", ifExists: "replace" }))
     assert.include(yield* failureOf(outside), "only a mutation can replace a job")
+  })
+)
+
+simulated("[WF82] a last attempt that was withdrawn is not reported as given up", () =>
+  Effect.gen(function* () {
+    class Once extends Queue.make("once", Schema.String, { maxAttempts: 1 }) {}
+    const [begun, go] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const worker = Once.consume(() => Effect.all([begun.open, go.await, Effect.fail("late")]))
+    const { log, mutate } = yield* start(() => Effect.void, worker)
+    yield* mutate(Once.offer("", { id: "1" }))
+    yield* begun.await
+    yield* mutate(Once.withdraw("1"))
+    yield* Effect.andThen(go.open, Effect.sleep("300 millis"))
+    assert.notInclude(log(), "given up")
   })
 )

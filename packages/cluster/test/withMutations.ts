@@ -9,6 +9,7 @@ export class Customers extends Collection.make("customers", {
   document: Schema.Struct({ _id: Schema.String, email: Schema.String })
 }) {}
 export class Mails extends Queue.make("mails", Schema.String, {
+  maxAttempts: 50,
   retrySchedule: Schedule.spaced("100 millis")
 }) {}
 class Run extends Mutation.make("Run", {

@@ -244,5 +244,6 @@ const remove = (
     : Effect.catchTag(
         execute(model, { _tag: "DeleteDocuments", filter, limit: documents.length }),
         "ConditionFailed",
-        ({ message }) => Effect.die(refusal(model.name, message))
+        () =>
+          Effect.die(refusal(model.name, "cannot be deleted while other data needs it", "IN_USE"))
       )

@@ -1,6 +1,6 @@
-/** `distri db cascades`, and what other commands ask about references. */
+/** `distri db cascades`, and what other commands ask about references and upgrades. */
 import { Client } from "@distri/core"
-import { ListCascades, ListReferences } from "@distri/core/cloud/DataServices"
+import { ListCascades, ListMigrations, ListReferences } from "@distri/core/cloud/DataServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import { discoverViews, withClient } from "../Connection.ts"
@@ -18,6 +18,14 @@ export const listCascades = Effect.gen(function* () {
 
 export const listReferences = Effect.gen(function* () {
   return (yield* isOffered) ? yield* (yield* Client).call(ListReferences, undefined) : []
+})
+
+/** The collections that have an upgrade or a default. */
+export const listUpgraded = Effect.gen(function* () {
+  const all = (yield* isOffered)
+    ? yield* (yield* Client).call(ListMigrations, { count: false })
+    : []
+  return all.map(({ collection }) => collection)
 })
 
 export const cascades = Command.make("cascades", {}, () =>

@@ -1,5 +1,6 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
+import { cleared } from "@distri/core/functions/references/clearing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -14,6 +15,7 @@ import { note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import * as Plan from "./plan.ts"
+import * as Upgrading from "./upgrading.ts"
 
 export interface Options {
   readonly filter: Fields
@@ -43,15 +45,18 @@ const changesOf = (plan: Plan.Plan, { drop, keeps }: Options) => {
 type Changes = ReturnType<typeof changesOf>
 
 export const restore = Effect.fnUntraced(function* (
-  all: ReadonlyArray<Plan.Source>,
-  selected: ReadonlyArray<Plan.Source>,
+  stored: ReadonlyArray<Plan.Source>,
+  names: ReadonlyArray<string>,
   options: Options
 ) {
   if ((yield* listCascades).length > 0)
     return yield* failCommand(
       "a cascade is under way, which could delete what this restores; repeat the command once distri db cascades lists none"
     )
-  const plans = yield* Plan.make({ ...options, all, selected, references: yield* listReferences })
+  const [references, upgrade] = [yield* listReferences, yield* Upgrading.make]
+  const all = stored.map((each) => ({ ...each, documents: upgrade(each.name, each.documents) }))
+  const selected = all.filter(({ name }) => names.includes(name))
+  const plans = yield* Plan.make({ ...options, all, selected, references, upgrade })
   const concerned = plans
     .map((plan) => changesOf(plan, options))
     .filter((each) => each.count + each.same.size + leftIn(each) > 0)
@@ -91,7 +96,7 @@ const show = Effect.fnUntraced(function* (all: ReadonlyArray<Changes>) {
     SAME: (row) => row.same,
     LEAVE: (row) => row.leave
   })
-  yield* noteHints(all.flatMap(hintsOf))
+  yield* noteHints([...all.flatMap(hintsOf), ...all.flatMap(danglingIn)])
 })
 
 const hintsOf = ({ foreign, newer, orphaned, remove, replace, source }: Changes) =>
@@ -108,7 +113,7 @@ const hintsOf = ({ foreign, newer, orphaned, remove, replace, source }: Changes)
     { ids: foreign, what: "leave, since they no longer match the filter" },
     {
       ids: orphaned,
-      what: "leave out, since what they belong to is deleted; restore that, which brings them too"
+      what: "leave out, since what they belong to is deleted"
     }
   ].flatMap(({ ids, what }) => {
     const [first] = ids
@@ -116,6 +121,22 @@ const hintsOf = ({ foreign, newer, orphaned, remove, replace, source }: Changes)
       ? []
       : `${source.name}: ${plural(ids.size, "document")}, such as ${first}, to ${what}`
   })
+
+const danglingIn = ({ dangling }: Changes) =>
+  Array.from(dangling, ([{ from, onDelete, path, to }, ids]) => {
+    const outcome = { cascade: "so its documents are left out", clear: "so it is cleared" }[
+      onDelete
+    ]
+    return `${from}.${path} names ${plural(ids.size, "deleted document")} of ${to}, such as ${[...ids][0]}, ${outcome ?? "which stays so"}; to avoid that, restore those first`
+  })
+
+const withoutDangling = ({ dangling }: Changes, document: Document) =>
+  [...dangling].reduce((result, [reference, gone]) => {
+    const ids = Plan.idsAt(result, reference.path).filter((id) => gone.has(id))
+    return reference.onDelete === "clear" && ids.length > 0
+      ? cleared(reference, result, ids)
+      : result
+  }, document)
 
 const apply = Effect.fnUntraced(function* (
   all: ReadonlyArray<Changes>,
@@ -126,9 +147,12 @@ const apply = Effect.fnUntraced(function* (
   const onProgress = yield* Progress.counter("restoring", total)
   const collections = all
     .filter(({ missing, replace }) => missing.size + replace.size > 0)
-    .map(({ missing, replace, source }) => ({
-      ...source,
-      documents: Stream.filter(source.documents, ({ _id }) => missing.has(_id) || replace.has(_id))
+    .map((changes) => ({
+      ...changes.source,
+      documents: changes.source.documents.pipe(
+        Stream.filter(({ _id }) => changes.missing.has(_id) || changes.replace.has(_id)),
+        Stream.map((document) => withoutDangling(changes, document))
+      )
     }))
   yield* Effect.catchTag(
     Backup.checkFiles(documents, collections, false),
@@ -145,7 +169,9 @@ const apply = Effect.fnUntraced(function* (
   const checked = collections.map((each) => Struct.omit(each, ["mayHaveFiles"]))
   yield* Backup.restore(documents, checked, { onConflict: "replace", onProgress }).pipe(
     Effect.catchTag("AddAllFailed", ({ reason }) =>
-      failCommand(`the restore is incomplete: ${reason.message}\nfix that, then repeat the command`)
+      failCommand(
+        `the restore is incomplete: ${reason.message.replace(", or drop the collection first", "")}\nfix that, then repeat the command`
+      )
     )
   )
 }, Effect.scoped)

@@ -13,6 +13,7 @@ import * as Stream from "effect/Stream"
 import { streamDocuments } from "../db/Arguments.ts"
 import type { UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
+import type { Upgrade } from "./upgrading.ts"
 
 export type Source = Backup.Collection<UserError>
 
@@ -28,8 +29,10 @@ export interface Plan {
   readonly foreign: Set<string>
   /** A match that the backup lacks. */
   readonly newer: Set<string>
-  /** Nothing, and neither has it the document whose delete would cascade to this one. */
+  /** Nothing or another version, and it lacks the document whose delete would cascade to this one. */
   readonly orphaned: Set<string>
+  /** By reference: the deleted documents that those to be written name, and that stay deleted. */
+  readonly dangling: Map<ReferenceInfo, Set<string>>
 }
 
 export interface Request {
@@ -38,6 +41,7 @@ export interface Request {
   readonly filter: Fields
   readonly matches: (document: Document) => boolean
   readonly references: ReadonlyArray<ReferenceInfo>
+  readonly upgrade: Upgrade
 }
 
 const idsAtOnce = 500
@@ -46,12 +50,15 @@ const idsAtOnce = 500
 export const make = Effect.fnUntraced(function* (request: Request) {
   const plans = new Map(request.all.map((source) => [source.name, emptyPlan(source)]))
   for (const { name } of request.selected) yield* compare(request, plans.get(name)!)
-  const cascades = request.references.filter(
-    ({ from, key, onDelete, to }) =>
-      onDelete === "cascade" && key === "_id" && plans.has(from) && plans.has(to)
+  const references = request.references.filter(
+    ({ from, key, to }) => key === "_id" && plans.has(from) && plans.has(to)
   )
-  const links = yield* addCascaded(plans, cascades)
-  yield* leaveOutOrphans(plans, cascades, links)
+  const cascades = references.filter(({ onDelete }) => onDelete === "cascade")
+  const linksOf = makeLinksOf(plans)
+  yield* addCascaded(request, plans, cascades, linksOf)
+  yield* leaveOutOrphans(plans, cascades, linksOf)
+  for (const reference of references.filter((each) => !cascades.includes(each)))
+    yield* findDangling(plans, reference, linksOf)
   return inOrder(plans, request.references).filter(
     (plan) => request.selected.includes(plan.source) || plan.missing.size + plan.orphaned.size > 0
   )
@@ -64,7 +71,8 @@ const emptyPlan = (source: Source): Plan => ({
   same: new Set(),
   foreign: new Set(),
   newer: new Set(),
-  orphaned: new Set()
+  orphaned: new Set(),
+  dangling: new Map()
 })
 
 const stored = (collection: string, filter: Fields, projection?: { include: Array<string> }) =>
@@ -88,20 +96,35 @@ const absent = Effect.fnUntraced(function* (collection: string, ids: Iterable<st
 const documentsOf = ({ count, documents, name }: Source) =>
   Progress.ofItems(documents, `reading ${name}`, count)
 
-const compare = Effect.fnUntraced(function* ({ filter, matches }: Request, plan: Plan) {
+const getAll = ({ upgrade }: Request, collection: string, $in: ReadonlyArray<string>) =>
+  Effect.map(
+    Stream.runCollect(
+      upgrade(
+        collection,
+        Stream.map(stored(collection, { _id: { $in } }), (found) => found as Document)
+      )
+    ),
+    (found) => new Map(found.map((each) => [each._id, each]))
+  )
+
+const compare = Effect.fnUntraced(function* (request: Request, plan: Plan) {
+  const { filter, matches } = request
   const { name } = plan.source
   for (const id of yield* storedIds(name, filter)) plan.newer.add(id)
-  const batches = Stream.grouped(Stream.filter(documentsOf(plan.source), matches), idsAtOnce)
+  const batches = documentsOf(plan.source).pipe(
+    Stream.filter((document) => (plan.newer.delete(document._id), matches(document))),
+    Stream.grouped(idsAtOnce)
+  )
   yield* Stream.runForEach(
     batches,
     Effect.fnUntraced(function* (batch) {
-      const found = yield* Stream.runCollect(
-        stored(name, { _id: { $in: batch.map(({ _id }) => _id) } })
+      const byId = yield* getAll(
+        request,
+        name,
+        batch.map(({ _id }) => _id)
       )
-      const byId = new Map(found.map((each) => [each["_id"], each as Document]))
       for (const document of batch) {
         const current = byId.get(document._id)
-        plan.newer.delete(document._id)
         if (current === undefined) plan.missing.add(document._id)
         else if (equals(current, document)) plan.same.add(document._id)
         else (matches(current) ? plan.changed : plan.foreign).add(document._id)
@@ -110,62 +133,101 @@ const compare = Effect.fnUntraced(function* ({ filter, matches }: Request, plan:
   )
 })
 
-/** For each reference, the ids of the backup's documents by the id that they refer to. */
-type Links = Map<ReferenceInfo, Map<string, Array<string>>>
+type Plans = ReadonlyMap<string, Plan>
 
-const readLinks = Effect.fnUntraced(function* (source: Source, { path }: ReferenceInfo) {
-  const byTarget = new Map<string, Array<string>>()
-  const parsed = parsePath(path) as Path
-  yield* Stream.runForEach(documentsOf(source), (document) => {
-    const [target] = values(document, parsed)
-    if (typeof target === "string" && byTarget.get(target)?.push(document._id) === undefined)
-      byTarget.set(target, [document._id])
-    return Effect.void
+/** The ids of the backup's documents, by the id that they refer to. */
+type LinksOf = ReturnType<typeof makeLinksOf>
+
+export const idsAt = (document: Document, path: string): Array<string> =>
+  values(document, parsePath(path) as Path)
+    .flat()
+    .filter((value) => typeof value === "string")
+
+const makeLinksOf = (plans: Plans) => {
+  const known = new Map<ReferenceInfo, Map<string, Array<string>>>()
+  return Effect.fnUntraced(function* (reference: ReferenceInfo) {
+    if (known.has(reference)) return known.get(reference)!
+    const byTarget = new Map<string, Array<string>>()
+    yield* Stream.runForEach(documentsOf(plans.get(reference.from)!.source), (document) => {
+      for (const target of idsAt(document, reference.path)) {
+        if (!byTarget.has(target)) byTarget.set(target, [])
+        byTarget.get(target)!.push(document._id)
+      }
+      return Effect.void
+    })
+    known.set(reference, byTarget)
+    return byTarget
   })
-  return byTarget
+}
+
+/** Adds what is missing below the matches, also below those that exist: a restore may have been interrupted. */
+const addCascaded = Effect.fnUntraced(function* (
+  request: Request,
+  plans: Plans,
+  cascades: ReadonlyArray<ReferenceInfo>,
+  linksOf: LinksOf
+) {
+  const reached = new Map(
+    [...plans].map(([name, { changed, missing, same }]) => [
+      name,
+      new Set([...missing, ...changed, ...same])
+    ])
+  )
+  const queue = [...reached].map(([name, ids]) => ({ name, ids: [...ids] }))
+  for (const { ids, name } of queue)
+    for (const reference of cascades.filter(({ to }) => to === name && ids.length > 0)) {
+      const { from, path } = reference
+      const [links, seen] = [yield* linksOf(reference), reached.get(from)!]
+      const referring = ids.flatMap((id) => links.get(id) ?? []).filter((id) => !seen.has(id))
+      for (const batch of Arr.chunksOf(referring, idsAtOnce)) {
+        const byId = yield* getAll(request, from, batch)
+        // One that belongs to somebody else by now has taken its own documents with it.
+        const own = batch.filter(
+          (id) =>
+            !byId.has(id) || idsAt(byId.get(id)!, path).some((each) => reached.get(name)!.has(each))
+        )
+        for (const id of own) seen.add(id)
+        for (const id of batch) if (!byId.has(id)) plans.get(from)!.missing.add(id)
+        queue.push({ name: from, ids: own })
+      }
+    }
 })
 
-/** Adds what the delete of a missing document has taken with it. */
-const addCascaded = Effect.fnUntraced(function* (
-  plans: ReadonlyMap<string, Plan>,
-  cascades: ReadonlyArray<ReferenceInfo>
+/** Notes and returns what the documents to be written name by `reference`, and that neither exists nor comes back. */
+const findDangling = Effect.fnUntraced(function* (
+  plans: Plans,
+  reference: ReferenceInfo,
+  linksOf: LinksOf
 ) {
-  const links: Links = new Map()
-  const queue = [...plans].map(([name, { missing }]) => ({ name, ids: [...missing] }))
-  for (const { ids, name } of queue)
-    for (const reference of ids.length > 0 ? cascades : []) {
-      if (reference.to !== name && reference.from !== name) continue
-      const { missing, source } = plans.get(reference.from)!
-      if (!links.has(reference)) links.set(reference, yield* readLinks(source, reference))
-      if (reference.to !== name) continue
-      const referring = ids.flatMap((id) => links.get(reference)!.get(id) ?? [])
-      const added = yield* absent(
-        source.name,
-        referring.filter((id) => !missing.has(id))
-      )
-      for (const id of added) missing.add(id)
-      queue.push({ name: source.name, ids: [...added] })
-    }
-  return links
+  const [{ changed, dangling, missing }, to] = [
+    plans.get(reference.from)!,
+    plans.get(reference.to)!
+  ]
+  if (reference.isShared || missing.size + changed.size === 0) return []
+  const needed = [...(yield* linksOf(reference))]
+    .filter(([target]) => !to.missing.has(target))
+    .filter(([, ids]) => ids.some((id) => missing.has(id) || changed.has(id)))
+  const gone = yield* absent(
+    reference.to,
+    needed.map(([target]) => target)
+  )
+  if (gone.size > 0) dangling.set(reference, gone)
+  return [...gone]
 })
 
 const leaveOutOrphans = Effect.fnUntraced(function* (
-  plans: ReadonlyMap<string, Plan>,
+  plans: Plans,
   cascades: ReadonlyArray<ReferenceInfo>,
-  links: Links
+  linksOf: LinksOf
 ) {
   const queue: Array<{ readonly reference: ReferenceInfo; readonly target: string }> = []
-  for (const [reference, byTarget] of links) {
-    const [from, to] = [plans.get(reference.from)!, plans.get(reference.to)!]
-    const needed = [...byTarget]
-      .filter(([target, ids]) => !to.missing.has(target) && ids.some((id) => from.missing.has(id)))
-      .map(([target]) => target)
-    for (const target of reference.isShared ? [] : yield* absent(reference.to, needed))
+  for (const reference of cascades)
+    for (const target of yield* findDangling(plans, reference, linksOf))
       queue.push({ reference, target })
-  }
   for (const { reference, target } of queue) {
-    const { missing, orphaned } = plans.get(reference.from)!
-    for (const id of links.get(reference)?.get(target) ?? []) {
+    const { changed, missing, orphaned } = plans.get(reference.from)!
+    for (const id of (yield* linksOf(reference)).get(target) ?? []) {
+      if (changed.delete(id)) orphaned.add(id)
       if (!missing.delete(id)) continue
       orphaned.add(id)
       for (const next of cascades.filter(({ to }) => to === reference.from))

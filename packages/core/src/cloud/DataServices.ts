@@ -16,6 +16,8 @@ export const MigrationStatus = Schema.Struct({
   documents: Schema.Natural,
   /** How many are not stored as reads show them. Absent until the node has counted them. */
   outdated: Schema.optionalKey(Schema.Natural),
+  /** How many fit no schema, or make an upgrade throw. Absent likewise. */
+  unfit: Schema.optionalKey(Schema.Natural),
   /** Only from the leader: when it will migrate them. */
   dueInMs: Schema.optionalKey(Schema.Finite)
 })
@@ -50,6 +52,20 @@ export class Migrate extends Service.make("distri/Migrate", {
   error: ActionRefused
 }) {}
 
+/**
+ * Returns the documents as `Migrate` would store them, and writes nothing. Both lists are encoded by `Packed` of the
+ * store, which keeps dates and bytes. A document that fails stays as it is.
+ *
+ * @category protocols
+ */
+export class UpgradeDocuments extends Service.make("distri/UpgradeDocuments", {
+  callers: requireCloudKey,
+  repeat: "read",
+  payload: Schema.Struct({ collection: Schema.String, documents: Schema.Uint8Array }),
+  success: Schema.Uint8Array,
+  error: ActionRefused
+}) {}
+
 /** The deleted documents whose cascade is under way, and how many documents still refer to them. @category models */
 export const CascadeStatus = Schema.Struct({
   collection: Schema.String,
@@ -75,6 +91,8 @@ export const ReferenceInfo = Schema.Struct({
   to: Schema.String,
   key: Schema.String,
   onDelete: Schema.String,
+  /** How `clear` empties the field. */
+  clearsBy: Schema.optional(Schema.Literals(["null", "unset", "pull"])),
   isShared: Schema.Boolean
 })
 /** @category models */
@@ -90,6 +108,7 @@ export class ListReferences extends Service.make("distri/ListReferences", {
 export class DataServices extends RpcGroup.make(
   ListMigrations,
   Migrate,
+  UpgradeDocuments,
   ListCascades,
   ListReferences
 ) {}

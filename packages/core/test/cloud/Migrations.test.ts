@@ -2,8 +2,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schedule, Schema, Stream } from "effect"
 import { Migrate } from "../../src/cloud/DataServices.ts"
-import { Collection } from "../../src/index.ts"
-import { type Cloud, test } from "../functions/mutations.ts"
+import { Collection, db } from "../../src/index.ts"
+import { bodyOf, type Cloud, test } from "../functions/mutations.ts"
 
 const InEuros = Schema.Struct({ _id: Schema.String, euros: Schema.Finite })
 class Before extends Collection.make("prices", { document: InEuros }) {}
@@ -71,4 +71,35 @@ test(
     assert.notInclude(cloud.takeLog(), "migrated")
   },
   { collections: [After] }
+)
+
+const WithNo = Schema.Struct({ _id: Schema.String, org: Schema.String, no: Schema.Int })
+const OldInvoices = Collection.make("invoices", {
+  document: WithNo,
+  indexes: [{ name: "no", keys: ["org", "no"], unique: true }]
+})
+const Invoices = Collection.make("invoices", {
+  document: Schema.Struct({ _id: Schema.String, org: Schema.String, number: Schema.Int }),
+  indexes: [{ name: "number", keys: ["org", "number"], unique: true }],
+  upgrades: [Collection.upgrade(WithNo, ({ no, org }) => ({ org, number: no }))]
+})
+
+test(
+  "[DB70] [DB72] a unique index of a tenant holds while one of its fields is renamed",
+  function* (cloud) {
+    const { client, nodes, takeLog } = cloud
+    yield* client.collection(OldInvoices).addAll([1, 2].map((no) => ({ org: "a", no })))
+    for (const { port, stop } of nodes)
+      yield* Effect.andThen(stop, cloud.start(port, { ...after, collections: [Invoices] }))
+    yield* Effect.sleep("10 seconds")
+    assert.include(takeLog(), `run "distri db index invoices --drop no"`)
+    yield* client.documents.execute({ _tag: "DeleteIndex", collection: "invoices", index: "no" })
+    const add = (number: number) =>
+      cloud.run(bodyOf(Effect.isSuccess(db(Invoices).add({ org: "a", number }))))
+    assert.deepEqual(yield* Effect.forEach([2, 3, 3], add), [false, true, false])
+    yield* Effect.sleep("90 seconds")
+    const duplicate = client.collection(Invoices).add({ org: "a", number: 1 })
+    assert.equal((yield* Effect.flip(duplicate))._tag, "DuplicateKey")
+  },
+  { ...before, collections: [OldInvoices] }
 )

@@ -88,6 +88,20 @@ it("[RF1] a reference that cannot work is refused, and one that can gets an inde
     [{ all: { to: Orgs, onDelete: "cascade" } }, "is a list"]
   ] as const)
     assert.throws(() => new References([Orgs, make(references)]), cure)
+  const maybe = Schema.Struct({ _id, n: Schema.Int, org: Schema.NullOr(Schema.String) })
+  const withDefault = Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("a")))
+  for (const [options, cure] of [
+    [{ document: Schema.Struct({ _id, org: Schema.NonEmptyArray(_id) }) }, "must not be empty"],
+    [{ document: Schema.Struct({ _id, org: withDefault }) }, "its default"],
+    [{ document: maybe.check(Schema.makeFilter(() => true)) }, "a check of its object"],
+    [{ document: maybe, indexes: [{ name: "u", keys: ["n", "org"], unique: true }] }, "org.$sparse"]
+  ] as const) {
+    const references = { org: { to: Orgs, onDelete: "clear" } }
+    assert.throws(
+      () => new References([Orgs, Collection.make("x", { ...options, references } as never)]),
+      cure
+    )
+  }
   assert.deepEqual(Staff.indexes, [{ name: "by-org", keys: ["org"] }])
   const indexes = [{ name: "own", keys: ["org", "n"] }] as const
   const indexed = Collection.make("x", { document, indexes, references: { org: { to: Orgs } } })

@@ -31,7 +31,7 @@ export const refusedDefinitions = (documents: Documents, collection: Collection.
           cause: message,
           cure:
             _tag === "DuplicateKey"
-              ? "The nodes would serve without this unique index. Remove the duplicates first."
+              ? "The nodes would serve without this unique index. Remove the duplicates first. If an upgrade supplies its field, they build it after the migration."
               : "The nodes would serve with the stored definition."
         }
       ]

@@ -270,6 +270,8 @@ export const makeClaims = Effect.fnUntraced(function* (
   ) {
     const { job } = held
     drop(held)
+    // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
+    if (held.lost.isOpen()) return
     if (job.isWithdrawn === true) return yield* remove(job)
     const refusal = refusalOf(job, options)
     if (refusal !== undefined)

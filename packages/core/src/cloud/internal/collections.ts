@@ -3,7 +3,9 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/collection/Collection.ts"
+import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import { Database } from "../../database/node/Database.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
@@ -57,12 +59,16 @@ const creationStage = (documents: Documents): Effect.Effect<Step> =>
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
-  const { documents, missingIndexes } = withoutGate(yield* Database)
+  const { documents, host, missingIndexes } = withoutGate(yield* Database)
   return yield* Effect.forEach(
     collections,
     (collection) =>
       create(documents, collection).pipe(
         Effect.catchIf(isLanguageTooOld, (error) => createLater(documents, collection, error)),
+        Effect.catchIf(
+          (error) => error._tag === "DuplicateKey" && uniqueOnSupplied(collection).length > 0,
+          () => createAfterMigration(documents, host!, collection)
+        ),
         Effect.catch(logFailure(collection)),
         // From now on, also if an operator drops an index.
         Effect.map(() => missingIndexes?.onUse(collection)),
@@ -98,6 +104,27 @@ const createLater = (documents: Documents, collection: Collection.Any, { message
     Effect.catch(logFailure(collection)),
     Effect.forkScoped
   )
+
+/** Outdated documents share a key if they all lack one of its fields. Meanwhile `db` enforces the index (DB70). */
+const createAfterMigration = Effect.fnUntraced(function* (
+  documents: Documents,
+  { censuses }: FunctionHost,
+  definition: Collection.Any
+) {
+  const late = uniqueOnSupplied(definition)
+  const indexes = definition.indexes.filter((index) => !late.includes(index))
+  yield* create(documents, Object.assign(Object.create(definition), { indexes }))
+  yield* Effect.logWarning(
+    `the unique index ${late.map(({ name }) => `"${name}"`).join(", ")} of "${definition.collection}" is built once the collection is migrated; until then, only db enforces it`
+  )
+  const census = censuses.of(definition)
+  const building = Effect.gen(function* () {
+    if (census === undefined) return
+    while (!(yield* census.covers(Infinity)) || census.ids.size > 0) yield* census.nextStep
+    yield* create(documents, definition)
+  })
+  yield* Effect.forkScoped(building.pipe(Effect.catch(logFailure(definition))))
+})
 
 const logFailure =
   ({ collection }: Collection.Any) =>

@@ -19,7 +19,8 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Permit, VisibleIn } from "../access/permit.ts"
 import { mayNeed, type Reading } from "../corrections/reads.ts"
 import type { Source } from "../corrections/scan.ts"
-import { checkUnique, prepare } from "../corrections/writes.ts"
+import { checkUnique } from "../corrections/uniqueKeys.ts"
+import { prepare } from "../corrections/writes.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import { cascade, type Used } from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
@@ -86,7 +87,7 @@ export class Integrity {
       visibleIn: visibleIn ?? (() => Effect.undefined)
     }
     return Effect.gen({ self: this }, function* () {
-      yield* checkUnique(applied, steps.get)
+      yield* checkUnique(applied, steps)
       yield* Checks.checkReuse(applied, checks)
       yield* Checks.checkTargets(applied, checks)
       yield* Checks.checkRefusals(applied, checks)

@@ -1,8 +1,7 @@
 /** Follows a reference in both directions, and words what a delete does along it. */
 import * as Effect from "effect/Effect"
-import type { DeleteDocument, Operators, UpdateDocument } from "@distri/store/command/Command"
+import type { DeleteDocument, UpdateDocument } from "@distri/store/command/Command"
 import type { Stored } from "@distri/store/state/State"
-import { update } from "@distri/store/update/Update"
 import type { Document } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
@@ -11,6 +10,7 @@ import { suppliedBy } from "../../database/collection/internal/upgrades/supplied
 import type { Edge, References } from "../../database/node/internal/references.ts"
 import { getStored, noCorrection, scan, type Source, type Visit } from "../corrections/scan.ts"
 import { upgraded, upgradesFor } from "../corrections/upgraded.ts"
+import { cleared, clearing } from "./clearing.ts"
 import type { Gone } from "./storage.ts"
 
 /** The ids that `stored` has at `path`, which only its upgrade may supply. */
@@ -86,21 +86,6 @@ export const goneWith = (
 
 export const edgesTo = (references: References, { collection, key }: Gone): Array<Edge> =>
   references.to(collection).filter((edge) => edge.key === key)
-
-const clearing = ({ clearsBy, path }: Edge, ids: ReadonlyArray<string>): Operators => {
-  if (clearsBy === "pull") return { pull: { [path]: { $in: ids } } }
-  return clearsBy === "null" ? { set: { [path]: null } } : { unset: [path] }
-}
-
-export const cleared = (edge: Edge, document: Document, ids: ReadonlyArray<string>): Document => {
-  const result = update(document, {
-    _tag: "UpdateDocument",
-    collection: edge.from.collection,
-    id: document._id,
-    ...clearing(edge, ids)
-  })
-  return result._tag === "Updated" ? result.document : document
-}
 
 /** The write that `edge` asks for once `values` are gone. */
 export const writeFor = (

@@ -15,7 +15,8 @@ import {
 import type { Edge } from "../../database/node/internal/references.ts"
 import type { Source } from "../corrections/scan.ts"
 import { upgraded } from "../corrections/upgraded.ts"
-import { cleared, getTarget, idsOf } from "./edges.ts"
+import { cleared } from "./clearing.ts"
+import { getTarget, idsOf } from "./edges.ts"
 import { begunIn } from "./storage.ts"
 
 /** Undefined unless a cascade is under way. */

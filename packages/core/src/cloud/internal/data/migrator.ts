@@ -16,6 +16,7 @@ import type { Census } from "../../../database/node/internal/census.ts"
 import type { Host } from "../../../functions/topics/Host.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { FindDissent } from "./agreement.ts"
+import { findObstacle } from "./obstacles.ts"
 
 export interface Migrator {
   readonly host: Host
@@ -59,7 +60,10 @@ const awaitTurn = Effect.fnUntraced(function* (
   let lastReasons = ""
   for (dueMs.delete(collection); ids.size > 0;) {
     yield* Effect.sleep(lookEveryMs)
-    const reasons = (yield* leads) ? (yield* findDissent(definition)).join(", ") : undefined
+    const obstacle = findObstacle(host.current(), definition)
+    const reasons = (yield* leads)
+      ? (obstacle ?? (yield* findDissent(definition)).join(", "))
+      : undefined
     const subject = `${ids.size} documents of "${collection}" are stored in an earlier form`
     if (reasons !== "") dueMs.delete(collection)
     if (reasons && reasons !== lastReasons)

@@ -7,14 +7,16 @@
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Selection from "@distri/store/query/Selection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Change } from "@distri/store/watch/Change"
-import { currentForm } from "../../collection/internal/upgrades/currentForm.ts"
+import { migrated } from "../../collection/internal/upgrades/currentForm.ts"
 import * as Differences from "../../collection/internal/upgrades/differences.ts"
 import type { Any } from "../../collection/internal/upgrades/Step.ts"
+import { suppliedBy } from "../../collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 
 export interface Replica extends Pick<FunctionHost, "current" | "run"> {
@@ -32,6 +34,8 @@ const patienceMs = 2000
 export class Census {
   /** Of the outdated documents that it has found. */
   readonly ids = new Set<string>()
+  /** Of those that a migration would name as failed without trying to store them. */
+  readonly unfit = new Set<string>()
 
   readonly #definition: Any
   readonly #replica: Replica
@@ -123,6 +127,7 @@ export class Census {
   #begin({ index }: State): void {
     this.#restartAt = undefined
     this.ids.clear()
+    this.unfit.clear()
     this.#cursor = ""
     this.#since = index
     this.#begunMs = this.#nowMs()
@@ -136,7 +141,7 @@ export class Census {
         // A read of an earlier version may still meet it.
         if (before && this.#cursor !== undefined) yield* this.#examine(before)
         if (after) yield* this.#examine(after)
-        else this.ids.delete(id)
+        else this.#forget(id)
       }
       backlog.splice(0, changes.length)
     })
@@ -156,12 +161,23 @@ export class Census {
     })
   }
 
+  #forget(id: string): void {
+    this.ids.delete(id)
+    this.unfit.delete(id)
+  }
+
   #examine(stored: Stored): Effect.Effect<void> {
     const { document } = stored
-    return Effect.map(currentForm(this.#definition, stored), (current) => {
-      if (current === document) return void this.ids.delete(document._id)
+    const { hasDefaults } = suppliedBy(this.#definition)!
+    return Effect.map(Effect.exit(migrated(this.#definition, stored, hasDefaults)), (exit) => {
+      const result = Exit.isSuccess(exit) ? exit.value : undefined
+      this.#forget(document._id)
+      if (result === undefined || result.issue !== undefined) {
+        if (this.unfit.size < idsMax) this.unfit.add(document._id)
+      }
+      if (result === undefined || result.document === document) return
       this.ids.add(document._id)
-      Differences.note(this.#seen, document, current)
+      Differences.note(this.#seen, document, result.document)
     })
   }
 }

@@ -6,6 +6,7 @@ import { columnOf } from "@distri/store/state/IndexKeys"
 import * as Options from "../../../Options.ts"
 import { type Any, type DeclaredReference, servesReference } from "../../collection/Collection.ts"
 import { schemaAt } from "../../collection/internal/schemaFields.ts"
+import { hasDefault } from "../../collection/internal/upgrades/supplied.ts"
 
 export interface Edge {
   readonly from: Any
@@ -108,8 +109,8 @@ const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyAr
   if (field === undefined) throw refuse("is no field with a text or a list of texts")
   if (onDelete === "cascade" && field.isList && !isUnchecked)
     throw refuse(`is a list, so one missing id would delete its document; use "clear" or "refuse"`)
-  if (onDelete === "clear" && field.clearsBy === undefined)
-    throw refuse("cannot be cleared; make the field Schema.NullOr or Schema.optional")
+  const obstacle = onDelete === "clear" && whyNotClearable(from, path, field.clearsBy)
+  if (obstacle && !isUnchecked) throw refuse(`cannot be cleared${obstacle}`)
   const [index] = from.indexes
     .filter(({ keys }) => servesReference(keys, path))
     .toSorted((a, b) => a.keys.length - b.keys.length)
@@ -125,6 +126,27 @@ const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyAr
     hidesOrphans: onDelete !== "refuse" && isShared !== true,
     sort: field.isList ? [] : (index?.keys.map((each) => [columnOf(each), 1] as const) ?? [])
   }
+}
+
+/** A cascade cannot fail half-way, so a cleared document must fit its schema and its indexes, whatever else it has. */
+const whyNotClearable = ({ document, indexes }: Any, path: string, clearsBy: Edge["clearsBy"]) => {
+  if (clearsBy === undefined) return "; make the field Schema.NullOr or Schema.optional"
+  const field = schemaAt(document.ast, path)!
+  if (clearsBy === "unset" && hasDefault(field.ast))
+    return ", since its default would take the place of the id; make the field Schema.NullOr"
+  if (clearsBy === "pull" && Schema.decodeUnknownOption(field)([])._tag === "None")
+    return `, since its list must not be empty; allow that, or use "refuse"`
+  const segments = path.split(".")
+  const around = segments.map((_, at) =>
+    at === 0 ? document.ast : schemaAt(document.ast, segments.slice(0, at).join("."))?.ast
+  )
+  if (around.some((ast) => ast?.checks !== undefined))
+    return `, since a check of its object may then fail; move the check into your handlers, or use "refuse"`
+  const index = indexes.find(({ keys, unique }) => unique && keys.length > 1 && keys.includes(path))
+  return (
+    index &&
+    `, since two such documents would share a key in the unique index "${index.name}"; write "${path}.$sparse" there`
+  )
 }
 
 /** Undefined unless `path` leads to a text or a list of texts, perhaps inside the objects of one list. */

@@ -3,7 +3,7 @@ import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
 import type { Fields } from "@distri/store/value/Value"
 import { isDecodingDefault } from "../constraints.ts"
-import { type Differences, varies } from "./differences.ts"
+import { type Differences, fieldOf, varies } from "./differences.ts"
 import { type Any, chainOf, stepOf } from "./Step.ts"
 
 export interface Supplied {
@@ -16,6 +16,14 @@ export interface Supplied {
 
 /** Undefined if no document can be outdated. */
 export const suppliedBy = (definition: Any): Supplied | undefined => describe(definition).supplied
+
+/** The unique indexes whose keys an outdated document may store otherwise. */
+export const uniqueOnSupplied = (definition: Any): Any["indexes"] => {
+  const differences = suppliedBy(definition)?.differences
+  return definition.indexes.filter(
+    ({ keys, unique }) => unique && keys.some((path) => differences?.(fieldOf(path)))
+  )
+}
 
 const describe = memoize((definition: Any): { readonly supplied?: Supplied } => {
   const fields = fieldsOf(definition.document.ast)
@@ -53,7 +61,7 @@ export const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<Field> => {
 /** A recursive schema may make new parts without end. */
 const suspensionsMax = 2
 
-const hasDefault = (ast: SchemaAST.AST, suspensions = 0): boolean =>
+export const hasDefault = (ast: SchemaAST.AST, suspensions = 0): boolean =>
   (ast.encoding?.some(isDecodingDefault) ?? false) || hasDefaultInside(ast, suspensions)
 
 const hasDefaultInside = (ast: SchemaAST.AST, suspensions = 0): boolean => {

@@ -1,0 +1,144 @@
+/** Serves `DataServices`. */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
+import { countMatches } from "@distri/store/apply/conflicts"
+import * as Base from "@distri/store/state/Base"
+import * as Tree from "@distri/store/tree/Tree"
+import * as LogIndex from "@distri/store/value/LogIndex"
+import * as Packed from "@distri/store/value/Packed"
+import type { Fields } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
+import * as Collection from "../../../database/collection/Collection.ts"
+import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
+import type { Edge } from "../../../database/node/internal/references.ts"
+import { noCorrection, scan, sourceOf } from "../../../functions/corrections/scan.ts"
+import { edgesTo, referring } from "../../../functions/references/edges.ts"
+import { type Remainder, remainders } from "../../../functions/references/storage.ts"
+import type * as Host from "../../../functions/topics/Host.ts"
+import { redirect } from "../../../rpc/RequestContext.ts"
+import {
+  type CascadeStatus,
+  ListCascades,
+  ListMigrations,
+  ListReferences,
+  Migrate,
+  type MigrationStatus,
+  type ReferenceInfo,
+  UpgradeDocuments
+} from "../../DataServices.ts"
+import { ActionRefused } from "../../workflows/WorkflowServices.ts"
+import * as Agreement from "./agreement.ts"
+import type { Migrator } from "./migrator.ts"
+import { findObstacle } from "./obstacles.ts"
+
+export const layer = (migrator: Migrator, changing: ReadonlyArray<Collection.Any>) =>
+  Layer.mergeAll(
+    ListMigrations.toLayer(({ count }) =>
+      Effect.forEach(changing, (each) => statusOf(migrator, each, count), {
+        concurrency: "unbounded"
+      })
+    ),
+    Migrate.toLayer((request) => Stream.unwrap(migrateNow(migrator, changing, request))),
+    UpgradeDocuments.toLayer((request) => upgradeDocuments(changing, request)),
+    ListCascades.toLayer(() => listCascades(migrator.host)),
+    ListReferences.toLayer(() => Effect.succeed(migrator.host.references.edges.map(describe)))
+  )
+
+const describe = ({ clearsBy, from, isShared, key, onDelete, path, to }: Edge): ReferenceInfo => ({
+  from: from.collection,
+  path,
+  to: to.collection,
+  key,
+  onDelete,
+  clearsBy,
+  isShared
+})
+
+const statusOf = Effect.fnUntraced(function* (
+  { dueMs, host }: Migrator,
+  definition: Collection.Any,
+  count: boolean
+): Effect.fn.Return<MigrationStatus> {
+  const { collection } = definition
+  const census = count ? host.censuses.of(definition) : host.censuses.running(definition)
+  if (count && census) {
+    const counting = Effect.gen(function* () {
+      yield* Effect.ignore(host.latest)
+      while (!(yield* census.covers(Infinity))) yield* census.nextStep
+    })
+    yield* Effect.timeoutOption(counting, "20 seconds")
+  }
+  const stored = Tree.get(host.current().collections, collection)
+  const due = dueMs.get(collection)
+  return {
+    collection,
+    fingerprint: Agreement.fingerprintOf(definition),
+    documents: stored ? Base.size(stored) : 0,
+    ...(census?.isComplete && { outdated: census.ids.size, unfit: census.unfit.size }),
+    ...(due !== undefined && { dueInMs: Math.max(0, due - host.elapsedMs()) })
+  }
+})
+
+const migrateNow = Effect.fnUntraced(function* (
+  { findDissent, host }: Migrator,
+  changing: ReadonlyArray<Collection.Any>,
+  { collection, force }: (typeof Migrate.payloadSchema)["Type"]
+) {
+  const definition = changing.find((each) => each.collection === collection)
+  if (definition === undefined)
+    return yield* new ActionRefused({ message: `${host.node} has no upgrade for "${collection}"` })
+  const obstacle = findObstacle(host.current(), definition)
+  if (obstacle !== undefined) return yield* new ActionRefused({ message: obstacle })
+  const dissent = force ? [] : yield* findDissent(definition)
+  if (dissent.length > 0)
+    return yield* new ActionRefused({
+      message: `"${collection}" is not migrated, because ${dissent.join(", ")}; finish the deploy first, or use --force`
+    })
+  yield* Effect.logWarning(`an operator migrates "${collection}"`)
+  let reported = 0
+  return Collection.over(host.documents, definition).migrate.pipe(
+    Stream.map(({ failed = [], ...totals }) => {
+      const fresh = failed.slice(reported)
+      reported = failed.length
+      return { ...totals, failed: fresh }
+    }),
+    Stream.mapError(
+      ({ message }) =>
+        new ActionRefused({ message: `the migration has stopped: ${message}; repeat it to go on` })
+    )
+  )
+})
+
+const upgradeDocuments = Effect.fnUntraced(function* (
+  changing: ReadonlyArray<Collection.Any>,
+  { collection, documents }: (typeof UpgradeDocuments.payloadSchema)["Type"]
+) {
+  const definition = changing.find((each) => each.collection === collection)
+  if (definition === undefined) return documents
+  const decoded = Packed.decode(documents)
+  if (decoded._tag === "Issue" || !Array.isArray(decoded.value))
+    return yield* new ActionRefused({ message: "the documents are no packed list" })
+  const upgrade = (document: Fields) => currentForm(definition, { document, rev: LogIndex.start })
+  return Packed.encode(yield* Effect.forEach(decoded.value as Array<Fields>, upgrade))
+})
+
+const listCascades = Effect.fnUntraced(function* (host: Host.Host) {
+  const state = yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
+  const source = sourceOf(host, state)
+  const { run } = source
+  const all: Array<Remainder> = []
+  yield* scan(source, noCorrection, remainders, ({ document }) => all.push(document as Remainder))
+  const statuses: Array<CascadeStatus> = []
+  for (const [collection, group] of Object.entries(Arr.groupBy(all, (each) => each.collection))) {
+    let count = 0
+    for (const remainder of group)
+      for (const edge of edgesTo(host.references, remainder))
+        if (Tree.get(state.collections, edge.from.collection) !== undefined)
+          count += yield* run(() => Work.fn(countMatches)(state, referring(edge, remainder.values)))
+    const ids = group.flatMap(({ values }) => values)
+    statuses.push({ collection, ids: ids.slice(0, 10), deleted: ids.length, referring: count })
+  }
+  return statuses
+})
