@@ -160,13 +160,14 @@ export const collect = Effect.fnUntraced(function* (
   const collection = Tree.get(state.collections, read.collection)
   if (collection === undefined) return undefined
   const matches: Array<Stored> = []
+  const maxBytes = yield* source.run(() => Base.heldMaxBytes(collection))
   let bytes = 0
   const scanned = yield* scan(source, correction, read, (match) => {
-    if ((bytes += match.footprint) <= Base.heldMaxBytes(collection)) matches.push(match)
+    if ((bytes += match.footprint) <= maxBytes) matches.push(match)
   })
   if (scanned.corrected === 0) return undefined
   noteSlow(reading, definition, tested, scanned)
-  if (bytes > Base.heldMaxBytes(collection))
+  if (bytes > maxBytes)
     return yield* Effect.die(Limits.tooLargeToCorrect(reading.meter.name, read.collection))
   yield* reading.dependOn(definition, scanned)
   matches.sort((a, b) => byText(a.document._id, b.document._id))
