@@ -5,7 +5,7 @@ import { type Read, operatorNames } from "@distri/store/command/Command"
 import { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
 import type { Stored } from "@distri/store/state/State"
 import { isId } from "@distri/store/value/Canonical"
-import type { Document } from "@distri/store/value/Value"
+import type { Document, Fields } from "@distri/store/value/Value"
 import type { Change } from "@distri/store/watch/Change"
 import type { Any } from "../../database/collection/Collection.ts"
 import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
@@ -130,8 +130,9 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
       const isFollowed = edge.onDelete === "cascade" && leadsToRefusal(collection)
       if (!isFollowed && edge.onDelete !== "refuse") continue
       const found: Array<Stored> = []
+      const where = isFollowed ? {} : notOwnedBy(applied, deleted, collection)
       for (const values of Arr.chunksOf(gone.values, valuesMax))
-        yield* visitReferrers(source, edge, values, (match) => found.push(match))
+        yield* visitReferrers(source, edge, values, (match) => found.push(match), { where })
       if (isFollowed) {
         const unseen = found.filter(({ document }) =>
           isNew(visited, `${collection} ${document._id}`)
@@ -141,6 +142,19 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
       } else yield* requireOrphans(orphans, edge, found, gone.values, steps)
     }
 })
+
+/** Lets the store pass over most documents of a deleted tenant, which is far quicker than to follow each one. */
+const notOwnedBy = (
+  { after, definition }: Applied,
+  deleted: ReadonlyArray<Document>,
+  collection: string
+): Fields =>
+  Object.fromEntries(
+    (deleted.length > valuesMax ? [] : after.host.references.from(collection))
+      .filter(({ hidesOrphans, onDelete }) => onDelete === "cascade" && hidesOrphans)
+      .filter(({ to }) => to.collection === definition.collection)
+      .map(({ key, path }) => [path, { $nin: deleted.flatMap((each) => idsAt(each, key)) }])
+  )
 
 export const deletedIn = (changes: ReadonlyArray<Change>): Array<Document> =>
   changes.flatMap(({ before, kind }) => (kind === "deleted" ? [before!.document] : []))

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { DeleteDocument, UpdateDocument } from "@distri/store/command/Command"
 import type { Stored } from "@distri/store/state/State"
-import type { Document } from "@distri/store/value/Value"
+import type { Document, Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
 import { fieldOf } from "../../database/collection/internal/upgrades/differences.ts"
@@ -48,10 +48,12 @@ export const visitReferrers = Effect.fnUntraced(function* (
   edge: Edge,
   values: ReadonlyArray<string>,
   visit: Visit,
-  limit?: number
+  { limit, where }: { readonly limit?: number; readonly where?: Fields }
 ) {
-  const read = { ...referring(edge, values), sort: edge.sort, ...(limit && { limit }) }
-  const tested = { filter: read.filter, paths: [] }
+  const { collection, filter: own } = referring(edge, values)
+  const filter = { ...where, ...own }
+  const read = { collection, filter, sort: edge.sort, ...(limit && { limit }) }
+  const tested = { filter, paths: [] }
   const upgrades = yield* upgradesFor(source, edge.from, tested)
   // Any order will do, and that of the index may be affected.
   yield* scan(source, upgrades ?? noCorrection, upgrades ? { ...read, sort: [] } : read, visit)
@@ -71,7 +73,7 @@ export const findReferrers = (
 ): Effect.Effect<Array<Referrer>> => {
   const found: Array<Referrer> = []
   const keep: Visit = ({ document }, stored) => found.push({ document, stored })
-  return Effect.as(visitReferrers(source, edge, values, keep, limit), found)
+  return Effect.as(visitReferrers(source, edge, values, keep, { limit }), found)
 }
 
 /** What others may refer to among the deleted `documents` of `collection`. */

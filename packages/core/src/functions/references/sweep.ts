@@ -22,6 +22,8 @@ import { edgesTo, findReferrers, getTarget, goneWith, referring, writeFor } from
 import * as Storage from "./storage.ts"
 
 const { collection: own } = Storage.Cascades
+/** Reads hide what is left, so a cascade need not hurry, and takes a quarter of the log's time at most. */
+const restPerWork = 3
 const progressEveryMs = 10_000
 const deployMaxMs = 60 * 60_000
 
@@ -51,9 +53,9 @@ export const sweep = Effect.fnUntraced(function* (host: Host) {
       else if (!isOvertaken && !isFault(error))
         host.warn("cascade", "", () => `a cascade cannot go on, and tries again: ${error.message}`)
     }
-    const busyMs = host.elapsedMs() - startMs
+    const restMs = restPerWork * (host.elapsedMs() - startMs)
     yield* Effect.sleep(
-      exit === undefined ? 500 : Math.max(busyMs, exit._tag === "Success" ? 1 : 100)
+      exit === undefined ? 500 : Math.max(restMs, exit._tag === "Success" ? 1 : 100)
     )
   }
 })
