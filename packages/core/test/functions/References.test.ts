@@ -314,3 +314,15 @@ test("[RF1] a mutation refuses references that its node does not know", function
   assert.equal(yield* run(cloud, db(Notes).add({ org: "a", by: null })), "ServiceFailed")
   assert.include(cloud.takeLog(), "notes has references, which this node does not know")
 })
+
+it("[RF1] a node may list some collections of a library, or none", () => {
+  const members = Object.assign(Collection.make("members", { document: Staff.document }), {
+    declaredReferences: [{ path: "org", to: "orgs", onDelete: "cascade", isUnchecked: true }]
+  })
+  assert.lengthOf(new References([Orgs, members]).edges, 1)
+  for (const listed of [[members], []]) {
+    const references = new References(listed)
+    assert.isEmpty(references.edges)
+    assert.isTrue(references.knows(members))
+  }
+})

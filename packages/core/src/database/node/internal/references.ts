@@ -34,8 +34,12 @@ export class References {
   constructor(collections: ReadonlyArray<Any>) {
     this.edges = collections.flatMap((from) =>
       (from?.declaredReferences ?? [])
-        // A program cannot correct what a library declares.
+        // A program cannot correct what a library declares, and may list only some of its collections.
         .filter(({ isUnchecked, path }) => !isUnchecked || fieldAt(from, path) !== undefined)
+        .filter(
+          ({ isUnchecked, to }) =>
+            !isUnchecked || collections.some((each) => each?.collection === to)
+        )
         .map((each) => edgeOf(from, each, collections))
     )
     const by = (nameOf: (edge: Edge) => string) =>
@@ -56,9 +60,13 @@ export class References {
     return this.#to.get(collection) ?? none
   }
 
-  /** False for a definition that has references, of a collection that has none here. */
+  /**
+   * False for a definition that has references, of a collection that has none here. Those of a library do not count: a
+   * node without the accounts may use their collections.
+   */
   knows({ collection, declaredReferences }: Any): boolean {
-    return !declaredReferences?.length || this.#from.has(collection)
+    if (declaredReferences === undefined || this.#from.has(collection)) return true
+    return declaredReferences.every(({ isUnchecked }) => isUnchecked)
   }
 
   /** These collections, and all in which a delete there may delete documents. */
