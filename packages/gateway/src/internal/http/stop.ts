@@ -62,23 +62,26 @@ export const finishRequests = (
 
 /** Bounds the wait for an empty queue of connections. */
 const turnsMax = 1000
+/** A turn looks for connections at its start. If it then works or waits for a processor, more may have come. */
+const quietTurnMaxMs = 0.2
 
 /**
- * Closing the port resets the connections that wait to be accepted, so this waits for a turn of the event
- * loop that accepts none. Returns an effect that completes when all connections have closed.
+ * Closing the port resets the connections that wait to be accepted, so this waits for a short turn of the
+ * event loop that accepts none. Returns an effect that completes when all connections have closed.
  */
 export const stopListening = (server: http.Server) =>
   Effect.callback<Effect.Effect<void>>((resume) => {
     let hasAccepted = true
     server.on("connection", () => (hasAccepted = true))
-    const closeIfQuiet = (turns: number) => {
-      if (hasAccepted && turns < turnsMax) {
+    const closeIfQuiet = (turns: number, startMs: number) => {
+      const nowMs = performance.now()
+      if ((hasAccepted || nowMs - startMs > quietTurnMaxMs) && turns < turnsMax) {
         hasAccepted = false
-        return void setImmediate(closeIfQuiet, turns + 1)
+        return void setImmediate(closeIfQuiet, turns + 1, nowMs)
       }
       // The HTTP server's own `close` would also close the idle connections.
       const closed = new Promise((resolve) => net.Server.prototype.close.call(server, resolve))
       resume(Effect.succeed(Effect.asVoid(Effect.promise(() => closed))))
     }
-    setImmediate(closeIfQuiet, 0)
+    setImmediate(closeIfQuiet, 0, performance.now())
   })
