@@ -1,6 +1,6 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
-import { cleared } from "@distri/core/functions/references/clearing"
+import { cleared, idsAt } from "@distri/core/functions/references/clearing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -132,7 +132,7 @@ const danglingIn = ({ dangling }: Changes) =>
 
 const withoutDangling = ({ dangling }: Changes, document: Document) =>
   [...dangling].reduce((result, [reference, gone]) => {
-    const ids = Plan.idsAt(result, reference.path).filter((id) => gone.has(id))
+    const ids = idsAt(result, reference.path).filter((id) => gone.has(id))
     return reference.onDelete === "clear" && ids.length > 0
       ? cleared(reference, result, ids)
       : result

@@ -4,7 +4,7 @@
  */
 import type { Backup } from "@distri/core"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
-import { type Path, parsePath, values } from "@distri/store/filter/Path"
+import { idsAt } from "@distri/core/functions/references/clearing"
 import { equals } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -137,11 +137,6 @@ type Plans = ReadonlyMap<string, Plan>
 
 /** The ids of the backup's documents, by the id that they refer to. */
 type LinksOf = ReturnType<typeof makeLinksOf>
-
-export const idsAt = (document: Document, path: string): Array<string> =>
-  values(document, parsePath(path) as Path)
-    .flat()
-    .filter((value) => typeof value === "string")
 
 const makeLinksOf = (plans: Plans) => {
   const known = new Map<ReferenceInfo, Map<string, Array<string>>>()

@@ -39,6 +39,7 @@ import { pickDefined } from "../protocol/internal/pickDefined.ts"
 import { makeUpgrade } from "./internal/upgrades/chain.ts"
 import { chainOf } from "./internal/upgrades/Step.ts"
 import { indexFields } from "./internal/writeOptions.ts"
+import { withReferences } from "./internal/referenceIndexes.ts"
 import type { PathTo } from "./TypedPath.ts"
 
 /**
@@ -309,27 +310,6 @@ export const make = <
     Policy.declare(definition, { collection: definition, user, body })
   return Object.defineProperty(definition, "rules", { value: rules, writable: true })
 }
-
-/** The node checks them, since only it knows all collections. */
-const withReferences = (
-  references: Readonly<Record<string, Reference>>,
-  indexes: Any["indexes"]
-) => {
-  const unindexed = Object.keys(references).filter(
-    (path) => path !== "_id" && !indexes.some(({ keys }) => servesReference(keys, path))
-  )
-  return {
-    declaredReferences: Object.entries(references).map(([path, each]) => ({ ...each, path })),
-    indexes: [
-      ...indexes,
-      ...unindexed.map((path) => ({ name: `by-${path.replaceAll(/\W/g, "-")}`, keys: [path] }))
-    ]
-  }
-}
-
-/** Whether an index with these keys finds the documents that have an id at `path`. @internal */
-export const servesReference = (keys: ReadonlyArray<string>, path: string): boolean =>
-  [path, `${path}.$sparse`].includes(keys[0]!) && !/\$words|\$suffixes/.test(keys.join())
 
 /**
  * Converts a stored document from one earlier schema to the next. If the document does not fit that earlier

@@ -3,6 +3,8 @@ import type { Operators } from "@distri/store/command/Command"
 import { update } from "@distri/store/update/Update"
 import type { Document } from "@distri/store/value/Value"
 
+export { idsAt } from "../../database/collection/internal/checkedReferences.ts"
+
 export interface Field {
   readonly path: string
   readonly clearsBy?: "null" | "unset" | "pull" | undefined
