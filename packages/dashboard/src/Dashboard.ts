@@ -25,8 +25,11 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { hash, timingSafeEqual } from "node:crypto"
 import { assetRoutes } from "./internal/routes/assets.ts"
-import { callRoute, faultRoute, resizeRoute, statusRoute } from "./internal/routes/cloud.ts"
+import { callRoutes } from "./internal/routes/calls.ts"
+import { faultRoute, resizeRoute, statusRoute } from "./internal/routes/cloud.ts"
 import { collectionRoutes } from "./internal/routes/collections.ts"
+import { failureRoutes } from "./internal/routes/failures.ts"
+import { userRoutes } from "./internal/routes/users.ts"
 import { workRoutes } from "./internal/routes/work.ts"
 import { makeSampler } from "./internal/sampler.ts"
 import { Supervisor } from "./Supervisor.ts"
@@ -45,6 +48,11 @@ export interface DashboardOptions extends Pick<GatewayOptions, "hosts" | "tls"> 
    * the page is read-only.
    */
   readonly allowCalls?: boolean | undefined
+  /**
+   * Like `allowCalls`, and also lets the page change documents, ban users and log them out, and call as any user. The
+   * nodes log each of these. Default false.
+   */
+  readonly allowEdits?: boolean | undefined
   /** The time between two polls of the nodes. Default 2 s, at least 100 ms. */
   readonly interval?: Duration.Input | undefined
 }
@@ -76,6 +84,7 @@ const checkOptions = Options.checker<DashboardOptions>(
     listen: true,
     token: Options.text,
     allowCalls: Options.boolean,
+    allowEdits: Options.boolean,
     interval: Options.duration,
     hosts: Options.list,
     tls: true
@@ -86,7 +95,8 @@ const checkOptions = Options.checker<DashboardOptions>(
 const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   checkOptions(options)
   const {
-    allowCalls,
+    allowCalls = false,
+    allowEdits = false,
     hosts = [],
     interval = "2 seconds",
     listen = "127.0.0.1:7300",
@@ -114,12 +124,15 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     makeSampler(client, intervalMs),
     yield* Scope.fork(yield* Effect.scope)
   )
+  const allowed = { calls: allowCalls || allowEdits, edits: allowEdits }
   const routes = [
     ...assetRoutes,
-    statusRoute(sampler, allowCalls === true, supervisor),
-    callRoute(client, allowCalls === true),
+    statusRoute(sampler, allowed, supervisor),
+    ...callRoutes(client, allowed),
     ...collectionRoutes(client),
-    ...workRoutes(client, allowCalls === true),
+    ...failureRoutes(client),
+    ...userRoutes(client, allowed),
+    ...workRoutes(client, allowed),
     ...(supervisor ? [faultRoute(supervisor), resizeRoute(supervisor)] : [])
   ]
   const url = yield* Http.serve(routes, {

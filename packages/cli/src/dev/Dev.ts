@@ -267,7 +267,7 @@ const startDashboard = Effect.fnUntraced(function* (session: Session, serves: bo
 
 const dashboardAt = (address: string) =>
   Effect.flatMap(loopbackAddress(address), (listen) =>
-    serveDashboard({ listen, allowCalls: true, interval: "1 second" }, "--dashboard")
+    serveDashboard({ listen, allowEdits: true, interval: "1 second" }, "--dashboard")
   )
 
 const supervisorOf = (

@@ -134,6 +134,8 @@ export interface Status extends Overview {
   readonly nextInMs: number
   /** Whether the page may call services and steer work (the option `allowCalls`). */
   readonly allowsCalls: boolean
+  /** Whether it may change documents and accounts, and call as a user (the option `allowEdits`). */
+  readonly allowsEdits: boolean
   /** Undefined unless the dashboard has a `Supervisor`, as in `distri dev`. */
   readonly supervisor: SupervisorStatus | undefined
 }

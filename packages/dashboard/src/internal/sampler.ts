@@ -21,7 +21,7 @@ import * as Overview from "./overview/overview.ts"
 import { makeWorkSampler } from "./workSampler.ts"
 
 /** Returns the cloud's status as of the latest poll. Polls first if a poll is due. */
-export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "supervisor">>
+export type Sampler = Effect.Effect<Omit<Status, "allowsCalls" | "allowsEdits" | "supervisor">>
 
 const timeout = "1500 millis"
 /** If a poll is overdue by more than this, as when no page was open, the earlier polls are discarded. */

@@ -2,6 +2,18 @@
 
 export class Unauthorized extends Error {}
 
+/** Any other error status. `problem` is the body of the response. */
+export class Refused extends Error {
+  readonly status: number
+  readonly problem: Readonly<Record<string, unknown>>
+
+  constructor(status: number, problem: Refused["problem"], detail: string) {
+    super(detail)
+    this.status = status
+    this.problem = problem
+  }
+}
+
 /** The bearer token. It is kept in `sessionStorage`, because a cookie would go to all ports of the host. */
 export const token = {
   get: () => sessionStorage.getItem("token"),
@@ -22,8 +34,10 @@ export const request = async (
     headers: token.get() ? { authorization: `Bearer ${token.get()}` } : {}
   })
   if (response.ok) return response
-  const { detail = `status ${response.status}` } = await response.json().catch(() => ({}))
-  throw response.status === 401 ? new Unauthorized(detail) : new Error(detail)
+  const { status } = response
+  const problem = await response.json().catch(() => ({}))
+  const { detail = `status ${status}` } = problem
+  throw status === 401 ? new Unauthorized(detail) : new Refused(status, problem, detail)
 }
 
 export const requestJson = async <A>(...args: Parameters<typeof request>): Promise<A> =>

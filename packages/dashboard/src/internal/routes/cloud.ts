@@ -1,19 +1,18 @@
 /**
- * The routes that report the cloud's status, call a service, and inject a fault. `permissions: []` requires a
+ * The routes that report the cloud's status, and inject a fault. `permissions: []` requires a
  * login, but no particular permission.
  */
-import type { Client } from "@distri/core/client/Client"
-import { isBuiltIn } from "@distri/core/cloud/PublicServices"
-import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"
+import { Problem, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Supervisor } from "../../Supervisor.ts"
 import type { Status } from "../api.ts"
 import type { Sampler } from "../sampler.ts"
+import type { Allowed } from "./allowed.ts"
 
 export const statusRoute = (
   sampleStatus: Sampler,
-  allowsCalls: boolean,
+  allowed: Allowed,
   supervisor: Supervisor["Service"] | undefined
 ): Route => ({
   method: "GET",
@@ -22,40 +21,11 @@ export const statusRoute = (
   handle: Effect.fnUntraced(function* (exchange) {
     const status: Status = {
       ...(yield* sampleStatus),
-      allowsCalls,
+      allowsCalls: allowed.calls,
+      allowsEdits: allowed.edits,
       supervisor: supervisor?.status()
     }
     yield* exchange.sendJson(JSON.stringify(status))
-  })
-})
-
-export const readOnly = new Problem(
-  403,
-  "this dashboard is read-only; start it with the option allowCalls"
-)
-
-const decodeCall = queryDecoder({ service: Schema.String })
-
-export const callRoute = ({ sendData }: Client["Service"], allowsCalls: boolean): Route => ({
-  method: "POST",
-  path: "/api/call",
-  permissions: [],
-  handle: Effect.fnUntraced(function* (exchange) {
-    if (!allowsCalls) return yield* Effect.fail(readOnly)
-    const { service } = yield* decodeCall(exchange)
-    if (service === undefined || isBuiltIn(service))
-      return yield* Effect.fail(
-        badRequest("the parameter service must name a service of the application")
-      )
-    const reply = yield* sendData(yield* exchange.body.read(), service).pipe(
-      Effect.catchTags({
-        ServiceNotFound: ({ message }) => Effect.fail(new Problem(404, message)),
-        // `sendData` fails with this error if the service takes or returns a stream.
-        VersionMismatch: ({ message }) =>
-          Effect.fail(badRequest(`${message}; "distri call" can call a service with streams`))
-      })
-    )
-    yield* exchange.send(200, bytesType, reply)
   })
 })
 

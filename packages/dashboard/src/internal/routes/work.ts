@@ -14,7 +14,7 @@ import {
 import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { readOnly } from "./cloud.ts"
+import { type Allowed, requireCalls } from "./allowed.ts"
 
 const reading = [ListRuns, DescribeRun, ListJobs]
 const steering = [SteerRun, SteerMessage, SteerJobs]
@@ -26,7 +26,7 @@ const decodeQuery = queryDecoder({ payload: Schema.String })
 
 export const workRoutes = (
   { call }: Client["Service"],
-  allowsCalls: boolean
+  allowed: Allowed
 ): ReadonlyArray<Route> => {
   const route = (method: "GET" | "POST", service: ReadingService | SteeringService): Route => {
     // A misspelt field must not widen an action: without `id`, `SteerJobs` acts on all failed jobs.
@@ -39,7 +39,7 @@ export const workRoutes = (
       path: `/api/${service._tag}`,
       permissions: [],
       handle: Effect.fnUntraced(function* (exchange) {
-        if (method === "POST" && !allowsCalls) return yield* Effect.fail(readOnly)
+        if (method === "POST") yield* requireCalls(allowed)
         const { payload = "{}" } = yield* decodeQuery(exchange)
         const decoded = yield* Effect.mapError(decodePayload(payload), ({ message }) =>
           badRequest(message)

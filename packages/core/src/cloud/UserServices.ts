@@ -1,0 +1,3 @@
+import * as RpcGroup from "effect/rpc/RpcGroup"
+
+export class UserServices extends RpcGroup.make() {}

@@ -1,0 +1,3 @@
+import type { OpenPage } from "./router.ts"
+
+export const openUsers: OpenPage = () => ({ view: () => [] })
