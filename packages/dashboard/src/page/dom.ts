@@ -36,8 +36,9 @@ const createElement = (tag: string) =>
     : document.createElement(tag)
 
 const patchElement = (element: Element, { children, props }: VirtualElement) => {
+  // The browser sets `open` when the user opens a `details`.
   for (const name of element.getAttributeNames())
-    if (props[name] === undefined) element.removeAttribute(name)
+    if (props[name] === undefined && name !== "open") element.removeAttribute(name)
   for (const [name, value] of Object.entries(props)) {
     if (name === "key") continue
     if (typeof value === "function") Object.assign(element, { [name]: value })

@@ -3,7 +3,7 @@ import type { Status, Verdict } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, number, time } from "./format.ts"
 import { frozen } from "./freeze.ts"
-import { sleep, token } from "./http.ts"
+import { sleep } from "./http.ts"
 import { columns, releasesOf } from "./nodes.ts"
 import { historyLength, sum } from "./series.ts"
 import { button, chart, icon, shapes } from "./widgets.ts"
@@ -17,27 +17,22 @@ export const verdictBand = ({ detail, level, summary }: Verdict, status?: Status
     "header",
     { id: "verdict", "data-level": level },
     icon(level),
-    h("div", { role: "status" }, h("h1", {}, summary)),
-    h("p", {}, detail, ...(status && level === "unknown" ? otherDashboards(status) : [])),
-    status &&
-      h(
-        "div",
-        { class: "tools" },
-        button("Freeze tables", () => toggleFreeze(status), {
-          "aria-pressed": frozen.status !== undefined
-        }),
-        button(copyLabel, () => copy(statusText(frozen.status ?? status))),
-        token.get() !== null && button("Log out", logOut)
-      )
+    h("div", { role: "status" }, summary),
+    h("p", {}, detail, ...(status && level === "unknown" ? otherDashboards(status) : []))
+  )
+
+export const statusTools = (status: Status) =>
+  h(
+    "div",
+    { class: "tools" },
+    button("Freeze tables", () => toggleFreeze(status), {
+      "aria-pressed": frozen.status !== undefined
+    }),
+    button(copyLabel, () => copy(statusText(frozen.status ?? status)))
   )
 
 const toggleFreeze = (status: Status) => {
   frozen.status = frozen.status ? undefined : status
-}
-
-const logOut = () => {
-  token.clear()
-  location.reload()
 }
 
 /** Links to the dashboards of other hosts. Assumes that they use this page's port. */
@@ -52,9 +47,11 @@ const otherDashboards = ({ nodes }: Status): ReadonlyArray<View> =>
 
 const tabColours = { ok: "#2c9a61", warning: "#d18b00", critical: "#d13a30", unknown: "#89949b" }
 
-/** Shows the verdict in the browser tab's title and favicon. */
-export const showInTab = ({ level, summary }: Verdict, cluster = "Distri") => {
-  const title = `${cluster}: ${summary}`
+/** Shows the place and the verdict in the tab's title and icon. A hidden tab does not poll, so it has no verdict. */
+export const showInTab = (place: string, verdict: Verdict | undefined, cluster = "Distri") => {
+  const shown = document.hidden ? undefined : verdict
+  const level = shown?.level ?? "unknown"
+  const title = `${place} · ${cluster}${shown ? `: ${shown.summary}` : ""}`
   if (document.title === title) return
   document.title = title
   const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 20 20"><path fill-rule="evenodd" fill="${tabColours[level]}" d="${shapes[level]}"/></svg>`
@@ -89,7 +86,7 @@ export const keyFigures = (status: Status) => {
   }
   return h(
     "dl",
-    {},
+    { class: "figures" },
     ...Object.entries(figures).map(([name, value]) =>
       h("div", {}, h("dt", {}, name), h("dd", {}, value))
     )

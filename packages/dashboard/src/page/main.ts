@@ -1,131 +1,105 @@
-/** The entry point of the page: logs in, polls the server, and lays out the sections. */
-import type { Status, Verdict } from "../internal/api.ts"
-import { collectionsSection } from "./collections.ts"
-import { h, mount, redraw } from "./dom.ts"
-import { time } from "./format.ts"
+/** The entry point of the console: opens the page that the address names, and draws the frame around it. */
+import { h, mount, redraw, type View } from "./dom.ts"
 import { frozen } from "./freeze.ts"
-import { keyFigures, showInTab, verdictBand } from "./header.ts"
-import { requestJson, sleep, token, Unauthorized } from "./http.ts"
-import { indexesBand } from "./indexes.ts"
-import { nodesSection } from "./nodes.ts"
-import { serversSection } from "./servers.ts"
-import { servicesSection } from "./services.ts"
-import { eventsSection, faultsSection } from "./sidebar.ts"
-import { errorMessage, form, preformatted } from "./widgets.ts"
-import { workflowsSection } from "./workflows.ts"
+import { showInTab, statusTools, verdictBand } from "./header.ts"
+import { loginView, takeTokenFromLink } from "./login.ts"
+import { destinationOf, navigationBar } from "./navigation.ts"
+import { currentVerdict, live, needsLogin, pollUntilUnauthorized } from "./poll.ts"
+import { currentRoute, type Page, type Route } from "./router.ts"
+import { errorMessage, preformatted } from "./widgets.ts"
 
-const requestTimeoutMs = 6000
-const retryDelayMs = 1000
-/** The server polls the cloud again in `nextInMs`. The page waits this much longer for its next request. */
-const pollMarginMs = 10
+let open: { name: string; page: Page; controller: AbortController } | undefined
 
-let status: Status | undefined
-let pollError: Error | undefined
+const closePage = () => {
+  const closing = open
+  open = undefined
+  closing?.controller.abort()
+}
 
-const pollUntilUnauthorized = async () => {
-  pollError = undefined
-  while (true) {
-    try {
-      status = await requestJson<Status>(
-        "status",
-        {},
-        { signal: AbortSignal.timeout(requestTimeoutMs) }
-      )
-      pollError = undefined
-    } catch (error) {
-      pollError = error as Error
+/** A page opens with the first status, so that it sends nothing before a login. */
+const pageView = (route: Route): ReadonlyArray<View> => {
+  if (open?.name !== route.page) closePage()
+  if (live.status === undefined) return []
+  const destination = destinationOf(route.page)
+  try {
+    if (open === undefined) {
+      const controller = new AbortController()
+      open = { name: route.page, controller, page: destination.open(controller.signal) }
     }
-    redraw()
-    if (pollError instanceof Unauthorized) return
-    await sleep(pollError ? retryDelayMs : status!.nextInMs + pollMarginMs)
+    return open.page.view((destination.canFreeze && frozen.status) || live.status, route)
+  } catch (error) {
+    // One broken page must not take the verdict and the other pages with it.
+    reportError(error)
+    return [errorMessage(`This page has a bug. Please report it: ${String(error)}`)]
   }
 }
 
-const currentVerdict = (): Verdict => {
-  if (pollError === undefined)
-    return status?.verdict ?? { level: "unknown", summary: "Connecting…", detail: "" }
-  return {
-    level: "unknown",
-    summary: "This page cannot reach its server.",
-    detail: status
-      ? `The cloud may be healthy. The data below is from ${time(status.atMs)}.`
-      : pollError.message
+const focusHeading = () => document.querySelector("h1")?.focus({ preventScroll: true })
+
+/** The fragment holds the address, so this link must not change it. */
+const skipLink = () => {
+  const onclick = (event: Event) => {
+    event.preventDefault()
+    focusHeading()
   }
+  return h("a", { id: "skip", href: "#heading", onclick }, "Skip to the content")
 }
 
-const logIn = (data: FormData) => {
-  token.set(String(data.get("token")))
-  void pollUntilUnauthorized()
-}
-
-const loginView = () =>
-  h(
-    "main",
-    { key: "login", id: "login" },
-    h("h1", {}, "Log in to the dashboard"),
-    form(
-      logIn,
-      h(
-        "label",
-        {},
-        "Token",
-        h("input", {
-          name: "token",
-          type: "password",
-          autocomplete: "current-password",
-          required: true,
-          autofocus: true
-        })
-      ),
-      h("button", {}, "Log in")
-    ),
-    token.get() !== null &&
-      errorMessage("This token is wrong. Use the one that the dashboard was started with.")
-  )
-
-/** `shown` is the same as `live`, unless the user has frozen the display (`freeze.ts`). */
-const cloudView = (live: Status, shown: Status) =>
-  h(
-    "main",
-    {},
-    live.supervisor?.problem &&
-      h("div", { id: "problem", role: "alert" }, preformatted(live.supervisor.problem)),
-    keyFigures(shown),
+const consoleView = (): ReadonlyArray<View> => {
+  const { status } = live
+  if (needsLogin()) {
+    closePage()
+    showInTab("Log in", undefined, status?.cluster)
+    return [loginView()]
+  }
+  const route = currentRoute()
+  const { canFreeze, title } = destinationOf(route.page)
+  const verdict = currentVerdict()
+  showInTab(route.path[0] ? `${route.path[0]} · ${title}` : title, verdict, status?.cluster)
+  const problem = status?.supervisor?.problem
+  return [
+    skipLink(),
+    navigationBar(route.page, status?.cluster),
+    verdictBand(verdict, status),
     h(
-      "div",
-      { class: "sections" },
-      nodesSection(shown),
-      workflowsSection(shown),
-      indexesBand(shown),
-      servicesSection(shown),
-      collectionsSection(shown),
+      "main",
+      // With a key of its own, no page inherits the fields of the previous one.
+      { key: `page ${route.page}` },
+      problem && h("div", { id: "problem", role: "alert" }, preformatted(problem)),
       h(
         "div",
-        { class: "side" },
-        serversSection(shown),
-        faultsSection(live, (supervisor) => (status = { ...status!, supervisor })),
-        eventsSection(shown)
-      )
+        { class: "heading" },
+        h("h1", { id: "heading", tabindex: -1 }, title),
+        canFreeze && status && statusTools(status)
+      ),
+      ...pageView(route)
     )
-  )
+  ]
+}
 
-/** `distri dashboard` puts the token into the fragment of its link, which is never sent to a server. */
-const takeTokenFromLink = () => {
-  const linkToken = new URLSearchParams(location.hash.slice(1)).get("token")
-  if (linkToken === null) return
-  token.set(linkToken)
-  history.replaceState(null, "", location.pathname)
+/** Marks the current entry of the history, and returns whether it is new: not reached by Back or Forward. */
+const markVisit = () => {
+  const isNew = history.state === null
+  if (isNew) history.replaceState("visited", "")
+  return isNew
+}
+
+const onAddressChanged = ({ oldURL }: HashChangeEvent) => {
+  // If a link with a token is opened in this tab, only the fragment changes, and the browser does not reload.
+  if (takeTokenFromLink(new URL(oldURL).hash)) return location.reload()
+  const isNew = markVisit()
+  const isOtherPage = open?.name !== currentRoute().page
+  const focused = document.activeElement
+  redraw()
+  // Within a page the focus stays, unless its element has gone (DA26).
+  if (!isOtherPage && (focused?.isConnected || document.activeElement !== document.body)) return
+  if (isNew) scrollTo(0, 0)
+  focusHeading()
 }
 
 takeTokenFromLink()
-// If a link with a token is opened in this tab, only the fragment changes, and the browser does not reload.
-addEventListener("hashchange", () => location.reload())
-mount(() => {
-  const verdict = currentVerdict()
-  const needsLogin = pollError instanceof Unauthorized
-  showInTab(needsLogin ? { ...verdict, summary: "Log in" } : verdict, status?.cluster)
-  return needsLogin
-    ? [loginView()]
-    : [verdictBand(verdict, status), status && cloudView(status, frozen.status ?? status)]
-})
+markVisit()
+addEventListener("hashchange", onAddressChanged)
+document.addEventListener("visibilitychange", redraw)
+mount(consoleView)
 void pollUntilUnauthorized()

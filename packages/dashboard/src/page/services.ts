@@ -3,6 +3,7 @@ import type { ServiceRow, Status } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { bytes, millis, number } from "./format.ts"
 import { request, sleep } from "./http.ts"
+import type { OpenPage } from "./router.ts"
 import {
   accordion,
   button,
@@ -35,7 +36,9 @@ const userRow = accordion((name) => ({
 /** The sparklines' scale reaches at least this many calls per second. */
 const scaleTopMin = 10
 
-export const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
+export const openServices: OpenPage = () => ({ view: (status) => [servicesSection(status)] })
+
+const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
   const scale = scaleOf(
     services.map(({ calls }) => calls),
     scaleTopMin

@@ -26,6 +26,24 @@ export const errorMessage = (text: string | undefined) =>
 
 export const preformatted = (text: string) => h("pre", { tabindex: 0 }, text)
 
+/** `target` comes from `href` of `router.ts`. */
+export const link = (label: string, target: string) => h("a", { href: target }, label)
+
+export const badge = (text: string, level?: Level) =>
+  h("span", { class: level ? `badge ${level}` : "badge" }, text)
+
+/** Stands where a list would be, and says how to get something into it. */
+export const empty = (title: string, ...hint: ReadonlyArray<View>) =>
+  h("div", { class: "empty" }, h("p", {}, h("b", {}, title)), h("p", {}, ...hint))
+
+/** A disclosure. It stays as the user left it, also when a count in its label changes. */
+export const folded = (label: string, ...children: ReadonlyArray<View>) =>
+  h("details", { key: label.replaceAll(/[\d,]/g, "") }, h("summary", {}, label), ...children)
+
+/** Lets a wide table scroll sideways, also by keyboard. */
+export const scrollable = (label: string, ...children: ReadonlyArray<View>) =>
+  h("div", { class: "scroll", role: "group", "aria-label": label, tabindex: 0 }, ...children)
+
 const runAndRedraw = async (action: () => unknown) => {
   const result = action()
   redraw()
@@ -43,6 +61,14 @@ export const button = (
     { type: "button", onclick: () => props["aria-disabled"] || runAndRedraw(action), ...props },
     label
   )
+
+/** A button for what cannot be undone. It acts only if the user agrees to `question`. */
+export const confirmButton = (
+  label: string,
+  question: string,
+  action: () => unknown,
+  props: Parameters<typeof button>[2] = {}
+) => button(label, () => confirm(question) && action(), { class: "danger", ...props })
 
 /** The data includes the name of the submit button that was pressed. */
 export const form = (submit: (data: FormData) => unknown, ...children: ReadonlyArray<View>) => {

@@ -4,6 +4,7 @@ import type { Json, Status } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { bytes, counted, dateTime, duration, number, percent, time } from "./format.ts"
 import { JobsPanel, jobStates } from "./jobs.ts"
+import type { OpenPage } from "./router.ts"
 import { RunsPanel, runStates } from "./runs.ts"
 import { isNearlyFull } from "./space.ts"
 import { accordion, button, cell, errorMessage, muted, section, table } from "./widgets.ts"
@@ -27,8 +28,10 @@ const freshMaxMs = 10_000
 /** The summary that is being drawn, for the panels that open from it. */
 let shown: Summary
 
+export const openWork: OpenPage = () => ({ view: (status) => [workflowsSection(status)] })
+
 /** Returns undefined if there is no work to show. */
-export const workflowsSection = ({ allowsCalls, atMs: polledAtMs, work }: Status) => {
+const workflowsSection = ({ allowsCalls, atMs: polledAtMs, work }: Status) => {
   if (work === undefined) return undefined
   const { atMs, error, summary } = work
   const isStale = error !== undefined || polledAtMs - atMs > freshMaxMs
@@ -83,7 +86,7 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
   const { bytesMax, keepFinishedMs } = space
   return h(
     "dl",
-    {},
+    { class: "figures" },
     figure(
       "Space",
       `${bytes(space.bytes)} of ${bytes(bytesMax)} (${percent(space.bytes / bytesMax)})`,
