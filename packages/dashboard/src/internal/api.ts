@@ -1,4 +1,5 @@
 /** The JSON that the server sends and the page renders. */
+import type { CascadeStatus, MigrationStatus } from "@distri/core/cloud/DataServices"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
@@ -147,4 +148,24 @@ export interface Change {
   readonly cause: string
   /** The fields that changed, shortened to one line. */
   readonly summary: string
+}
+
+/** Who has had the threads of the nodes in the last 30 to 60 s. A *party* is such as `user 17`. */
+export interface Usage {
+  /** The heaviest first. `share` is the fraction of one thread, and `service` has taken the most of it. */
+  readonly parties: ReadonlyArray<{
+    readonly party: string
+    readonly share: number
+    readonly service: string | undefined
+    readonly subscriptions: number | undefined
+  }>
+  /** The nodes that have not said: they are silent or older, or tell only the operator. */
+  readonly unknownNodes: ReadonlyArray<string>
+}
+
+/** What the nodes do to the documents in the background. */
+export interface Upkeep {
+  /** Only those with documents that are known to be outdated or unfit. */
+  readonly migrations: ReadonlyArray<MigrationStatus>
+  readonly cascades: ReadonlyArray<CascadeStatus>
 }

@@ -1,4 +1,4 @@
-/** The top of the page: the verdict (the cloud's overall health), the toolbar, and the key figures. */
+/** The verdict (the cloud's overall health) above each page and in its tab, the toolbar, and the key figures. */
 import type { Status, Verdict } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { duration, number, time } from "./format.ts"
@@ -6,7 +6,7 @@ import { frozen } from "./freeze.ts"
 import { sleep } from "./http.ts"
 import { columns, releasesOf } from "./nodes.ts"
 import { historyLength, sum } from "./series.ts"
-import { button, chart, icon, shapes } from "./widgets.ts"
+import { button, chart, figure, icon, shapes } from "./widgets.ts"
 
 /** `copy` changes this label for a moment. `button` redraws the page before and after it awaits `copy`. */
 let copyLabel = "Copy as text"
@@ -87,9 +87,7 @@ export const keyFigures = (status: Status) => {
   return h(
     "dl",
     { class: "figures" },
-    ...Object.entries(figures).map(([name, value]) =>
-      h("div", {}, h("dt", {}, name), h("dd", {}, value))
-    )
+    ...Object.entries(figures).map(([name, value]) => figure(name, value))
   )
 }
 

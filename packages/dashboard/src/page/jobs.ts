@@ -16,7 +16,7 @@ import {
   steer
 } from "./work.ts"
 
-/** What the cloud allows in each state, in the order of the band's columns. */
+/** What the cloud allows in each state, in the order of the table's columns. */
 const actionsByState: Readonly<Record<JobState, ReadonlyArray<Action>>> = {
   pending: ["cancel"],
   waiting: ["retry", "cancel", "delete"],

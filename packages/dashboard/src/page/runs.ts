@@ -4,6 +4,7 @@ import type { Json } from "../internal/api.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { dateTime, elapsed, number } from "./format.ts"
 import { frozen } from "./freeze.ts"
+import { currentRoute, navigate } from "./router.ts"
 import { historyLength as chartWidth } from "./series.ts"
 import {
   accordion,
@@ -30,7 +31,7 @@ import {
   steer
 } from "./work.ts"
 
-/** What the cloud allows in each state, in the order of the band's columns. */
+/** What the cloud allows in each state, in the order of the table's columns. */
 const actionsByState: Readonly<Record<RunState, ReadonlyArray<Action>>> = {
   running: ["cancel"],
   suspended: ["retry", "cancel"],
@@ -62,6 +63,9 @@ const timeCells = (timed: Timed) => [
   )
 ]
 
+/** The address of a run is `#/work/WORKFLOW/ID`. */
+const addressedRun = () => currentRoute().path[1] || undefined
+
 interface RunsPage {
   readonly runs: ReadonlyArray<Json<Run>>
   readonly next?: string
@@ -75,20 +79,29 @@ export class RunsPanel implements Panel {
   #listing!: Listing<RunsPage>
   #row!: ReturnType<typeof accordion>
   #open: RunPanel | undefined
+  /** The run that the address named at the last redraw. */
+  #addressed: string | undefined
 
   constructor(workflow: string) {
     this.#workflow = workflow
-    this.#select("all")
+    if (addressedRun() === undefined) this.#select("all")
   }
 
   view() {
+    this.#followAddress()
     return [
       h(
         "div",
         { class: "filters" },
-        stateFilter(["all", ...runStates], this.#state, (state) => this.#select(state)),
+        stateFilter(["all", ...runStates], this.#state, (state) => {
+          this.#setAddress()
+          this.#select(state)
+        }),
         form(
-          (data) => this.#find(String(data.get("run")).trim()),
+          (data) => {
+            this.#setAddress()
+            this.#find(String(data.get("run")).trim())
+          },
           h("input", { name: "run", placeholder: "key or id", "aria-label": "Key or id of a run" }),
           h("button", {}, "Find")
         )
@@ -107,6 +120,18 @@ export class RunsPanel implements Panel {
       ),
       this.#actions.outcome()
     ]
+  }
+
+  /** A run that the address names may be on any page of the list, so it is then shown alone (DA25). */
+  #followAddress() {
+    const id = addressedRun()
+    if (id === this.#addressed) return
+    this.#addressed = id
+    if (id !== undefined && !this.#listing?.page?.runs.some((run) => run.id === id)) this.#find(id)
+  }
+
+  #setAddress(id?: string) {
+    navigate(id === undefined ? ["work", this.#workflow] : ["work", this.#workflow, id])
   }
 
   #rowsOf(listed: Json<Run>) {
@@ -136,10 +161,13 @@ export class RunsPanel implements Panel {
     this.#actions = new Actions(() => Promise.all([this.#open?.load(), this.#listing.load()]))
     this.#listing = new Listing(readPage)
     this.#open = undefined
-    this.#row = accordion((id, closed) => {
-      closed.addEventListener("abort", () => (this.#open = undefined))
-      return (this.#open = new RunPanel(this.#workflow, id, this.#actions))
-    })
+    this.#row = accordion(
+      (id, closed) => {
+        closed.addEventListener("abort", () => (this.#open = undefined))
+        return (this.#open = new RunPanel(this.#workflow, id, this.#actions))
+      },
+      { get: addressedRun, set: (id) => this.#setAddress(id) }
+    )
   }
 }
 

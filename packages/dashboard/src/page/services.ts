@@ -1,174 +1,197 @@
-/** The table of services, and the form that calls one. */
-import type { ServiceRow, Status } from "../internal/api.ts"
+/** The page "Services": their rates and times, and at `#/services/NAME` one of them with a form that calls it. */
+import type { ServiceRow, Status, Usage } from "../internal/api.ts"
+import { CallForm } from "./call.ts"
 import { h, redraw, type View } from "./dom.ts"
-import { bytes, millis, number } from "./format.ts"
-import { request, sleep } from "./http.ts"
-import type { OpenPage } from "./router.ts"
+import { millis, number } from "./format.ts"
+import { reader } from "./reading.ts"
+import { href, type OpenPage } from "./router.ts"
+import { usageSection } from "./usage.ts"
 import {
-  accordion,
-  button,
+  badge,
   cell,
-  errorMessage,
-  form,
-  muted,
-  type Panel,
-  preformatted,
+  empty,
+  figure,
+  folded,
+  lineChart,
+  link,
   scaleOf,
+  scrollable,
   section,
   sparkline,
   table
 } from "./widgets.ts"
 
-const callableRow = accordion((name, closeSignal) => new CallPanel(name, closeSignal))
-const readOnlyRow = accordion(() => ({
-  view: () => [
-    muted(
-      "This dashboard is read-only. To call services, start it with the option allowCalls, or with --allow-calls."
-    )
-  ]
-}))
-
-/** A page never chooses its user (FN11). */
-const userRow = accordion((name) => ({
-  view: () => [muted(`This service needs a user. Call it with: distri call ${name} --user JSON`)]
-}))
-
 /** The sparklines' scale reaches at least this many calls per second. */
 const scaleTopMin = 10
+const usageSpacingMs = 4000
+/** A longer list gets a field that filters it. */
+const unfilteredMax = 8
 
-export const openServices: OpenPage = () => ({ view: (status) => [servicesSection(status)] })
+export const openServices: OpenPage = (closed) => {
+  const readUsage = reader<Usage>("usage", usageSpacingMs)
+  const filter = { text: "" }
+  let call: { name: string; form: CallForm; controller: AbortController } | undefined
+  const formOf = (name: string) => {
+    const controller = new AbortController()
+    call ??= { name, controller, form: new CallForm(name, controller.signal) }
+    return call.form
+  }
+  closed.addEventListener("abort", () => call?.controller.abort())
+  return {
+    view: (status, { path, query }) => {
+      // An address that was typed by hand may have the slash of a name as it is.
+      const name = path.join("/")
+      const as = query.get("as") ?? undefined
+      if (call?.name !== name) {
+        call?.controller.abort()
+        call = undefined
+      }
+      if (name === "") return [listSection(status, filter, as), usageSection(status, readUsage())]
+      const service = status.services.find((each) => each.name === name)
+      const back = link("All services", href(["services"], { as }))
+      if (service === undefined) return [empty(`No node offers the service "${name}".`, back)]
+      return [
+        serviceSection(status, service, back),
+        !service.isBuiltIn && callSection(status, service, formOf(name), as)
+      ]
+    }
+  }
+}
 
-const servicesSection = ({ allowsCalls, hasLifetimeLatencies, services }: Status) => {
+const latencyHint = ({ hasLifetimeLatencies }: Status) =>
+  `latency of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`
+
+const listSection = (status: Status, filter: { text: string }, as: string | undefined) => {
+  const { services } = status
   const scale = scaleOf(
     services.map(({ calls }) => calls),
     scaleTopMin
   )
-  const rows = services.flatMap((service) => {
-    const { calls: callRates, isBuiltIn, name, p50Ms, p99Ms, versions: versionCount } = service
-    const cells = [
-      cell(number(callRates.at(-1))),
-      sparkline("Calls/s", callRates, scale, service.errors),
-      errorsCell(service),
-      cell(millis(p50Ms)),
-      cell(millis(p99Ms))
-    ]
-    if (isBuiltIn) return h("tr", { key: name, class: "built-in" }, cell(name), ...cells)
-    const { kind, needsUser } = service
-    const traits = [kind !== "service" && kind, needsUser && "needs a user"].filter(Boolean)
-    const note =
-      versionCount > 1
-        ? h("small", { class: "over" }, `${versionCount} versions`)
-        : traits.length > 0 && h("small", {}, traits.join(", "))
-    return (needsUser ? userRow : allowsCalls ? callableRow : readOnlyRow)(name, note, cells)
-  })
+  const tableOf = (label: string, shown: ReadonlyArray<ServiceRow>) =>
+    scrollable(
+      label,
+      table(
+        ["Service", "Calls/s", "", "Errors/s", "p50", "p99"],
+        shown.map((service) => row(service, scale, as))
+      )
+    )
+  const own = services.filter(({ isBuiltIn }) => !isBuiltIn)
+  const builtIn = services.filter(({ isBuiltIn }) => isBuiltIn)
+  const wanted = filter.text.trim().toLowerCase()
+  const matching = own.filter(({ name }) => name.toLowerCase().includes(wanted))
+  const oninput = ({ target }: Event) => {
+    filter.text = (target as HTMLInputElement).value
+    redraw()
+  }
   return section(
     "services",
-    "Services",
-    `latency of the slowest node, ${hasLifetimeLatencies ? "since it started" : "last minute"}`,
-    rows.length === 0
-      ? muted("No node offers a service.")
-      : table(["Service", "Calls/s", "", "Errors/s", "p50", "p99"], rows)
+    "Rates and times",
+    latencyHint(status),
+    as && h("p", {}, "Choose a service to call as ", h("b", {}, as), "."),
+    (own.length > unfilteredMax || filter.text !== "") &&
+      h("input", {
+        type: "search",
+        value: filter.text,
+        placeholder: "Find a service",
+        "aria-label": "Find a service",
+        oninput
+      }),
+    own.length === 0
+      ? empty(
+          "No node offers a service.",
+          "Your program's services, queries and mutations appear here."
+        )
+      : matching.length === 0
+        ? h("p", { role: "status" }, `No service has "${filter.text}" in its name.`)
+        : h("div", { class: "numbers" }, tableOf("Your services", matching)),
+    builtIn.length > 0 &&
+      folded(
+        `Distri's own services (${builtIn.length})`,
+        h("div", { class: "numbers" }, tableOf("Distri's own services", builtIn))
+      )
   )
 }
 
-const errorsCell = ({ errors, errorTotals, isFailing }: ServiceRow) => {
-  const totals = errorTotals.map(([type, count]) => `${number(count)} ${type}`).join(", ")
+const badges = ({ kind, needsUser, versions }: ServiceRow) => [
+  kind !== "service" && badge(kind),
+  needsUser && badge("needs a user"),
+  versions > 1 && badge(`${versions} versions`, "warning")
+]
+
+const row = (service: ServiceRow, scale: number, as: string | undefined) => {
+  const { calls, errors, isFailing, name, p50Ms, p99Ms } = service
+  const totals = errorTotalsOf(service)
   return h(
-    "td",
-    {
-      class: isFailing ? "over" : undefined,
-      title: totals ? `Since the nodes started: ${totals}` : undefined
-    },
-    number(errors.at(-1))
+    "tr",
+    { key: name },
+    cell(link(name, href(["services", name], { as })), ...badges(service)),
+    cell(number(calls.at(-1))),
+    sparkline("Calls/s", calls, scale, errors),
+    h(
+      "td",
+      {
+        class: isFailing ? "over" : undefined,
+        title: totals ? `Since the nodes started: ${totals}` : undefined
+      },
+      number(errors.at(-1))
+    ),
+    cell(millis(p50Ms)),
+    cell(millis(p99Ms))
   )
 }
 
-const repeatDelayMs = 100
-const shownBytesMax = 100_000
+const errorTotalsOf = ({ errorTotals }: ServiceRow) =>
+  errorTotals.map(([type, count]) => `${number(count)} ${type}`).join(", ")
 
-class CallPanel implements Panel {
-  readonly #service: string
-  readonly #closeSignal: AbortSignal
-  #isBusy = false
-  #isRepeating = false
-  #progress = ""
-  #replyView: View
-  #lastError: string | undefined
-  #downloadUrl = ""
+const serviceSection = (status: Status, service: ServiceRow, back: View) => {
+  const { calls, errors, isFailing, name, p50Ms, p99Ms } = service
+  const scale = scaleOf([calls], scaleTopMin)
+  const totals = errorTotalsOf(service)
+  return section(
+    "service",
+    name,
+    latencyHint(status),
+    h(
+      "div",
+      { class: "tools" },
+      ...badges(service),
+      link("Its failures", href(["failures"], { service: name })),
+      back
+    ),
+    h(
+      "dl",
+      { class: "figures" },
+      figure("Calls/s", number(calls.at(-1))),
+      figure("Errors/s", number(errors.at(-1)), isFailing),
+      figure("p50", millis(p50Ms)),
+      figure("p99", millis(p99Ms)),
+      figure(`Calls/s, up to ${number(scale)}`, lineChart("Calls/s", calls, scale, errors))
+    ),
+    totals && h("p", {}, `Errors since the nodes started: ${totals}`)
+  )
+}
 
-  constructor(service: string, closeSignal: AbortSignal) {
-    this.#service = service
-    this.#closeSignal = closeSignal
-    closeSignal.addEventListener("abort", () => URL.revokeObjectURL(this.#downloadUrl))
-  }
-
-  view() {
-    return [
-      form(
-        (data) => this.#submit(data),
-        h(
-          "label",
-          { class: "wide" },
-          "Payload as JSON",
-          h("textarea", { name: "payload", rows: 2, placeholder: '{"name": "value"}' })
-        ),
-        h("label", { class: "wide" }, "or from a file", h("input", { name: "file", type: "file" })),
-        h("button", { "aria-disabled": this.#isBusy }, "Call"),
-        h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
-        this.#isRepeating && button("Stop", () => (this.#isRepeating = false))
-      ),
-      // Screen readers announce each change of a `status`, which is too often while calls repeat.
-      h("p", { role: this.#isRepeating ? undefined : "status" }, this.#progress),
-      this.#replyView,
-      errorMessage(this.#lastError)
-    ]
-  }
-
-  async #submit(data: FormData) {
-    if (this.#isBusy) return
-    const file = data.get("file") as File
-    const hasChosenFile = file.name !== ""
-    const body = hasChosenFile ? file : data.get("payload")!
-    this.#isBusy = true
-    this.#isRepeating = data.has("repeat")
-    this.#replyView = this.#lastError = undefined
-    this.#progress = "Calling…"
-    let [succeeded, failed] = [0, 0]
-    do {
-      const startedMs = performance.now()
-      if (await this.#call(body)) succeeded++
-      else failed++
-      const lastCallMs = performance.now() - startedMs
-      this.#progress = `${number(succeeded)} succeeded, ${number(failed)} failed, ${millis(lastCallMs)}`
-      redraw()
-      if (this.#isRepeating) await sleep(repeatDelayMs)
-    } while (this.#isRepeating && !this.#closeSignal.aborted)
-    this.#isBusy = false
-  }
-
-  /** Returns whether the call succeeded. */
-  async #call(body: BodyInit) {
-    try {
-      const response = await request("call", { service: this.#service }, { method: "POST", body })
-      this.#replyView = await this.#renderReply(await response.blob())
-      return true
-    } catch (error) {
-      this.#lastError = (error as Error).message
-      return false
-    }
-  }
-
-  /** A large or binary reply becomes a download. */
-  async #renderReply(reply: Blob) {
-    const text = await reply.slice(0, shownBytesMax).text()
-    const looksBinary = text.includes("\uFFFD") || text.includes("\0")
-    if (reply.size <= shownBytesMax && !looksBinary) return text && preformatted(text)
-    URL.revokeObjectURL(this.#downloadUrl)
-    this.#downloadUrl = URL.createObjectURL(reply)
-    return h(
-      "a",
-      { href: this.#downloadUrl, download: this.#service },
-      `Save the reply (${bytes(reply.size)})`
+const callSection = (
+  status: Status,
+  service: ServiceRow,
+  form: CallForm,
+  as: string | undefined
+) => {
+  const { name, needsUser } = service
+  const obstacle = needsUser
+    ? !status.allowsEdits &&
+      `This service needs a user. To call it as one, start the dashboard with the option allowEdits, or with --allow-edits. Or run: distri call ${name} --user JSON`
+    : !status.allowsCalls &&
+      "This dashboard is read-only. To call services, start it with the option allowCalls, or with --allow-calls."
+  // With a key of its own, no service inherits the payload of the previous one.
+  return h(
+    "div",
+    { key: `call ${name}` },
+    section(
+      "call",
+      "Call",
+      "",
+      ...(obstacle ? [h("p", { class: "muted" }, obstacle)] : form.view(needsUser, as))
     )
-  }
+  )
 }

@@ -132,44 +132,65 @@ export interface Panel {
   readonly view: () => ReadonlyArray<View>
 }
 
+/** Which row of an accordion is open. */
+export interface Choice {
+  readonly get: () => string | undefined
+  readonly set: (name: string | undefined) => void
+}
+
+const choiceInMemory = (): Choice => {
+  let chosen: string | undefined
+  return { get: () => chosen, set: (name) => void (chosen = name) }
+}
+
 /**
  * Makes a renderer of table rows, of which one at a time can be open. It renders the row `name`, and below it
  * the row's panel if it is open. The signal `closed` aborts when the panel closes. `label` replaces the name on
- * the page.
+ * the page. Pass a `choice` to keep the open row in the address.
  */
-export const accordion = (createPanel: (name: string, closed: AbortSignal) => Panel) => {
+export const accordion = (
+  createPanel: (name: string, closed: AbortSignal) => Panel,
+  choice = choiceInMemory()
+) => {
   let open: { name: string; panel: Panel; controller: AbortController } | undefined
-  const toggle = (name: string) => {
-    open?.controller.abort()
+  const panelOf = (name: string) => {
+    if (open?.name !== choice.get()) {
+      open?.controller.abort()
+      open = undefined
+    }
+    if (name !== choice.get()) return undefined
     const controller = new AbortController()
-    open =
-      open?.name === name
-        ? undefined
-        : { name, controller, panel: createPanel(name, controller.signal) }
+    open ??= { name, controller, panel: createPanel(name, controller.signal) }
+    return open.panel
   }
   return (
     name: string,
     note: View,
     cells: ReadonlyArray<View>,
     label = name
-  ): ReadonlyArray<View> => [
-    h(
-      "tr",
-      { key: `row ${name}` },
-      cell(
-        button(label, () => toggle(name), { "aria-expanded": open?.name === name }),
-        note
-      ),
-      ...cells
-    ),
-    open?.name === name &&
+  ): ReadonlyArray<View> => {
+    const panel = panelOf(name)
+    const toggle = () => choice.set(panel ? undefined : name)
+    return [
       h(
         "tr",
-        { key: `panel ${name}` },
-        h("td", { class: "panel", colspan: cells.length + 1 }, ...open.panel.view())
-      )
-  ]
+        { key: `row ${name}` },
+        cell(button(label, toggle, { "aria-expanded": panel !== undefined }), note),
+        ...cells
+      ),
+      panel &&
+        h(
+          "tr",
+          { key: `panel ${name}` },
+          h("td", { class: "panel", colspan: cells.length + 1 }, ...panel.view())
+        )
+    ]
+  }
 }
+
+/** A name and its value, for a `dl` of the class `figures`. */
+export const figure = (name: string, value: View, isProblem = false) =>
+  h("div", {}, h("dt", {}, name), h("dd", { class: isProblem ? "over" : undefined }, value))
 
 /** The top of a chart's y axis: the highest sample, rounded up so that the scale seldom changes. */
 export const scaleOf = (seriesList: ReadonlyArray<Series>, minimum: number) => {
@@ -193,10 +214,10 @@ export const chart = (label: string, paths: Readonly<Record<string, string>>) =>
   )
 
 /**
- * A table cell with a line chart of `values`, from 0 to `scale`. Missing samples are dotted, to tell them
+ * A line chart of `values`, from 0 to `scale`. Missing samples are dotted, to tell them
  * from zero. A bar is drawn at each known sample for which `marks` is above zero.
  */
-export const sparkline = (label: string, values: Series, scale: number, marks: Series = []) => {
+export const lineChart = (label: string, values: Series, scale: number, marks: Series = []) => {
   const paths = { area: "", line: "", gap: "", marks: "" }
   values.forEach((value, index) => {
     const x = historyLength - values.length + index + 1
@@ -212,5 +233,8 @@ export const sparkline = (label: string, values: Series, scale: number, marks: S
     if (typeof values[index + 1] !== "number") paths.area += "V20z"
     if (marks[index]) paths.marks += `M${x} 20V14`
   })
-  return h("td", { class: "graph" }, chart(`${label}, up to ${scale}`, paths))
+  return chart(`${label}, up to ${scale}`, paths)
 }
+
+export const sparkline = (...args: Parameters<typeof lineChart>) =>
+  h("td", { class: "graph" }, lineChart(...args))

@@ -1,4 +1,4 @@
-/** What the parts of the band "Workflows" share: its requests, actions, lists and cells. */
+/** What the parts of the page "Work" share: its requests, actions, lists and cells. */
 import type { JobState, RunState } from "@distri/core/cloud/workflows/Work"
 import type { Json, Level } from "../internal/api.ts"
 import type { ReadingService, SteeringService } from "../internal/routes/work.ts"
@@ -52,6 +52,7 @@ export class Actions {
         () => this.#perform(action, subject, () => send(action)),
         {
           key: action,
+          ...(action === "delete" && { class: "danger" }),
           "aria-disabled": this.#isBusy
         }
       )

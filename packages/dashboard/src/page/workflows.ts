@@ -1,13 +1,25 @@
-/** The band "Workflows": space and backlog, and the tables of workflows, queues, cron jobs and held messages. */
+/** The page "Work": space and backlog, and the tables of workflows, queues, cron jobs and held messages. */
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
-import type { Json, Status } from "../internal/api.ts"
+import type { Json, Status, Upkeep } from "../internal/api.ts"
 import { h, type View } from "./dom.ts"
 import { bytes, counted, dateTime, duration, number, percent, time } from "./format.ts"
 import { JobsPanel, jobStates } from "./jobs.ts"
-import type { OpenPage } from "./router.ts"
+import { reader } from "./reading.ts"
+import { currentRoute, navigate, type OpenPage } from "./router.ts"
 import { RunsPanel, runStates } from "./runs.ts"
 import { isNearlyFull } from "./space.ts"
-import { accordion, button, cell, errorMessage, muted, section, table } from "./widgets.ts"
+import { upkeepSections } from "./upkeep.ts"
+import {
+  accordion,
+  button,
+  cell,
+  empty,
+  errorMessage,
+  figure,
+  muted,
+  section,
+  table
+} from "./widgets.ts"
 import {
   Actions,
   countCell,
@@ -24,63 +36,116 @@ type Summary = Json<WorkSummary>
 
 /** An older summary is shown with its time. */
 const freshMaxMs = 10_000
+const upkeepSpacingMs = 2000
 
 /** The summary that is being drawn, for the panels that open from it. */
 let shown: Summary
 
-export const openWork: OpenPage = () => ({ view: (status) => [workflowsSection(status)] })
+export const openWork: OpenPage = () => {
+  const readUpkeep = reader<Upkeep>("upkeep", upkeepSpacingMs)
+  const rows = makeRows()
+  return {
+    view: (status) => [
+      h("div", { id: "work" }, ...upkeepSections(readUpkeep()), ...workView(status, rows))
+    ]
+  }
+}
 
-/** Returns undefined if there is no work to show. */
-const workflowsSection = ({ allowsCalls, atMs: polledAtMs, work }: Status) => {
-  if (work === undefined) return undefined
+/** The open workflow is in the address as `#/work/NAME`, and the open queue as `#/work?queue=NAME`. */
+const makeRows = () => ({
+  workflow: accordion((name) => new RunsPanel(name), {
+    get: () => currentRoute().path[0],
+    set: (name) => navigate(name === undefined ? ["work"] : ["work", name])
+  }),
+  queue: accordion(openQueue, {
+    get: () => currentRoute().query.get("queue") ?? undefined,
+    set: (queue) => navigate(["work"], { queue })
+  })
+})
+
+type Rows = ReturnType<typeof makeRows>
+
+const noWork = () =>
+  empty(
+    "No workflows, jobs or schedules",
+    "They appear here once a node runs them. If the cloud has a key, the dashboard needs it to see them."
+  )
+
+const workView = ({ allowsCalls, atMs: polledAtMs, work }: Status, rows: Rows) => {
+  if (work === undefined) return [noWork()]
   const { atMs, error, summary } = work
   const isStale = error !== undefined || polledAtMs - atMs > freshMaxMs
   Actions.areAllowed = allowsCalls
-  return section(
-    "workflows",
-    "Workflows",
-    summary && isStale
-      ? `as of ${time(atMs)}`
-      : "open a workflow or a queue to see its runs or jobs",
+  return [
     errorMessage(error),
-    ...(summary ? summaryView(summary, atMs) : [])
-  )
+    summary && isStale && h("p", { class: "muted" }, `As of ${time(atMs)}`),
+    ...(summary ? summaryView(summary, atMs, rows) : [])
+  ]
 }
 
-const summaryView = (summary: Summary, atMs: number) => {
+const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
   shown = summary
   const ageOf = (at: string | undefined) =>
     at ? duration(Math.max(0, atMs - Date.parse(at))) : "–"
   const { crons, queues, workflows } = summary
   const workflowRows = workflows.flatMap(({ name, oldestAt, runs }) =>
-    workflowRow(name, undefined, [
+    rows.workflow(name, undefined, [
       ...runStates.map((state) => countCell(state, runs[state], isHeld(state))),
       labelled("Oldest open", ageOf(oldestAt))
     ])
   )
   const queueRows = queues.flatMap(({ jobs, name, oldestAt }) =>
-    queueRow(name, undefined, [
+    rows.queue(name, undefined, [
       ...jobStates.map((state) =>
         countCell(state, jobs[state], isHeld(state) || state === "failed")
       ),
       labelled("Oldest due", ageOf(oldestAt))
     ])
   )
+  const { path, query } = currentRoute()
   return [
+    missing("workflow", path[0], workflows),
+    missing("queue", query.get("queue"), queues),
     figures(summary, ageOf),
-    part("counts", ["Workflow", ...runStates.map(titleOf), "Oldest open"], workflowRows),
-    part("counts", ["Queue", ...jobStates.map(titleOf), "Oldest due"], queueRows),
-    part("crons", ["Cron job", "Schedule", "Last", "Next"], crons.flatMap(cronRows)),
-    ...heldView(summary)
+    workflows.length + queues.length + crons.length === 0 && noWork(),
+    workflows.length > 0 &&
+      section(
+        "workflows",
+        "Workflows",
+        "open one to see its runs",
+        part("counts", ["Workflow", ...runStates.map(titleOf), "Oldest open"], workflowRows)
+      ),
+    queues.length > 0 &&
+      section(
+        "queues",
+        "Queues",
+        "open one to see its jobs",
+        part("counts", ["Queue", ...jobStates.map(titleOf), "Oldest due"], queueRows)
+      ),
+    crons.length > 0 &&
+      section(
+        "schedules",
+        "Schedules",
+        "times are in your time zone",
+        part("crons", ["Cron job", "Schedule", "Last", "Next"], crons.flatMap(cronRows))
+      ),
+    summary.held.length > 0 && heldSection(summary),
+    messageActions.outcome()
   ]
 }
 
-/** A table without rows is left out. */
-const part = (className: string, headings: ReadonlyArray<string>, rows: ReadonlyArray<View>) =>
-  rows.length > 0 && h("div", { class: className }, table(headings, rows))
+/** Says so if the address names something that the cloud lacks. */
+const missing = (
+  noun: string,
+  wanted: string | null | undefined,
+  all: ReadonlyArray<{ readonly name: string }>
+) =>
+  Boolean(wanted) &&
+  !all.some(({ name }) => name === wanted) &&
+  errorMessage(`There is no ${noun} "${wanted}".`)
 
-const figure = (name: string, text: string, isProblem = false) =>
-  h("div", {}, h("dt", {}, name), h("dd", { class: isProblem ? "over" : undefined }, text))
+const part = (className: string, headings: ReadonlyArray<string>, rows: ReadonlyArray<View>) =>
+  h("div", { class: className }, table(headings, rows))
 
 const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => {
   const { bytesMax, keepFinishedMs } = space
@@ -104,13 +169,11 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
   )
 }
 
-const workflowRow = accordion((name) => new RunsPanel(name))
-
 /** A queue opens at the jobs that most need attention. */
-const queueRow = accordion((name) => {
+const openQueue = (name: string) => {
   const { jobs } = shown.queues.find((queue) => queue.name === name)!
   return new JobsPanel(name, jobs.failed > 0 ? "failed" : jobs.waiting > 0 ? "waiting" : "pending")
-})
+}
 
 const cronRows = ({ lastAt, name, nextAt, schedule = "–", skipped }: Summary["crons"][number]) => [
   h(
@@ -147,14 +210,17 @@ const messageRow = accordion((id) => ({
 const collapsedMax = 5
 let isExpanded = false
 
-const heldView = ({ held, heldCount }: Summary) => {
+const heldSection = ({ held, heldCount }: Summary) => {
   const messages = isExpanded ? held : held.slice(0, collapsedMax)
   const rows = messages.flatMap((message) => {
     const { entityId, entityType, id, sentAt, state, tag } = message
     const cells = [stateCell(state), labelled("Sent", dateTime(sentAt)), gistCell(message)]
     return messageRow(id, undefined, cells, `${tag} to ${entityType}/${entityId}`)
   })
-  return [
+  return section(
+    "held",
+    "Held messages",
+    "they wait for you",
     part("held", ["Held message", "State", "Sent", "Payload and cause"], rows),
     held.length > collapsedMax &&
       h(
@@ -162,7 +228,6 @@ const heldView = ({ held, heldCount }: Summary) => {
         { class: "tools" },
         button(isExpanded ? "Show fewer" : "Show more", () => (isExpanded = !isExpanded)),
         muted(`the oldest ${messages.length} of ${number(heldCount)}`)
-      ),
-    messageActions.outcome()
-  ]
+      )
+  )
 }

@@ -14,6 +14,7 @@ import {
 import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { activityRoutes } from "./activity.ts"
 import { type Allowed, requireCalls } from "./allowed.ts"
 
 const reading = [ListRuns, DescribeRun, ListJobs]
@@ -24,10 +25,7 @@ export type SteeringService = (typeof steering)[number]
 
 const decodeQuery = queryDecoder({ payload: Schema.String })
 
-export const workRoutes = (
-  { call }: Client["Service"],
-  allowed: Allowed
-): ReadonlyArray<Route> => {
+export const workRoutes = (client: Client["Service"], allowed: Allowed): ReadonlyArray<Route> => {
   const route = (method: "GET" | "POST", service: ReadingService | SteeringService): Route => {
     // A misspelt field must not widen an action: without `id`, `SteerJobs` acts on all failed jobs.
     const decodePayload = Schema.decodeUnknownEffect(
@@ -44,12 +42,13 @@ export const workRoutes = (
         const decoded = yield* Effect.mapError(decodePayload(payload), ({ message }) =>
           badRequest(message)
         )
-        yield* exchange.sendJson(JSON.stringify((yield* call(service, decoded)) ?? null))
+        yield* exchange.sendJson(JSON.stringify((yield* client.call(service, decoded)) ?? null))
       })
     }
   }
   return [
     ...reading.map((service) => route("GET", service)),
-    ...steering.map((service) => route("POST", service))
+    ...steering.map((service) => route("POST", service)),
+    ...activityRoutes(client)
   ]
 }
