@@ -15,7 +15,7 @@ import type { Accounts } from "@distri/gateway/Accounts"
 import { DistriNode } from "@distri/node"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
-import { Cause, Context, Effect, Layer, Logger, Schema, type Scope } from "effect"
+import { Cause, Context, type Duration, Effect, Layer, Logger, Schema, type Scope } from "effect"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
 import { RpcGroup } from "effect/rpc"
 import { hash } from "node:crypto"
@@ -63,12 +63,13 @@ export const runOnce = Effect.fnUntraced(function* (options: Parameters<typeof S
 })
 
 /** Runs as one process of the simulator, which has its nodes in memory. */
-export const test = (name: string, body: Body) =>
+export const test = (name: string, body: Body, duration?: Duration.Input) =>
   it.effect(name, () =>
     runOnce({
       seed: 1,
       nodes: 1,
       clients: 1,
+      ...(duration !== undefined && { duration }),
       node: () => Layer.empty,
       client: () => Effect.provide(Effect.scoped(Effect.gen(body)), MemoryTransport.layer)
     })

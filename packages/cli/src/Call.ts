@@ -7,6 +7,9 @@ import {
   type StreamError,
   User
 } from "@distri/core"
+import { NoteCallAs } from "@distri/core/cloud/AccessServices"
+import { borrowUser } from "@distri/core/cloud/borrowUser"
+import { absenceOf } from "@distri/core/cloud/UserServices"
 import { decodeUtf8, jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { streamKindOf } from "@distri/core/rpc/codec/Parts"
 import * as Command from "effect/cli/Command"
@@ -18,7 +21,7 @@ import * as RpcClient from "effect/rpc/RpcClient"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { isUtf8 } from "node:buffer"
-import { atNode, withClient } from "./Connection.ts"
+import { atNode, hasClientKey, withClient } from "./Connection.ts"
 import { escapeControls } from "./escapeControls.ts"
 import * as Files from "./Files.ts"
 import {
@@ -47,7 +50,8 @@ const flags = {
   service: argument("SERVICE", "A name, as distri services lists it"),
   data: optionalArgument("DATA", "JSON or bytes: the data itself, @FILE, or - for standard input"),
   params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
-  user: textFlag("user", "JSON", "The user, for a service that needs one"),
+  as: textFlag("as", "USER", "Calls as the account with this id or address. A node logs that"),
+  user: textFlag("user", "JSON", "The user, for a program without accounts"),
   headers: repeatableFlag("header", "NAME:VALUE", "A header for the service's middleware"),
   live: booleanFlag("live", "Follows a query: prints its result, and again whenever it changes"),
   streamMode: optionalFlag(
@@ -75,22 +79,25 @@ export const call = Command.make(
       return yield* failCommand(
         "--idempotency-key is empty, so repeated calls would all take effect"
       )
-    const user = given.user === undefined ? undefined : yield* parseUser(given.user)
+    if (given.as !== undefined && given.user !== undefined)
+      return yield* failCommand("--as and --user both name the user; leave one out")
+    const named = given.user === undefined ? undefined : yield* parseUser(given.user)
+    const findUser = given.as === undefined ? noted(service, named) : borrow(service, given.as)
     const headers = yield* parseHeaders(given.headers)
     const withHeaders = headers.length > 0 ? RpcClient.withHeaders(headers) : identity
     const chunks = Files.readArgument(data)
     if (live) {
       if (params.length > 0 || (streamMode ?? node ?? timeout ?? idempotencyKey) !== undefined)
         return yield* failCommand(
-          "--live takes only DATA, --user and --header; leave out the other flags"
+          "--live takes only DATA, --as, --user and --header; leave out the other flags"
         )
-      return yield* withHeaders(follow(service, yield* Files.readAll(chunks, dataMaxMiB), user))
+      const payload = yield* Files.readAll(chunks, dataMaxMiB)
+      return yield* withHeaders(follow(service, payload, yield* findUser))
     }
     const options = {
       ...(yield* atNode(node)),
       ...(timeout && { timeout }),
-      ...(idempotencyKey && { idempotencyKey }),
-      user
+      ...(idempotencyKey && { idempotencyKey })
     }
     const body =
       streamMode === undefined
@@ -98,14 +105,15 @@ export const call = Command.make(
         : streamMode === "lines"
           ? linesOf(chunks)
           : chunks
-    yield* withHeaders(send(service, body, params, options))
-  })
+    yield* withHeaders(send(service, body, params, { ...options, user: yield* findUser }))
+  }, Effect.scoped)
 ).pipe(
   describe(
     "Calls a service, and prints its result. Data and result are JSON, or bytes if the service is defined so. A stream of JSON items is printed one per line",
     `distri call Shout '"hello"'`,
     "distri call Thumbnail @photo.jpg > small.jpg",
     "seq 100 | distri call Sum - --stream lines",
+    "distri call MyOrders --as ada@example.com",
     `distri call Feed '{"room":"red"}' --user '{"id":"ada"}' --live`
   ),
   withClient
@@ -118,6 +126,31 @@ const parseUser = Effect.fnUntraced(function* (text: string) {
     Effect.catch((issue) => failCommand(`--user: ${issue}; ${advice}`))
   )
   return Schema.is(AnyUser)(json) ? json : yield* failCommand(`--user: ${advice}`)
+})
+
+const borrow = (service: string, user: string) =>
+  Client.use((client) => borrowUser(client, user, service)).pipe(
+    Effect.map((json) => json as typeof AnyUser.Type),
+    Effect.catchTag("ServiceNotFound", (error) =>
+      failCommand(
+        absenceOf(error).code === "NoAccounts"
+          ? `this program has no accounts, so --as finds nobody; give the user as JSON, as in --user '{"id":"ada"}'`
+          : `${absenceOf(error).message}, or give the user as JSON with --user`
+      )
+    )
+  )
+
+/** Has a node log the call (DA43). The holder of a client key is no operator, and vouches like any program. */
+const noted = Effect.fnUntraced(function* (service: string, user?: typeof AnyUser.Type) {
+  if (user === undefined || (yield* hasClientKey)) return user
+  yield* (yield* Client)
+    .call(NoteCallAs, { service, user: user.id })
+    .pipe(
+      Effect.catchTag("ServiceNotFound", () =>
+        note("the nodes run a release of Distri that does not log this call; upgrade one")
+      )
+    )
+  return user
 })
 
 const parseHeaders = Effect.fnUntraced(function* (texts: ReadonlyArray<string>) {
@@ -203,7 +236,9 @@ const lacksUser = (error: CallError | StreamError | UserError): boolean =>
   error._tag === "NotAuthorized" && error.reason.startsWith("it needs a user")
 
 const askForUser = (service: string) =>
-  failCommand(`${service} needs a user; add one, as in --user '{"id":"ada"}'`)
+  failCommand(
+    `${service} needs a user; add one, as in --user '{"id":"ada"}', or name an account with --as ID_OR_EMAIL`
+  )
 
 const linesOf = (chunks: Files.Bytes): Files.Bytes =>
   decode(chunks, "utf-8").pipe(

@@ -21,6 +21,7 @@ import { refusal } from "./refusals.ts"
 import { count, find, type Search } from "./search.ts"
 import type { Store } from "./store.ts"
 import type { CheckUser } from "./usable.ts"
+import { isLent } from "./users.ts"
 import { fitChanges, fitDocument, withDates } from "./values.ts"
 
 export interface Guards {
@@ -133,7 +134,11 @@ const methodsOf = ({ read, write }: Store, models: Models, check: Check): Custom
     findOne: step(read, findOne),
     findMany: step(read, findMany),
     count: step(read, count),
-    create: step(write, (model, _, { data }) => create(check, model, data)),
+    create: step(write, (model, _, { data }) =>
+      model.name === "session"
+        ? Effect.andThen(refuseBanned(models, toDocument(model, data)), create(check, model, data))
+        : create(check, model, data)
+    ),
     update: step(write, (model, search, { update }) => updateOne(check, model, search, update)),
     incrementOne: step(write, (model, search, { increment, set }) =>
       updateOne(check, model, search, set ?? {}, increment)
@@ -171,7 +176,9 @@ const findMany: Body<Parameters<CustomAdapter["findMany"]>[0]> = Effect.fnUntrac
   const keys = select.map((column) => keyOf(model, column))
   const isSelected = (_: unknown, column: string) =>
     keys.length === 0 || keys.includes(keyOf(model, column))
-  return found.map((document) => Record.filter(toRow(model, document), isSelected))
+  return found
+    .filter((document) => model.name !== "session" || !isLent(document))
+    .map((document) => Record.filter(toRow(model, document), isSelected))
 })
 
 const isNatural = (value: number) => Number.isSafeInteger(value) && value >= 0
@@ -181,6 +188,16 @@ const execute = ({ definition }: Model, operation: Pick<DbOperation, "_tag"> & F
   DbWrite.use((write) =>
     write(definition, { ...operation, collection: definition.collection } as DbOperation)
   )
+
+/** As the plugin `admin` words it. In the write of the session, so that no login slips past a ban (DA39). */
+const refuseBanned = Effect.fnUntraced(function* (models: Models, { userId = null }: Fields) {
+  const [user] = yield* find(models["user"]!, { filter: { _id: userId } }, { limit: 1 })
+  if (user?.["banned"] === true)
+    throw new APIError("FORBIDDEN", {
+      code: "BANNED_USER",
+      message: "You have been banned from this application"
+    })
+})
 
 const create = Effect.fnUntraced(function* (check: Check, model: Model, row: unknown) {
   const document = fitDocument(model, toDocument(model, row))

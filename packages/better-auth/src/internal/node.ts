@@ -1,6 +1,7 @@
 /** Runs better-auth on a node, and serves the gateways. */
 import * as NodePart from "@distri/core/cloud/NodePart"
 import { Simulator } from "@distri/core/cloud/Simulator"
+import { UserServices } from "@distri/core/cloud/UserServices"
 import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
 import { addressHeader } from "@distri/core/rpc/Limit"
@@ -12,6 +13,8 @@ import * as Effect from "effect/Effect"
 import { constTrue } from "effect/Function"
 import * as Layer from "effect/Layer"
 import { makeOptions } from "./defaults.ts"
+import { DevMails } from "./devMails.ts"
+import * as Operator from "./operator.ts"
 import * as Outbox from "./outbox.ts"
 import * as Passwords from "./passwords.ts"
 import { enter } from "./promises.ts"
@@ -20,7 +23,7 @@ import { AccountsUnavailable, KeyLimited, originsHeader } from "./services.ts"
 import type { Settings } from "./settings.ts"
 import { identify } from "./users.ts"
 
-type Call = <A>(
+export type Call = <A>(
   body: (auth: Auth) => Promise<A>,
   isSure?: (result: A) => boolean
 ) => Effect.Effect<A, AccountsUnavailable>
@@ -30,18 +33,24 @@ const byDatabase = new WeakMap<Database["Service"], Call>()
 
 export const layer = (settings: Settings) =>
   NodePart.layer("better-auth", {
-    services: Object.values(settings.services),
+    services: [...Object.values(settings.services), ...UserServices.requests.values()],
     collections: [
       ...Object.values(settings.models).map(({ definition }) => definition),
-      ...(settings.options.mail ? [Outbox.Mails] : [])
+      ...(settings.options.mail ? [Outbox.Mails] : []),
+      ...(settings.isDev ? [DevMails] : [])
     ],
     // Whoever writes these collections can log in as anybody.
     isPrivate: true,
     handlers: Layer.unwrap(
       Effect.gen(function* () {
-        const { gate } = (yield* Database).host!
+        const database = yield* Database
+        const { gate } = database.host!
         const passwords = yield* Passwords.make(settings)
-        return handlersOf(settings, yield* start(settings, gate, passwords), gate, passwords)
+        const call = yield* start(settings, gate, passwords)
+        return Layer.merge(
+          handlersOf(settings, call, gate, passwords),
+          Operator.handlers(settings, call, database)
+        )
       })
     )
   })

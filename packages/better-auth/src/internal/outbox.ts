@@ -23,6 +23,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { randomUUID } from "node:crypto"
 import type { Mail } from "../BetterAuth.ts"
+import * as DevMails from "./devMails.ts"
 import { seal, unseal } from "./secrets.ts"
 import type { Settings } from "./settings.ts"
 
@@ -61,10 +62,15 @@ const concurrency = 16
 const after = (ms: number) => Effect.map(Clock.currentTimeMillis, (now) => new Date(now + ms))
 
 export const make = Effect.fnUntraced(function* (settings: Settings) {
-  if (settings.isDev)
-    return Outbox.of(({ subject, text, to }) =>
-      Effect.logInfo(`mail to ${to}: ${subject}\n${text}`)
+  if (settings.isDev) {
+    const keep = yield* DevMails.makeKeeper(settings.secrets)
+    return Outbox.of((mail) =>
+      Effect.andThen(
+        Effect.logInfo(`mail to ${mail.to}: ${mail.subject}\n${mail.text}`),
+        keep(mail)
+      )
     )
+  }
   if (settings.options.mail !== undefined) return yield* makeStored(settings)
   return Outbox.of(({ kind }) =>
     Effect.logError(

@@ -25,11 +25,15 @@ export const make = (user: User.Any, options: Options) => {
   const secret =
     options.secret ??
     createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
+  const decodeUser = decoderOf(user, models["user"]!)
+  const encodeUser = Schema.encodeSync(Schema.toCodecJson(user.schema))
   return {
     options,
     models,
     services: Services.make(user.trust),
-    decodeUser: decoderOf(user, models["user"]!),
+    decodeUser,
+    /** What a gateway sends along with a call, for the JSON of `Identify`. */
+    passedOn: (json: string) => encodeUser(decodeUser(json)),
     userFields: [...typesOf(user).keys()],
     isDev: Boolean(DISTRI_UNDER_DEV),
     isTest: NODE_ENV === "test",

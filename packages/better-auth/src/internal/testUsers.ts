@@ -66,7 +66,12 @@ const membership = (userId: string, number: number): Array<Row> => {
   return number < 2 ? [["organization", organizationId, {}], member] : [member]
 }
 
-const valueOf = ({ defaultValue, required, type }: DBFieldAttribute, id: string, now: Date) => {
+/** What a document gets for a field that nobody gives. */
+export const valueOf = (
+  { defaultValue, required, type }: DBFieldAttribute,
+  id: string,
+  now: Date
+) => {
   const value = typeof defaultValue === "function" ? defaultValue() : defaultValue
   if (value !== undefined) return type === "json" ? JSON.stringify(value) : value
   if (required === false) return null

@@ -1,18 +1,27 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
 import type { Gate } from "@distri/core/database/caller/Gate"
+import { Database } from "@distri/core/database/node/Database"
+import { withoutGate } from "@distri/core/database/node/guardWrite"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import { parseHeader } from "effect/http/Cookies"
+import * as Option from "effect/Option"
 import { unescape } from "node:querystring"
 import type { Login } from "../BetterAuth.ts"
 import { findKey } from "./apiKeys.ts"
 import type { Models } from "./models.ts"
+import { run } from "./promises.ts"
 import { type Secrets, sign, signedValue } from "./secrets.ts"
 import { type Credentials, KeyLimited } from "./services.ts"
 
 export const keyPrefix = "key:"
+
+/** Begins the id of a session that an operator has borrowed for a call. No list of the user's sessions has it (DA42). */
+export const lentPrefix = "operator:"
+
+export const isLent = ({ _id }: { readonly _id?: unknown }) => String(_id).startsWith(lentPrefix)
 
 /**
  * Returns the user as JSON. Not by `api.getSession`: that would run the hooks of all plugins at each call, such as
@@ -41,6 +50,12 @@ export const identify = async (
 
 const isPast = (time: Date | number) => DateTime.isPastUnsafe(DateTime.makeUnsafe(time))
 
+/** A linearizable read comes just before, so this node's own state is recent enough. */
+const isBanned = (id: string) =>
+  Database.use((database) =>
+    withoutGate(database).documents.get("auth-user", id, { consistency: "local" })
+  ).pipe(Effect.map(Option.exists(({ document }) => document["banned"] === true)))
+
 const identifyKey = async (auth: Auth, gate: Gate, token: string) => {
   const key = await findKey(auth, gate, token)
   if (key instanceof KeyLimited) return key
@@ -55,6 +70,8 @@ const identifyKey = async (auth: Auth, gate: Gate, token: string) => {
       banExpires: null
     })
   if (!key || !user || Object(user).banned === true) return null
+  // Without the plugin `admin`, better-auth does not return the field that an operator has set.
+  if (!("banned" in user) && (await run(isBanned(user.id)))) return null
   return JSON.stringify({
     ...user,
     sessionId: keyPrefix + key.id,

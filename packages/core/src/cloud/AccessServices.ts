@@ -24,6 +24,7 @@ import { redirectUnavailable, serveRead } from "../database/node/internal/redire
 import { LeaveLog } from "../log/LogServices.ts"
 import { redirect, timeLeft } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
+import { audit } from "./audit.ts"
 
 /** The name of the collection. Each refused name is a document id. */
 export const denyListCollection = `${systemPrefix}refused`
@@ -110,10 +111,23 @@ export class ListRefused extends Service.make("distri/ListRefused", {
 }) {}
 
 /**
+ * Logs that an operator is about to call `service` as a user that no account backs, as `distri call --user` does.
+ *
+ * @category protocols
+ */
+export class NoteCallAs extends Service.make("distri/NoteCallAs", {
+  payload: Schema.Struct({ service: Schema.String, user: Schema.String }),
+  callers: requireCloudKey,
+  repeat: "pure"
+}) {}
+
+const quoted = (text: string) => JSON.stringify(text.slice(0, 256))
+
+/**
  * @category protocols
  * @since 0.1.0
  */
-export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
+export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused, NoteCallAs) {
   /** The handlers. `ownName` is the name of this node, without `node/`. */
   static readonly layer = (ownName: string) =>
     AccessServices.toLayer(
@@ -160,6 +174,8 @@ export class AccessServices extends RpcGroup.make(Refuse, Allow, ListRefused) {
             Effect.catchTag("CollectionNotFound", () => Effect.void),
             Effect.tapErrorTag("Unavailable", redirectUnavailable)
           ),
+          "distri/NoteCallAs": ({ service, user }) =>
+            audit(`calls ${quoted(service)} as the user ${quoted(user)}`),
           "distri/ListRefused": () =>
             serveRead(({ timeout }) =>
               Effect.gen(function* () {
