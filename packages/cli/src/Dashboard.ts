@@ -42,6 +42,10 @@ export const dashboard = Command.make(
     allowCalls: booleanFlag(
       "allow-calls",
       "Lets the page call services and steer work. Default: read-only"
+    ),
+    allowEdits: booleanFlag(
+      "allow-edits",
+      "Also lets it change documents and accounts, and call as any user. The nodes log each of these"
     )
   },
   Effect.fnUntraced(function* (flags) {
@@ -54,7 +58,7 @@ export const dashboard = Command.make(
   }, Effect.scoped)
 ).pipe(
   describe(
-    "Serves a web page that shows the cloud live. The printed link logs you in, and works until Ctrl-C",
+    "Serves the console: health, data, failures, services, work and users. The printed link logs you in, and works until Ctrl-C",
     "distri dashboard --address 10.0.0.1:7400"
   ),
   withClient,

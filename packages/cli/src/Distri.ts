@@ -19,6 +19,7 @@ import { find, get, ls, watch } from "./db/Reads.ts"
 import { add, deleteCommand, drop, update } from "./db/Writes.ts"
 import { engine } from "./Engine.ts"
 import { dev } from "./dev/Dev.ts"
+import { logs } from "./Logs.ts"
 import { migrate } from "./Migrate.ts"
 import { describe, JsonFlag } from "./Output.ts"
 import { enrol, invite, peers } from "./Peers.ts"
@@ -31,6 +32,7 @@ import { nodes, stats, top } from "./Status.ts"
 import { view } from "./View.ts"
 import { consumers } from "./operator/Consumers.ts"
 import { queues } from "./operator/Queues.ts"
+import { users } from "./operator/Users.ts"
 import { workflows } from "./operator/Workflows.ts"
 
 const db = Command.make("db").pipe(
@@ -71,11 +73,11 @@ export const distri = Command.make("distri").pipe(
   Command.withSubcommands([
     {
       group: "Cloud",
-      commands: [dev, dashboard, nodes, stats, top, ready, services, call, check, compat]
+      commands: [dev, dashboard, nodes, stats, top, logs, ready, services, call, check, compat]
     },
     { group: "Data", commands: [db, migrate, backup, restore, recover, engine] },
     { group: "Work", commands: [workflows, queues, consumers] },
-    { group: "Access", commands: [client, refuse, allow, refused] },
+    { group: "Access", commands: [users, client, refuse, allow, refused] },
     { group: "Peers", commands: [invite, enrol, share, view, peers] }
   ]),
   Command.withGlobalFlags([AddressFlag, JsonFlag, CompletionsFlag]),

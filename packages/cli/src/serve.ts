@@ -43,6 +43,7 @@ export interface ServeOptions {
  * - `DISTRI_ROLE`: `node` or `gateway` runs only that part. A gateway alone is a client of `DISTRI_NODES`.
  * - `DASHBOARD_TOKEN`: with it, the node of an `App` serves the dashboard, whose login asks for this token.
  * - `DISTRI_DASHBOARD`: where that listens. Default: as for `DISTRI_HTTP`, with port 7300.
+ * - `DASHBOARD_ALLOW`: `calls` or `edits` sets its option `allowCalls` or `allowEdits`. Default: it is read-only.
  *
  * @category running
  */
@@ -119,9 +120,16 @@ const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>
   // `distri dev` has its own.
   if (!token || process.env.DISTRI_UNDER_DEV) return
   const listen = yield* addressOf("DISTRI_DASHBOARD", 7300, seeds)
+  const allow = process.env.DASHBOARD_ALLOW || undefined
+  if (![undefined, "calls", "edits"].includes(allow))
+    return yield* refusal(
+      "DASHBOARD_ALLOW",
+      `"${allow}" is unknown; write calls or edits, or unset it`
+    )
+  const options = { listen, token, allowCalls: allow === "calls", allowEdits: allow === "edits" }
   const { Dashboard } = yield* Effect.promise(() => import("@distri/dashboard"))
   const client = Client.layer({ seeds, operator: true })
-  const layer = Layer.provide(Dashboard.layer({ listen, token }), client)
+  const layer = Layer.provide(Dashboard.layer(options), client)
   const { url } = Context.get(yield* Layer.build(layer), Dashboard)
   yield* Effect.logInfo(`the dashboard listens on ${url}`)
 })

@@ -28,6 +28,7 @@ import { assetRoutes } from "./internal/routes/assets.ts"
 import { callRoutes } from "./internal/routes/calls.ts"
 import { faultRoute, resizeRoute, statusRoute } from "./internal/routes/cloud.ts"
 import { collectionRoutes } from "./internal/routes/collections.ts"
+import { documentRoutes } from "./internal/routes/documents.ts"
 import { failureRoutes } from "./internal/routes/failures.ts"
 import { userRoutes } from "./internal/routes/users.ts"
 import { workRoutes } from "./internal/routes/work.ts"
@@ -130,6 +131,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
     statusRoute(sampler, allowed, supervisor),
     ...callRoutes(client, allowed),
     ...collectionRoutes(client),
+    ...documentRoutes(client, allowed),
     ...failureRoutes(client),
     ...userRoutes(client, allowed),
     ...workRoutes(client, allowed),

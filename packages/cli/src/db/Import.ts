@@ -25,6 +25,7 @@ import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
+import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<LocatedDocument, UserError>
@@ -54,7 +55,8 @@ export const importCommand = Command.make(
       "NAME",
       "Such as windows-1252. Default: UTF-8 or UTF-16, detected"
     ),
-    csv: csvFlags
+    csv: csvFlags,
+    unchecked
   },
   Effect.fnUntraced(function* ({
     collection,
@@ -64,7 +66,8 @@ export const importCommand = Command.make(
     file = "-",
     format,
     idField,
-    onConflict = "fail"
+    onConflict = "fail",
+    unchecked
   }) {
     if (!isName(collection))
       return yield* failCommand(
@@ -85,7 +88,7 @@ export const importCommand = Command.make(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
-    const counts = yield* load(collection, records, inputCounts, onConflict)
+    const counts = yield* load(collection, records, inputCounts, { onConflict, unchecked })
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
     yield* report({ collection, ...counts }, `${collection}: ${parts.join(", ")}`)
   }, Effect.scoped)
@@ -207,10 +210,12 @@ const load = Effect.fnUntraced(
     collection: string,
     records: Records,
     { total, withoutId }: Effect.Success<ReturnType<typeof validateAndCount>>,
-    onConflict: LoadOptions["onConflict"]
+    { onConflict, unchecked }: Pick<LoadOptions, "onConflict"> & { readonly unchecked: boolean }
   ) {
     const { documents } = yield* Client
+    if (!unchecked && (yield* hasSchema(collection))) yield* checkRecords(collection, records)
     yield* createIfMissing(collection)
+    yield* announce(`imports ${plural(total, "document")} into "${collection}"`)
     if (withoutId > 0)
       yield* note(
         `new ids are generated for ${plural(withoutId, "document")}; --id FIELD would make the import repeatable`

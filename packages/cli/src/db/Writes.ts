@@ -20,6 +20,7 @@ import { describe, formatNumber, note, notFound, plural, report } from "../Outpu
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
+import { announce, checkUpdates, edit, hasSchema, unchecked } from "./checks.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
@@ -41,13 +42,10 @@ const yes = booleanFlag(
 
 export const add = Command.make(
   "add",
-  { collection, document: argument("DOCUMENT", "JSON, @FILE, or - for standard input") },
+  { collection, document: argument("DOCUMENT", "JSON, @FILE, or - for standard input"), unchecked },
   Effect.fnUntraced(function* ({ collection, ...flags }) {
-    const write = execute({
-      _tag: "AddDocument",
-      collection,
-      document: yield* readObject("DOCUMENT", flags.document)
-    })
+    const document = yield* readObject("DOCUMENT", flags.document)
+    const write = edit({ _tag: "AddDocument", collection, document }, flags.unchecked)
     const written = yield* Effect.catchTag(write, "CollectionNotFound", () =>
       Effect.andThen(createIfMissing(collection), write)
     )
@@ -66,6 +64,14 @@ const operators = operatorNames.map((name) => `$${name}`)
 /** Converts a MongoDB-style update to the fields of a command. An update without operators means `$set`. */
 const toChangeFields = Effect.fnUntraced(function* (mongoUpdate: Fields) {
   const names = Object.keys(mongoUpdate)
+  // Handlers and HTTP write operators without the dollar sign.
+  const bare = names.find(
+    (name) => operators.includes(`$${name}`) && isOperand(name, mongoUpdate[name])
+  )
+  if (bare !== undefined)
+    return yield* failCommand(
+      `here the operator is written "$${bare}"; to store a field that is named ${bare}, write {"$set":{"${bare}":...}}`
+    )
   if (!names.some((name) => name.startsWith("$"))) return { set: mongoUpdate }
   for (const name of names)
     if (!operators.includes(name)) yield* notFound("operator", name, operators)
@@ -76,6 +82,9 @@ const toChangeFields = Effect.fnUntraced(function* (mongoUpdate: Fields) {
     ])
   )
 })
+
+const isOperand = (name: string, value: unknown) =>
+  isObject(value) || (name === "unset" && Array.isArray(value))
 
 export const update = Command.make(
   "update",
@@ -91,7 +100,8 @@ export const update = Command.make(
     replace: booleanFlag("replace", "Replaces the whole document with CHANGES"),
     upsert: booleanFlag("upsert", "Adds the document if it is missing"),
     condition: textFlag("if", "FILTER", "Fails unless the document matches this filter"),
-    ifRevField: ifRevFlag
+    ifRevField: ifRevFlag,
+    unchecked
   },
   Effect.fnUntraced(function* ({
     changes,
@@ -101,6 +111,7 @@ export const update = Command.make(
     id,
     ifRevField,
     replace,
+    unchecked,
     upsert,
     yes
   }) {
@@ -111,7 +122,7 @@ export const update = Command.make(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
       const changesArgument = id
-      const counts = yield* updateAll(collection, filter, changesArgument, yes)
+      const counts = yield* updateAll(collection, filter, changesArgument, { unchecked, yes })
       return yield* report(
         counts,
         `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
@@ -121,7 +132,7 @@ export const update = Command.make(
       return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
     const parsedChanges = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
-    const written = yield* execute(
+    const written = yield* edit(
       yield* Schema.decodeUnknownEffect(UpdateDocument)({
         _tag: "UpdateDocument",
         collection,
@@ -130,7 +141,8 @@ export const update = Command.make(
         ...ifRevField,
         ...(condition !== undefined && { if: yield* readObject("--if", condition) }),
         ...fields
-      })
+      }),
+      unchecked
     )
     // Only an upsert succeeds without a match.
     const outcome =
@@ -158,7 +170,7 @@ const updateAll = Effect.fnUntraced(function* (
   collection: string,
   filterArgument: string,
   changesArgument: string,
-  yes: boolean
+  { unchecked, yes }: { readonly unchecked: boolean; readonly yes: boolean }
 ) {
   const filter = yield* readObject("--filter", filterArgument)
   const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
@@ -169,6 +181,8 @@ const updateAll = Effect.fnUntraced(function* (
     ...(yield* toChangeFields(yield* readObject("CHANGES", changesArgument)))
   })
   const total = yield* requireConfirmation("update", collection, filter, yes)
+  if (!unchecked && (yield* hasSchema(collection))) yield* checkUpdates(operation)
+  yield* announce(`updates ${plural(total, "document")} of "${collection}"`)
   const progress = yield* Progress.counter("updating", total)
   const counts = { matched: 0, modified: 0 }
   const noteIfPartial = () =>
@@ -198,12 +212,13 @@ export const deleteCommand = Command.make(
     id: optionalArgument("ID", "The _id of the document"),
     filter: textFlag("filter", "FILTER", "Deletes all documents that match, instead of one"),
     yes,
-    ifRevField: ifRevFlag
+    ifRevField: ifRevFlag,
+    unchecked
   },
-  Effect.fnUntraced(function* ({ collection, filter, id, ifRevField, yes }) {
+  Effect.fnUntraced(function* ({ collection, filter, id, ifRevField, unchecked, yes }) {
     if (id !== undefined && filter === undefined && !looksLikeFilter(id))
       return yield* report(
-        yield* execute({ _tag: "DeleteDocument", collection, id, ...ifRevField }),
+        yield* edit({ _tag: "DeleteDocument", collection, id, ...ifRevField }, unchecked),
         `deleted ${id}`
       )
     if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
@@ -237,6 +252,7 @@ const requireConfirmation = Effect.fnUntraced(function* (
 
 const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
   const total = yield* requireConfirmation("delete", collection, filter, yes)
+  yield* announce(`deletes ${plural(total, "document")} of "${collection}"`)
   const progress = yield* Progress.counter("deleting", total)
   let deleted = 0
   while (true) {
@@ -258,6 +274,7 @@ export const drop = Command.make(
   { collection, yes },
   Effect.fnUntraced(function* ({ collection, yes }) {
     yield* requireConfirmation("delete", collection, {}, yes)
+    yield* announce(`drops "${collection}"`)
     const written = yield* execute({ _tag: "DeleteCollection", collection })
     yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
   }, suggestCollection)

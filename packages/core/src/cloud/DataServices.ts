@@ -6,6 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+import { editServices } from "./EditServices.ts"
 import { ActionRefused } from "./workflows/WorkflowServices.ts"
 
 /** @category models */
@@ -105,10 +106,13 @@ export class ListReferences extends Service.make("distri/ListReferences", {
   success: Schema.Array(ReferenceInfo)
 }) {}
 
-export class DataServices extends RpcGroup.make(
+export const upkeepServices = [
   ListMigrations,
   Migrate,
   UpgradeDocuments,
   ListCascades,
   ListReferences
-) {}
+] as const
+
+/** All of the operator's services for documents. */
+export class DataServices extends RpcGroup.make(...upkeepServices, ...editServices) {}

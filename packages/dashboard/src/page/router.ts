@@ -22,7 +22,7 @@ type Query = Readonly<Record<string, string | undefined>>
 /** A query parameter that is empty or undefined is left out. */
 export const href = (segments: ReadonlyArray<string>, query: Query = {}) => {
   const given = Object.entries(query).flatMap(([name, value]) => (value ? [[name, value]] : []))
-  const path = segments.map((segment) => encodeURIComponent(segment.toWellFormed())).join("/")
+  const path = segments.map(encodeURIComponent).join("/")
   return given.length > 0 ? `#/${path}?${new URLSearchParams(given)}` : `#/${path}`
 }
 

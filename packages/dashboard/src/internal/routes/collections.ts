@@ -1,126 +1,104 @@
 /** The routes that read a collection: a page of documents, the plan of a query, and live changes. */
 import type { Client } from "@distri/core/client/Client"
-import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
+import { checkDocuments } from "@distri/core/client/editing"
 import {
   badRequest,
   event,
   eventsType,
   type Exchange,
-  parseDate,
   queryDecoder,
   type Route
 } from "@distri/gateway/Http"
-import { isFields } from "@distri/store/value/Compare"
-import { fromJson, toJson } from "@distri/store/value/Json"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Change } from "../api.ts"
+import { parseObject, stringify } from "../documentJson.ts"
+import { mask, namesIn, refuseSecrets } from "../secrets.ts"
+import { readingRoute } from "./readingRoute.ts"
 
 /** Reads at this consistency level need no leader, so the page works during an outage. */
 const consistency = "session"
 const pageSize = 10
+const tablePageSize = 25
 const bufferedChangesMax = 8
 const summaryMaxLength = 300
 
-export const collectionRoutes = ({ documents }: Client["Service"]): ReadonlyArray<Route> => [
-  route(
-    "documents",
-    Effect.fnUntraced(function* (exchange) {
-      const { cursor, ...query } = yield* parametersOf(exchange)
-      const { found, next = null } = yield* documents.read(query, {
-        consistency,
-        cursor,
-        limit: pageSize
-      })
-      yield* exchange.sendJson(
-        stringify({ documents: found.map(({ document }) => document), next })
-      )
-    })
+export const collectionRoutes = (client: Client["Service"]): ReadonlyArray<Route> => [
+  readingRoute("documents", (exchange) => sendPage(client, exchange)),
+  readingRoute("explain", (exchange) =>
+    parametersOf(exchange).pipe(
+      Effect.flatMap(({ query }) => client.documents.explain(query, { consistency })),
+      Effect.flatMap((plan) => exchange.sendJson(JSON.stringify(plan)))
+    )
   ),
-  route(
-    "explain",
-    Effect.fnUntraced(function* (exchange) {
-      const { collection, filter } = yield* parametersOf(exchange)
-      yield* exchange.sendJson(
-        JSON.stringify(yield* documents.explain({ collection, filter }, { consistency }))
-      )
-    })
-  ),
-  route(
-    "changes",
-    Effect.fnUntraced(function* (exchange) {
-      const { collection, filter } = yield* parametersOf(exchange)
-      const events = documents.watch({ collection, filter }).pipe(
-        // The page shows only the latest changes, so the buffer drops older ones.
-        Stream.buffer({ capacity: bufferedChangesMax, strategy: "sliding" }),
-        Stream.throttle({ cost: () => 1, units: 1, duration: "250 millis" }),
-        Stream.mapArrayEffect((batch) =>
-          Effect.map(Clock.currentTimeMillis, (atMs) => {
-            // Skips the watch's `ready` event, which is not a change and so has no `cause`.
-            const changes = batch
-              .filter((change) => "cause" in change)
-              .map(({ after, before, cause, id }): Change => ({
-                atMs,
-                id,
-                cause,
-                summary: summarize(before, after)
-              }))
-            return [event(JSON.stringify(changes))] as const
-          })
-        )
-      )
-      yield* exchange.sendStream(eventsType, events)
-    }, Effect.withTracerEnabled(false))
-  )
+  readingRoute("changes", (exchange) => sendChanges(client, exchange))
 ]
 
-/** A GET route that requires a login, but no particular permission. */
-const route = (name: string, handle: Route["handle"]): Route => ({
-  method: "GET",
-  path: `/api/${name}`,
-  permissions: [],
-  handle
+/** For a table, the page is longer, and names the documents that do not fit their schema. */
+const sendPage = Effect.fnUntraced(function* (client: Client["Service"], exchange: Exchange) {
+  const { cursor, isTable, query } = yield* parametersOf(exchange)
+  const { collection } = query
+  const limit = isTable ? tablePageSize : pageSize
+  const { found, next = null } = yield* client.documents.read(query, { consistency, cursor, limit })
+  const stored = found.map(({ document }) => document)
+  const page = { documents: stored.map((document) => mask(collection, document)), next }
+  if (!isTable) return yield* exchange.sendJson(stringify(page))
+  const misfits = yield* checkDocuments(client, collection, stored)
+  yield* exchange.sendJson(stringify({ ...page, misfits: misfits.map(({ position }) => position) }))
 })
+
+const sendChanges = Effect.fnUntraced(function* (client: Client["Service"], exchange: Exchange) {
+  const { collection, filter } = (yield* parametersOf(exchange)).query
+  const masked = (fields: Fields | undefined) => fields && mask(collection, fields)
+  const events = client.documents.watch({ collection, filter }).pipe(
+    // The page shows only the latest changes, so the buffer drops older ones.
+    Stream.buffer({ capacity: bufferedChangesMax, strategy: "sliding" }),
+    Stream.throttle({ cost: () => 1, units: 1, duration: "250 millis" }),
+    Stream.mapArrayEffect((batch) =>
+      Effect.map(Clock.currentTimeMillis, (atMs) => {
+        // Skips the watch's `ready` event, which is not a change and so has no `cause`.
+        const changes = batch
+          .filter((change) => "cause" in change)
+          .map(({ after, before, cause, id }): Change => ({
+            atMs,
+            id,
+            cause,
+            summary: summarize(masked(before), masked(after))
+          }))
+        return [event(JSON.stringify(changes))] as const
+      })
+    )
+  )
+  yield* exchange.sendStream(eventsType, events)
+}, Effect.withTracerEnabled(false))
 
 const decodeQuery = queryDecoder({
   collection: Schema.String,
   filter: Schema.String,
-  cursor: Schema.String
+  cursor: Schema.String,
+  sort: Schema.String,
+  table: Schema.String
 })
 
 const parametersOf = Effect.fnUntraced(function* (exchange: Exchange) {
-  const { collection = "", cursor, filter = "{}" } = yield* decodeQuery(exchange)
-  return { collection, cursor, filter: yield* parseFilter(filter) }
+  const { collection = "", cursor, sort = "", table, ...given } = yield* decodeQuery(exchange)
+  const filter = yield* parseFilter(given.filter ?? "{}")
+  // As in `-createdAt`, for descending.
+  const [path, direction] = sort.startsWith("-") ? [sort.slice(1), -1 as const] : [sort, 1 as const]
+  yield* refuseSecrets(collection, [...namesIn(filter), path])
+  const query = { collection, filter, ...(path !== "" && { sort: [[path, direction] as const] }) }
+  return { query, cursor, isTable: table !== undefined }
 })
 
-/** Like `toJson`, but writes a date as text, not as a number: `{"$date":"2026-01-31T12:00:00.000Z"}`. */
-const stringify = (value: Value) =>
-  JSON.stringify(toJson(value), (name, member) =>
-    name === "$date" ? new Date(member).toISOString() : member
-  )
-
-/** Parses a filter in which dates may be written as `stringify` writes them. */
-const parseFilter = Effect.fnUntraced(
-  function* (text: string) {
-    // The pattern cannot match inside a JSON string, where the quotes would be escaped. An invalid date
-    // becomes null, which `fromJson` rejects.
-    const withMillis = text.replaceAll(
-      /\{\s*"\$date"\s*:\s*"([^"]*)"/g,
-      (_, date: string) => `{"$date":${parseDate(date)?.getTime() ?? null}`
-    )
-    const parsed = fromJson(yield* jsonOf(withMillis))
-    if (parsed._tag !== "Value") return yield* Effect.fail(parsed.issue)
-    return isFields(parsed.value) ? parsed.value : yield* Effect.fail("it is not an object")
-  },
-  Effect.mapError((issue) =>
+const parseFilter = (text: string) =>
+  Effect.mapError(parseObject(text), (issue) =>
     badRequest(
       `the filter is invalid (${issue}); write JSON like {"age":{"$gt":30},"joined":{"$gte":{"$date":"2026-01-31"}}}`
     )
   )
-)
 
 const show = (value: Value | undefined) => (value === undefined ? "none" : stringify(value))
 

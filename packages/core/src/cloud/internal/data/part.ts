@@ -1,4 +1,4 @@
-/** Adds to a node what its upgrades and references need: the operator's services, and the work in the background. */
+/** Adds to a node the operator's services for documents, and the background work of its upgrades and references. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
@@ -11,16 +11,17 @@ import * as Host from "../../../functions/topics/Host.ts"
 import { Halt } from "../../../Halt.ts"
 import { millisOf } from "../../../millisOf.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
-import { DataServices } from "../../DataServices.ts"
-import type { NodePart } from "../../NodePart.ts"
+import { upkeepServices } from "../../DataServices.ts"
+import { editServices } from "../../EditServices.ts"
+import { type NodePart, provided } from "../../NodePart.ts"
 import * as Agreement from "./agreement.ts"
+import * as Edits from "./edits.ts"
 import * as Handlers from "./handlers.ts"
 import { keepMigrated, type Migrator } from "./migrator.ts"
 import { findObstacle } from "./obstacles.ts"
 
 type Options = Pick<CloudNodeOptions, "collections" | "migrateAfter">
 
-/** Empty if the node needs none. */
 export const partsFor = (
   options: Options,
   references: References,
@@ -28,17 +29,18 @@ export const partsFor = (
 ): Array<NodePart> => {
   const listed = [options.collections ?? []].flat().filter((each) => each?.document?.ast)
   const changing = listed.filter((each) => suppliedBy(each) !== undefined)
-  if (changing.length + references.edges.length === 0) return []
-  const handlers = Layer.unwrap(start(options, listed, changing, node))
-  return [
-    {
-      services: [...DataServices.requests.values()],
-      collections: [],
-      isPrivate: false,
-      handlers: handlers as never
-    }
-  ]
+  const all = [...provided().flatMap(({ collections }) => collections), ...listed]
+  const edits = partOf(editServices, Edits.layer(all))
+  if (changing.length + references.edges.length === 0) return [edits]
+  return [partOf(upkeepServices, Layer.unwrap(start(options, listed, changing, node))), edits]
 }
+
+const partOf = (services: NodePart["services"], handlers: Layer.Any): NodePart => ({
+  services,
+  collections: [],
+  isPrivate: false,
+  handlers: handlers as never
+})
 
 const start = Effect.fnUntraced(function* (
   { migrateAfter = false }: Options,

@@ -1,0 +1,190 @@
+/** Serves `editServices`. An edit is a mutation of this node, so it keeps references and files as the program's do. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import { InvalidCommand, RevisionMismatch } from "@distri/store/command/Refusal"
+import type { Written } from "@distri/store/command/Result"
+import * as Base64 from "@distri/store/value/Base64"
+import { equals, isObject } from "@distri/store/value/Compare"
+import * as LogIndex from "@distri/store/value/LogIndex"
+import * as Packed from "@distri/store/value/Packed"
+import type { Fields } from "@distri/store/value/Value"
+import type * as Collection from "../../../database/collection/Collection.ts"
+import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
+import { Database } from "../../../database/node/Database.ts"
+import { DbRead } from "../../../functions/DbRead.ts"
+import { DbWrite } from "../../../functions/DbWrite.ts"
+import * as LocalMutations from "../../../functions/LocalMutations.ts"
+import { asSystem } from "../../../functions/System.ts"
+import { Topics } from "../../../functions/topics/Topics.ts"
+import { withoutGate } from "../../../database/node/internal/gatedDatabase.ts"
+import { Ambiguous } from "../../../log/ReplicatedLog.ts"
+import type * as Service from "../../../rpc/Service.ts"
+import * as Sha256 from "../../../sha256.ts"
+import { audit } from "../../audit.ts"
+import {
+  CheckDocuments,
+  describeEdit,
+  DescribeProgram,
+  DocumentMisfit,
+  Edit,
+  EditDocument,
+  NoteEdit
+} from "../../EditServices.ts"
+import { findIssues } from "./misfits.ts"
+import { describeProgram } from "./shapes.ts"
+
+export const layer = (collections: ReadonlyArray<Collection.Any>) =>
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const byName = new Map(collections.map((each) => [each.collection, each]))
+      const { offered } = yield* Topics
+      const database = withoutGate(yield* Database)
+      const context = yield* Effect.context<never>()
+      // Most nodes never get an edit.
+      const runner = yield* Effect.cached(
+        Effect.uninterruptible(Effect.setContext(LocalMutations.make, context as never))
+      )
+      return Layer.mergeAll(
+        DescribeProgram.toLayer(() =>
+          Effect.succeed(
+            describeProgram(byName.values(), offered.values() as Iterable<Service.Any>)
+          )
+        ),
+        CheckDocuments.toLayer((request) => checkAll(byName.get(request.collection), request)),
+        NoteEdit.toLayer(({ action }) => audit(action)),
+        EditDocument.toLayer(
+          Effect.fnUntraced(function* ({ operation }) {
+            const edit = yield* decodeEdit(operation)
+            const definition = byName.get(edit.collection)
+            if (definition === undefined) return null
+            const { hash, ...counts } = yield* commit(yield* runner, definition, edit)
+            yield* audit(describeEdit(edit, counts.id))
+            const version = yield* versionOf(database, edit.collection, counts.id, hash)
+            const written: Written = { _tag: "Written", ...counts, version }
+            return written
+          }, Effect.uninterruptible)
+        )
+      )
+    })
+  )
+
+const hashOf = (document: Fields) => Base64.encode(Sha256.of(Packed.encode(document)))
+
+/**
+ * A script may use the version of a write as the revision for its next one. So it is the document's, unless another
+ * write has changed that meanwhile.
+ */
+const versionOf = (
+  { documents, host }: Database["Service"],
+  collection: string,
+  id: string,
+  hash: string | undefined
+) =>
+  documents.get(collection, id, { consistency: "local" }).pipe(
+    Effect.match({ onSuccess: Option.getOrUndefined, onFailure: () => undefined }),
+    Effect.map((found) =>
+      found && hashOf(found.document) === hash ? found.rev : host!.current().index
+    )
+  )
+
+const unpack = (bytes: Uint8Array) => {
+  const decoded = Packed.decode(bytes)
+  return decoded._tag === "Value" ? decoded.value : undefined
+}
+
+const documentsIn = (bytes: Uint8Array): ReadonlyArray<Fields> =>
+  [unpack(bytes) ?? []].flat().map((each) => (isObject(each) ? each : {}))
+
+const checkAll = Effect.fnUntraced(function* (
+  definition: Collection.Any | undefined,
+  { before, documents }: (typeof CheckDocuments.payloadSchema)["Type"]
+) {
+  if (definition === undefined) return []
+  const earlier = before && documentsIn(before)
+  const found = yield* Effect.forEach(documentsIn(documents), (document, position) =>
+    Effect.map(
+      Effect.flatMap(upgraded(definition, { _id: placeholderId, ...document }), (current) =>
+        findIssues(definition, current, earlier?.[position])
+      ),
+      (issues) => ({ position, issues })
+    )
+  )
+  return found.filter(({ issues }) => issues.length > 0)
+})
+
+/** Stands for an id that the database will make. */
+const placeholderId = "0".repeat(26)
+
+const upgraded = (definition: Collection.Any, document: Fields) =>
+  currentForm(definition, { document, rev: LogIndex.start })
+
+const decodeEdit = (bytes: Uint8Array) =>
+  Effect.mapError(
+    Schema.decodeUnknownEffect(Edit)(unpack(bytes)),
+    ({ message }) => new InvalidCommand({ path: "operation", issue: message })
+  )
+
+const asText = <S extends Schema.Codec<unknown, unknown>>(schema: S) =>
+  Schema.fromJsonString(Schema.toCodecJson(schema))
+
+const Counts = asText(
+  Schema.Struct({
+    matched: Schema.Natural,
+    modified: Schema.Natural,
+    id: Schema.String,
+    hash: Schema.optionalKey(Schema.String)
+  })
+)
+const EditError = asText(EditDocument.errorSchema)
+const isEditError = Schema.is(EditDocument.errorSchema)
+
+const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit) =>
+  run(
+    EditDocument._tag,
+    asSystem(apply(definition, edit)).pipe(
+      Effect.mapBoth({
+        onSuccess: Schema.encodeSync(Counts),
+        onFailure: Schema.encodeSync(EditError)
+      })
+    ) as Effect.Effect<string, string>
+  ).pipe(
+    Effect.mapBoth({
+      onSuccess: Schema.decodeSync(Counts),
+      onFailure: (error) =>
+        typeof error === "string"
+          ? Schema.decodeSync(EditError)(error)
+          : new Ambiguous({ id: `an edit of ${edit.collection}` })
+    }),
+    // To a mutation, most refusals of the database are defects.
+    Effect.catchDefect((defect) => (isEditError(defect) ? Effect.fail(defect) : Effect.die(defect)))
+  )
+
+const apply = Effect.fnUntraced(function* (definition: Collection.Any, given: Edit) {
+  const [{ get }, write] = [yield* DbRead, yield* DbWrite]
+  const { collection } = definition
+  const { ifRev, ...edit } = given as Edit & { readonly ifRev?: LogIndex.LogIndex }
+  const stored = "id" in edit ? yield* get(definition, edit.id) : undefined
+  if (stored !== undefined && ifRev !== undefined && stored.rev !== ifRev) {
+    const { document, rev: actual } = stored
+    return yield* new RevisionMismatch({ collection, id: document._id, expected: ifRev, actual })
+  }
+  if (edit._tag === "DeleteDocument")
+    return yield* Effect.as(write(definition, edit), { matched: 1, modified: 1, id: edit.id })
+
+  // The changes are meant for the document as the program reads it.
+  const before = stored && (yield* upgraded(definition, stored.document))
+  const replaceWith = (id: string, replace: Fields) =>
+    write(definition, { _tag: "UpdateDocument", collection, id, replace })
+  if (stored && !equals(before, stored.document)) yield* replaceWith(stored.document._id, before!)
+  const written = yield* write(definition, edit)
+  const id = "id" in edit ? edit.id : written.id!
+  const result = (yield* get(definition, id))!.document
+  // A whole document may be of an earlier schema, as that of an export is.
+  const after = before && !("replace" in edit) ? result : yield* upgraded(definition, result)
+  const issues = yield* findIssues(definition, after, before ?? {})
+  if (issues.length > 0) return yield* new DocumentMisfit({ collection, issues })
+  const modified = Number(!equals(before, result))
+  return { matched: Number(before !== undefined), modified, id, hash: hashOf(result) }
+})

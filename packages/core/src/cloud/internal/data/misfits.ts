@@ -1,0 +1,74 @@
+/** Finds all that is wrong with a document that an operator has written (DA44). */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as SchemaIssue from "effect/SchemaIssue"
+import { own } from "@distri/store/filter/Path"
+import { isObject } from "@distri/store/value/Compare"
+import type { Fields, Value } from "@distri/store/value/Value"
+import type * as Collection from "../../../database/collection/Collection.ts"
+import { schemaAt } from "../../../database/collection/internal/schemaFields.ts"
+import { similarName } from "../../../similarName.ts"
+import type { FieldIssue } from "../../EditServices.ts"
+
+const issuesMax = 20
+const messageMaxLength = 300
+
+const format = SchemaIssue.makeFormatterStandardSchemaV1()
+
+/**
+ * The program ignores a field that its schema lacks, so a new one is most likely a typo. Those that `before` has may be
+ * of another release, and pass. Without `before`, all pass.
+ */
+export const findIssues = (
+  { document: schema }: Collection.Any,
+  document: Fields,
+  before: Fields | undefined
+): Effect.Effect<ReadonlyArray<FieldIssue>> =>
+  Schema.decodeUnknownEffect(schema)(document, { errors: "all" }).pipe(
+    Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
+    Effect.match({
+      onSuccess: (shown) =>
+        before === undefined ? [] : undeclared(schema, [], document, shown as Fields, before),
+      onFailure: ({ issue }) => format(issue).issues.map(toFieldIssue)
+    }),
+    Effect.catchDefect((defect) =>
+      Effect.succeed([{ path: [], message: `the schema throws ${String(defect)}` }])
+    ),
+    Effect.map((issues) =>
+      issues
+        .slice(0, issuesMax)
+        .map(({ message, path }) => ({ path, message: message.slice(0, messageMaxLength) }))
+    )
+  )
+
+const toFieldIssue = ({ message, path = [] }: ReturnType<typeof format>["issues"][number]) => ({
+  message,
+  path: path
+    .map((segment) => (typeof segment === "object" ? segment.key : segment))
+    .map((key) => (typeof key === "number" ? key : String(key)))
+})
+
+/** `shown` is `value` after a round trip through the schema, which drops what it does not declare. */
+const undeclared = (
+  schema: Schema.Top,
+  path: FieldIssue["path"],
+  value: Value,
+  shown: Value | undefined,
+  before: Value | undefined
+): ReadonlyArray<FieldIssue> => {
+  if (Array.isArray(value) && Array.isArray(shown)) {
+    // An item may have moved, so it may have the fields of any earlier one.
+    const earlier = Object.assign({}, ...(Array.isArray(before) ? before.filter(isObject) : []))
+    return value.flatMap((item, at) => undeclared(schema, [...path, at], item, shown[at], earlier))
+  }
+  if (!isObject(value) || !isObject(shown)) return []
+  return Object.entries(value).flatMap(([name, member]) => {
+    const earlier = isObject(before) ? own(before, name) : undefined
+    const inner = [...path, name]
+    if (Object.hasOwn(shown, name)) return undeclared(schema, inner, member, shown[name], earlier)
+    if (earlier !== undefined || schemaAt(schema.ast, inner.join(".")) !== undefined) return []
+    const similar = similarName(name, Object.keys(shown))
+    const hint = similar === undefined ? "" : `; did you mean "${similar}"?`
+    return [{ path: inner, message: `the schema has no such field${hint}` }]
+  })
+}

@@ -1,0 +1,296 @@
+/** One document as a form, which a node checks against the schema. It follows the database until the user types. */
+import type { FieldIssue } from "@distri/core/cloud/EditServices"
+import type { Status } from "../internal/api.ts"
+import { type Document, Following, type Shapes } from "./dataSource.ts"
+import { download, filesIn, filterHref, targetHref, valuesAt } from "./dataValues.ts"
+import { h, type View } from "./dom.ts"
+import { isObject, jsonShape, ShapeForm } from "./form.ts"
+import { Refused, requestJson } from "./http.ts"
+import { href, navigate } from "./router.ts"
+import {
+  button,
+  confirmButton,
+  empty,
+  errorMessage,
+  form,
+  link,
+  muted,
+  section
+} from "./widgets.ts"
+
+interface Loaded {
+  readonly document: Document
+  readonly rev: number
+  /** Why the program cannot read it. */
+  readonly issues: ReadonlyArray<FieldIssue>
+  /** The fields that are masked. */
+  readonly secrets: ReadonlyArray<string>
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+const linksMax = 20
+
+export class DocumentEditor {
+  readonly #collection: string
+  /** Undefined for a new document. */
+  readonly #id: string | undefined
+  readonly #shapes: Shapes
+  readonly #allowsEdits: boolean
+  /** What the database has now, and what the form was filled with. */
+  #latest: Loaded | "missing" | undefined
+  #base: Loaded | undefined
+  #form: ShapeForm | undefined
+  #isJson = false
+  /** Whether the form has changes that were typed into the one before it. */
+  #hasCarried = false
+  #isSaving = false
+  #error: string | undefined
+  #notice: string | undefined
+
+  constructor(
+    [collection, id]: readonly [string, string | undefined],
+    { allowsEdits }: Status,
+    shapes: Shapes,
+    closed: AbortSignal
+  ) {
+    this.#collection = collection
+    this.#id = id
+    this.#shapes = shapes
+    this.#allowsEdits = allowsEdits
+    const watched = { collection, filter: JSON.stringify({ _id: id }) }
+    if (id === undefined) this.#fill({})
+    else void new Following(watched, () => this.#load(closed), closed)
+    const warn = (event: Event) => this.#isChanged && event.preventDefault()
+    addEventListener("beforeunload", warn, { signal: closed })
+  }
+
+  view(): View {
+    const collection = this.#collection
+    const isGone = this.#latest === "missing"
+    return section(
+      "document",
+      this.#id ?? "New document",
+      this.#base ? `revision ${this.#base.rev}` : "",
+      h("p", { class: "corner" }, link(`All of ${collection}`, href(["data", collection]))),
+      isGone &&
+        empty(
+          `${collection} has no such document.`,
+          "It may have been deleted, or have expired. ",
+          link("What operators have changed", href(["failures"], { kind: "operator" }))
+        ),
+      this.#conflictView(),
+      Boolean(this.#base?.issues.length) &&
+        errorMessage("This document does not fit its schema, so the program cannot read it."),
+      this.#form && (!isGone || this.#isChanged) && this.#formView(this.#form),
+      errorMessage(this.#error),
+      h("p", { role: "status", class: "ok" }, !this.#isChanged && this.#notice),
+      this.#referrersView()
+    )
+  }
+
+  get #isChanged() {
+    return this.#hasCarried || this.#form?.isTouched === true
+  }
+
+  get #shape() {
+    const shape = this.#shapes.collections.find(({ name }) => name === this.#collection)?.document
+    if (shape?.kind !== "object") return undefined
+    const fields = shape.fields.map((field) =>
+      // The database makes an id for a new document that has none.
+      field.name === "_id" ? { ...field, isOptional: this.#id === undefined } : field
+    )
+    return { ...shape, fields }
+  }
+
+  #formView(fields: ShapeForm) {
+    const isStored = this.#base !== undefined
+    return form(
+      () => this.#save(fields),
+      ...fields.view(),
+      h(
+        "div",
+        { class: "tools" },
+        this.#allowsEdits &&
+          h(
+            "button",
+            { class: "primary", "aria-disabled": this.#isSaving },
+            isStored ? "Save" : "Add"
+          ),
+        isStored && this.#isChanged && button("Discard changes", () => this.#show(this.#base!)),
+        this.#shape &&
+          button("As JSON", () => this.#toggleJson(fields), { "aria-pressed": this.#isJson }),
+        this.#allowsEdits &&
+          isStored &&
+          confirmButton("Delete", this.#deleteQuestion(), () => this.#delete()),
+        !this.#allowsEdits && muted("To edit, start the console with the option allowEdits.")
+      )
+    )
+  }
+
+  #conflictView() {
+    const [base, latest] = [this.#base, this.#latest]
+    if (!base || typeof latest !== "object" || latest.rev === base.rev || this.#isSaving)
+      return false
+    const { set, unset } = changesBetween(base.document, latest.document)
+    const names = [...Object.keys(set), ...unset].join(", ")
+    return h(
+      "div",
+      { class: "conflict", role: "alert" },
+      h("p", {}, `This document has changed since you began to edit it${names && `: ${names}`}.`),
+      h(
+        "div",
+        { class: "tools" },
+        button("Put my changes on the new version", () => this.#rebase(base, latest)),
+        button("Discard my changes", () => this.#show(latest))
+      )
+    )
+  }
+
+  #referrersView() {
+    const document = this.#latest === "missing" ? undefined : this.#base?.document
+    const items = this.#shapes.references
+      .filter(({ key, to }) => to === this.#collection && document?.[key] !== undefined)
+      .map(({ from, key, path }) =>
+        h("li", {}, link(from, filterHref(from, { [path]: document![key] })), muted(` by ${path}`))
+      )
+    return (
+      items.length > 0 &&
+      h("div", { class: "referrers" }, h("h3", {}, "Referred to from"), h("ul", {}, ...items))
+    )
+  }
+
+  /** The links of the references in a field, and its files. */
+  #noteOn(name: string, value: unknown) {
+    const links = this.#shapes.references
+      .filter(({ from, path }) => from === this.#collection && path.split(".")[0] === name)
+      .flatMap((reference) =>
+        valuesAt(value, reference.path.split(".").slice(1))
+          .filter((id) => typeof id === "string")
+          .map((id) => link(`Open in ${reference.to}`, targetHref(reference, id)))
+      )
+    const notes = [...links, ...filesIn(value).map(download)].slice(0, linksMax)
+    return notes.length > 0 && h("div", { class: "tools" }, ...notes)
+  }
+
+  async #load(signal: AbortSignal | null) {
+    const query = { collection: this.#collection, id: this.#id! }
+    try {
+      const loaded = await requestJson<Loaded>("document", query, { signal })
+      // A slow reply may come after a later one.
+      if (loaded.rev < (this.#base?.rev ?? 0)) return
+      this.#latest = loaded
+      if (!this.#isChanged && loaded.rev !== this.#base?.rev) this.#show(loaded)
+    } catch (error) {
+      if (error instanceof Refused && error.status === 404) this.#latest = "missing"
+      else this.#error = (error as Error).message
+    }
+  }
+
+  #show(loaded: Loaded) {
+    this.#base = loaded
+    this.#error = undefined
+    this.#hasCarried = false
+    this.#fill(loaded.document).showIssues(loaded.issues, { movesFocus: false })
+  }
+
+  #fill(document: Fields) {
+    const isReadOnly = (name: string) =>
+      !this.#allowsEdits ||
+      (this.#base !== undefined && (name === "_id" || this.#base.secrets.includes(name)))
+    const shape = (!this.#isJson && this.#shape) || jsonShape
+    const noteOn = (name: string, value: unknown) => this.#noteOn(name, value)
+    return (this.#form = new ShapeForm(shape, document, { label: "Document", isReadOnly, noteOn }))
+  }
+
+  /** Undefined if the form shows why it has no document. */
+  #read(fields: ShapeForm) {
+    const read = fields.read()
+    if (read === undefined) return undefined
+    const { value } = read
+    if (isObject(value) && (this.#id === undefined || value["_id"] === this.#id)) return value
+    const message = isObject(value) ? "The _id of a document cannot change." : "Write an object."
+    return void fields.showIssues([{ path: [], message }])
+  }
+
+  #toggleJson(fields: ShapeForm) {
+    const document = this.#isChanged ? this.#read(fields) : (this.#base?.document ?? {})
+    if (document === undefined) return
+    this.#hasCarried = this.#isChanged
+    this.#isJson = !this.#isJson
+    this.#fill(document)
+  }
+
+  #rebase(base: Loaded, latest: Loaded) {
+    const mine = this.#read(this.#form!)
+    if (mine === undefined) return
+    const { set, unset } = changesBetween(base.document, mine)
+    const merged = Object.entries({ ...latest.document, ...set })
+    this.#show(latest)
+    this.#hasCarried = true
+    this.#fill(Object.fromEntries(merged.filter(([name]) => !unset.includes(name))))
+  }
+
+  async #save(fields: ShapeForm) {
+    const [base, document] = [this.#base, this.#read(fields)]
+    if (document === undefined) return
+    if (base === undefined) {
+      const id = await this.#send({ _tag: "add", document })
+      return id !== undefined && navigate(["data", this.#collection, id])
+    }
+    const { set, unset } = changesBetween(base.document, document)
+    if (Object.keys(set).length + unset.length === 0) return this.#show(base)
+    await this.#send({ _tag: "update", id: this.#id, rev: base.rev, set, unset })
+  }
+
+  #deleteQuestion() {
+    const affected = this.#shapes.references
+      .filter(({ onDelete, to }) => to === this.#collection && onDelete === "cascade")
+      .map(({ from }) => from)
+    const more = `, and all that belongs to it in ${[...new Set(affected)].join(", ")}`
+    return `Delete "${this.#id}" of ${this.#collection}${affected.length > 0 ? more : ""}? This cannot be undone.`
+  }
+
+  async #delete() {
+    const id = await this.#send({ _tag: "delete", id: this.#id, rev: this.#base!.rev })
+    if (id !== undefined) navigate(["data", this.#collection])
+  }
+
+  /** Returns the id of the document, or undefined if the page shows why it was refused. */
+  async #send(edit: Fields) {
+    if (this.#isSaving) return undefined
+    this.#isSaving = true
+    this.#error = this.#notice = undefined
+    const body = JSON.stringify({ ...edit, collection: this.#collection })
+    try {
+      const { id } = await requestJson<{ id: string }>("edit", {}, { method: "POST", body })
+      if (edit["_tag"] === "update") await this.#showSaved()
+      return id
+    } catch (error) {
+      const { code, issues } = error instanceof Refused ? error.problem : ({} as Fields)
+      if (issues) this.#form!.showIssues(issues as ReadonlyArray<FieldIssue>)
+      else if (code === "RevisionMismatch") await this.#load(null)
+      this.#error = `Nothing was saved${issues ? "." : `: ${(error as Error).message}`}`
+      // After a timeout, or without a reply, nobody knows.
+      if (!(error instanceof Refused) || error.status >= 500) this.#error = (error as Error).message
+      return undefined
+    } finally {
+      this.#isSaving = false
+    }
+  }
+
+  async #showSaved() {
+    await this.#load(null)
+    if (typeof this.#latest === "object") this.#show(this.#latest)
+    this.#notice = "Saved."
+  }
+}
+
+const changesBetween = (before: Fields, after: Fields) => ({
+  set: Object.fromEntries(
+    Object.entries(after).filter(
+      ([name, value]) => JSON.stringify(value) !== JSON.stringify(before[name])
+    )
+  ),
+  unset: Object.keys(before).filter((name) => !Object.hasOwn(after, name))
+})
