@@ -167,8 +167,8 @@ export class DeadlineExceeded extends Schema.TaggedError<DeadlineExceeded>()("De
 }
 
 /**
- * The handler failed unexpectedly. The cause is not sent to the caller: search the node's log for
- * `reference`.
+ * The handler failed unexpectedly. The cause is not sent to the caller: `distri logs REFERENCE` shows it, and
+ * the node's log has it under `reference`.
  *
  * @category errors
  * @since 0.1.0
@@ -181,7 +181,7 @@ export class ServiceFailed extends Schema.TaggedError<ServiceFailed>()("ServiceF
   override get message() {
     const [, id, text] = /^([\w-]+): (.*)$/s.exec(this.reference) ?? []
     return text === undefined
-      ? `${this.service} failed on ${this.node}; its log has the cause under ${this.reference}`
+      ? `${this.service} failed on ${this.node}; its log has the cause: distri logs ${this.reference}`
       : `${this.service} failed on ${this.node} (${id}): ${text}`
   }
 }

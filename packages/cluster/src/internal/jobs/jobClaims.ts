@@ -6,6 +6,7 @@
  */
 import { Database } from "@distri/core/database/node/Database"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { keepDefect } from "@distri/core/rpc/FailureSink"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -53,9 +54,10 @@ export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unk
 /** Once a job has ended, `at` is its end time, by which it is deleted. */
 const giveUp = Effect.fnUntraced(function* (job: Job, { name }: TakeOptions, cause: string) {
   const andKey = job.key === undefined ? "" : ", and later jobs with its key wait for it"
-  yield* Effect.logError(
-    `the job ${JSON.stringify(itemOf(job).id)} of the queue ${name} is given up until an operator retries it${andKey}: ${cause}`
-  )
+  const { element: payload, id } = itemOf(job)
+  const line = `the job ${JSON.stringify(id)} of the queue ${name} is given up until an operator retries it${andKey}: ${cause}`
+  // `cause` may quote the job.
+  yield* Effect.logError(keepDefect(line, { cause: Cause.empty, service: name, payload }))
   return { set: { state: "failed", cause }, unset: ["waits"], ...dueIn(0) }
 })
 

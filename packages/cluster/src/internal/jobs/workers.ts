@@ -1,6 +1,7 @@
 /** Runs the handler of `Queue.consume` for each job that this node takes. */
 import { Acting } from "@distri/core/rpc/Actor"
 import { chargeFiber } from "@distri/core/rpc/chargeFiber"
+import { keepDefect } from "@distri/core/rpc/FailureSink"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -39,6 +40,7 @@ export const startWorkers = Effect.fnUntraced(function* (
           ? Cause.die(new Error(`${who} has interrupted itself`))
           : given
         const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
+        keepDefect(text, { cause, service: definition.name, payload: value })
         return Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
       })
     )

@@ -1,4 +1,5 @@
 /** Takes a replay from its claim to its last write: loads the journal, runs the body, and stores the outcome. */
+import { keepDefect } from "@distri/core/rpc/FailureSink"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -42,11 +43,18 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
   yield* Effect.ignore(replay.write([], 0, release))
 })
 
+/** Gives the node a defect with its stack, which the journal does not store. Returns the line to log. */
+const kept = (run: Store.Run, what: string, cause: Cause.Cause<unknown>) =>
+  keepDefect(`${describe(run)} ${what}`, { cause, service: run.workflow, payloadJson: run.payload })
+
+const causeOf = (result: Result) =>
+  result._tag === "Complete" && Exit.isFailure(result.exit) ? result.exit.cause : Cause.empty
+
 const resultOf = Effect.fnUntraced(function* (replay: Replay, exit: Exit.Exit<Result>) {
   if (Exit.isSuccess(exit)) return exit.value
   if (!Cause.hasDies(exit.cause)) return new Workflow.Complete({ exit })
   // With `CaptureDefects` off, a defect is no result.
-  yield* Effect.logError(`${describe(replay.run)} has died, and is replayed`, exit.cause)
+  yield* Effect.logError(kept(replay.run, "has died, and is replayed", exit.cause), exit.cause)
   replay.wakeAt = (yield* Clock.currentTimeMillis) + 1000
   return new Workflow.Suspended({})
 })
@@ -87,7 +95,7 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
     const written = yield* Effect.result(state === "suspended" ? suspend(nowMs) : end(nowMs))
     // A signal or a new parent refuses the write, and `replay.run` has it by then.
     if (written._tag === "Success" && isDefect)
-      yield* Effect.logError(`${describe(run)} has failed with a defect: ${cause}`)
+      yield* Effect.logError(kept(run, `has failed with a defect: ${cause}`, causeOf(result)))
     if (written._tag === "Success" || !replay.holdsClaim) return
     if (replay.run !== run) continue
     yield* Effect.logError(`${describe(run)} cannot store its outcome: ${written.failure.message}`)

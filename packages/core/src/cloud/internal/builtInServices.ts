@@ -9,6 +9,7 @@ import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
 import { Diagnosis } from "../Diagnosis.ts"
 import { EngineStats } from "../EngineStats.ts"
+import { ListFailures } from "../FailureService.ts"
 import { NodeRequest } from "../NodeRequests.ts"
 import { DashboardStats, DetailedStats, PublicServices } from "../PublicServices.ts"
 import { ReplicaStats } from "../ReplicaStats.ts"
@@ -34,7 +35,7 @@ export const guardedServices = DatabaseServices.merge(
   AccessServices,
   WorkflowServices,
   ConsumerServices
-).add(BackupService.TakeBackup, NodeRequest, OtherReplicas.CopyReplica)
+).add(BackupService.TakeBackup, ListFailures, NodeRequest, OtherReplicas.CopyReplica)
 
 export const builtInServices = statusServices.merge(guardedServices)
 

@@ -5,8 +5,14 @@ import type { Callers } from "../../rpc/Access.ts"
 import * as BackupService from "../BackupService.ts"
 import { ConsumerServices } from "../ConsumerServices.ts"
 import { DataServices } from "../DataServices.ts"
+import { ListFailures } from "../FailureService.ts"
 import * as NodePart from "../NodePart.ts"
+import { UserServices } from "../UserServices.ts"
 import { WorkflowServices } from "../workflows/WorkflowServices.ts"
+
+const operatorServices = WorkflowServices.merge(ConsumerServices, DataServices, UserServices).add(
+  ListFailures
+)
 
 /** Clients of the database pass by rules, so a node that has some admits only those that it is told of (AC8). */
 export const databaseCallers = (given: Callers | undefined, { options }: Gate) => {
@@ -22,7 +28,7 @@ export const databaseCallers = (given: Callers | undefined, { options }: Gate) =
 /**
  * By service name. Without a cloud key, `database: "nodes"` makes
  * `backup` default to `nodes` too, because any client could otherwise read the database through a backup. It
- * closes the services for workflows and consumers likewise.
+ * closes the services for workflows, consumers and accounts likewise.
  */
 export const configuredCallers = (
   options: { readonly database?: Callers | undefined; readonly backup?: Callers | undefined },
@@ -35,8 +41,7 @@ export const configuredCallers = (
   if (database !== undefined)
     for (const name of DatabaseServices.requests.keys()) callers.set(name, database)
   if (backupDefault !== undefined)
-    for (const name of WorkflowServices.merge(ConsumerServices, DataServices).requests.keys())
-      callers.set(name, backupDefault)
+    for (const name of operatorServices.requests.keys()) callers.set(name, backupDefault)
   if (backup !== undefined) callers.set(BackupService.TakeBackup._tag, backup)
   return callers
 }
@@ -44,6 +49,6 @@ export const configuredCallers = (
 /** The services to which the operator is admitted in any case (AC11). Only the option `backup` can refuse that one. */
 export const forOperator = (backup: Callers | undefined): ReadonlySet<string> =>
   new Set([
-    ...DatabaseServices.merge(WorkflowServices, ConsumerServices, DataServices).requests.keys(),
+    ...DatabaseServices.merge(operatorServices).requests.keys(),
     ...(backup === undefined ? [BackupService.TakeBackup._tag] : [])
   ])

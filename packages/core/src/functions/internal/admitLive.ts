@@ -11,6 +11,7 @@ import * as Claims from "../../rpc/Claims.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import * as Intercept from "../../rpc/internal/intercept.ts"
+import { sinkIn } from "../../rpc/FailureSink.ts"
 import * as Party from "../../rpc/Party.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { NotAuthorized, type RpcError, ServiceNotFound } from "../../rpc/RpcError.ts"
@@ -73,9 +74,12 @@ export const make = Effect.fnUntraced(function* (
     byName.set(service._tag, (message) =>
       Effect.catchCause(traced(message), (cause) => {
         const [reason] = cause.reasons
-        return reason?._tag === "Fail" && reason.error instanceof Refused
-          ? Effect.fail(refusal(reason.error.error))
-          : Effect.fail(outcomeOf(service, Exit.failCause(cause)))
+        const { headers, payload, user } = message
+        const subject = { service: service._tag, headers, user, payloadJson: payload }
+        if (reason?._tag !== "Fail" || !(reason.error instanceof Refused))
+          return Effect.fail(outcomeOf(service, Exit.failCause(cause), () => subject))
+        sinkIn(context).refusal(reason.error.error, subject)
+        return Effect.fail(refusal(reason.error.error))
       })
     )
   }
@@ -143,9 +147,15 @@ const makeJobsOf = ({ context, guard, handler, service }: Definition) => {
 
   return (payload: Snapshot, user: Snapshot | undefined): Jobs<Job> => {
     const run = (body: Handler) => Effect.suspend(() => body(decode(payload)))
+    // The key of a snapshot is a letter, and then JSON. A run that users share is nobody's.
+    const subjectFor = (who: string | undefined) => () => ({
+      service: service._tag,
+      payloadJson: payload.key.slice(1),
+      user: who === user?.key ? who?.slice(1) : undefined
+    })
     const jobOf = (effect: Job["effect"], isGuard: boolean, who: string | undefined): Job => {
       const key = JSON.stringify([service._tag, isGuard, who, payload.key])
-      return { key, service, isGuard, context, effect }
+      return { key, service, isGuard, context, effect, subject: subjectFor(who) }
     }
     const actor = policy && new UserActor(policy, () => user && decode(user))
     // The whole user, and not its id: a result may depend on any field, such as a role.

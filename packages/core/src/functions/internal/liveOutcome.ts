@@ -8,6 +8,7 @@ import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
 import { toNotAuthorized } from "../../rpc/denial.ts"
+import { sinkIn, type Subject } from "../../rpc/FailureSink.ts"
 import { reasonOf } from "../../rpc/refusedValues.ts"
 import { BodyTooLarge, ServiceFailed } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
@@ -19,24 +20,35 @@ import type { Meter } from "./meter.ts"
 export type OutcomeOf = (
   service: Service.Any,
   exit: Exit.Exit<unknown, unknown>,
+  subjectOf: () => Subject,
   meter?: Meter
 ) => Outcome
 
 export const makeOutcomeOf = Effect.fnUntraced(function* (node: string) {
-  const fork = Effect.runForkWith(yield* Effect.context<never>())
+  const context = yield* Effect.context<never>()
+  const [fork, failures] = [Effect.runForkWith(context), sinkIn(context)]
   let defects = 0
-  const failed = ({ _tag: service }: Service.Any, cause: Cause.Cause<unknown>) => {
+  const failed = (
+    { _tag: service }: Service.Any,
+    cause: Cause.Cause<unknown>,
+    subject: Subject
+  ) => {
     const denied = toNotAuthorized(service, cause)
-    if (denied !== undefined) return refusal(denied)
+    if (denied !== undefined) {
+      failures.refusal(denied, { ...subject, service })
+      return refusal(denied)
+    }
     const id = `live-${++defects}`
-    fork(Effect.logError(`${service} failed (${id})`, cause))
+    const line = `${service} failed (${id})`
+    failures.defect(line, { ...subject, service, cause, reference: id })
+    fork(Effect.logError(line, cause))
     const reason = reasonOf(Cause.squash(cause))
     const reference = reason === undefined ? id : `${id}: ${reason}`
     return refusal(new ServiceFailed({ service, node, reference }))
   }
-  const outcomeOf: OutcomeOf = (service, exit, meter) => {
+  const outcomeOf: OutcomeOf = (service, exit, subjectOf, meter) => {
     const text = encode(service, exit)
-    if (Result.isFailure(text)) return failed(service, text.failure)
+    if (Result.isFailure(text)) return failed(service, text.failure, subjectOf())
     const json = text.success
     const bytes = json.length * 6 > resultMaxBytes ? utf8Bytes(json) : 0
     // A page does not grow beyond its limit.

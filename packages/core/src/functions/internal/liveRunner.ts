@@ -14,6 +14,7 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { Task } from "../../rpc/internal/task.ts"
 import { bulkMsAfter, restMs } from "../../rpc/internal/timeshare.ts"
 import { TimeQueue } from "../../rpc/pure/TimeQueue.ts"
+import { type Subject, withSubject } from "../../rpc/FailureSink.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import type { Run } from "../pure/Subscribers.ts"
@@ -31,6 +32,8 @@ export interface Job {
   /** The services of the handler's layer. */
   readonly context: Context.Context<never>
   readonly effect: Effect.Effect<unknown, unknown>
+  /** Its payload and its user, for the record of a failure. */
+  readonly subject: () => Subject
 }
 
 export interface Ended {
@@ -202,7 +205,11 @@ const makeStart = (
     let reader!: Reader
     const running = ownRun({ host, name: job.service._tag, task }, (own) => {
       reader = readerOf(host, state, (meter = own.meter), reads)
-      return Effect.provideService(job.effect, DbRead, own.reading(reader))
+      return Effect.provideService(
+        job.effect,
+        DbRead,
+        withSubject(own.reading(reader), job.subject)
+      )
     })
     const begin = () => Effect.runForkWith(job.context)(running)
     const fiber = timeshare.run(task, begin, /* isChosen */ true)

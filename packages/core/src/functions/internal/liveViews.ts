@@ -53,7 +53,9 @@ export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instrumen
       if (view.members.size === 0) return noMemory
       record(service._tag, ms)
       const outcome =
-        isGuard && Exit.isSuccess(exit) ? allowed(exit.value) : outcomeOf(service, exit, meter)
+        isGuard && Exit.isSuccess(exit)
+          ? allowed(exit.value)
+          : outcomeOf(service, exit, view.job.subject, meter)
       if (exit !== tooSlow) meter?.note(Limits.liveMs, ms)
       if (view.latest !== run) return outcome
       const bytes = outcome.json.length + readBytes * reads.size

@@ -15,6 +15,7 @@ import { mutationsMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
 import { toWellFormed } from "@distri/store/value/Text"
 import type { Halt } from "../../Halt.ts"
+import { keepDefect } from "../../rpc/FailureSink.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import * as HotKeys from "../internal/hotKeys.ts"
 import * as Rules from "../pure/Consumer.ts"
@@ -176,12 +177,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
       case "Refused":
         local.roundSize = 1
         if (refusals < refusalsMax) break
-        return yield* recordFailure(
-          local,
-          events[0]!.id,
-          consumer.handled,
-          Cause.fail(outcome.error)
-        )
+        return yield* recordFailure(local, events[0]!, consumer.handled, Cause.fail(outcome.error))
       case "Interrupted":
         if (faults % faultsPerWarning === lastingFaults)
           yield* Effect.logWarning(
@@ -190,7 +186,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
         yield* Effect.andThen(Effect.sleep(pollMs), host.latest)
         break
       case "Failed":
-        return yield* recordFailure(local, outcome.event.id, outcome.handled, outcome.cause)
+        return yield* recordFailure(local, outcome.event, outcome.handled, outcome.cause)
     }
   }
 }, Effect.scoped)
@@ -198,7 +194,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
 /** Frees the consumer, so that any node may retry the event after the backoff. */
 const recordFailure = Effect.fnUntraced(function* (
   { host, id }: Local,
-  event: string,
+  { id: event, json }: { readonly id: string; readonly json: string },
   handled: number,
   cause: Cause.Cause<unknown>
 ) {
@@ -211,8 +207,10 @@ const recordFailure = Effect.fnUntraced(function* (
   yield* host.write(updateConsumer(id, { if: { holder: host.node, handled } }, freed))
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
   if (isRedirect && count < lastingFailures) return
+  const line = `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`
+  if (!isRedirect) keepDefect(line, { cause, service: id, payloadJson: json })
   yield* (count < lastingFailures ? Effect.logWarning : Effect.logError)(
-    `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`,
+    line,
     ...(isRedirect ? [] : [cause])
   )
 })

@@ -8,6 +8,7 @@ import { schemaMismatch } from "../codec/Compatibility.ts"
 import * as JsonResult from "../codec/JsonResult.ts"
 import { describeStreamKind } from "../codec/Parts.ts"
 import type { Endpoint } from "../Endpoint.ts"
+import type { FailureSink } from "../FailureSink.ts"
 import * as Party from "../Party.ts"
 import * as Admission from "../pure/Admission.ts"
 import {
@@ -58,6 +59,7 @@ interface AdmitOptions {
   readonly forOperator: ReadonlySet<string>
   /** Called if a service's `callers` function throws or returns an invalid value. */
   readonly onCallersDefect: (service: string, defect: unknown) => void
+  readonly failures: FailureSink
   readonly table: RequestTable
   readonly nowMs: () => number
   readonly processLoad: () => Pick<
@@ -134,8 +136,19 @@ export const makeAdmit = (
     table.add(id, { endpoint, caller, head, party, respond, open, deadlineMs })
     return { id, arrivedMs }
   }
-  return { admit, mayCall }
+  return { admit: keepingRefusals(admit, options.failures), mayCall }
 }
+
+const keepingRefusals =
+  (admit: Admit, failures: FailureSink): Admit =>
+  (caller, head, respond, open) => {
+    const result = admit(caller, head, respond, open)
+    if ("refusal" in result) {
+      const party = caller.party ?? Party.of(head, caller)
+      failures.refusal(result.refusal, { service: head.target.service, party })
+    }
+    return result
+  }
 
 /**
  * In the modes `typed` (JSON) and `compact`, both sides need the same schemas, and so the same fingerprint.

@@ -12,6 +12,7 @@ import { type Auth, guest, partyOf } from "../auth.ts"
 import type { Settings } from "../settings.ts"
 import { makeTelemetryMiddleware } from "../telemetry.ts"
 import { eventsType, type Exchange, isNavigation } from "./exchange.ts"
+import { type About, defectProblem, keepRefusal } from "./failures.ts"
 import { checkHost, checkOrigin, preflightHeadersFor } from "./origins.ts"
 import { type Failure, Problem, toProblem } from "./problem.ts"
 import { failAtLimit } from "./resources.ts"
@@ -68,12 +69,11 @@ export const make = Effect.fnUntraced(function* (
     )
   }
 
-  const causeToProblem = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>) {
+  const causeToProblem = Effect.fnUntraced(function* (cause: Cause.Cause<Failure>, about: About) {
     const failure = cause.reasons.find(Cause.isFailReason)
+    if (failure?.error instanceof Problem) keepRefusal(failure.error, about)
     if (failure !== undefined) return toProblem(failure.error)
-    const errorId = (yield* random.uuidV4()).slice(0, 8)
-    yield* Effect.logError(`the gateway failed to serve a request (${errorId})`, cause)
-    return new Problem(500, `the gateway failed; its log has the cause under ${errorId}`)
+    return yield* defectProblem(random, cause, about)
   })
 
   const dispatch: Dispatch = (exchange, isOverLimit) => {
@@ -84,7 +84,7 @@ export const make = Effect.fnUntraced(function* (
     const respond = Effect.catchCause(
       Effect.suspend(() => serve(exchange, route, isOverLimit)),
       (cause) =>
-        causeToProblem(cause).pipe(
+        causeToProblem(cause, { exchange, route }).pipe(
           Effect.flatMap(settings.formatError),
           Effect.flatMap((response) => exchange.sendProblem(response))
         )
@@ -134,6 +134,7 @@ const runWithLogin = (auth: Auth, route: Route, exchange: Exchange) => {
         )
       : (receive?.(exchange) ?? Effect.void)
     return Effect.flatMapEager(readPayload, (payload) => {
+      exchange.payload = payload
       const authorize = (currentUser: typeof user) => {
         for (const { action, name } of permissions) {
           const denial = auth.denialReason(

@@ -66,6 +66,8 @@ export abstract class Exchange {
   readonly basePath: string
   /** The dispatcher sets it, on routes that need a login. */
   user = anonymous
+  /** The dispatcher sets it, so that its values are masked in the record of a failure. */
+  payload: unknown = undefined
   /** Whether an `EventSource` asks for a route that has events. The dispatcher sets it. */
   isEventSource = false
   /** Whether only `crossSiteForms` has admitted it, so that its headers prove nothing. The dispatcher sets it. */

@@ -6,7 +6,9 @@ import { addressHeader } from "@distri/core/rpc/Limit"
 import { CurrentRequest } from "@distri/core/rpc/RequestContext"
 import type { layerHttpServices } from "@effect/platform-node/NodeHttpServer"
 import * as ByteSize from "effect/ByteSize"
+import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
+import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import { identity } from "effect/Function"
 import * as Headers from "effect/http/Headers"
@@ -14,6 +16,7 @@ import { MaxBodySize } from "effect/http/HttpIncomingMessage"
 import * as HttpBody from "effect/http/HttpBody"
 import * as HttpEffect from "effect/http/HttpEffect"
 import * as HttpRouter from "effect/http/HttpRouter"
+import { causeResponse } from "effect/http/HttpServerError"
 import { fromWeb, HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
@@ -22,6 +25,7 @@ import { Readable } from "node:stream"
 import { selectHeaders } from "../auth.ts"
 import { asParty, notFound } from "../http/dispatcher.ts"
 import type { Exchange } from "../http/exchange.ts"
+import { type About, defectProblem } from "../http/failures.ts"
 import type { NodeExchange } from "../http/nodeExchange.ts"
 import type { Problem } from "../http/problem.ts"
 import { failTooLarge } from "../http/requestBody.ts"
@@ -63,12 +67,38 @@ const exchanges = new WeakMap<object, Exchange>()
 const withParty = <A, E, R>(route: Effect.Effect<A, E, R>) =>
   HttpServerRequest.use(({ source }) => asParty(exchanges.get(source)!, route))
 
+/** The route that has failed for a request. The router's context is gone once the failure has passed all middleware. */
+const failedRoutes = new WeakMap<object, HttpRouter.RouteContext["Service"]>()
+
+/** Effect answers an unexpected failure with a 500 that has no body. This adds one, with a reference (DA33). */
+const withReference =
+  (random: SecureRandom["Service"], formatError: Settings["formatError"]) =>
+  <A, E, R>(app: Effect.Effect<A, E, R>) =>
+    Effect.catchCause(
+      app,
+      Effect.fnUntraced(function* (cause) {
+        const [{ body, status }, { reasons }] = yield* causeResponse(cause)
+        if (status !== 500 || body._tag !== "Empty" || reasons.length === 0)
+          return yield* Effect.failCause(cause)
+        const { source } = yield* HttpServerRequest
+        const about: About = { exchange: exchanges.get(source)!, ...failedRoutes.get(source) }
+        const problem = yield* Effect.flatMap(defectProblem(random, cause, about), formatError)
+        const options = { status: problem.status, contentType: problem.type }
+        // Effect sends a response that is a defect, and still tells its error reporters of the other reasons.
+        const response = Cause.die(HttpServerResponse.text(problem.json, options))
+        return yield* Effect.failCause(Cause.combine(cause, response))
+      })
+    )
+
 /** In the process of a node, a route uses that node's thread (FA9). */
 const charged = HttpRouter.middleware((handler) =>
   Effect.gen(function* () {
-    const [{ route }, { party }] = [yield* HttpRouter.RouteContext, yield* CurrentRequest]
-    const name = `the route ${route.method} ${route.path}`
-    return yield* party === undefined ? handler : chargeTo(party, name, handler)
+    const [matched, { party }] = [yield* HttpRouter.RouteContext, yield* CurrentRequest]
+    const name = `the route ${matched.route.method} ${matched.route.path}`
+    return yield* Effect.onError(
+      party === undefined ? handler : chargeTo(party, name, handler),
+      () => HttpServerRequest.useSync(({ source }) => void failedRoutes.set(source, matched))
+    )
   })
 )
 
@@ -107,6 +137,7 @@ export const make = Effect.fnUntraced(function* (
       () => notFoundResponse
     ),
     Effect.catchReason("HttpServerError", "RouteNotFound", () => notFoundResponse),
+    withReference(yield* SecureRandom, formatError),
     forwardHeaders.includes(addressHeader) ? withAddress : identity,
     Effect.provideService(MaxBodySize, ByteSize.bytes(bodyBytesMax)),
     Effect.provide(platform)
@@ -126,8 +157,10 @@ export const make = Effect.fnUntraced(function* (
       response.once("close", () => resume(Effect.void))
       handle(request, response)
     })
-  const serveWeb = ({ request, response, source }: WebExchange) =>
-    HttpEffect.toHandled(app, ({ method }, result) =>
+  const serveWeb = (exchange: WebExchange) => {
+    const { request, response, source } = exchange
+    exchanges.set(source, exchange)
+    return HttpEffect.toHandled(app, ({ method }, result) =>
       Effect.contextWith((context: Context.Context<never>) =>
         response.relay(
           HttpServerResponse.toWeb(withWebBody(result), { withoutBody: method === "HEAD", context })
@@ -141,6 +174,7 @@ export const make = Effect.fnUntraced(function* (
       // It has answered the failure already.
       Effect.ignoreCause
     )
+  }
   return (exchange: Exchange): Effect.Effect<void, Problem> => {
     if (Number(exchange.header("content-length")) > bodyBytesMax) return failTooLarge(bodyBytesMax)
     return exchange instanceof WebExchange

@@ -1,0 +1,109 @@
+/**
+ * Keeps the failures of a node from its start, and serves `ListFailures` (DA30).
+ *
+ * **Gotchas**
+ *
+ * - Handlers, workers and the gateway are built outside the node, each with the program's set of loggers. If the node
+ *   provided another set, that would replace the loggers of a layer beside it. So `logger` joins the program's own
+ *   set, and finds the node in the context of the fiber that logs. It ignores a fiber that belongs to no node.
+ * - This builds contexts and not layers, which would change the order of events for existing seeds.
+ */
+import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import { CurrentLogAnnotations } from "effect/References"
+import type * as Rpc from "effect/rpc/Rpc"
+import { DbRead } from "../../../functions/DbRead.ts"
+import { FailureSink, sinkIn, subjectOf, subjectOn } from "../../../rpc/FailureSink.ts"
+import { taskIn } from "../../../rpc/internal/task.ts"
+import { CurrentRequest } from "../../../rpc/RequestContext.ts"
+import { auditAnnotation } from "../../audit.ts"
+import { ListFailures } from "../../FailureService.ts"
+import { describe, type Described, describeDefect, describeRefusal } from "./describe.ts"
+import { FailureLog } from "./FailureLog.ts"
+
+interface Keeper extends FailureSink {
+  readonly log: (options: Logger.Options<unknown>) => void
+}
+
+const logger = Logger.make((options) => {
+  const { fiber, logLevel } = options
+  if (logLevel === "Warn" || logLevel === "Error" || logLevel === "Fatal")
+    (sinkIn(fiber.context) as Partial<Keeper>).log?.(options)
+})
+
+/** `sink` is for the node and all that is built on it, `handler` for its server, and `context` gains the sink. */
+export const make = (node: string, context: Context.Context<never>) => {
+  const clock = Context.get(context, Clock.Clock)
+  const failures = new FailureLog(node, clock.currentTimeMillisUnsafe())
+  const keep = (describeIt: () => Described | undefined) => {
+    try {
+      const described = describeIt()
+      if (described) failures.add({ ...described, atMs: clock.currentTimeMillisUnsafe() })
+    } catch {
+      // A getter of the program's error or payload has thrown. That must not fail the code that reports.
+    }
+  }
+  /** The lines of defects that are about to be logged. The log level may keep them from ever arriving. */
+  const expected = new Set<unknown>()
+  const keeper: Keeper = {
+    defect: (line, defect) => {
+      if (expected.size >= 64) expected.clear()
+      if (line.length < 2000) expected.add(line)
+      keep(() => describeDefect(line, defect))
+    },
+    refusal: (error, subject) => keep(() => describeRefusal(error, subject)),
+    log: (options) => {
+      if (!expected.delete([options.message].flat()[0])) keep(() => describeLine(options))
+    },
+    attach: (other) => {
+      const loggers = Context.get(other, Logger.CurrentLoggers)
+      if (loggers instanceof Set) loggers.add(logger)
+      return Context.add(other, FailureSink, keeper)
+    }
+  }
+  return {
+    context: keeper.attach(context),
+    sink: Context.make(FailureSink, keeper),
+    handler: handlerOf(failures)
+  }
+}
+
+const handlerOf = (failures: FailureLog) => {
+  const handler = ({ after, limit = Infinity, ...filter }: Rpc.Payload<typeof ListFailures>) =>
+    Effect.succeed({
+      failures: failures.list(filter, after).slice(-limit),
+      cursor: failures.cursor,
+      startedMs: failures.startedMs
+    })
+  const registration = { tag: ListFailures._tag, handler, context: Context.empty() }
+  return Context.make(Context.Service<never, unknown>(ListFailures.key), registration)
+}
+
+/** Of the annotations only the mark of an audit line is read, and an object among the arguments is left out. */
+const describeLine = ({ cause: given, fiber, logLevel, message }: Logger.Options<unknown>) => {
+  const parts = [message].flat()
+  const error = parts.find((part) => part instanceof Error)
+  const cause = given.reasons.length === 0 && error ? Cause.fail(error) : given
+  const line = parts
+    .filter((part) => part !== error)
+    .map((part) => (Object(part) === part ? "[object]" : String(part)))
+    .join(" ")
+  const { account, service } = taskIn(fiber.context, "")
+  const subject =
+    subjectOn(Context.getOrUndefined(fiber.context, DbRead)) ??
+    subjectOf(fiber.getRef(CurrentRequest))
+  // An audit line names the document or the user of its payload on purpose.
+  if (fiber.getRef(CurrentLogAnnotations)[auditAnnotation] === true)
+    return describe("operator", line, cause, {})
+  const kind = Cause.hasDies(cause) ? "defect" : logLevel === "Warn" ? "warning" : "error"
+  return describe(kind, line, cause, {
+    ...subject,
+    service:
+      subject.service ??
+      (service.replace(/^the (?:queue|consumer|workflow|route) /, "") || undefined),
+    party: subject.party ?? account
+  })
+}
