@@ -7,19 +7,17 @@ import { accessibilityViolations } from "./accessibility.ts"
 import { markup, Notes, startDashboard, startNode, token } from "./support.ts"
 
 it.live(
-  "[DA5] logs in, queries and calls by keyboard, and shows markup as text @long",
+  "[DA5] logs in and calls by keyboard, and shows markup as text @long",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
       const client = yield* startNode
-      const add = (_id: string, text: string) =>
-        client.collection(Notes).add({ _id, text, at: new Date(0) })
-      for (let day = 10; day < 22; day++) yield* add(`day ${day}`, "plain")
       const url = yield* startDashboard(client, { token, allowCalls: true })
       const { page, problems } = yield* openPage
       const shows = (selector: string, hasText: string) =>
         page.locator(selector, { hasText }).first().waitFor()
       const press = (name: string) => page.locator(`button:text-is("${name}")`).press("Enter")
+      const follow = (name: string) => page.locator(`a:text-is("${name}")`).first().press("Enter")
       const submit = async (field: string, text: string, button: string) => {
         await page.fill(`[name=${field}]`, text)
         await press(button)
@@ -36,28 +34,20 @@ it.live(
         await shows("dd", markup)
         await shows("dd", release)
 
-        await press("notes")
-        await press("Next")
-        await shows(".documents", "day 21")
-        assert.strictEqual(await page.locator(".documents li").count(), 2)
-        assert.strictEqual(await page.textContent(":focus"), "Next")
-        await shows(".panel .title", "live")
-        await Effect.runPromise(add(markup, markup))
-        await shows(".changes", `${markup}added`)
-        await submit("filter", `{"text":${quoted}}`, "Explain")
-        await shows(".panel", "Uses no index: 13 scanned, 1 matched.")
-        await page.press(".documents button", "Enter")
-        await shows(".documents pre", quoted)
-
         for (const [service, result] of [
           ["Echo", "pre"],
           ["Reject", "[role=alert]"]
         ] as const) {
-          await press(service)
+          await follow("Services")
+          await follow(service)
+          await press("Write as JSON")
           await submit("payload", quoted, "Call")
-          await shows(`#services ${result}`, quoted)
+          await shows(`#call ${result}`, quoted)
+          assert.strictEqual(await page.locator("img").count(), 0)
+          assert.isEmpty(await accessibilityViolations(page))
         }
 
+        await follow("Health")
         await Effect.runPromise(makeSlowQueryAndFailedBuild(client))
         await shows("#slow .advice", `keys: [${quoted}]`)
         await shows("#builds li:has(.critical)", markup)

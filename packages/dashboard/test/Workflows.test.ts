@@ -19,12 +19,12 @@ it.live(
       const [workflow, queue] = [`Order ${markup}`, `mails ${markup}`]
       const shows = (selector: string, hasText: string) =>
         page.locator(selector, { hasText }).first().waitFor()
-      const press = (name: string, within = "#workflows") =>
+      const press = (name: string, within = "#work") =>
         page.locator(`${within} button:text-is(${JSON.stringify(name)})`).press("Enter")
 
       yield* Effect.promise(async () => {
         await page.emulateMedia({ reducedMotion: "reduce" })
-        await page.goto(url)
+        await page.goto(`${url}/#/work`)
         await shows("#verdict", "1 message cannot go on")
         await shows(".crons", `Skipped ${markup}`)
 
@@ -35,6 +35,8 @@ it.live(
         await press("r1")
         await shows(".steps", `${markup}failed3`)
         await shows(".steps", `250 msdeclined ${markup}`)
+        assert.strictEqual(await page.locator("img").count(), 0)
+        assert.isEmpty(await accessibilityViolations(page))
         await press("Retry", ".runs")
         await shows("[role=alert]", `refused ${markup}`)
         // Without a listener, the browser dismisses the question.

@@ -1,5 +1,6 @@
 /** The form that calls a service, and its reply. */
 import { h, redraw, type View } from "./dom.ts"
+import { type Shape, ShapeForm } from "./form.ts"
 import { bytes, millis, number } from "./format.ts"
 import { Refused, request, sleep } from "./http.ts"
 import { href } from "./router.ts"
@@ -11,6 +12,9 @@ const shownBytesMax = 100_000
 export class CallForm {
   readonly #service: string
   readonly #closeSignal: AbortSignal
+  #fields: ShapeForm | undefined
+  #shapeKey: string | undefined
+  #isPlain = false
   #isBusy = false
   #isRepeating = false
   #progress = ""
@@ -24,22 +28,22 @@ export class CallForm {
     closeSignal.addEventListener("abort", () => URL.revokeObjectURL(this.#downloadUrl))
   }
 
-  /** `as` fills the field of the user. */
-  view(needsUser: boolean, as: string | undefined) {
+  /** Without a `shape`, the payload is plain text or a file. `user.as` fills the field of the user. */
+  view(shape: Shape | undefined, user: { readonly as: string | undefined } | undefined) {
+    this.#followShape(shape)
+    const fields = this.#isPlain ? undefined : this.#fields
     return [
       form(
-        (data) => this.#submit(data),
-        needsUser && userField(as),
-        h(
-          "label",
-          { class: "wide" },
-          "Payload as JSON",
-          h("textarea", { name: "payload", rows: 4, placeholder: '{"name": "value"}' })
-        ),
-        h("label", { class: "wide" }, "or from a file", h("input", { name: "file", type: "file" })),
+        (data) => this.#submit(data, fields),
+        user && userField(user.as),
+        h("div", { class: "payload" }, ...(fields?.view() ?? plainFields())),
         h("button", { class: "primary", "aria-disabled": this.#isBusy }, "Call"),
         h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
-        this.#isRepeating && button("Stop", () => (this.#isRepeating = false))
+        this.#isRepeating && button("Stop", () => (this.#isRepeating = false)),
+        shape &&
+          button("Write as JSON", () => (this.#isPlain = !this.#isPlain), {
+            "aria-pressed": this.#isPlain
+          })
       ),
       // Screen readers announce each change of a `status`, which is too often while calls repeat.
       h("p", { role: this.#isRepeating ? undefined : "status" }, this.#progress),
@@ -49,11 +53,19 @@ export class CallForm {
     ]
   }
 
-  async #submit(data: FormData) {
+  /** What was typed stays until a deploy changes the shape. */
+  #followShape(shape: Shape | undefined) {
+    const key = JSON.stringify(shape)
+    // A node that restarts has no shape for a moment.
+    if (shape === undefined || key === this.#shapeKey) return
+    this.#shapeKey = key
+    this.#fields = new ShapeForm(shape, undefined, { label: "Payload" })
+  }
+
+  async #submit(data: FormData, fields: ShapeForm | undefined) {
     if (this.#isBusy) return
-    const file = data.get("file") as File
-    const hasChosenFile = file.name !== ""
-    const body = hasChosenFile ? file : data.get("payload")!
+    const body = bodyOf(data, fields)
+    if (body === undefined) return
     const query = { service: this.#service, ...userParameter(String(data.get("as") ?? "").trim()) }
     this.#isBusy = true
     this.#isRepeating = data.has("repeat")
@@ -99,6 +111,26 @@ export class CallForm {
       `Save the reply (${bytes(reply.size)})`
     )
   }
+}
+
+const plainFields = () => [
+  h(
+    "label",
+    {},
+    "Payload as JSON",
+    h("textarea", { name: "payload", rows: 4, placeholder: '{"name": "value"}' })
+  ),
+  h("label", {}, "or from a file", h("input", { name: "file", type: "file" }))
+]
+
+/** Undefined if a field is wrong. */
+const bodyOf = (data: FormData, fields: ShapeForm | undefined) => {
+  if (fields !== undefined) {
+    const read = fields.read()
+    return read && JSON.stringify(read.value)
+  }
+  const file = data.get("file") as File
+  return file.name === "" ? data.get("payload")! : file
 }
 
 const userField = (as: string | undefined) =>

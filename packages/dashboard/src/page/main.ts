@@ -36,13 +36,10 @@ const pageView = (route: Route): ReadonlyArray<View> => {
 
 const focusHeading = () => document.querySelector("h1")?.focus({ preventScroll: true })
 
-/** The fragment holds the address, so this link must not change it. */
-const skipLink = () => {
-  const onclick = (event: Event) => {
-    event.preventDefault()
-    focusHeading()
-  }
-  return h("a", { id: "skip", href: "#heading", onclick }, "Skip to the content")
+/** The fragment holds the address, so the skip link must not change it. */
+const skip = (event: Event) => {
+  event.preventDefault()
+  focusHeading()
 }
 
 const consoleView = (): ReadonlyArray<View> => {
@@ -58,7 +55,7 @@ const consoleView = (): ReadonlyArray<View> => {
   showInTab(route.path[0] ? `${route.path[0]} · ${title}` : title, verdict, status?.cluster)
   const problem = status?.supervisor?.problem
   return [
-    skipLink(),
+    h("a", { id: "skip", href: "#heading", onclick: skip }, "Skip to the content"),
     navigationBar(route.page, status?.cluster),
     verdictBand(verdict, status),
     h(

@@ -1,6 +1,7 @@
 /** The page "Services": their rates and times, and at `#/services/NAME` one of them with a form that calls it. */
 import type { ServiceRow, Status, Usage } from "../internal/api.ts"
 import { CallForm } from "./call.ts"
+import { followShapes, type Shapes } from "./dataSource.ts"
 import { h, redraw, type View } from "./dom.ts"
 import { millis, number } from "./format.ts"
 import { reader } from "./reading.ts"
@@ -14,6 +15,7 @@ import {
   folded,
   lineChart,
   link,
+  muted,
   scaleOf,
   scrollable,
   section,
@@ -29,6 +31,7 @@ const unfilteredMax = 8
 
 export const openServices: OpenPage = (closed) => {
   const readUsage = reader<Usage>("usage", usageSpacingMs)
+  const readShapes = followShapes(closed)
   const filter = { text: "" }
   let call: { name: string; form: CallForm; controller: AbortController } | undefined
   const formOf = (name: string) => {
@@ -52,7 +55,7 @@ export const openServices: OpenPage = (closed) => {
       if (service === undefined) return [empty(`No node offers the service "${name}".`, back)]
       return [
         serviceSection(status, service, back),
-        !service.isBuiltIn && callSection(status, service, formOf(name), as)
+        !service.isBuiltIn && callSection(status, service, formOf(name), readShapes, as)
       ]
     }
   }
@@ -175,6 +178,7 @@ const callSection = (
   status: Status,
   service: ServiceRow,
   form: CallForm,
+  readShapes: () => Shapes | undefined,
   as: string | undefined
 ) => {
   const { name, needsUser } = service
@@ -183,15 +187,16 @@ const callSection = (
       `This service needs a user. To call it as one, start the dashboard with the option allowEdits, or with --allow-edits. Or run: distri call ${name} --user JSON`
     : !status.allowsCalls &&
       "This dashboard is read-only. To call services, start it with the option allowCalls, or with --allow-calls."
+  const formView = (shapes: Shapes | undefined) => {
+    if (shapes === undefined) return [muted("Reading…")]
+    const shape = shapes.services.find((each) => each.name === name)
+    const takesUser = status.allowsEdits && (needsUser || shape?.user !== undefined)
+    return form.view(shape?.payload, takesUser ? { as } : undefined)
+  }
   // With a key of its own, no service inherits the payload of the previous one.
   return h(
     "div",
     { key: `call ${name}` },
-    section(
-      "call",
-      "Call",
-      "",
-      ...(obstacle ? [h("p", { class: "muted" }, obstacle)] : form.view(needsUser, as))
-    )
+    section("call", "Call", "", ...(obstacle ? [muted(obstacle)] : formView(readShapes())))
   )
 }

@@ -126,7 +126,7 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
       section(
         "schedules",
         "Schedules",
-        "times are in your time zone",
+        "last and next are in your time zone",
         part("crons", ["Cron job", "Schedule", "Last", "Next"], crons.flatMap(cronRows))
       ),
     summary.held.length > 0 && heldSection(summary),

@@ -102,7 +102,7 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
     message: heldCount
   }).flatMap(([noun, count]) => (count ? counted(count, noun) : []))
   if (held.length > 0)
-    yield { summary: "Some work is held.", detail: `${list(held)} cannot go on: see Workflows.` }
+    yield { summary: "Some work is held.", detail: `${list(held)} cannot go on: see Work.` }
 }
 
 const cloudVerdict = (facts: Facts): Verdict => {
