@@ -1,6 +1,6 @@
 import { apiKey } from "@better-auth/api-key"
 import { Client } from "@distri/core"
-import { borrowUser } from "@distri/core/cloud/borrowUser"
+import { borrowUser } from "@distri/core/client/borrowUser"
 import * as Users from "@distri/core/cloud/UserServices"
 import { assert } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
@@ -112,7 +112,7 @@ test("[DA40] a logout ends one session or all, with their live queries", functio
   yield* signUp("bob")
   const { id, sessions } = yield* call(Users.DescribeUser, { user })
   const [newer, older] = sessions.map((session) => session.id)
-  const following = yield* Stream.runDrain(client.live(Who, undefined)).pipe(
+  const following = yield* Stream.runDrain(client.live!(Who, undefined)).pipe(
     Me.as({ id, email: user, sessionId: older! }),
     Effect.flip,
     Effect.forkChild

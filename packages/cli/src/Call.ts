@@ -8,7 +8,7 @@ import {
   User
 } from "@distri/core"
 import { NoteCallAs } from "@distri/core/cloud/AccessServices"
-import { borrowUser } from "@distri/core/cloud/borrowUser"
+import { borrowUser } from "@distri/core/client/borrowUser"
 import { absenceOf } from "@distri/core/cloud/UserServices"
 import { decodeUtf8, jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { streamKindOf } from "@distri/core/rpc/codec/Parts"

@@ -8,7 +8,6 @@ import { makeLoader } from "./usersLoader.ts"
 import {
   badge,
   button,
-  cell,
   confirmButton,
   errorMessage,
   link,
@@ -71,7 +70,10 @@ const listSection = <A extends { readonly id: string }>(
   columns: Readonly<Record<string, (item: A) => View>>
 ) => {
   if (items === undefined) return undefined
-  const cellsOf = (item: A) => Object.values(columns).map((view) => cell(view(item)))
+  const cellsOf = (item: A) =>
+    Object.entries(columns).map(([label, view]) =>
+      h("td", { "data-label": label || undefined }, view(item))
+    )
   const rows = items.map((item) => h("tr", { key: item.id }, ...cellsOf(item)))
   return section(
     id,

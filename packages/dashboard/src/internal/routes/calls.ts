@@ -7,7 +7,7 @@
 import type { CallError } from "@distri/core/client/CallError"
 import type { Client } from "@distri/core/client/Client"
 import { NoteCallAs } from "@distri/core/cloud/AccessServices"
-import { borrowUser } from "@distri/core/cloud/borrowUser"
+import { borrowUser } from "@distri/core/client/borrowUser"
 import { isBuiltIn } from "@distri/core/cloud/PublicServices"
 import { jsonOf } from "@distri/core/rpc/codec/JsonCodec"
 import { badRequest, bytesType, Problem, queryDecoder, type Route } from "@distri/gateway/Http"

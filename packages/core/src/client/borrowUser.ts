@@ -1,7 +1,7 @@
 /** Lets an operator call as a user of the accounts, for `distri call --as` and the dashboard (DA42). */
 import * as Effect from "effect/Effect"
-import type { Client } from "../client/Client.ts"
-import { KeepSession, LendSession, lentSessionMs } from "./UserServices.ts"
+import type { Client } from "./Client.ts"
+import { KeepSession, LendSession, lentSessionMs } from "../cloud/UserServices.ts"
 
 /**
  * Returns the user with this id or address, as JSON. Its session lasts until the scope closes. If this process dies
