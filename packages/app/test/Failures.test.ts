@@ -24,6 +24,7 @@ class Store extends Mutation.make("Store", { payload, user: Me }) {}
 class Look extends Query.make("Look", { payload, user: Me }) {}
 class Start extends Mutation.make("Start", { payload }) {}
 class Spy extends Service.make("Spy", { user: Me }) {}
+class Slow extends Service.make("Slow", { user: Me, limit: { calls: 1, per: "1 hour" } }) {}
 class Charges extends Queue.make("charges", payload, { maxAttempts: 1 }) {}
 class Paid extends Topic.make("Paid", payload) {}
 const Ship = Workflow.make("Ship", { payload, idempotencyKey: () => "one" })
@@ -32,7 +33,7 @@ const decline = ({ card }: typeof order) => Effect.die(new Error(`declined ${car
 
 const app = App.make({
   name: "shop",
-  api: [Pay, Warn, Store, Look, Start, Spy],
+  api: [Pay, Warn, Store, Look, Start, Spy, Slow],
   handlers: [
     Pay.toLayer((given) => Effect.die(new Error(`bad ${JSON.stringify(given)} of ${ada.email}`))),
     Warn.toLayer((given) =>
@@ -41,6 +42,7 @@ const app = App.make({
         Effect.andThen(audit("bans u18"))
       )
     ),
+    Slow.toLayer(() => Effect.never),
     Store.toLayer(decline),
     Look.toLayer((given) =>
       Effect.andThen(Effect.logWarning(`looking at ${given.card}`), decline(given))
@@ -59,17 +61,15 @@ const app = App.make({
 
 const start = Effect.fnUntraced(function* (level: "Info" | "None" = "Info") {
   const logged: Array<string> = []
-  const context = yield* app
-    .gateway({ listen: "127.0.0.1:0" })
-    .pipe(
-      Layer.provideMerge(app.node({ listen: "127.0.0.1:0", name: "a", drainTimeout: 0 })),
-      // A busy machine must not refuse the calls.
+  const context = yield* app.gateway({ listen: "127.0.0.1:0" }).pipe(
+    Layer.provideMerge(app.node({ listen: "127.0.0.1:0", name: "a", drainTimeout: 0 })),
+    // A busy machine must not refuse the calls.
     Layer.provide(Load.layerNoop),
     Layer.provideMerge(DistriNode.layer),
-      Layer.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])),
-      Layer.provide(Layer.succeed(References.MinimumLogLevel, level)),
-      Layer.build
-    )
+    Layer.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))])),
+    Layer.provide(Layer.succeed(References.MinimumLogLevel, level)),
+    Layer.build
+  )
   const seeds = [Context.get(context, CloudNode).address]
   const connect = (operator: boolean) =>
     Layer.build(Layer.provide(Client.layer({ seeds, operator }), DistriNode.layer)).pipe(
@@ -98,6 +98,10 @@ it.live("[DA30] [DA32] keeps what fails anywhere in an application, without its 
     yield* send("/call/Look", order)
     yield* send("/call/Pay", { card: [order.card] })
     yield* Effect.flip(client.call(Warn, order))
+    yield* Effect.flip(client.call(Slow, undefined, { timeout: 200 })).pipe(
+      Me.as(ada),
+      Effect.repeat({ until: ({ _tag }) => _tag === "TooManyCalls" })
+    )
 
     const declined = "Error: declined ***"
     for (const [service, kind, user, text] of [
@@ -111,6 +115,8 @@ it.live("[DA30] [DA32] keeps what fails anywhere in an application, without its 
       ["Look", "warning", "u17", "looking at ***"],
       ["Pay", "refusal", "u17", `InvalidPayload: Expected string at ["card"]`],
       ["Warn", "refusal", undefined, "NotAuthorized: it needs a user"],
+      ["Slow", "refusal", "u17", "TooManyCalls"],
+      ["Slow", "refusal", "u17", "DeadlineExceeded"],
       [undefined, "operator", undefined, "an operator bans u18"]
     ]) {
       const found = yield* list({ service, kind, search: text })

@@ -11,10 +11,13 @@ const Me = User.make("Me", Schema.Struct({ id: Schema.String }))
 class Book extends Service.make("Book", { user: Me }) {}
 
 const book = Book.toLayer(() =>
-  Effect.andThen(Effect.logWarning(`few seats ${markup}`), () => {
-    const [error] = [`x\n    at ${markup}`].map((text) => new Error(text))
-    throw new Error(markup, { cause: error })
-  })
+  Effect.andThen(
+    Effect.logWarning(`few seats ${markup}`),
+    Effect.sync((): void => {
+      const [error] = [`x\n    at ${markup}`].map((text) => new Error(text))
+      throw new Error(markup, { cause: error })
+    })
+  )
 )
 
 const start = Effect.gen(function* () {

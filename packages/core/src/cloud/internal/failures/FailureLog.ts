@@ -36,6 +36,12 @@ interface Referenced extends Pick<Failure, "atMs" | "id" | "user"> {
   readonly family: Family
 }
 
+interface Prepared {
+  /** Of its family. */
+  readonly key: string
+  readonly occurrence: Occurrence
+}
+
 export class FailureLog {
   readonly startedMs: number
   readonly #node: string
@@ -43,6 +49,7 @@ export class FailureLog {
   readonly #families = new Map<string, Family>()
   readonly #references = new Map<string, Referenced>()
   #position = 0
+  #last: Prepared | undefined
 
   constructor(node: string, startedMs: number) {
     this.#node = node
@@ -54,8 +61,7 @@ export class FailureLog {
   }
 
   add(given: Occurrence): void {
-    const next = clipped(given)
-    const key = familyKeyOf(next)
+    const { key, occurrence: next } = this.#prepare(given)
     const family = this.#families.get(key) ?? { key, entries: new Set() }
     const ofKind = this.#kinds.get(next.kind) ?? new Set()
     const position = ++this.#position
@@ -96,6 +102,19 @@ export class FailureLog {
       .filter((failure) => kind === undefined || failure.kind === kind)
       .filter((failure) => service === undefined || failure.service === service)
       .filter((failure) => user === undefined || failure.user === user)
+  }
+
+  /** In a flood, one failure follows another that differs only in its user, so the work on its texts is reused. */
+  #prepare(given: Occurrence): Prepared {
+    const { atMs, kind, message, reference, service, stack, user } = given
+    const last = this.#last?.occurrence
+    const isAlike = last?.kind === kind && last.service === service && last.message === message
+    if (isAlike && last.stack === stack && reference === undefined) {
+      const occurrence = { ...last, atMs, reference, user: user && clip(user, limits.nameBytes) }
+      return { key: this.#last!.key, occurrence }
+    }
+    const occurrence = clipped(given)
+    return (this.#last = { key: familyKeyOf(occurrence), occurrence })
   }
 
   /** If the entry of a reference has been dropped, the latest of its family stands in: it has the same frames. */

@@ -18,8 +18,8 @@ export const describe = (
   cause: Cause.Cause<unknown>,
   { headers, party, payload, payloadJson, service, user: userText }: Subject
 ): Described => {
-  const { id, ...ofUser } = Object(parse(userText))
-  const user = typeof id === "string" ? id : partyPattern.exec(party ?? "")?.[1]
+  const { id: _, ...ofUser } = Object(parse(userText))
+  const user = userOf(userText, party)
   const values = valuesIn([payload, parse(payloadJson), headers, ofUser])
   const errors = Cause.prettyErrors(cause).flatMap(withCauses).slice(0, errorsMax)
   const headings = errors.map(({ message, name }) =>
@@ -41,30 +41,35 @@ export const describeDefect = (line: string, defect: Defect): Described => {
 
 /** Undefined for a refusal that is a part of normal work, such as that of a node which stops. */
 export const describeRefusal = (error: Refusal, subject: Subject): Described | undefined => {
-  const reason = reasonOf(error)
-  if (reason === undefined) return undefined
-  const described = describe("refusal", reason, Cause.empty, subject)
-  return { ...described, message: `${error._tag}: ${described.message}` }
-}
-
-/** Without the time to wait, which differs in each repeat. */
-const reasonOf = (error: Refusal): string | undefined => {
+  const { _tag } = error
   const { issue = error.message, reason = error.message } = Object(error)
-  switch (error._tag) {
+  // These hold no data, and come in floods when the node has no time to spare. The time to wait would keep them apart.
+  const plain = (text: string) => {
+    const { party, service, user } = subject
+    return { kind: "refusal", service, user: userOf(user, party), message: `${_tag}: ${text}` }
+  }
+  const masked = (text: string) => plain(describe("refusal", text, Cause.empty, subject).message)
+  switch (_tag) {
     case "NotAuthorized":
-      return reason
+      return masked(reason)
     case "InvalidPayload":
-      return issue === keyReused ? issue : maskIssue(issue) || "the payload does not fit its schema"
+      if (issue === keyReused) return plain(issue)
+      return masked(maskIssue(issue) || "the payload does not fit its schema")
     case "TooManyCalls":
-      return "the call is beyond the limit of its service"
+      return plain("the call is beyond the limit of its service")
     case "Overloaded":
-      return `the node has no capacity (${reason})`
+      return plain(`the node has no capacity (${reason})`)
     case "DeadlineExceeded":
     case "BodyTooLarge":
-      return error.message
+      return plain(error.message)
     default:
       return undefined
   }
+}
+
+const userOf = (json: string | undefined, party = "") => {
+  const { id } = Object(parse(json))
+  return typeof id === "string" ? id : partyPattern.exec(party)?.[1]
 }
 
 const partyPattern = /^(?:background work for )?user (.*?)(?: of the key \S+)?$/s

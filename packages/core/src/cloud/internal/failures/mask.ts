@@ -11,7 +11,7 @@ const valueMinLength = 4
 const visitsMax = 2000
 /** A value is found by its beginning, so that it is also masked where a message has cut it short. */
 const prefixLength = 16
-const textMaxLength = 8000
+const textMaxLength = 3000
 
 /** The strings and long numbers in `sources`. */
 export const valuesIn = (sources: ReadonlyArray<unknown>): ReadonlyArray<string> => {
