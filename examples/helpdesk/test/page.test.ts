@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { openPage, type Page, skipIfMissing } from "../../../packages/harness/chromium.ts"
 import { startExample } from "../../../packages/harness/startExample.ts"
+import { choose, click, loses, sees, shoot, submit } from "./steps.ts"
 
 const [email, password, subject] = ["ada@example.test", "correct horse", "The printer is on fire"]
 
@@ -168,24 +169,6 @@ const useKey = async (page: Page, url: string) => {
   await sees(page, "1 revoked")
   assert.strictEqual((await get()).status(), 401)
 }
-
-/** Returns where the form will show its result. */
-const submit = async (page: Page, name: string, values: Record<string, string> = {}) => {
-  const form = page.getByRole("form", { name, exact: true })
-  for (const [field, value] of Object.entries(values))
-    await form.getByPlaceholder(field, { exact: true }).fill(value)
-  await form.locator("button").click()
-  return form.locator("output")
-}
-const sees = (page: Page, text: string) => page.getByText(text).first().waitFor()
-const loses = (page: Page, text: string) =>
-  page.waitForFunction(`!document.body.textContent.includes("${text}")`, null, { polling: 10 })
-const click = (page: Page, text: string) => page.getByText(text).click()
-const choose = (page: Page, menu: string, label: string) =>
-  page.getByLabel(menu).selectOption({ label })
-const { SCREENSHOTS } = process.env
-const shoot = async (page: Page, name: string) =>
-  SCREENSHOTS && page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true })
 
 /** An OAuth provider at which Bob is logged in, and a model that stops in the middle of its reply. */
 const startOutside = Effect.gen(function* () {

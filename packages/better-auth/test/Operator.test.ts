@@ -23,9 +23,9 @@ const startWith = Effect.fnUntraced(function* (...args: Parameters<typeof start>
   return { ...node, operator, call: operator.call, audited }
 })
 
-test("[DA37] finds accounts by id, address and name, in pages and by index", function* () {
+test("[DA37] finds accounts by id, address and name, in pages", function* () {
   const auth = BetterAuth.make(Me, { emailAndPassword })
-  const { address, call, documents, onNode } = yield* startWith(auth)
+  const { address, call, onNode } = yield* startWith(auth)
   const people = { lov: "Lov", love: "Émile", ada: "Ada Lovelace", bob: "Bob Lövgren", eve: "Eve" }
   for (const [local, name] of Object.entries(people))
     yield* Effect.delay(onNode(auth.addUser({ name, email: `${local}@example.com` })), 10)
@@ -47,11 +47,6 @@ test("[DA37] finds accounts by id, address and name, in pages and by index", fun
   assert.deepEqual(yield* find("emile", 9), ["love"])
   assert.deepEqual(yield* find("user-eve@example.com", 9), ["eve"])
   assert.deepEqual(yield* find("$%\\", 9), [])
-  const filter = { $search: { text: "lov", fields: ["name"] } }
-  assert.include(
-    JSON.stringify(yield* documents.explain({ collection: "auth-user", filter })),
-    "name-words"
-  )
   assert.equal((yield* Effect.flip(call(Users.ListUsers, { cursor: "0.x" })))._tag, "ActionRefused")
 
   const stranger = yield* clientOf(address, false)

@@ -58,7 +58,7 @@ export const dashboard = Command.make(
   }, Effect.scoped)
 ).pipe(
   describe(
-    "Serves the console: health, data, failures, services, work and users. The printed link logs you in, and works until Ctrl-C",
+    "Serves the dashboard: health, data, failures, services, work and users. The printed link logs you in, and works until Ctrl-C",
     "distri dashboard --address 10.0.0.1:7400"
   ),
   withClient,

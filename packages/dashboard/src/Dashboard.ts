@@ -24,6 +24,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { hash, timingSafeEqual } from "node:crypto"
+import { activityRoutes } from "./internal/routes/activity.ts"
 import { assetRoutes } from "./internal/routes/assets.ts"
 import { callRoutes } from "./internal/routes/calls.ts"
 import { faultRoute, resizeRoute, statusRoute } from "./internal/routes/cloud.ts"
@@ -129,6 +130,7 @@ const make = Effect.fnUntraced(function* (options: DashboardOptions) {
   const routes = [
     ...assetRoutes,
     statusRoute(sampler, allowed, supervisor),
+    ...activityRoutes(client),
     ...callRoutes(client, allowed),
     ...collectionRoutes(client),
     ...documentRoutes(client, allowed),

@@ -1,6 +1,6 @@
 /** A node with schemas, references and a collection of accounts, and a dashboard beside it. */
 import { Collection } from "@distri/core"
-import { Effect, Logger, Schema } from "effect"
+import { Effect, Logger, References, Schema } from "effect"
 import type { DashboardOptions } from "../src/index.ts"
 import { startDashboard, startNodeWith } from "./support.ts"
 
@@ -32,7 +32,8 @@ export const startData = Effect.fnUntraced(function* (options?: DashboardOptions
   const logged: Array<string> = []
   const logger = Logger.make(({ message }) => void logged.push(String(message)))
   const { client } = yield* startNodeWith({ collections: [Orgs, Tickets] }).pipe(
-    Effect.provideService(Logger.CurrentLoggers, new Set([logger]))
+    Effect.provideService(Logger.CurrentLoggers, new Set([logger])),
+    Effect.provideService(References.MinimumLogLevel, "Error")
   )
   const [orgs, tickets] = [client.collection(Orgs), client.collection(Tickets)]
   yield* Effect.all([orgs.create, tickets.create])

@@ -1,5 +1,5 @@
 /**
- * Keeps the last mails under `distri dev`, for the console and `distri users mails` (DA41).
+ * Keeps the last mails under `distri dev`, for the dashboard and `distri users mails` (DA41).
  *
  * They are documents, so every node has them, also after a reload. They are encrypted and expire, because the data of
  * development may be copied elsewhere.
@@ -55,7 +55,7 @@ export const makeKeeper = (secrets: Secrets) =>
         yield* documents.execute({ _tag: "DeleteDocuments", collection, filter })
       },
       Effect.catch(({ message }) =>
-        Effect.logWarning(`the console will not show a mail: ${message}`)
+        Effect.logWarning(`the dashboard will not show a mail: ${message}`)
       )
     )
   })

@@ -1,7 +1,7 @@
 /**
  * Finds and describes accounts for an operator (DA37, DA38).
  *
- * Each read is by an index, and has a limit. A result is built from named fields, so no secret gets into it. Nothing
+ * Each read has a limit, and all but the search by name have an index. A result is built from named fields, so no secret gets into it. Nothing
  * is decoded, because an operator most needs to see the account that does not fit.
  */
 import {
@@ -51,20 +51,16 @@ export const findUser = Effect.fnUntraced(function* (documents: Documents, text:
   })
 })
 
-/** Fewer letters would match a large part of all names, and a search sorts all its matches. */
-const nameMinLength = 3
-
 /** The reads whose results follow each other. None has an account of an earlier one. */
 const queriesOf = (search: string) => {
   if (search === "") return [{ collection, sort: [["createdAt", -1]] } as const]
   const [email, _id] = [{ $prefix: search.toLowerCase() }, { $ne: search }]
-  const byName = { $search: { text: search, fields: ["name"] }, _id, $nor: [{ email }] }
-  // In a script without an alphabet, one or two characters are a name.
-  const isSpecific = search.length >= nameMinLength || /\p{Lo}/u.test(search)
+  // An index of names would cost every application memory, for a search that few make.
+  const byName = { name: { $contains: search }, _id, $nor: [{ email }] }
   return [
     { collection, filter: { _id: search } },
     { collection, filter: { email, _id }, sort: [["email", 1]] } as const,
-    ...(isSpecific ? [{ collection, filter: byName, sort: [["$score", -1]] } as const] : [])
+    ...(search.includes("@") ? [] : [{ collection, filter: byName }])
   ]
 }
 

@@ -33,9 +33,8 @@ const undeclared: Readonly<Record<string, Table["indexes"]>> = {
   apikey: [{ fields: ["expiresAt"] }]
 }
 
-/** An operator bans without the plugin `admin` too (DA39), and finds an account by its name (DA37). */
+/** An operator bans without the plugin `admin` too (DA39). */
 const ban = { banned: Schema.optional(Schema.NullOr(Schema.Boolean)) }
-const wordsOfName = { name: "name-words", keys: ["name.$words"] }
 
 export const make = (options: BetterAuthOptions): Models => {
   const core = getAuthTables({})
@@ -53,10 +52,7 @@ export const make = (options: BetterAuthOptions): Models => {
     )
     const definition = Collection.make(`auth-${name}`, {
       document: Schema.Struct({ _id: Schema.String, ...(name === "user" && ban), ...schemas }),
-      indexes: [
-        ...indexesOf(fields, [...(undeclared[name] ?? []), ...(table.indexes ?? [])]),
-        ...(name === "user" ? [wordsOfName] : [])
-      ],
+      indexes: indexesOf(fields, [...(undeclared[name] ?? []), ...(table.indexes ?? [])]),
       ...(expiring.includes(name) && { expires: "expiresAt" })
     } as never)
     const accepts = Record.map(schemas, (schema) => Schema.is(schema as Schema.Codec<unknown>))

@@ -193,14 +193,14 @@ const list = Effect.fnUntraced(function* (search: string | undefined, limit = li
   yield* note(
     search === undefined
       ? "nobody has signed up yet"
-      : "no account matches; give a whole id, the start of an address, or words of a name"
+      : "no account matches; give a whole id, the start of an address, or a part of a name"
   )
 }, explainErrors)
 
 export const users = Command.make(
   "users",
   {
-    search: textFlag("search", "TEXT", "An id, the start of an address, or words of a name"),
+    search: textFlag("search", "TEXT", "An id, the start of an address, or a part of a name"),
     limit: countFlag("limit", `At most N accounts. Default: ${limitDefault}`)
   },
   ({ limit, search }) => list(search, limit)

@@ -1,4 +1,4 @@
-/** How the command line and the console write: checked by a node that has the schema, and logged there (DA44, DA45). */
+/** How the command line and the dashboard write: checked by a node that has the schema, and logged there (DA44, DA45). */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"

@@ -1,4 +1,4 @@
-/** Asks all nodes for their failures, for `distri logs` and the console. */
+/** Asks all nodes for their failures, for `distri logs` and the dashboard. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"

@@ -47,7 +47,7 @@ export type UserSummary = typeof UserSummary.Type
 
 /**
  * Without `search`, the newest accounts come first. With it: the one with that id, those whose address begins so, and
- * those whose name has these words. `limit`: default 50. `cursor`: the `next` of the previous page.
+ * those whose name contains it. `limit`: default 50. `cursor`: the `next` of the previous page.
  *
  * @category protocols
  */

@@ -1,9 +1,14 @@
-/** Logs what an operator does to the data or the accounts, so that the console can show it among a node's failures. */
+/** Logs what an operator does to the data or the accounts, so that the dashboard can show it among a node's failures. */
 import * as Effect from "effect/Effect"
+import { MinimumLogLevel } from "effect/References"
 
 /** The annotation that marks such a line. */
 export const auditAnnotation = "audit"
 
 /** `action` completes "an operator ...", as `deletes "t1" of tickets` does. It holds no value of a document. */
 export const audit = (action: string): Effect.Effect<void> =>
-  Effect.annotateLogs(Effect.logWarning(`an operator ${action}`), auditAnnotation, true)
+  Effect.logWarning(`an operator ${action}`).pipe(
+    Effect.annotateLogs(auditAnnotation, true),
+    // No setting may let an operator act without a trace.
+    Effect.provideService(MinimumLogLevel, "Warn")
+  )

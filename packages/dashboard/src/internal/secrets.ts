@@ -30,7 +30,7 @@ export const mask = (collection: string, document: Fields): Fields =>
 export const refuseSecrets = (collection: string, paths: ReadonlyArray<string>) => {
   const secret = paths.find((path) => isSecret(collection, path.split(".")[0]!))
   if (secret === undefined) return Effect.void
-  const detail = `"${secret}" of "${collection}" is a secret, which the console does not search, sort or change`
+  const detail = `"${secret}" of "${collection}" is a secret, which the dashboard does not search, sort or change`
   return Effect.fail(new Problem(403, detail))
 }
 

@@ -65,7 +65,7 @@ const missing = (name: string | undefined) =>
     "",
     name === undefined
       ? empty(
-          "Your program has no collection that the console may read.",
+          "Your program has no collection that the dashboard may read.",
           "Define one with Collection.make, and list it in the collections of your App."
         )
       : empty(`There is no collection "${name}".`, "Choose one from the list.")

@@ -34,7 +34,7 @@ export const followShapes = (closed: AbortSignal) => {
 const changesMax = 8
 const reconnectDelayMs = 2000
 const restMinMs = 300
-/** A filter without an index must not keep a node busy, however often its collection changes (DA47). */
+/** A filter without an index must not keep a node busy, however often its collection changes. */
 const restPerReadTime = 10
 
 /** Calls `read` at once, and again after each change of the documents that match, until `closed` aborts. */

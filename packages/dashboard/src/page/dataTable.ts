@@ -3,7 +3,7 @@ import type { Explained } from "@distri/store/query/Query"
 import type { Status } from "../internal/api.ts"
 import { filterForms } from "./dataFilter.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
-import { documentHref, preview } from "./dataValues.ts"
+import { documentHref, idLink, preview } from "./dataValues.ts"
 import { h, type View } from "./dom.ts"
 import { bytes, counted, number, time } from "./format.ts"
 import { Refused, requestJson } from "./http.ts"
@@ -105,7 +105,7 @@ export class Table {
         "tr",
         { key: document._id },
         cell(
-          link(document._id, documentHref(collection, document._id)),
+          idLink(document._id, documentHref(collection, document._id)),
           misfits.includes(at) && badge("does not fit", "critical")
         ),
         ...columns
@@ -137,7 +137,7 @@ export class Table {
         "li",
         { title: summary },
         muted(time(atMs)),
-        link(id, documentHref(this.#query.collection, id)),
+        idLink(id, documentHref(this.#query.collection, id)),
         muted(cause),
         h("span", {}, summary)
       )

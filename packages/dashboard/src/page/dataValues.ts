@@ -17,12 +17,20 @@ export const filterHref = (collection: string, filter: object) =>
 export const targetHref = ({ key, to }: ReferenceInfo, id: string) =>
   key === "_id" ? documentHref(to, id) : filterHref(to, { [key]: id })
 
+/** Generated ids would fill a table, and differ most at their end. */
+export const idLink = (id: string, target: string) =>
+  /^[\w-]{20,}$/.test(id)
+    ? h("a", { href: target, title: id, class: "id" }, `…${id.slice(-6)}`)
+    : link(id, target)
+
 /** For a cell of a table. */
 export const preview = (value: unknown, reference: ReferenceInfo | undefined): View => {
   if (value === undefined) return undefined
   if (value === null) return muted("null")
   if (typeof value === "string")
-    return reference ? link(value, targetHref(reference, value)) : value.slice(0, previewMaxLength)
+    return reference
+      ? idLink(value, targetHref(reference, value))
+      : value.slice(0, previewMaxLength)
   const iso = isoOf(value)
   if (iso !== undefined) return h("time", { datetime: iso, title: iso }, localTime(iso))
   return isFile(value) ? download(value) : JSON.stringify(value).slice(0, previewMaxLength)

@@ -123,7 +123,7 @@ export class DocumentEditor {
         this.#allowsEdits &&
           isStored &&
           confirmButton("Delete", this.#deleteQuestion(), () => this.#delete()),
-        !this.#allowsEdits && muted("To edit, start the console with the option allowEdits.")
+        !this.#allowsEdits && muted("To edit, start the dashboard with the option allowEdits.")
       )
     )
   }

@@ -1,4 +1,4 @@
-/** The entry point of the console: opens the page that the address names, and draws the frame around it. */
+/** The entry point of the dashboard: opens the page that the address names, and draws the frame around it. */
 import { h, mount, redraw, type View } from "./dom.ts"
 import { frozen } from "./freeze.ts"
 import { showInTab, statusTools, verdictBand } from "./header.ts"

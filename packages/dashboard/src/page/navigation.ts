@@ -1,4 +1,4 @@
-/** The console's pages, and the bar that leads to them. */
+/** The dashboard's pages, and the bar that leads to them. */
 import { openData } from "./data.ts"
 import { h } from "./dom.ts"
 import { openFailures } from "./failures.ts"

@@ -1,4 +1,4 @@
-/** The address of what the console shows. It is in the fragment, so that one file serves all pages, under any prefix. */
+/** The address of what the dashboard shows. It is in the fragment, so that one file serves all pages, under any prefix. */
 import type { Status } from "../internal/api.ts"
 import type { View } from "./dom.ts"
 

@@ -73,10 +73,7 @@ const results = ({ value }: Loaded<Found>, search: string): View => {
         "Nobody has signed up yet",
         "Sign up in your application, and the account appears here."
       )
-    : empty(
-        "No account matches",
-        "Give a whole id, the start of an address, or at least three letters from the start of a name."
-      )
+    : empty("No account matches", "Give a whole id, the start of an address, or a part of a name.")
 }
 
 export const openUsers: OpenPage = (closed) => {

@@ -5,7 +5,7 @@ import { dateTime } from "./format.ts"
 import { makeLoader } from "./usersLoader.ts"
 import { empty, muted, preformatted, section } from "./widgets.ts"
 
-/** A visitor may choose parts of a link, and a `javascript:` link would run in the console. */
+/** A visitor may choose parts of a link, and a `javascript:` link would run in the dashboard. */
 const webLink = (text: string) => {
   const url = URL.canParse(text) ? new URL(text) : undefined
   return url?.protocol === "http:" || url?.protocol === "https:"

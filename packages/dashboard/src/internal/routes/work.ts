@@ -14,7 +14,6 @@ import {
 import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { activityRoutes } from "./activity.ts"
 import { type Allowed, requireCalls } from "./allowed.ts"
 
 const reading = [ListRuns, DescribeRun, ListJobs]
@@ -48,7 +47,6 @@ export const workRoutes = (client: Client["Service"], allowed: Allowed): Readonl
   }
   return [
     ...reading.map((service) => route("GET", service)),
-    ...steering.map((service) => route("POST", service)),
-    ...activityRoutes(client)
+    ...steering.map((service) => route("POST", service))
   ]
 }
