@@ -27,25 +27,11 @@ const fetch = async (request: Request) => {
   return new Response(`Re: ${raw}`)
 }
 
-/** What a call is about. Each leads to an organisation. */
-type Target =
-  | { orgId: string }
-  | { ticketId: string }
-  | { memberId: string }
-  | { commentId: string }
-
-/** The user's role in the organisation of `target`. A stranger has none. */
-const roleAt = Effect.fnUntraced(function* (target: Target, userId: string) {
-  if ("commentId" in target) target = yield* db(Comments).getOrFail(target.commentId)
-  if ("ticketId" in target) target = yield* db(Tickets).getOrFail(target.ticketId)
-  if ("memberId" in target) target = yield* db(Members).getOrFail(target.memberId)
-  const [seat] = yield* db(Members).find({ filter: { orgId: target.orgId, userId } })
+/** The user's role in an organisation. A stranger has none. */
+const roleAt = Effect.fnUntraced(function* ({ orgId }: { orgId: string }, userId: string) {
+  const [seat] = yield* db(Members).find({ filter: { orgId, userId } })
   return seat?.role
 })
-
-/** Whether a result tells nothing: it has only empty lists, zeros and nulls. */
-const isEmpty = (result: unknown): boolean =>
-  result instanceof Object ? Object.values(result).every(isEmpty) : !result
 
 /** Whether `whole` has all the fields of `part`. Lists must match in length and order. */
 const has = (whole: unknown, part: unknown): boolean =>
@@ -59,51 +45,6 @@ const isSent = (part: object) => hooks.some((hook) => has(hook, part))
 
 /** An invariant fails by returning `false`, or a text that says what is wrong. `before` reads as before the call. */
 const invariants: Record<string, Sim.Invariant> = {
-  *"a stranger sees nothing of an organisation"({ recent }) {
-    const queries = [
-      Api.Team,
-      Api.Inbox,
-      Api.Counts,
-      Api.Thread,
-      Api.Suggestion,
-      Api.Search,
-      Api.Download
-    ]
-    for (const query of queries)
-      for (const { before, payload, result, user } of recent(query)) {
-        if (isEmpty(result)) continue
-        const role = yield* before(roleAt(payload, user!.id))
-        if (role === undefined) return query._tag
-      }
-    for (const { before, payload, result, user } of recent(Api.Viewers)) {
-      if (isEmpty(result)) continue
-      const role = yield* before(roleAt({ ticketId: payload.room }, user!.id))
-      if (role === undefined) return "Viewers"
-    }
-  },
-
-  *"owners manage, and agents work on tickets"({ recent }) {
-    const ofOwners = [Api.Invite, Api.SetRole, Api.Remove, Api.SetWebhook]
-    for (const call of ofOwners)
-      for (const { before, payload, user } of recent(call)) {
-        const role = yield* before(roleAt(payload, user!.id))
-        if (role !== "owner") return call._tag
-      }
-    const ofAgents = [
-      Api.OpenTicket,
-      Api.SetStatus,
-      Api.Assign,
-      Api.AddComment,
-      Api.Suggest,
-      Api.SendFile
-    ]
-    for (const call of ofAgents)
-      for (const { before, payload, user } of recent(call)) {
-        const role = yield* before(roleAt(payload, user!.id))
-        if (role !== "owner" && role !== "agent") return call._tag
-      }
-  },
-
   *"an invitation gives its role to its addressee, once"({ recent, users }) {
     for (const { before, payload, user } of recent(Api.Accept)) {
       const { orgId, email, role } = yield* before(db(Invitations).getOrFail(payload.invitationId))
@@ -264,4 +205,7 @@ const invariants: Record<string, Sim.Invariant> = {
   }
 }
 
-export const options = { invariants, coverageMin: 0.9, setup, fetch }
+/** The check knows the rules. Only who accepts an invitation gets past them, and has no role before that. */
+const exposures = { Accept: { adds: ["members"], deletes: ["invitations"] } }
+
+export const options = { invariants, exposures, coverageMin: 0.9, setup, fetch }

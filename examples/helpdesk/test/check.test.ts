@@ -16,7 +16,7 @@ const allowAll =
 it.live("the help desk keeps its invariants @long", () => run(check), 120_000)
 
 it.live(
-  "with a rule that allows all tickets, the check fails @long",
+  "with a rule that allows all tickets, the check fails without an invariant @long",
   () =>
     Effect.gen(function* () {
       const [cwd, copy] = [join(import.meta.dirname, ".."), yield* newFolder]
@@ -26,13 +26,11 @@ it.live(
         fs.writeFileSync(join(copy, file), text.replace(/Tickets\.rules\(Me.*/, allowAll))
       }
       const broken = yield* Effect.promise(() => import(`${copy}/check.ts`))
-      // Its defect would fail the check before an invariant does.
-      const failure = yield* Effect.flip(run(broken, [Suggest]))
-      assert.match(
-        failure.message,
-        /Invariant: "(a stranger sees nothing|owners manage)/,
-        failure.message
+      // Its defect would fail the check first.
+      const failure = yield* Effect.flip(
+        run({ ...broken, options: { ...broken.options, invariants: {} } }, [Suggest])
       )
+      assert.match(failure.message, /rules +shows +tickets +to a stranger/)
     }).pipe(Effect.scoped),
   120_000
 )

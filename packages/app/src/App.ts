@@ -19,6 +19,7 @@ import { ClusterDistri } from "@distri/cluster"
 import { layerAllWorkers, layerNoRunner } from "@distri/cluster/WholeProgram"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
+import { tellSimulator } from "@distri/core/cloud/Simulator"
 import { withDefaults } from "@distri/core/Options"
 import { Load } from "@distri/core/rpc/Load"
 import { StandIn } from "@distri/core/storage/Storage"
@@ -118,6 +119,7 @@ const nodeLayer = (
   settings: CloudNodeOptions<unknown>,
   caller: Caller
 ) => {
+  tellSimulator({ exposed: new Set(parts.exposed.map(({ _tag }) => _tag)) })
   const own = {
     ...node,
     migrateAfter: node?.migrateAfter ?? migrateAfter,

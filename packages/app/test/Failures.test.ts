@@ -24,7 +24,8 @@ class Store extends Mutation.make("Store", { payload, user: Me }) {}
 class Look extends Query.make("Look", { payload, user: Me }) {}
 class Start extends Mutation.make("Start", { payload }) {}
 class Spy extends Service.make("Spy", { user: Me }) {}
-class Slow extends Service.make("Slow", { user: Me, limit: { calls: 1, per: "1 hour" } }) {}
+class Slow extends Service.make("Slow", { user: Me }) {}
+class Rare extends Service.make("Rare", { user: Me, limit: { calls: 1, per: "1 hour" } }) {}
 class Charges extends Queue.make("charges", payload, { maxAttempts: 1 }) {}
 class Paid extends Topic.make("Paid", payload) {}
 const Ship = Workflow.make("Ship", { payload, idempotencyKey: () => "one" })
@@ -33,7 +34,7 @@ const decline = ({ card }: typeof order) => Effect.die(new Error(`declined ${car
 
 const app = App.make({
   name: "shop",
-  api: [Pay, Warn, Store, Look, Start, Spy, Slow],
+  api: [Pay, Warn, Store, Look, Start, Spy, Slow, Rare],
   handlers: [
     Pay.toLayer((given) => Effect.die(new Error(`bad ${JSON.stringify(given)} of ${ada.email}`))),
     Warn.toLayer((given) =>
@@ -43,6 +44,7 @@ const app = App.make({
       )
     ),
     Slow.toLayer(() => Effect.never),
+    Rare.toLayer(() => Effect.void),
     Store.toLayer(decline),
     Look.toLayer((given) =>
       Effect.andThen(Effect.logWarning(`looking at ${given.card}`), decline(given))
@@ -98,9 +100,12 @@ it.live("[DA30] [DA32] keeps what fails anywhere in an application, without its 
     yield* send("/call/Look", order)
     yield* send("/call/Pay", { card: [order.card] })
     yield* Effect.flip(client.call(Warn, order))
+    yield* Effect.flip(Effect.forever(client.call(Rare, undefined))).pipe(Me.as(ada))
+    // On a busy machine, the caller may give up before the node has seen the deadline pass.
     yield* Effect.flip(client.call(Slow, undefined, { timeout: 200 })).pipe(
       Me.as(ada),
-      Effect.repeat({ until: ({ _tag }) => _tag === "TooManyCalls" })
+      Effect.forever,
+      Effect.forkScoped
     )
 
     const declined = "Error: declined ***"
@@ -115,7 +120,7 @@ it.live("[DA30] [DA32] keeps what fails anywhere in an application, without its 
       ["Look", "warning", "u17", "looking at ***"],
       ["Pay", "refusal", "u17", `InvalidPayload: Expected string at ["card"]`],
       ["Warn", "refusal", undefined, "NotAuthorized: it needs a user"],
-      ["Slow", "refusal", "u17", "TooManyCalls"],
+      ["Rare", "refusal", "u17", "TooManyCalls"],
       ["Slow", "refusal", "u17", "DeadlineExceeded"],
       [undefined, "operator", undefined, "an operator bans u18"]
     ]) {

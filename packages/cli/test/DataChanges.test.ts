@@ -19,7 +19,7 @@ it.live("[CM18] migrate needs no code, and names the documents that fail", () =>
   Effect.gen(function* () {
     const { error, fail, json, succeed, text } = yield* startNode({ collections: [Prices] })
     for (const document of ['{"_id":"a","euros":2}', '{"_id":"b","euros":"two"}'])
-      yield* succeed(`db add prices ${document}`)
+      yield* succeed(`db add prices ${document} --unchecked`)
     const [status] = yield* json("migrate --dry-run")
     assert.include(status, { collection: "prices", documents: 2, outdated: 1, unfit: 1 })
     assert.include(yield* error("migrate price"), "prices")

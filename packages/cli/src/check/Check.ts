@@ -51,7 +51,10 @@ const flags = {
   ),
   firstSeed: seedFlag("first-seed", "The seed to begin with. Default: 1"),
   seed: seedFlag("seed", "Runs only this seed, and shows what the program prints"),
-  timeMs: msFlag("time", "Starts no seed after this time. Without --seeds, runs until then"),
+  timeMs: msFlag(
+    "time",
+    "Ends the search after this time, once a seed has run. Without --seeds, runs until then"
+  ),
   coverageMin: optionalFlag(
     Flag.Finite("coverage-min").pipe(
       Flag.withMetavar("SHARE"),
@@ -92,7 +95,9 @@ export const check = Command.make(
       return yield* failCommand("--seed runs one seed; leave out --seeds, --first-seed and --time")
     const timeoutMs = input.timeoutMs ?? defaultsOf(input).timeoutMs
     const settings = { path, from, previous, timeoutMs, showsOutput: seed !== undefined }
-    const { failure, shortfall, summary, text } = yield* Effect.scoped(search(input, settings))
+    const { failure, shortfall, summary, tables, text } = yield* Effect.scoped(
+      search(input, settings)
+    )
     if (failure === undefined) {
       if (shortfall === undefined) return yield* report({ passed: true, ...summary }, text)
       yield* report({ passed: false, rule: "Coverage", detail: shortfall, ...summary }, text)
@@ -103,8 +108,16 @@ export const check = Command.make(
     const command = commandFor(input, failure.seed)
     const explanation = yield* Effect.scoped(explain(failure, settings))
     yield* report(
-      { passed: false, seed: failure.seed, rule, detail, command, explanation },
-      `${command}\n${explanation}`
+      {
+        passed: false,
+        seed: failure.seed,
+        rule,
+        detail,
+        command,
+        explanation,
+        exposures: summary.exposures
+      },
+      [command, explanation, ...(tables.length > 0 ? ["", ...tables] : [])].join("\n")
     )
     return yield* failCommand(`seed ${failure.seed} breaks the rule ${rule}`)
   })
@@ -123,18 +136,18 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   const startedMs = performance.now()
   const elapsedMs = () => Math.round(performance.now() - startedMs)
   // One thread loads first, since the project may name the seeds.
-  const [first, Coverage] = yield* Effect.all(
-    [Thread.start(settings), Effect.promise(() => import("@distri/simulation/app/Coverage"))],
-    { concurrency: 2 }
+  const [first, Coverage, Exposure] = yield* Effect.all(
+    [
+      Thread.start(settings),
+      Effect.promise(() => import("@distri/simulation/app/Coverage")),
+      Effect.promise(() => import("@distri/simulation/app/exposures/Exposure"))
+    ],
+    { concurrency: 3 }
   )
   const { at, count } = seedsOf(input, first.seeds)
-  const seeds = function* () {
-    for (let place = 0; place < count; place += 1) {
-      yield at(place)
-      if (elapsedMs() >= (input.timeMs ?? Infinity)) return
-    }
-  }
-  let [ran, coverage] = [0, Coverage.empty]
+  let [ran, coverage, access] = [0, Coverage.empty, Exposure.none]
+  /** An exposure does not stop the search, so that one check lists all. */
+  let exposed: Failure | undefined
   const notes = new Set<string>()
   const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
   yield* showProgress(() => `checking: ${plural(ran, "seed")}${ofCount}`)
@@ -144,6 +157,9 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
       Effect.map((result): Failure | undefined => {
         ran += 1
         coverage = Coverage.merge(coverage, result.coverage)
+        access = Exposure.merge(access, result.access)
+        const [finding] = result.exposed ?? []
+        if (finding && seed < (exposed?.seed ?? Infinity)) exposed = { seed, finding }
         // Other seeds would repeat them, with other counts.
         if (notes.size === 0) for (const text of result.notes ?? []) notes.add(text)
         return result.finding && { seed, finding: result.finding }
@@ -154,8 +170,17 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   const workers = Array.from({ length }, (_, index) =>
     Effect.map(index === 0 ? Effect.succeed(first) : Thread.start(settings), runOn)
   )
-  const failure = yield* firstFailure(seeds(), workers)
-  const summary = { files: first.files, seeds: ran, ms: elapsedMs(), coverage }
+  const isOver = () => elapsedMs() >= (input.timeMs ?? Infinity)
+  const timeUp = Effect.sleep(Math.max(0, (input.timeMs ?? Infinity) - elapsedMs()))
+  const failure = (yield* firstFailure(seedsUntil(isOver, at, count), workers, timeUp)) ?? exposed
+  const tables = Exposure.describe(access)
+  const summary = {
+    files: first.files,
+    seeds: ran,
+    ms: elapsedMs(),
+    coverage,
+    exposures: access.exposures
+  }
   const coverageMin = input.coverageMin ?? (input.seed === undefined ? first.coverageMin : 0)
   const shortfall = Coverage.findShortfall(coverage, coverageMin)
   const verdict = `${first.files.join(" with ")}: ${plural(ran, "seed")} ${shortfall ? "ran" : "passed"} in ${formatDuration(summary.ms)}`
@@ -163,9 +188,15 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     failure,
     shortfall,
     summary,
-    text: [Coverage.describe(coverage), ...notes, verdict].join("\n")
+    tables,
+    text: [Coverage.describe(coverage), ...tables, ...notes, verdict].join("\n")
   }
 })
+
+/** The first seed runs in any case. */
+function* seedsUntil(isOver: () => boolean, at: (place: number) => number, count: number) {
+  for (let place = 0; place < count && (place === 0 || !isOver()); place += 1) yield at(place)
+}
 
 /** A flag replaces the seeds of the project's options. */
 const seedsOf = (input: Input, listed: Thread.Thread["seeds"]) => {

@@ -21,11 +21,16 @@ export type NeedsOf<Body> =
   Body extends Steps<infer Y, unknown> ? Exclude<Effect.Services<Y>, Scope.Scope> : never
 
 /** Calls a handler in a scope of its own. If it returns an error, an Effect or a promise, the attempt fails. */
-export const attemptOf = (who: string, call: () => unknown): Effect.Effect<void, unknown> =>
+export const attemptOf = (
+  who: string,
+  call: () => unknown,
+  jobId?: string
+): Effect.Effect<void, unknown> =>
+  // By the id, a check tells who has offered the job.
   toHandler(
     call,
     who
-  )(undefined).pipe(
+  )(jobId).pipe(
     Effect.flatMap((result) => {
       const slip = Verdict.slipOf(result)
       return slip === undefined ? Effect.void : Effect.die(Verdict.errorOf(who, slip))

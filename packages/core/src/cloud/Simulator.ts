@@ -13,6 +13,8 @@ export interface Simulator {
   /** Set when the node begins to start. */
   options?: CloudNodeOptions
   services?: ReadonlyMap<string, Service.Any>
+  /** The names of the services that its gateway exposes, if the program says. */
+  exposed?: ReadonlySet<string>
   /** `Integrity.findProblem`. */
   findReplicaProblem?: (() => string | undefined) | undefined
   /** Lets the workers of queues notice at once that the clock was set ahead. */

@@ -1,6 +1,10 @@
 /** Lets the simulator and the gateway read stored documents from outside, as a query would. */
 import * as Effect from "effect/Effect"
+import type { State } from "@distri/store/state/State"
 import type { FunctionHost } from "../database/node/FunctionHost.ts"
+import { restrictionFor } from "./access/actors.ts"
+import { byGate, type Kind } from "./access/policies.ts"
+import { Restriction } from "./access/restriction.ts"
 import { DbRead } from "./DbRead.ts"
 import { toHandler } from "./internal/definition.ts"
 import { ownRun } from "./internal/ownRun.ts"
@@ -13,6 +17,7 @@ export {
   make as codecOf,
   upgradeFailed
 } from "../database/collection/internal/documentCodec.ts"
+export { Restriction }
 export type { Steps } from "./internal/definition.ts"
 export {
   type Intermediary,
@@ -30,3 +35,30 @@ export const query = (host: FunctionHost, body: () => unknown, state = host.curr
       skips: false
     })
   )
+
+/** `kind` is the key of a `User`. Without `user`, the call has none. */
+export interface Caller {
+  readonly kind: string | undefined
+  readonly user: unknown
+}
+
+/** What the rule of a collection allows a caller at `state`. Undefined if there is none for the caller, or it refuses. */
+export const restrictionAt = (
+  host: FunctionHost,
+  state: State,
+  { kind = "", user }: Caller,
+  [collection, use]: readonly [string, Kind]
+): Effect.Effect<Restriction | undefined> => {
+  const actor = { _tag: "Named", kind, user, lookup: "none" } as const
+  const policies = byGate.get(host.gate) ?? new Map()
+  const computing = DbRead.use(
+    (reader) => restrictionFor(actor, policies, collection, use, reader) ?? Effect.undefined
+  )
+  return Effect.matchCause(
+    query(host, () => computing, state),
+    {
+      onSuccess: (restriction) => (restriction instanceof Restriction ? restriction : undefined),
+      onFailure: () => undefined
+    }
+  )
+}

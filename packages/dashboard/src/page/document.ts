@@ -3,6 +3,7 @@ import type { FieldIssue } from "@distri/core/cloud/EditServices"
 import type { Status } from "../internal/api.ts"
 import { type Document, Following, type Shapes } from "./dataSource.ts"
 import { download, filesIn, filterHref, targetHref, valuesAt } from "./dataValues.ts"
+import { changesBetween, describeChanges, type Fields, merge } from "./documentChanges.ts"
 import { h, type View } from "./dom.ts"
 import { isObject, jsonShape, ShapeForm } from "./form.ts"
 import { Refused, requestJson } from "./http.ts"
@@ -27,7 +28,17 @@ interface Loaded {
   readonly secrets: ReadonlyArray<string>
 }
 
-type Fields = Readonly<Record<string, unknown>>
+/** What was typed and not saved. It outlasts a visit to another page, and a change of the schema. */
+interface Draft {
+  readonly base: Loaded | undefined
+  readonly filled: Fields
+  readonly typed: ReadonlyMap<string, string>
+  readonly isJson: boolean
+}
+
+const drafts = new Map<string, Draft>()
+
+addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault())
 
 const linksMax = 20
 
@@ -41,6 +52,7 @@ export class DocumentEditor {
   #latest: Loaded | "missing" | undefined
   #base: Loaded | undefined
   #form: ShapeForm | undefined
+  #filled: Fields = {}
   #isJson = false
   /** Whether the form has changes that were typed into the one before it. */
   #hasCarried = false
@@ -61,6 +73,23 @@ export class DocumentEditor {
     const watched = { collection, filter: JSON.stringify({ _id: id }) }
     if (id === undefined) this.#fill({})
     else void new Following(watched, () => this.#load(closed), closed)
+    this.#keepDraft(JSON.stringify([collection, id]), closed)
+  }
+
+  #keepDraft(key: string, closed: AbortSignal) {
+    const draft = drafts.get(key)
+    drafts.delete(key)
+    if (draft !== undefined) {
+      this.#base = draft.base
+      this.#isJson = draft.isJson
+      this.#hasCarried = true
+      this.#fill(draft.filled, draft.typed)
+    }
+    closed.addEventListener("abort", () => {
+      if (!this.#isChanged) return
+      const [base, filled, isJson] = [this.#base, this.#filled, this.#isJson]
+      drafts.set(key, { base, filled, isJson, typed: this.#form!.typed })
+    })
     const warn = (event: Event) => this.#isChanged && event.preventDefault()
     addEventListener("beforeunload", warn, { signal: closed })
   }
@@ -84,7 +113,11 @@ export class DocumentEditor {
         errorMessage("This document does not fit its schema, so the program cannot read it."),
       this.#form && (!isGone || this.#isChanged) && this.#formView(this.#form),
       errorMessage(this.#error),
-      h("p", { role: "status", class: "ok" }, !this.#isChanged && this.#notice),
+      h(
+        "p",
+        { role: "status", class: "ok" },
+        this.#isSaving ? "Saving…" : !this.#isChanged && this.#notice
+      ),
       this.#referrersView()
     )
   }
@@ -117,7 +150,7 @@ export class DocumentEditor {
             { class: "primary", "aria-disabled": this.#isSaving },
             isStored ? "Save" : "Add"
           ),
-        isStored && this.#isChanged && button("Discard changes", () => this.#show(this.#base!)),
+        this.#isChanged && button("Discard changes", () => this.#discard()),
         this.#shape &&
           button("As JSON", () => this.#toggleJson(fields), { "aria-pressed": this.#isJson }),
         this.#allowsEdits &&
@@ -132,12 +165,15 @@ export class DocumentEditor {
     const [base, latest] = [this.#base, this.#latest]
     if (!base || typeof latest !== "object" || latest.rev === base.rev || this.#isSaving)
       return false
-    const { set, unset } = changesBetween(base.document, latest.document)
-    const names = [...Object.keys(set), ...unset].join(", ")
+    const changes = describeChanges(base.document, latest.document)
     return h(
       "div",
       { class: "conflict", role: "alert" },
-      h("p", {}, `This document has changed since you began to edit it${names && `: ${names}`}.`),
+      h(
+        "p",
+        {},
+        `This document has changed since you began to edit it${changes && `: ${changes}`}.`
+      ),
       h(
         "div",
         { class: "tools" },
@@ -194,13 +230,19 @@ export class DocumentEditor {
     this.#fill(loaded.document).showIssues(loaded.issues, { movesFocus: false })
   }
 
-  #fill(document: Fields) {
+  #fill(document: Fields, typed?: Draft["typed"]) {
+    this.#filled = document
     const isReadOnly = (name: string) =>
       !this.#allowsEdits ||
       (this.#base !== undefined && (name === "_id" || this.#base.secrets.includes(name)))
     const shape = (!this.#isJson && this.#shape) || jsonShape
     const noteOn = (name: string, value: unknown) => this.#noteOn(name, value)
-    return (this.#form = new ShapeForm(shape, document, { label: "Document", isReadOnly, noteOn }))
+    return (this.#form = new ShapeForm(shape, document, {
+      label: "Document",
+      isReadOnly,
+      noteOn,
+      typed
+    }))
   }
 
   /** Undefined if the form shows why it has no document. */
@@ -211,6 +253,12 @@ export class DocumentEditor {
     if (isObject(value) && (this.#id === undefined || value["_id"] === this.#id)) return value
     const message = isObject(value) ? "The _id of a document cannot change." : "Write an object."
     return void fields.showIssues([{ path: [], message }])
+  }
+
+  #discard() {
+    if (typeof this.#latest === "object") return this.#show(this.#latest)
+    this.#hasCarried = false
+    return void this.#fill(this.#base?.document ?? {})
   }
 
   #toggleJson(fields: ShapeForm) {
@@ -224,11 +272,9 @@ export class DocumentEditor {
   #rebase(base: Loaded, latest: Loaded) {
     const mine = this.#read(this.#form!)
     if (mine === undefined) return
-    const { set, unset } = changesBetween(base.document, mine)
-    const merged = Object.entries({ ...latest.document, ...set })
     this.#show(latest)
     this.#hasCarried = true
-    this.#fill(Object.fromEntries(merged.filter(([name]) => !unset.includes(name))))
+    this.#fill(merge(base.document, mine, latest.document) as Fields)
   }
 
   async #save(fields: ShapeForm) {
@@ -244,11 +290,15 @@ export class DocumentEditor {
   }
 
   #deleteQuestion() {
-    const affected = this.#shapes.references
-      .filter(({ onDelete, to }) => to === this.#collection && onDelete === "cascade")
-      .map(({ from }) => from)
-    const more = `, and all that belongs to it in ${[...new Set(affected)].join(", ")}`
-    return `Delete "${this.#id}" of ${this.#collection}${affected.length > 0 ? more : ""}? This cannot be undone.`
+    const sentenceOn = (action: string, intro: string) => {
+      const affected = this.#shapes.references
+        .filter(({ onDelete, to }) => to === this.#collection && onDelete === action)
+        .map(({ from }) => from)
+      return affected.length > 0 ? ` ${intro} ${[...new Set(affected)].join(", ")}.` : ""
+    }
+    const deleted = sentenceOn("cascade", "That also deletes what belongs to it in")
+    const cleared = sentenceOn("clear", "Its id is removed from the documents of")
+    return `Delete "${this.#id}" of ${this.#collection}?${deleted}${cleared} This cannot be undone.`
   }
 
   async #delete() {
@@ -265,12 +315,14 @@ export class DocumentEditor {
     try {
       const { id } = await requestJson<{ id: string }>("edit", {}, { method: "POST", body })
       if (edit["_tag"] === "update") await this.#showSaved()
+      else [this.#hasCarried, this.#form] = [false, undefined]
       return id
     } catch (error) {
       const { code, issues } = error instanceof Refused ? error.problem : ({} as Fields)
       if (issues) this.#form!.showIssues(issues as ReadonlyArray<FieldIssue>)
       else if (code === "RevisionMismatch") await this.#load(null)
-      this.#error = `Nothing was saved${issues ? "." : `: ${(error as Error).message}`}`
+      const isExplained = issues !== undefined || code === "RevisionMismatch"
+      this.#error = `Nothing was saved${isExplained ? "." : `: ${(error as Error).message}`}`
       // After a timeout, or without a reply, nobody knows.
       if (!(error instanceof Refused) || error.status >= 500) this.#error = (error as Error).message
       return undefined
@@ -285,12 +337,3 @@ export class DocumentEditor {
     this.#notice = "Saved."
   }
 }
-
-const changesBetween = (before: Fields, after: Fields) => ({
-  set: Object.fromEntries(
-    Object.entries(after).filter(
-      ([name, value]) => JSON.stringify(value) !== JSON.stringify(before[name])
-    )
-  ),
-  unset: Object.keys(before).filter((name) => !Object.hasOwn(after, name))
-})

@@ -126,8 +126,14 @@ interface Showing {
   readonly isService: boolean
 }
 
+/** As the database and an operator's edit word it. */
+const namesDocument = /"([^"*\\]+)" of "([\w.-]+)"/
+
 const entry = (failure: Failure, { filters, isOpen, isService }: Showing, toggle: () => void) => {
   const { atMs, count, id, kind, message, node, service, user } = failure
+  const hasDetails =
+    count > 1 || (failure.stack ?? failure.reference ?? service ?? user) !== undefined
+  const [, document, collection] = namesDocument.exec(message) ?? []
   return h(
     "li",
     { key: id },
@@ -139,9 +145,12 @@ const entry = (failure: Failure, { filters, isOpen, isService }: Showing, toggle
       service && (isService ? link(href(["services", service]), service) : h("span", {}, service)),
       user && h("span", {}, muted("user "), link(href(["users", user]), user)),
       muted(`on ${node}`),
+      collection && link(href(["data", collection, document!]), "Open the document"),
       count > 1 && h("b", {}, `${number(count)} times`)
     ),
-    button(message || "(no message)", toggle, { class: "message", "aria-expanded": isOpen }),
+    hasDetails
+      ? button(message || "(no message)", toggle, { class: "message", "aria-expanded": isOpen })
+      : h("p", { class: "message" }, message),
     isOpen && details(failure, filters)
   )
 }

@@ -11,6 +11,8 @@ type Fields = Readonly<Record<string, unknown>>
 export interface FormOptions {
   /** Names the control of a value that is no object. Default "Value". */
   readonly label?: string
+  /** The `typed` of an earlier form. */
+  readonly typed?: ReadonlyMap<string, string> | undefined
   readonly isReadOnly?: (field: string) => boolean
   /** Stands below a field, such as the link of a reference. */
   readonly noteOn?: (field: string, value: unknown) => View
@@ -34,12 +36,13 @@ export class ShapeForm {
   readonly #initial: ReadonlyMap<string, unknown>
   readonly #fields: ReadonlyArray<readonly [FieldShape, Control]>
   /** The text of each field that the user has touched. The others keep their value exactly. */
-  readonly #typed = new Map<string, string>()
+  readonly typed: Map<string, string>
   #issues: ReadonlyArray<FieldIssue> = []
 
   /** Without `initial`, the form is empty. */
   constructor(shape: Shape, initial?: unknown, options: FormOptions = {}) {
     this.#options = options
+    this.typed = new Map(options.typed)
     this.#isWhole = shape.kind !== "object"
     const entries = this.#isWhole ? [[whole, initial] as const] : Object.entries(initial ?? {})
     this.#initial = new Map(entries)
@@ -54,7 +57,7 @@ export class ShapeForm {
   }
 
   get isTouched() {
-    return this.#typed.size > 0
+    return this.typed.size > 0
   }
 
   view(): ReadonlyArray<View> {
@@ -74,7 +77,7 @@ export class ShapeForm {
   read(): { readonly value: unknown } | undefined {
     const issues: Array<FieldIssue> = []
     const entries = this.#fields.flatMap(([{ name }, control]) => {
-      const text = this.#typed.get(name)
+      const text = this.typed.get(name)
       const isKept = text === undefined && this.#initial.get(name) !== undefined
       const parsed = isKept ? { value: this.#initial.get(name) } : control.parse(text ?? "")
       if (typeof parsed === "string")
@@ -84,11 +87,6 @@ export class ShapeForm {
     this.showIssues(issues)
     if (issues.length > 0) return undefined
     return { value: this.#isWhole ? (entries[0]?.[1] ?? null) : Object.fromEntries(entries) }
-  }
-
-  /** The fields of an object that the user has touched. */
-  get touched(): ReadonlyArray<string> {
-    return [...this.#typed.keys()]
   }
 
   /** Marks the fields, and moves the focus to the first. */
@@ -110,7 +108,7 @@ export class ShapeForm {
     const issues = this.#issues.filter((issue) => this.#is(field, issue))
     const text = issues.map((issue) => describe(issue, this.#isWhole ? 0 : 1)).join("; ")
     const oninput = ({ target }: Event) => {
-      this.#typed.set(name, (target as HTMLInputElement).value)
+      this.typed.set(name, (target as HTMLInputElement).value)
       redraw()
     }
     return h(
@@ -122,9 +120,10 @@ export class ShapeForm {
         h("label", { for: id }, name || label),
         h("span", { class: "muted" }, control.hint)
       ),
-      control.view(this.#typed.get(name), isReadOnly?.(name) ?? false, {
+      control.view(this.typed.get(name), isReadOnly?.(name) ?? false, {
         id,
         oninput,
+        placeholder: control.placeholder(this.typed.has(name)),
         "aria-invalid": issues.length > 0,
         "aria-describedby": text ? `${id}-issue` : undefined
       }),

@@ -14,10 +14,16 @@ export interface Control {
   readonly parse: (text: string) => Parsed
 }
 
+export interface FieldControl extends Control {
+  /** Says what an empty control stands for. */
+  readonly placeholder: (isTouched: boolean) => string | undefined
+}
+
 const lineMaxLength = 48
+const hourMs = 3_600_000
 
 /** A value that is not of the field's kind is shown as JSON, so that the user sees what is wrong with it. */
-export const controlFor = (field: FieldShape, value: unknown): Control => {
+export const controlFor = (field: FieldShape, value: unknown): FieldControl => {
   const control = controlByKind(field, value) ?? json(value)
   const { isNullable, isOptional, kind } = field
   const parseEmpty = (): Parsed => {
@@ -28,7 +34,12 @@ export const controlFor = (field: FieldShape, value: unknown): Control => {
   const isEmpty = (text: string) => (kind === "text" ? text : text.trim()) === ""
   return {
     ...control,
-    hint: isOptional || isNullable ? `${control.hint}, optional` : control.hint,
+    hint: `${control.hint}${isNullable ? " or null" : ""}${isOptional ? ", optional" : ""}`,
+    placeholder: (isTouched) => {
+      const parsed = isTouched || value === undefined ? parseEmpty() : { value }
+      if (typeof parsed === "string" || parsed.value === "") return undefined
+      return parsed.value === null ? "null" : "not set"
+    },
     parse: (text) => (isEmpty(text) ? parseEmpty() : control.parse(text))
   }
 }
@@ -78,7 +89,8 @@ const text = (value: string): Control => {
     hint: "text",
     isWide,
     view: (isWide ? area : input)(value),
-    parse: (value) => ({ value })
+    // A browser gives every line break as \n.
+    parse: (typed) => ({ value: value.includes("\r\n") ? typed.replaceAll("\n", "\r\n") : typed })
   }
 }
 
@@ -102,7 +114,8 @@ const labelOf = (option: string) => (option.startsWith('"') ? JSON.parse(option)
 const choice = (field: FieldShape, choices: ReadonlyArray<unknown>, value: unknown): Control => {
   const initial = value === undefined || value === null ? "" : JSON.stringify(value)
   const blank = field.isOptional || field.isNullable ? [""] : []
-  const options = [...new Set([...blank, ...choices.map((each) => JSON.stringify(each)), initial])]
+  const valid = choices.map((each) => JSON.stringify(each))
+  const options = [...new Set([...blank, ...valid, initial])]
   return {
     hint: "choice",
     isWide: false,
@@ -114,7 +127,7 @@ const choice = (field: FieldShape, choices: ReadonlyArray<unknown>, value: unkno
           h(
             "option",
             { value: option, selected: option === (typed ?? initial) ? "" : undefined },
-            labelOf(option) || "–"
+            `${labelOf(option) || "–"}${option === "" || valid.includes(option) ? "" : " (not allowed)"}`
           )
         )
       ),
@@ -126,14 +139,19 @@ const choice = (field: FieldShape, choices: ReadonlyArray<unknown>, value: unkno
 export const localTime = (iso: string) => new Date(iso).toLocaleString("sv")
 
 const date = (iso: string | undefined, wrap: (iso: string) => unknown): Control => ({
-  hint: "local time",
+  hint: `time in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`,
   isWide: false,
   view: input(iso ? localTime(iso).replace(" ", "T") : "", { type: "datetime-local", step: 1 }),
   parse: (typed) => {
-    const parsed = new Date(typed)
-    return Number.isNaN(parsed.getTime())
-      ? "This is no date."
-      : { value: wrap(parsed.toISOString()) }
+    const first = new Date(typed).getTime()
+    if (Number.isNaN(first)) return "This is no date."
+    // When the clocks go back, an hour comes twice. The one that is nearer to the stored time is meant.
+    const distanceOf = (ms: number) => Math.abs(ms - Date.parse(iso ?? typed))
+    const [meant] = [first, first + hourMs]
+      .toSorted((a, b) => distanceOf(a) - distanceOf(b))
+      .map((ms) => new Date(ms).toISOString())
+      .filter((each) => localTime(each).includes(` ${typed.split("T")[1]}`))
+    return meant ? { value: wrap(meant) } : "The clocks skip this time."
   }
 })
 

@@ -12,6 +12,7 @@ import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Option from "effect/Option"
 import type { Services } from "../program/Program.ts"
+import { type Accepted, verbs } from "./exposures/Exposure.ts"
 import type { Script } from "./Script.ts"
 
 /** Makes one node of the application. @category models */
@@ -58,14 +59,21 @@ export type Invariant = (run: {
   ) => Effect.Effect<Option.Option<Service.Success<S>>>
 }) => boolean | void | Steps<Effect.Effect<unknown, unknown, DbRead | Client>, unknown>
 
+/** It may call as one of `users`, with `Me.as`. @category models */
+export type SetupAsUsers = (
+  users: ReadonlyArray<any>
+) => Effect.Effect<unknown, unknown, Client | Database>
+
 /** @category models */
 export interface CheckOptions {
   /** A list of seeds, or how many to run from 1 on. Default 10. The environment variable `SEED` overrides it. */
   readonly seeds?: number | ReadonlyArray<number> | undefined
   /** By name. Each must hold after every step, at the latest when consumers and workflows have caught up. */
   readonly invariants?: Readonly<Record<string, Invariant>> | undefined
-  /** Runs before the first call, to store what no service creates. */
-  readonly setup?: Effect.Effect<unknown, unknown, Client | Database> | undefined
+  /** The exposures that are meant: `{ Storefront: { shows: ["staff.name"] } }`. On a closed node, any other fails the check. */
+  readonly exposures?: Accepted | undefined
+  /** Runs before the first call, to store what no service creates. A function runs once five users have signed up. */
+  readonly setup?: Effect.Effect<unknown, unknown, Client | Database> | SetupAsUsers | undefined
   /** The users that call. Default: drawn from their schema, with the ids of stored accounts or new ones. */
   readonly users?:
     | ReadonlyArray<{ readonly id: string; readonly [field: string]: unknown }>
@@ -99,6 +107,18 @@ const listOf =
   (value) =>
     (Array.isArray(value) && value.every(fits)) || valid
 
+const isRecord = (value: unknown): value is object =>
+  Object(value) === value && !Array.isArray(value)
+
+const isAcceptance = (value: unknown) =>
+  isRecord(value) &&
+  Object.entries(value).every(
+    ([verb, targets]) =>
+      verbs.includes(verb as never) &&
+      Array.isArray(targets) &&
+      targets.every((each) => typeof each === "string")
+  )
+
 const findInOptions = issueFinder<CheckOptions>(
   "Sim.check",
   {
@@ -110,7 +130,13 @@ const findInOptions = issueFinder<CheckOptions>(
       (typeof value === "object" &&
         Object.values(value!).every((each) => callback(each) === true)) ||
       `an object of generator functions: { "no stock is negative": function* () { ... } }`,
-    setup: (value) => "~effect/Effect" in Object(value) || "an Effect, which may use Client",
+    setup: (value) =>
+      "~effect/Effect" in Object(value) ||
+      typeof value === "function" ||
+      "an Effect, which may use Client, or a function from the users to one",
+    exposures: (value) =>
+      (isRecord(value) && Object.values(value).every(isAcceptance)) ||
+      `by service, lists under ${verbs.join(", ")}: { Storefront: { shows: ["staff.name"] } }`,
     users: listOf((user) => typeof Object(user).id === "string", `a list such as [{ id: "ada" }]`),
     signUp: callback,
     signOut: callback,

@@ -15,6 +15,7 @@ import type { World } from "../program/World.ts"
 import type { Answer, Calls, Request } from "./Calls.ts"
 import type { CheckOptions, Invariant, RecentCall } from "./CheckOptions.ts"
 import { collectionsOf, databaseOf, findMisfit } from "./declared.ts"
+import type { Watch } from "./exposures/Watch.ts"
 import type { Memory } from "./Memory.ts"
 import type { Sharing } from "./Sharing.ts"
 import type { Accounts } from "./signUps.ts"
@@ -28,6 +29,7 @@ export interface Parts {
   readonly memory: Memory
   readonly calls: Calls
   readonly sharing: Sharing
+  readonly watch: Watch
   readonly accounts: Accounts | undefined
 }
 
@@ -65,6 +67,7 @@ export class Oracle {
   /** What has changed since the last time. Fails if such a document does not fit its schema. */
   readonly changes = Effect.fnUntraced({ self: this }, function* (this: Oracle, step: number) {
     yield* this.checkSharing
+    yield* this.parts.watch.judgeWrites
     const changes = this.parts.memory.observe(this.database.host!.current(), step)
     const declared = collectionsOf(this.parts.world.nodes[0]!)
     for (const { collection, stored } of changes) {
@@ -89,9 +92,9 @@ export class Oracle {
   readonly callAlone = Effect.fnUntraced(
     { self: this },
     function* (this: Oracle, request: Request) {
-      const { calls, memory } = this.parts
+      const { calls, memory, watch } = this.parts
       const state = this.database.host!.current()
-      const answer = yield* calls.make(request)
+      const answer = yield* watch.during(request, calls.make(request), () => calls.lastResult)
       if (!answer || "error" in answer) return answer
       const before = (read: unknown) =>
         Inspection.query(this.database.host!, () => read, state) as never

@@ -14,6 +14,7 @@ import { readEnvironmentInt, SimulationFailed } from "../program/SimulationFaile
 import { type Application, type CheckOptions, findIssue, nodeOf } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { nodesFor } from "./drawSteps.ts"
+import * as Exposure from "./exposures/Exposure.ts"
 import { formatTest } from "./formatTest.ts"
 import { isRehearsal, rehearse } from "./rehearsal.ts"
 import { type Finding, type Outcome, runScript } from "./runScript.ts"
@@ -31,6 +32,8 @@ export interface CheckReport {
   /** By service: how many calls have `"succeeded"`, and how many ended in each error. */
   readonly coverage: Coverage.Coverage
   readonly neverSucceeded: ReadonlyArray<string>
+  /** The calls that have reached past the rules of their caller. */
+  readonly exposures: ReadonlyArray<Exposure.Exposure>
 }
 
 const defaultSeeds = 10
@@ -49,10 +52,13 @@ export const check = Effect.fnUntraced(function* (
   const { replay, seeds = defaultSeeds } = options
   const only = replay?.seed ?? (yield* readEnvironmentInt("SEED"))
   const all = typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds
-  let coverage = Coverage.empty
+  let [coverage, access] = [Coverage.empty, Exposure.none]
+  let exposed: Finding | undefined
   for (const seed of only === undefined ? all : [only]) {
     const { finding, ...result } = yield* checkSeed(app, options, seed)
     coverage = Coverage.merge(coverage, result.coverage)
+    access = Exposure.merge(access, result.access)
+    exposed ??= result.exposed?.[0]
     // Otherwise a test that a change of the program has outdated would pass for ever.
     if (replay && result.unmade) {
       const problem = `the step "${result.unmade.call}" of the option replay cannot be made: it does not fit its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
@@ -67,6 +73,13 @@ export const check = Effect.fnUntraced(function* (
       : `seed ${seed}: ${yield* explain(app, options, finding)}`
     return yield* new SimulationFailed({ text })
   }
+  const tables = Exposure.describe(access)
+  if (exposed !== undefined) {
+    const text = replay
+      ? describe(exposed)
+      : `seed ${exposed.script.seed}: ${yield* explain(app, options, exposed)}`
+    return yield* new SimulationFailed({ text: [text, "", ...tables].join("\n") })
+  }
   // One seed that is repeated need not reach what all do, nor need the few calls of a rehearsal.
   const isWhole = only === undefined && !isRehearsal(options)
   const shortfall = isWhole && Coverage.findShortfall(coverage, options.coverageMin)
@@ -74,8 +87,12 @@ export const check = Effect.fnUntraced(function* (
     return yield* new SimulationFailed({
       text: `${Coverage.describe(coverage)}\nCoverage: ${shortfall}`
     })
-  if (replay === undefined) yield* Console.log(Coverage.describe(coverage))
-  return { coverage, neverSucceeded: Coverage.neverSucceeded(coverage) }
+  if (replay === undefined) yield* Console.log([Coverage.describe(coverage), ...tables].join("\n"))
+  return {
+    coverage,
+    neverSucceeded: Coverage.neverSucceeded(coverage),
+    exposures: access.exposures
+  }
 })
 
 export const checkSeed = Effect.fnUntraced(function* (
@@ -106,7 +123,7 @@ export const explain = Effect.fnUntraced(function* (
   const smallest = yield* shrinkScript(finding, (script) =>
     Effect.map(Effect.orDie(runScript(nodeOf(app), options, script)), (outcome) => {
       onRun(++runs)
-      return outcome.finding
+      return outcome.finding ?? outcome.exposed?.find(({ subject }) => subject === finding.subject)
     })
   )
   if (smallest === undefined)

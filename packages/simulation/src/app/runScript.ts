@@ -12,18 +12,21 @@ import * as Schema from "effect/Schema"
 import type { Machine } from "../program/Machine.ts"
 import { InvalidRun } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"
+import type { World } from "../program/World.ts"
 import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
-import type { App, CheckOptions } from "./CheckOptions.ts"
+import type { App, CheckOptions, SetupAsUsers } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
-import { servicesOf, userSchemasOf } from "./declared.ts"
+import { databaseOf, servicesOf, userSchemasOf } from "./declared.ts"
 import { judgeError, layerReportingDefects } from "./defects.ts"
 import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
+import { type Access, ofRules } from "./exposures/Exposure.ts"
+import { Watch } from "./exposures/Watch.ts"
 import { setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
-import { type Accounts, accountsOf } from "./signUps.ts"
+import { type Accounts, accountsOf, crowd } from "./signUps.ts"
 import { UnrunWrites } from "./UnrunWrites.ts"
 import { show, type Violation } from "./Violation.ts"
 
@@ -40,6 +43,9 @@ export interface Finding {
 export interface Outcome {
   readonly coverage: Coverage.Coverage
   readonly finding?: Finding
+  readonly access?: Access
+  /** On a closed node, one for each exposure that is not accepted. They end no run, so that it finds all. */
+  readonly exposed?: ReadonlyArray<Finding>
   readonly unmade?: Call | undefined
   /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
   readonly notes?: ReadonlyArray<string>
@@ -88,6 +94,7 @@ class Run extends Director {
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
   private readonly unrun = new UnrunWrites()
+  private readonly watch: Watch
   private calls: Calls | undefined
   private accounts: Accounts | undefined
   private notes: Iterable<string> = []
@@ -106,6 +113,13 @@ class Run extends Director {
     this.plan = plan
     this.restless = restless
     this.idleMs = idleMs
+    this.watch = new Watch({
+      accepted: options.exposures ?? {},
+      memory: this.memory,
+      node: () => this.world.nodes[0]!,
+      host: () => latestHost(this.world),
+      steps: () => this.steps.length
+    })
   }
 
   get start(): Effect.Effect<Outcome, InvalidRun> {
@@ -120,19 +134,36 @@ class Run extends Director {
         const { violations } = report
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
-        if (first === undefined)
-          return Effect.succeed({ coverage, unmade: this.calls?.unmade, notes })
-        const { detail, rule, subject = "" } = first as Violation
-        const script = { seed, nodes, steps: this.steps }
-        const writing = this.memory.sources.flatMap(({ steps = [] }) => steps)
-        return Effect.succeed({ coverage, finding: { rule, subject, detail, script, writing } })
+        const { access, sightings } = this.watch
+        const isClosed = this.world.nodes[0]!.cloud.options?.closed === true
+        const exposed = (isClosed ? sightings : []).map(({ steps, ...sighting }) =>
+          this.findingOf({ rule: "Exposure", ...sighting }, steps)
+        )
+        return Effect.succeed(
+          first === undefined
+            ? { coverage, access, exposed, unmade: this.calls?.unmade, notes }
+            : { coverage, access, finding: this.findingOf(first) }
+        )
       }
     )
   }
 
+  private findingOf(
+    { detail, rule, subject = "" }: { rule: string; detail: string; subject?: string },
+    stepCount?: number
+  ): Finding {
+    const { nodes, seed } = this.plan
+    const script = { seed, nodes, steps: this.steps.slice(0, stepCount) }
+    const writing = this.memory.sources.flatMap(({ steps = [] }) => steps)
+    return { rule, subject, detail, script, writing }
+  }
+
   protected node(options: CloudNodeOptions) {
     const observers = Layer.mergeAll(
-      Layer.succeed(Witness, { ...this.sharing.witness, write: this.unrun.witness }),
+      Layer.succeed(Witness, {
+        ...this.watch.tracer.around(this.sharing.witness),
+        write: this.unrun.witness
+      }),
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
       Layer.succeed(References.TracerEnabled, false)
@@ -169,7 +200,7 @@ class Run extends Director {
   private readonly playAll = Effect.fnUntraced(
     { self: this },
     function* (this: Run) {
-      const { memory, options, plan, sharing, world } = this
+      const { memory, options, plan, sharing, watch, world } = this
       const node = world.nodes[0]!
       this.problem = findProblem(node, plan, options)
       if (this.problem !== undefined) return
@@ -179,18 +210,29 @@ class Run extends Director {
       if (options.signOut && !accounts)
         return void (this.problem = "the option signOut needs the option signUp")
       const player = new Player(
-        { world, options, client, memory, calls, sharing, accounts },
+        { world, options, client, memory, calls, sharing, watch, accounts },
         this.restless
       )
       const { oracle } = player
       this.notes = oracle.notes
-      if (options.setup !== undefined) yield* player.runOption("setup", () => options.setup!)
+      const { setup } = options
+      if (Effect.isEffect(setup)) yield* player.runOption("setup", () => setup)
+      let lateSetup = Effect.isEffect(setup) ? undefined : setup
+      if (lateSetup && !accounts)
+        return void (this.problem =
+          "a function as the option setup gets the users who have signed up, so it needs accounts or the option signUp")
       yield* oracle.changes(setupId)
       const services = this.callable(servicesOf(node))
       const drawn = { ...plan, accounts, memory, users: options.users, services }
       for (const step of plan.steps ?? drawSteps(drawn)) {
         this.steps.push(step)
         yield* player.play(step)
+        if (lateSetup && memory.people.length >= crowd) {
+          yield* this.setUpAsUsers(player, lateSetup)
+          lateSetup = undefined
+        }
+        // Later steps may delete a tenant.
+        yield* "wait" in step ? watch.noteGrants : watch.noteNewRoles
       }
       if (this.idleMs !== undefined) {
         yield* player.changes
@@ -200,11 +242,19 @@ class Run extends Director {
       }
       yield* oracle.checkLiveResults
       yield* oracle.checkWorkflows
+      if (watch.tracer.hasWork) yield* Effect.sleep(idleMarginMs)
       yield* player.changes
       yield* oracle.checkInvariants
+      yield* watch.noteGrants
     },
     Effect.scoped
   )
+
+  private setUpAsUsers(player: Player, setup: SetupAsUsers) {
+    return player
+      .runOption("setup", () => setup(this.memory.users))
+      .pipe(Effect.andThen(player.oracle.catchUp), Effect.andThen(player.oracle.changes(setupId)))
+  }
 
   private readonly onEnd: OnEnd = (name, failure) => {
     const service = this.world.nodes[0]!.cloud.services!.get(name)!
@@ -229,15 +279,28 @@ class Run extends Director {
   }
 }
 
+/** A job may run while some nodes are down. */
+const latestHost = ({ nodes }: World) =>
+  nodes
+    .flatMap((node) => (node.cloud.context ? [databaseOf(node).host!] : []))
+    .toSorted((a, b) => b.current().index - a.current().index)[0]
+
 const hasFaults = (step: Step) => "together" in step && !!step.faults?.length
 
-const findProblem = (node: Machine, { steps = [] }: Plan, { users = [] }: CheckOptions) => {
+const findProblem = (
+  node: Machine,
+  { steps = [] }: Plan,
+  { exposures = {}, users = [] }: CheckOptions
+) => {
   const { services } = node.cloud
   if (services === undefined)
     return "app makes no CloudNode; it must return CloudNode.layer(Services, options), with its handlers"
   const schemas = userSchemasOf(node)
   const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
   if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
+  const unoffered = Object.keys(exposures).find((name) => name !== ofRules && !services.has(name))
+  if (unoffered !== undefined)
+    return `the option exposures names ${unoffered}, which the node does not offer; correct or remove it`
   const unknown = steps.flatMap(callsOf).find(({ call }) => !services.has(call))
   return unknown && `the option replay calls ${unknown.call}, which the node does not offer`
 }

@@ -41,6 +41,7 @@ export { InvalidRun } from "./Options.ts"
 export { SimulationFailed }
 export { check, type CheckReport } from "../app/check.ts"
 export type { CheckOptions, Invariant } from "../app/CheckOptions.ts"
+export type { Exposure } from "../app/exposures/Exposure.ts"
 
 /**
  * Declares the faults of a run: either the kinds that the seed may draw from, or an explicit list.

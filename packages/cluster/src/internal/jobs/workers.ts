@@ -32,7 +32,7 @@ export const startWorkers = Effect.fnUntraced(function* (
   const queue = yield* PersistedQueue.make({ ...definition, maxAttempts })
   const who = `the handler of the queue ${definition.name}`
   const attempt = (value: unknown, info: JobInfo) =>
-    attemptOf(who, () => handler(value, info)).pipe(
+    attemptOf(who, () => handler(value, info), info.id).pipe(
       // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
       Effect.catchCause((given) => {
         if (Cause.squash(given) instanceof ResultUnreadable) return Effect.failCause(given)

@@ -100,7 +100,7 @@ export class FailureLog {
       .filter((entry) => entry.position > from)
       .map(({ failure }) => failure)
       .filter((failure) => kind === undefined || failure.kind === kind)
-      .filter((failure) => service === undefined || failure.service === service)
+      .filter((failure) => service === undefined || concerns(failure, service))
       .filter((failure) => user === undefined || failure.user === user)
   }
 
@@ -136,6 +136,10 @@ export class FailureLog {
     if (family.entries.size === 0) this.#families.delete(family.key)
   }
 }
+
+/** The database warns from a fiber of its own, and begins with the name of the handler. */
+const concerns = ({ message, service }: Failure, name: string) =>
+  service === undefined ? message.startsWith(`${name} `) : service === name
 
 const isRepeat = (one: Occurrence, other: Occurrence) =>
   one.user === other.user && one.message === other.message && one.stack === other.stack

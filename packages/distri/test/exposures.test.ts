@@ -1,0 +1,166 @@
+/** A program of two tenants, with one slip of access at a time. */
+import { BetterAuth } from "distri/better-auth"
+import { App } from "distri/app"
+import { Queue, transact } from "distri/cluster"
+import { asSystem, Client, Collection, db, Mutation, Query, User } from "distri"
+import { assert, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { checkSeed } from "../../simulation/src/app/check.ts"
+import { Sim } from "distri/simulation"
+
+const { String: Text, Struct } = Schema
+
+class Me extends User.make("Me", Struct({ id: Text, sessionId: Text })) {}
+class Seats extends Collection.make("seats", {
+  document: Struct({ _id: Text, orgId: Text, userId: Text, role: Text })
+}) {}
+class Orgs extends Collection.make("orgs", { document: Struct({ _id: Text }) }) {}
+class Notes extends Collection.make("notes", {
+  document: Struct({ _id: Text, orgId: Text, text: Text })
+}) {}
+
+const byId = { user: Me, payload: Struct({ noteId: Text }), error: Text }
+class Found extends Mutation.make("Found", {
+  user: Me,
+  payload: Text,
+  success: Struct({ orgId: Text, noteId: Text })
+}) {}
+class Read extends Query.make("Read", { ...byId, success: Struct({ body: Text }) }) {}
+class Count extends Query.make("Count", { user: Me, payload: Text, success: Schema.Int }) {}
+class Clear extends Mutation.make("Clear", byId) {}
+class Later extends Mutation.make("Later", byId) {}
+class Copy extends Mutation.make("Copy", {
+  ...byId,
+  payload: Struct({ noteId: Text, orgId: Text })
+}) {}
+class Join extends Mutation.make("Join", { user: Me, payload: Text }) {}
+class Jobs extends Queue.make("jobs", Text) {}
+
+const ofSeats = Effect.fnUntraced(function* ({ id }: { readonly id: string }) {
+  return { $in: yield* db(Seats).distinct("orgId", { userId: id }) }
+})
+const ofOrg = (me: { readonly id: string }) => Effect.map(ofSeats(me), (orgId) => ({ orgId }))
+const orgItself = (me: { readonly id: string }) => Effect.map(ofSeats(me), (_id) => ({ _id }))
+
+const appWith = (slip: string) => {
+  const loose = <A, E, R>(name: string, effect: Effect.Effect<A, E, R>) =>
+    slip === name ? asSystem(effect) : effect
+  const load = (name: string, noteId: string) =>
+    loose(
+      name,
+      Effect.mapError(db(Notes).getOrFail(noteId), () => "none")
+    )
+  const addSeat = (orgId: string) =>
+    Me.use(({ id }) => Effect.orDie(db(Seats).add({ orgId, userId: id, role: "owner" })))
+  return App.make({
+    name: "notes",
+    api: [Found, Read, Count, Clear, Later, Copy, Join],
+    collections: [Seats, Orgs, Notes],
+    accounts: BetterAuth.make(Me, { emailAndPassword: { enabled: true }, secret: "s".repeat(40) }),
+    handlers: [
+      Seats.rules(Me, { read: ofOrg, write: ofOrg }),
+      Orgs.rules(Me, { read: orgItself, write: orgItself }),
+      Notes.rules(Me, { read: slip === "rule" ? () => Effect.succeed({}) : ofOrg, write: ofOrg }),
+      Found.toLayer(function* (text) {
+        const orgId = yield* Effect.orDie(asSystem(db(Orgs).add({})))
+        yield* asSystem(addSeat(orgId))
+        return { orgId, noteId: yield* Effect.orDie(db(Notes).add({ orgId, text })) }
+      }),
+      Read.toLayer(function* ({ noteId }) {
+        const { text } = yield* Effect.mapError(asSystem(db(Notes).getOrFail(noteId)), () => "none")
+        yield* Effect.mapError(load("result", noteId), () =>
+          slip === "error" ? `"${text}" is not yours` : "none"
+        )
+        return { body: text }
+      }),
+      Count.toLayer((orgId) => loose("count", db(Notes).count({ orgId }))),
+      Clear.toLayer(({ noteId }) =>
+        loose("write", db(Notes).update(noteId, { set: { text: "" } })).pipe(
+          Effect.mapError(() => "none")
+        )
+      ),
+      Later.toLayer(({ noteId }) =>
+        Effect.asVoid(Effect.andThen(load("job", noteId), Jobs.offer(noteId)))
+      ),
+      Copy.toLayer(function* ({ noteId, orgId }) {
+        yield* Effect.orDie(db(Notes).add({ orgId, text: (yield* load("copy", noteId)).text }))
+      }),
+      Join.toLayer((orgId) => Effect.asVoid(loose("join", addSeat(orgId))))
+    ],
+    workers: [Jobs.consume((_id) => transact(() => asSystem(db(Notes).deleteAll({ _id }))))]
+  })
+}
+
+const [ada, bob] = [{ $user: "ada" }, { $user: "bob" }]
+const [orgId, noteId] = [
+  { $result: 1, path: ["orgId"] },
+  { $result: 1, path: ["noteId"] }
+]
+
+/** Each service is called for the note of Ada: by Bob, and then by herself. */
+const steps = [
+  { signUp: "ada" },
+  { signUp: "bob" },
+  { id: 1, call: "Found", user: ada, payload: "secret1" },
+  { id: 2, call: "Found", user: bob, payload: "other2" },
+  ...[bob, ada].flatMap((user, at) => [
+    { call: "Read", user, payload: { noteId } },
+    { call: "Count", user, payload: orgId },
+    { call: "Copy", user, payload: { noteId, orgId: { $result: 2 - at, path: ["orgId"] } } },
+    { call: "Clear", user, payload: { noteId } },
+    { call: "Later", user, payload: { noteId } }
+  ]),
+  { call: "Join", user: bob, payload: orgId }
+]
+const replay = { seed: 1, nodes: 1, steps }
+
+it.live.each([
+  ["none", []],
+  ["result", ["Read shows notes.text"]],
+  ["error", ["Read shows notes.text"]],
+  ["count", ["Count shows notes.(totals)"]],
+  ["copy", ["Copy shows notes.text"]],
+  ["write", ["Clear changes notes.text"]],
+  ["job", ["Later deletes notes"]],
+  ["join", ["Join adds seats"]],
+  ["rule", ["rules shows notes"]]
+] as const)("[SIM56] [SIM57] [SIM58] the slip %j", ([slip, expected]) =>
+  Effect.map(checkSeed(appWith(slip), { replay }, 1), ({ exposed = [], finding }) => {
+    assert.isUndefined(finding?.detail)
+    assert.deepStrictEqual(
+      exposed.map(({ subject }) => subject),
+      [...expected]
+    )
+  })
+)
+
+const check = (exposures: object) => Sim.check(appWith("result"), { replay, exposures } as never)
+
+it.live("[SIM59] an exposure fails the check until it is accepted by name", () =>
+  Effect.gen(function* () {
+    const { message } = yield* Effect.flip(check({ Read: { shows: ["notes.orgId"] } }))
+    assert.match(message, /Read +shows +notes.text +to a stranger\n/)
+    assert.match(message, /notes +read by its owner; written by its owner/)
+    const { exposures } = yield* check({ Read: { shows: ["notes"] } })
+    assert.include(exposures[0], { target: "notes.text", isAccepted: true })
+    assert.include((yield* Effect.flip(check({ Raed: {} }))).message, "names Raed")
+    assert.include((yield* Effect.flip(check({ Read: { show: [] } }))).message, "shows, adds")
+  })
+)
+
+const setup = ([first]: ReadonlyArray<any>) =>
+  Client.use((client) => Me.as(first)(client.call(Found, "secret1")))
+
+it.live("[SIM59] a function as setup runs after the sign-ups, and can call as a user", () =>
+  Effect.gen(function* () {
+    const signUps = ["ada", "bob", "cleo", "dan", "eve"].map((signUp) => ({ signUp }))
+    const read = {
+      call: "Read",
+      user: bob,
+      payload: { noteId: { $stored: "notes", by: 0, path: ["_id"] } }
+    }
+    const options = { setup, replay: { ...replay, steps: [...signUps, read] } }
+    const { exposed } = yield* checkSeed(appWith("result"), options, 1)
+    assert.strictEqual(exposed![0]!.subject, "Read shows notes.text")
+  })
+)

@@ -1,0 +1,135 @@
+/** What a check has seen of a program's access, and how it is printed. Plain data, so that threads can send it. */
+
+export const verbs = ["shows", "adds", "changes", "deletes", "admits"] as const
+export type Verb = (typeof verbs)[number]
+
+/** In the place of a service: the rules themselves let an outsider read or write the documents of a tenant. */
+export const ofRules = "rules"
+
+/**
+ * A call has reached past the rules of its caller.
+ *
+ * - `shows`: a field of a document that the caller may not read has reached the caller.
+ * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
+ * - `admits`: a presence or an upload has admitted the caller to a document that they may not read.
+ *
+ * @category models
+ */
+export interface Exposure {
+  readonly service: string
+  readonly verb: Verb
+  /** A collection, and for `shows` and `changes` its field: `staff.name`. */
+  readonly target: string
+  /** Such as "a visitor" or "a stranger". */
+  readonly audience: string
+  readonly isAccepted: boolean
+}
+
+/** By service and verb. A target is a collection with all its fields, or one field: `staff.name`. @category models */
+export type Accepted = Readonly<
+  Record<string, { readonly [V in Verb]?: ReadonlyArray<string> | undefined }>
+>
+
+/** A rule has let `audience` read or write some document. */
+export interface Grant {
+  readonly collection: string
+  readonly use: "read" | "write"
+  /** Undefined only says that the collection had a document. */
+  readonly audience: string | undefined
+}
+
+export interface Access {
+  readonly exposures: ReadonlyArray<Exposure>
+  readonly grants: ReadonlyArray<Grant>
+}
+
+export const none: Access = { exposures: [], grants: [] }
+
+const distinct = <A>(items: ReadonlyArray<A>) => [
+  ...new Map(items.map((item) => [JSON.stringify(item), item])).values()
+]
+
+export const merge = (a: Access, b: Access = none): Access => ({
+  exposures: distinct([...a.exposures, ...b.exposures]),
+  grants: distinct([...a.grants, ...b.grants])
+})
+
+export const accepts = (accepted: Accepted, service: string, verb: Verb, target: string): boolean =>
+  Object.hasOwn(accepted, service) &&
+  (accepted[service]![verb] ?? []).some((each) => target === each || target.startsWith(`${each}.`))
+
+const groupBy = <A>(items: ReadonlyArray<A>, keyOf: (item: A) => string) =>
+  [...new Set(items.map(keyOf))]
+    .toSorted()
+    .map((key) => items.filter((each) => keyOf(each) === key))
+
+const sorted = (texts: ReadonlyArray<string>) => [...new Set(texts)].toSorted()
+
+const aligned = (rows: ReadonlyArray<ReadonlyArray<string>>) =>
+  rows.map((row) => {
+    const widthOf = (at: number) => Math.min(44, Math.max(...rows.map((each) => each[at]!.length)))
+    return `  ${row.map((cell, at) => cell.padEnd(widthOf(at))).join("  ")}`.trimEnd()
+  })
+
+/** The new ones come first. */
+export const describeExposures = (exposures: ReadonlyArray<Exposure>): ReadonlyArray<string> => {
+  const keyOf = ({ isAccepted, service, verb }: Exposure) => `${isAccepted} ${service} ${verb}`
+  return aligned(
+    groupBy(exposures, keyOf).map((group) => {
+      const { isAccepted, service, verb } = group[0]!
+      const audiences = sorted(group.map(({ audience }) => audience)).join(", ")
+      const targets = sorted(group.map(({ target }) => target)).join(", ")
+      const whom = `${verb === "shows" ? "to" : "for"} ${audiences}`
+      return [service, verb, targets, isAccepted ? `${whom} (accepted)` : whom]
+    })
+  )
+}
+
+const describeGrants = (grants: ReadonlyArray<Grant>) =>
+  aligned(
+    groupBy(grants, ({ collection }) => collection).map((group) => {
+      const who = (use: Grant["use"]) =>
+        sorted(group.flatMap((each) => (each.use === use && each.audience) || [])).join(", ")
+      const [readers, writers] = [who("read") || "nobody", who("write") || "nobody"]
+      return [group[0]!.collection, `read by ${readers}; written by ${writers}`]
+    })
+  )
+
+/** The lines that would accept the new exposures. */
+const describeOption = (exposures: ReadonlyArray<Exposure>) =>
+  groupBy(exposures, ({ service }) => service).map((group) => {
+    const lists = groupBy(group, ({ verb }) => verb).map((same) => {
+      const targets = sorted(same.map(({ target }) => JSON.stringify(target)))
+      return `${same[0]!.verb}: [${targets.join(", ")}]`
+    })
+    const { service } = group[0]!
+    return `    ${/^\w+$/.test(service) ? service : JSON.stringify(service)}: { ${lists.join(", ")} },`
+  })
+
+/** Empty for a program without rules. */
+export const describe = ({ exposures, grants }: Access): ReadonlyArray<string> => {
+  const fresh = exposures.filter(({ isAccepted }) => !isAccepted)
+  const cure =
+    "If one is not meant, mend its handler, job or rule. Accept the others in the options of the check, beside those that are there:"
+  return [
+    ...(grants.length > 0
+      ? ["The rules let these use a document:", ...describeGrants(grants)]
+      : []),
+    ...(exposures.length > 0
+      ? [
+          "These reach past the rules of their caller, or into another tenant:",
+          ...describeExposures(exposures)
+        ]
+      : []),
+    ...(fresh.length > 0
+      ? [
+          cure,
+          "  exposures: {",
+          ...describeOption(
+            exposures.filter(({ service }) => fresh.some((each) => each.service === service))
+          ),
+          "  }"
+        ]
+      : [])
+  ]
+}

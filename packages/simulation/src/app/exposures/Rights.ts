@@ -1,0 +1,50 @@
+/** What one caller may do with the documents at one state, by the program's own rules. */
+import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
+import { type Caller, restrictionAt, type Restriction } from "@distri/core/functions/Inspection"
+import type { State } from "@distri/store/state/State"
+import * as Effect from "effect/Effect"
+import type { Links, Located } from "./documents.ts"
+
+export type Usage = "read" | "write"
+
+export class Rights {
+  readonly links: Links
+  private readonly host: FunctionHost
+  private readonly state: State
+  private readonly caller: Caller
+  private readonly restrictions = new Map<string, Restriction | undefined>()
+
+  constructor(host: FunctionHost, state: State, caller: Caller, links: Links) {
+    this.host = host
+    this.state = state
+    this.caller = caller
+    this.links = links
+  }
+
+  /** A write needs both rules, as it does in a mutation. */
+  readonly allow = Effect.fnUntraced(
+    { self: this },
+    function* (this: Rights, usage: Usage, located: Located) {
+      const { collection, document } = located
+      const { isClosed, ruled } = this.host.gate.options
+      if (!ruled.has(collection)) {
+        if (!isClosed || !collection.startsWith("auth-")) return true
+        const { id } = Object(this.caller.user)
+        if (id === undefined) return false
+        if (usage === "read") return this.links.isNear(id, document)
+        // As the library of accounts has it, without a rule of the program.
+        return document._id === id || this.links.roleAt(id, document) === "owner"
+      }
+      for (const use of usage === "read" ? [usage] : (["read", "write"] as const)) {
+        const key = `${use} ${collection}`
+        if (!this.restrictions.has(key))
+          this.restrictions.set(
+            key,
+            yield* restrictionAt(this.host, this.state, this.caller, [collection, use])
+          )
+        if (this.restrictions.get(key)?.has(located) !== true) return false
+      }
+      return true
+    }
+  )
+}

@@ -1,0 +1,163 @@
+/** Reads the documents of a state, and tells how they and a user belong together. */
+import { collectionInfos, Restriction } from "@distri/core/functions/Inspection"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Document, Fields } from "@distri/store/value/Value"
+import { memoize } from "effect/Function"
+
+export interface Located {
+  readonly collection: string
+  readonly document: Document
+}
+
+/** A value that is no object or list. `field` is the outermost name on its way, and `key` the innermost. */
+export interface Leaf {
+  readonly field: string
+  readonly key: string
+  readonly value: string | number | boolean
+  readonly isDate?: boolean
+}
+
+const decoder = new TextDecoder()
+
+/** Bytes count as text, since they may be a CSV. */
+export const leavesIn = (value: unknown, field = "", key = ""): ReadonlyArray<Leaf> => {
+  if (value instanceof Date) return [{ field, key, value: value.toJSON(), isDate: true }]
+  if (value instanceof Uint8Array) return [{ field, key, value: decoder.decode(value) }]
+  if (Array.isArray(value)) return value.flatMap((item) => leavesIn(item, field, key))
+  if (typeof value === "object" && value !== null)
+    return Object.entries(value).flatMap(([name, each]) => leavesIn(each, field || name, name))
+  const isLeaf = ["string", "number", "boolean"].includes(typeof value)
+  return isLeaf ? [{ field, key, value: value as Leaf["value"] }] : []
+}
+
+export const leavesOf = memoize((document: Document) => leavesIn(document))
+
+export const find = (state: State, collection: string, id: unknown): Document | undefined => {
+  const stored = Tree.get(state.collections, collection)
+  return typeof id === "string" ? stored && Tree.get(stored.documents, id)?.document : undefined
+}
+
+/** Those of the program and of its accounts. */
+export const allOf = memoize((state: State): ReadonlyArray<Located> =>
+  collectionInfos(state)
+    .filter(({ name }) => !name.startsWith("distri-"))
+    .flatMap(({ name: collection }) =>
+      Array.from(
+        Tree.entries(Tree.get(state.collections, collection)!.documents),
+        ([, stored]) => ({
+          collection,
+          document: stored.document
+        })
+      )
+    )
+)
+
+/** Empty for a filter that cannot be evaluated here, as one with a search. */
+export const matching = (state: State, collection: string, filter: unknown = {}) => {
+  try {
+    const restriction = new Restriction(filter as Fields)
+    return allOf(state).filter((each) => each.collection === collection && restriction.has(each))
+  } catch {
+    return []
+  }
+}
+
+/**
+ * The links among the documents of a state, by the ids in them. A *seat* is a document that names a user and has a
+ * role, as a membership does. What it leads to is that user's tenant. Links through users are not followed, since
+ * they would join all tenants.
+ */
+export class Links {
+  private readonly all: ReadonlyArray<Located>
+  private readonly seats: ReadonlyArray<Document>
+  private readonly userIds: ReadonlySet<unknown>
+  private readonly byId = new Map<unknown, Array<Located>>()
+
+  constructor(state: State, userIds: Iterable<string>) {
+    this.all = allOf(state)
+    this.seats = seatsIn(state)
+    this.userIds = new Set(userIds)
+    for (const each of this.all)
+      this.byId.set(each.document._id, [...(this.byId.get(each.document._id) ?? []), each])
+  }
+
+  /** The ids of the document, of those that it names, and so on. */
+  private readonly above = memoize((document: Document): ReadonlySet<unknown> => {
+    const ids = new Set<unknown>([document._id])
+    const queue = [document]
+    for (const each of queue)
+      for (const { document: next } of this.namedBy(each)) {
+        if (!queue.includes(next)) queue.push(next)
+        ids.add(next._id)
+      }
+    return ids
+  })
+
+  namesAny(document: Document): boolean {
+    return this.namedBy(document).length > 0
+  }
+
+  /** Without users. A drawn title may be an id too, so the name of the field must say that it is one. */
+  private namedBy(document: Document): ReadonlyArray<Located> {
+    return leavesOf(document).flatMap(({ key, value }) =>
+      (this.userIds.has(value) ? [] : (this.byId.get(value) ?? [])).filter(
+        (target) =>
+          target.document !== document &&
+          (/(Id|_id)s?$/.test(key) || target.collection.includes(key.toLowerCase().slice(0, -1)))
+      )
+    )
+  }
+
+  /** Who `user` is to the document, in the words of the tables. */
+  audienceOf(user: { readonly id: string } | undefined, document: Document): string {
+    if (user === undefined) return "a visitor"
+    const role = this.roleAt(user.id, document)
+    if (role !== undefined) return `its ${role}`
+    if (names(document, user.id) || names(document, Object(user).email))
+      return "a user whom it names"
+    // Whoever has left a tenant may still be named there, as the assignee of a ticket is.
+    const isLinked =
+      this.seats.length === 0 &&
+      this.all.some((each) => names(each.document, user.id) && this.meet(each.document, document))
+    return isLinked ? "a user linked to it" : "a stranger"
+  }
+
+  /** Whether the document is a tenant's, and `audience` has nothing to do with it. */
+  isForeign(audience: string, document: Document): boolean {
+    const isOutside = audience === "a stranger" || audience === "a visitor"
+    return isOutside && this.seats.some((seat) => this.meet(seat, document))
+  }
+
+  /** The user's role in the tenant of the document. */
+  roleAt(userId: string, document: Document): string | undefined {
+    const seat = this.seats.find((each) => names(each, userId) && this.meet(each, document))
+    return seat?.["role"] as string | undefined
+  }
+
+  /** For the collections of the accounts, which have no rules: the user's own documents, and those of their tenants. */
+  isNear(userId: string, document: Document): boolean {
+    if (names(document, userId) || this.roleAt(userId, document) !== undefined) return true
+    return (
+      this.userIds.has(document._id) &&
+      this.seats.some((seat) => names(seat, document._id) && this.roleAt(userId, seat))
+    )
+  }
+
+  private meet(one: Document, other: Document): boolean {
+    const ids = this.above(one)
+    return [...this.above(other)].some((id) => ids.has(id))
+  }
+}
+
+/** The role of an account as a whole is no seat, and neither is an invitation, which names whoever has sent it. */
+export const seatsIn = (state: State): ReadonlyArray<Document> =>
+  allOf(state)
+    .filter(
+      ({ collection, document }) =>
+        typeof document["role"] === "string" && !/(users?|accounts?|invit\w+)$/i.test(collection)
+    )
+    .map(({ document }) => document)
+
+const names = (document: Document, text: unknown) =>
+  leavesOf(document).some(({ value }) => value === text)
