@@ -2,6 +2,7 @@
  * Draws calls that have a chance to succeed. A value from the schema gives the shape. Its texts and numbers are
  * then replaced, as far as the schema allows: by those of one earlier call or document, by others of the same
  * name, or by readable new ones. A few keep what the schema gave, however odd.
+ * The `examples` of a schema come before new values (SIM60).
  * Once people have signed up, a `Scene` chooses the known values and the user.
  */
 import * as Parts from "@distri/core/rpc/codec/Parts"
@@ -12,17 +13,51 @@ import * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import type { Random } from "../random/Random.ts"
+import { writes } from "./Calls.ts"
+import { withExamples } from "./examples.ts"
 import { fileTypes, withUploads } from "./files.ts"
 import * as Json from "./json.ts"
-import { type Memory, named, nameOf, type Source, type Value } from "./Memory.ts"
+import {
+  isDay,
+  isTime,
+  type Memory,
+  named,
+  namedIn,
+  nameOf,
+  type Source,
+  type Value
+} from "./Memory.ts"
 import { Scene } from "./Scene.ts"
-import { type Call, leavesOf, mapLeaves } from "./Script.ts"
+import { type Call, leavesOf, type Path, withPart } from "./Script.ts"
+import type { Tenant } from "./tenants.ts"
 
 const strangers = ["ada", "bob", "eve"]
 const hoursAhead = [-48, -1, 1, 24, 24 * 7, 24 * 60]
 const holdsUsers = /user|account|member|people|person|customer|profile|player|author/i
 /** So many sources compete to be the one that a call takes its values from. */
 const contenders = [3, 10, 60]
+const asksForWords = /^(q|query|text|search\w*|terms?|keywords?|words?|prefix|phrase|needle)$/i
+const asksForDay = /(^day|^date|Day|Date)$/
+
+/** What a call is for. */
+export interface Aim {
+  /** The chance of new values instead of known ones. */
+  readonly newRatio?: number
+  /** What it should be about, if it can. */
+  readonly about?: ReadonlyArray<Source>
+  /** Makes it a plain call of this tenant's founder, with nothing of another tenant. */
+  readonly tenant?: Tenant | undefined
+}
+
+type Candidates = ReadonlyArray<Value["written"]>
+
+/** What holds for all fields of one payload. */
+interface Draft {
+  readonly service: Service.Any
+  readonly scene: Scene | undefined
+  readonly knownRatio: number
+  readonly isPlain: boolean
+}
 
 export class Caller {
   private readonly random: Random
@@ -32,7 +67,12 @@ export class Caller {
   private readonly oddRatio: number
   /** A user keeps its other fields, such as a role. */
   private readonly profiles = new Map<string, unknown>()
+  /** By service: the fields whose new text it has stored. They need no known one. */
+  private readonly freeFields = new Map<string, Set<string>>()
+  private readonly invented = new Set<unknown>()
   private newValues = 0
+  private newDays = 0
+  private newTypes = 0
 
   constructor(random: Random, memory: Memory, users: ReadonlyArray<unknown> | undefined) {
     this.random = random
@@ -41,37 +81,90 @@ export class Caller {
     this.oddRatio = random.pick([0, 0.05, 0.3])
   }
 
-  /** `newRatio`: the chance of new values instead of known ones. `about`: for a `Scene`. Undefined if nothing can be drawn. */
-  draw(service: Service.Any, newRatio = 0.15, about: ReadonlyArray<Source> = []): Call | undefined {
-    const { random } = this
+  /** Undefined if nothing can be drawn. */
+  draw(service: Service.Any, { about = [], newRatio = 0.15, tenant }: Aim = {}): Call | undefined {
+    const { memory, random } = this
     const { payload: schema } = Parts.of(service)
-    const isOdd = random.chance(this.oddRatio)
-    const shape = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
-    if (Option.isNone(shape)) return undefined
-    const scene = this.sceneAbout(about)
-    const sources = scene
-      ? []
-      : random.chance(0.85)
-        ? this.memory.currentSources
-        : this.memory.sources
-    const focus = this.focusFor(shape.value, sources)
+    const isPlain = tenant !== undefined
+    const isOdd = !isPlain && random.chance(this.oddRatio)
+    const sample = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
+    if (Option.isNone(sample)) return undefined
+    const ratio = isPlain ? 1 : isOdd ? 0.5 : 0.9
+    const { exampleAt, shape } = withExamples(schema, sample.value, random, ratio)
+    const scene = this.sceneAbout(about, tenant)
+    if (writes(service)) scene?.takeUpOffer(shape)
+    const sources = scene ? [] : random.chance(0.85) ? memory.currentSources : memory.sources
+    const focus = this.focusFor(shape, sources)
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
-    const payload = this.fill(schema, shape.value, (name, leaf) => {
+    const draft = { service, scene, knownRatio, isPlain }
+    const payload = this.fill(schema, shape, (name, leaf, path) => {
       if (isOdd && random.chance(0.5)) return scene ? lengthened(leaf) : []
-      if (name === "type" && Parts.of(service).file) return [random.pick(fileTypes)]
+      if (name === "type" && Parts.of(service).file) return [this.fileType(service)]
       if (scene && Json.literalsOf(schema).has(leaf)) return []
-      if (scene) return [...scene.value(name, leaf, knownRatio), ...this.invent(name, leaf)]
-      const known = random.chance(knownRatio) ? this.known(name, leaf, focus, sources) : []
-      return [...known, ...this.invent(name, leaf)]
+      const example = exampleAt(path)
+      // The parts of an example fit each other. Only its ids cannot be right.
+      if (example === "part" && !isIdName(name)) return []
+      const known = scene
+        ? this.fromScene(draft, name, leaf, example !== undefined)
+        : random.chance(knownRatio)
+          ? this.known(name, leaf, focus, sources, example === undefined)
+          : []
+      return example ? known : [...known, ...this.invent(name, leaf)]
     })
-    if (Json.countIssues(schema, this.memory.resolve(payload)) > 0) return undefined
-    const call = this.withUser(
-      service,
-      { call: service._tag, ...(payload !== null && { payload }) },
-      focus,
-      scene
-    )
-    return call && withUploads(call, this.memory, random)
+    if (Json.countIssues(schema, memory.resolve(payload)) > 0) return undefined
+    const bare = { call: service._tag, ...(payload !== null && { payload }) }
+    const founder = tenant && this.asPerson(service, bare, tenant.seats[0]!.person)
+    const call = founder ?? this.withUser(service, bare, focus, scene)
+    return call && withUploads(call, memory, random, isPlain)
+  }
+
+  /** Undefined unless the service takes such a user. */
+  asPerson(service: Service.Any, call: Call, person: string): Call | undefined {
+    const [schema, user] = [Service.optionsOf(service).user?.schema, { $user: person }]
+    const fits = schema && Option.isSome(Json.decode(schema, this.memory.resolve(user)))
+    return fits ? { ...call, user } : undefined
+  }
+
+  /** Notes which of its fields a call that has succeeded was free to choose. */
+  learn({ call, id, payload }: Call): void {
+    const free = this.freeFields.get(call) ?? new Set()
+    this.freeFields.set(call, free)
+    for (const [leaf, path] of leavesOf(payload)) {
+      if (!this.invented.has(leaf)) continue
+      const name = nameOf(path)
+      const stored = isIdName(name) ? this.memory.withId(leaf) : this.memory.holdersOf(leaf)
+      if (stored.some(({ steps }) => steps!.at(-1) === id)) free.add(name)
+    }
+  }
+
+  private fromScene(draft: Draft, name: string, leaf: unknown, hasExample: boolean): Candidates {
+    const { isPlain, knownRatio, service } = draft
+    const [{ random }, scene] = [this, draft.scene!]
+    const offered = scene.offered(name, leaf)
+    if (offered.length > 0) return offered
+    if ((isDay(leaf) || isTime(leaf)) && random.chance(isPlain ? 1 : 0.6)) return []
+    const isSearch = !writes(service) && typeof leaf === "string" && asksForWords.test(name)
+    if (isSearch && random.chance(isPlain ? 1 : 0.8)) return scene.word(service._tag)
+    const { isUserOptional, user } = Service.optionsOf(service)
+    // A member gives the address of a person, as for an invitation. A visitor gives their own.
+    const isOfPerson = /mail/i.test(name) && user !== undefined && !isUserOptional
+    const free = this.freeFields.get(service._tag)
+    if (writes(service) && !isOfPerson) {
+      // A text that is copied from elsewhere would hide where a result has it from (SIM62).
+      const newRatio = isPlain ? 1 : isIdName(name) ? 0.5 : scene.hasId ? 0.9 : 0
+      if (free?.has(name) && random.chance(newRatio)) return []
+      if (isPlain && !scene.isGivenOut(name)) return []
+    }
+    return scene.value(name, leaf, knownRatio, !hasExample && !free?.has(name))
+  }
+
+  /** Mostly one that the service has accepted. */
+  private fileType({ _tag }: Service.Any): string {
+    const { memory, random } = this
+    const accepted = memory.calls.findLast(({ call }) => call!.call === _tag)
+    const type = accepted && namedIn("type", accepted)[0]?.value
+    if (type !== undefined && random.chance(0.8)) return String(type)
+    return fileTypes[(2 * this.newTypes++) % fileTypes.length]!
   }
 
   /** `call` for a newly drawn user, which is likely that of `focus`. */
@@ -88,8 +181,10 @@ export class Caller {
     return user === undefined ? undefined : { ...call, user }
   }
 
-  private sceneAbout(sources: ReadonlyArray<Source>): Scene | undefined {
-    return this.memory.people.length > 0 ? new Scene(this.random, this.memory, sources) : undefined
+  private sceneAbout(sources: ReadonlyArray<Source>, tenant?: Tenant): Scene | undefined {
+    return this.memory.people.length > 0
+      ? new Scene(this.random, this.memory, sources, tenant)
+      : undefined
   }
 
   /** Undefined for another kind of user, and at times if the option `users` has one of this kind. */
@@ -146,7 +241,7 @@ export class Caller {
   private focusFor(shape: unknown, sources: ReadonlyArray<Source>): Source | undefined {
     const names = [...new Set(leavesOf(shape).map(([, path]) => nameOf(path)))]
     const scoreOf = (source: Source) =>
-      names.filter((name) => named(name, [source]).length > 0).length + (hasUser(source) ? 0.25 : 0)
+      names.filter((name) => namedIn(name, source).length > 0).length + (hasUser(source) ? 0.25 : 0)
     return this.random
       .sample(sources, this.random.pick(contenders))
       .map((source) => ({ source, score: scoreOf(source) }))
@@ -158,12 +253,13 @@ export class Caller {
     name: string,
     leaf: unknown,
     focus: Source | undefined,
-    sources: ReadonlyArray<Source>
-  ): ReadonlyArray<Value["written"]> {
+    sources: ReadonlyArray<Source>,
+    mayGuess: boolean
+  ): Candidates {
     const { memory, random } = this
     const linked = (focus?.values ?? []).flatMap(({ value }) => memory.withId(value))
     // Without a match by name, as for `author: "ada"`, any value may be the one.
-    const any = random.chance(0.4) ? (random.pick(sources)?.values ?? []) : []
+    const any = random.chance(0.4) && mayGuess ? (random.pick(sources)?.values ?? []) : []
     return [named(name, focus ? [focus] : []), named(name, linked), named(name, sources), any]
       .map((values) => values.filter(({ value }) => typeof value === typeof leaf))
       .flatMap((values) => random.pick(values)?.written ?? [])
@@ -172,12 +268,13 @@ export class Caller {
   private invent(name: string, leaf: unknown): ReadonlyArray<Value["written"]> {
     const { random } = this
     const soonMs = this.memory.nowMs + random.pick(hoursAhead) * 3_600_000
-    if (/^[+-]?\d+-\d\d-\d\dT/.test(String(leaf)))
-      return [DateTime.formatIso(DateTime.makeUnsafe(soonMs))]
+    if (isTime(leaf)) return [DateTime.formatIso(DateTime.makeUnsafe(soonMs))]
     if (typeof leaf === "number") return [random.pick([1, 1, 2, 3, 5, 10, 100])]
     const word = `${name.replaceAll(/[^a-z]/gi, "").toLowerCase() || "value"}${++this.newValues}`
     const address = `${word}@example.com`
+    this.invented.add(word).add(address)
     return [
+      ...(isDay(leaf) || asksForDay.test(name) ? [this.inventDay()] : []),
       ...(/mail/i.test(name) ? [address] : []),
       word,
       `${word}Aa1`.padEnd(16, "x"),
@@ -187,30 +284,37 @@ export class Caller {
     ]
   }
 
+  /** One of the next two weeks. Seven in a row are all the days of the week. */
+  private inventDay(): string {
+    const days = 1 + ((3 * ++this.newDays) % 14)
+    return DateTime.formatIsoDate(DateTime.makeUnsafe(this.memory.nowMs + days * 86_400_000))
+  }
+
   /** Replaces each text and number of `shape` by the first of its candidates that the schema accepts. */
   private fill(
     schema: Schema.Top,
     shape: unknown,
-    candidates: (name: string, leaf: unknown) => ReadonlyArray<Value["written"]>
+    candidates: (name: string, leaf: unknown, path: Path) => Candidates
   ): unknown {
-    let [filled, issues] = [shape, Json.countIssues(schema, shape)]
-    for (const [leaf, path] of leavesOf(shape).slice(0, 100)) {
+    let [filled, resolved, issues] = [shape, shape, Json.countIssues(schema, shape)]
+    const leaves = leavesOf(shape).slice(0, 100)
+    // With people, the ids decide where the other values come from.
+    const rankOf = (path: Path) => Number(this.memory.people.length > 0 && !isIdName(nameOf(path)))
+    for (const [leaf, path] of leaves.toSorted(([, a], [, b]) => rankOf(a) - rankOf(b))) {
       if (typeof leaf !== "string" && typeof leaf !== "number") continue
-      const place = JSON.stringify(path)
-      for (const candidate of candidates(nameOf(path), leaf)) {
-        const next = mapLeaves(filled, (each, at) =>
-          JSON.stringify(at) === place ? candidate : each
-        )
-        const left = Json.countIssues(schema, this.memory.resolve(next))
+      for (const candidate of candidates(nameOf(path), leaf, path)) {
+        const next = withPart(resolved, path, this.memory.resolve(candidate))
+        const left = Json.countIssues(schema, next)
         if (left > 0 && left >= issues) continue
-        filled = next
-        issues = left
+        ;[filled, resolved, issues] = [withPart(filled, path, candidate), next, left]
         break
       }
     }
     return filled
   }
 }
+
+export const isIdName = (name: string): boolean => /(_id|Id|^id)s?$/.test(name)
 
 /** Effect draws no text that passes the usual limits of a line, such as 255 characters. */
 const lengthened = (leaf: unknown) =>

@@ -4,14 +4,20 @@
  * When a service first succeeds, the services that have made and changed its document are kept as its *sequence*:
  * `Invite, Accept`. An *episode* runs one again, perhaps with another call in between, and goes on with calls about
  * what it has changed or deleted. A run keeps only its own sequences, so that its seed alone repeats it.
+ *
+ * Two tenants get documents of every kind (SIM62), on which others then intrude (SIM63). A service that destroys
+ * a tenant is held back until that is done (SIM64).
  */
 import type * as Service from "@distri/core/rpc/Service"
 import type { Random } from "../random/Random.ts"
-import type { Caller } from "./Caller.ts"
+import { type Caller, isIdName } from "./Caller.ts"
 import { writes } from "./Calls.ts"
-import type { Memory, Source } from "./Memory.ts"
-import type { Call, Step } from "./Script.ts"
+import { isUpload } from "./files.ts"
+import { intrusions } from "./intrusions.ts"
+import { type Memory, nameOf, type Source } from "./Memory.ts"
+import { type Call, isReference, leavesOf, type Step } from "./Script.ts"
 import { crowd, names } from "./signUps.ts"
+import { isDestructive, isSweep, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
 
 interface Parts {
   readonly random: Random
@@ -29,7 +35,14 @@ interface Lead {
   sequence: ReadonlyArray<Lead>
   /** Those whose ids that call had. */
   collections: ReadonlyArray<string | undefined>
+  /** The reads and uploads whose results that call has taken up. */
+  needs: ReadonlyArray<Lead>
+  /** The collections to which it has added. */
+  readonly makes: Set<string | undefined>
   tries: number
+  /** Whether a result has had anything in it. */
+  hasShown?: boolean
+  destroys?: boolean
   /** Whether that call took up what another user had made, as an invitation. Such sequences bring people together. */
   isHandover?: boolean
   endsSessions?: boolean
@@ -39,6 +52,8 @@ type Steps<A = void> = Generator<Step, A>
 
 const sequenceMax = 6
 const triesMax = 3
+/** Enough for each day of the week. */
+const searchesMax = 7
 
 export class Explorer {
   private readonly parts: Parts
@@ -46,6 +61,9 @@ export class Explorer {
   private readonly newcomers = [...names]
   /** The documents that the latest write of this episode has changed. */
   private subject: ReadonlyArray<Source> = []
+  /** In the order of their first success, in which each finds what it needs. */
+  private readonly opened: Array<Lead> = []
+  private isLate = false
 
   constructor(parts: Parts) {
     this.parts = parts
@@ -53,6 +71,8 @@ export class Explorer {
       service,
       sequence: [],
       collections: [],
+      needs: [],
+      makes: new Set(),
       successes: [],
       tries: 0
     }))
@@ -62,37 +82,132 @@ export class Explorer {
   *begin(): Steps {
     yield* this.signUp()
     for (const lead of this.leads) {
-      yield* this.reach(lead)
+      const [tenant] = tenantsOf(this.parts.memory)
+      if (!(tenant && (yield* this.reachIn(tenant.id, lead, 1)))) yield* this.reach(lead)
       if (lead.successes.length === 0) yield* this.repeat(lead)
       if (lead.isHandover) for (let times = 0; times < 2; times++) yield* this.repeat(lead)
     }
+    yield* this.furnish()
+  }
+
+  /** Gives the two largest tenants the kinds of documents that they lack, and tries what has never succeeded. */
+  private *furnish(): Steps {
+    const { memory } = this.parts
+    const founding = this.opened.find(({ makes }) =>
+      makes.has(tenantsOf(memory)[0]?.collection ?? "")
+    )
+    for (let tries = 0; founding && tries < triesMax && this.rivals().length < 2; tries++)
+      yield* this.attempt(founding)
+    for (const { id } of this.rivals()) {
+      const lacks = (collection: string | undefined) =>
+        !this.tenant(id)?.documents.some((each) => each.collection === collection)
+      for (const lead of this.opened.slice())
+        if (lead !== founding && !lead.endsSessions && [...lead.makes].some(lacks)) {
+          for (const need of lead.needs) yield* this.reachIn(id, need)
+          yield* this.reachIn(id, lead)
+        }
+      for (const lead of this.leads)
+        if (lead.successes.length === 0 || (!writes(lead.service) && !lead.hasShown))
+          yield* this.reachIn(id, lead, 1)
+    }
+  }
+
+  /** The largest tenant, and the largest whose founder is not in it. */
+  private rivals(): ReadonlyArray<Tenant> {
+    const [first, ...others] = tenantsOf(this.parts.memory)
+    const second = others.find(({ seats }) => !first!.has(seats[0]!.person))
+    return first === undefined ? [] : second === undefined ? [first] : [first, second]
+  }
+
+  private tenant(id: unknown): Tenant | undefined {
+    return tenantsOf(this.parts.memory).find((each) => each.id === id)
+  }
+
+  /** Calls as the founder of a tenant, and a read with other days or words until it finds something. */
+  private *reachIn(id: unknown, lead: Lead, tries = triesMax): Steps<Call | undefined> {
+    const { memory } = this.parts
+    let found: Call | undefined
+    for (let [failures, searches] = [0, 0]; failures < tries && searches < searchesMax;) {
+      const tenant = this.tenant(id)
+      if (tenant === undefined) break
+      this.subject = []
+      if (!(yield* this.attempt(lead, tenant))) {
+        failures++
+        continue
+      }
+      found = lead.successes.at(-1)!
+      const hasChoice = leavesOf(found.payload).some(
+        ([leaf, path]) => typeof leaf === "string" && !isIdName(nameOf(path))
+      )
+      if (writes(lead.service) || !hasChoice || memory.calls.at(-1)!.got!.length > 0) break
+      searches += lead.hasShown || lead.successes.length <= searchesMax ? 1 : searchesMax
+    }
+    return found
   }
 
   *episode(): Steps {
     const { random } = this.parts
     yield* this.signUp()
     const kept = this.leads.filter(
-      ({ endsSessions, service, successes }) =>
-        !endsSessions && (writes(service) || successes.length === 0)
+      (lead) => this.isOpen(lead) && (writes(lead.service) || lead.successes.length === 0)
     )
     const handovers = kept.filter(({ isHandover }) => isHandover)
     yield* this.repeat(this.rarest(handovers.length > 0 && random.chance(0.2) ? handovers : kept))
     for (let left = random.integer(2, 5); left > 0; left--) yield* this.attempt(this.follower())
   }
 
-  /** By now all may be colleagues. So a newcomer, and one of them, try each service on the documents of others. */
+  /** Lets others try each service on the documents of a tenant, or else of a user. What deletes comes last. */
   *intrude(): Steps {
-    const { caller, memory, nextId, random } = this.parts
+    const { memory } = this.parts
+    // By now all may be colleagues.
     yield* this.signUp(memory.signedIn.length + 1)
+    yield* this.furnish()
+    const rankOf = ({ destroys, service }: Lead) =>
+      destroys ? 3 : isDestructive(service) ? 2 : Number(writes(service))
+    for (const lead of this.leads.toSorted((a, b) => rankOf(a) - rankOf(b)))
+      if (!lead.endsSessions) yield* this.intrudeBy(lead)
+  }
+
+  private *intrudeBy(lead: Lead): Steps {
+    const { caller, memory, nextId, random } = this.parts
+    const { service, successes } = lead
+    const tenants = random.sample(this.rivals(), 2)
+    const calls: Array<Call | undefined> = []
+    for (const { id } of tenants) {
+      for (const need of lead.needs) yield* this.reachIn(id, need, 1)
+      const read = writes(service) ? undefined : yield* this.reachIn(id, lead, 1)
+      calls.push(read ?? caller.draw(service, { tenant: this.tenant(id) }))
+    }
+    for (const call of intrusions(this.parts, service, tenants, calls))
+      yield { ...call, id: nextId() }
+    // A document may be one user's even within a tenant.
     const isCurrent = ({ payload }: Call) =>
       memory.documentsIn(payload).some(({ isDeleted }) => !isDeleted)
-    for (const { endsSessions, service, successes } of this.leads)
-      for (const intruder of [memory.signedIn.at(-1), random.pick(memory.signedIn)]) {
-        const call = random.pick(successes.filter(isCurrent)) ?? caller.draw(service)
-        if (intruder && call && !endsSessions && memory.makerOf({ call }))
-          yield { ...call, id: nextId(), user: { $user: intruder.person } }
-      }
+    const anybody = random.pick(memory.signedIn)
+    for (const intruder of tenants.length > 1 ? [anybody] : [memory.signedIn.at(-1), anybody]) {
+      const call = random.pick(successes.filter(isCurrent)) ?? caller.draw(service)
+      const theirs = intruder && call && caller.asPerson(service, call, intruder.person!)
+      if (theirs && !lead.destroys) yield { ...theirs, id: nextId() }
+    }
   }
+
+  /** Calls the services that were held back, and goes on about what they have deleted. */
+  *destroy(): Steps {
+    this.isLate = true
+    for (const lead of this.leads.filter(({ destroys }) => destroys)) {
+      const tenant = this.parts.random.pick(this.rivals())
+      if (!(tenant && (yield* this.reachIn(tenant.id, lead, 1)))) yield* this.reach(lead)
+      for (let left = 3; left > 0; left--) yield* this.attempt(this.follower())
+    }
+  }
+
+  /** Whether it is too early for this service. */
+  holdsBack(service: Service.Any): boolean {
+    return !this.isLate && this.leads.some((lead) => lead.service === service && lead.destroys)
+  }
+
+  private readonly isOpen = ({ endsSessions, service }: Lead): boolean =>
+    !endsSessions && !this.holdsBack(service);
 
   /** Signs somebody out, who then repeats a call of each service. */
   *signOut(): Steps {
@@ -139,35 +254,71 @@ export class Explorer {
   }
 
   /** Makes a call about the subject: alone or in a race. Returns whether it has succeeded. */
-  private *attempt(lead: Lead): Steps<boolean> {
+  private *attempt(lead: Lead, tenant?: Tenant): Steps<boolean> {
     const { caller, memory, nextId, random } = this.parts
     const { service } = lead
-    const draw = (of: Service.Any) => caller.draw(of, 0.25, this.subject)
+    const draw = (of: Service.Any) =>
+      caller.draw(of, { newRatio: 0.25, about: this.subject, tenant })
+    if (this.holdsBack(service)) return false
     let drawn = draw(service)
     if (drawn && lead.isHandover && !this.isOfAnother(drawn)) drawn = draw(service)
+    if (drawn && lead.tries === 0) lead.destroys = mayDestroy(memory, service, drawn)
     lead.tries++
-    if (drawn === undefined) return false
+    if (drawn === undefined || this.holdsBack(service)) return false
     const call = { ...drawn, id: nextId() }
-    const about = memory.documentsIn(call.payload)
-    const sessions = memory.signedIn.length
-    const isRace = lead.successes.length > 0 && random.chance(0.12)
+    const about = this.documentsOf(call)
+    const [sessions, tenants, stored] = [
+      memory.signedIn.length,
+      tenantsOf(memory),
+      memory.documentCount
+    ]
+    const isRace = !tenant && lead.successes.length > 0 && random.chance(0.12)
     const rival = isRace && (random.chance(0.5) ? drawn : draw(this.follower().service))
     const step = rival ? { together: [call, { ...rival, id: nextId() }], id: nextId() } : call
     yield step
     if (lead.successes.length === 0 && (about.length > 0 || lead.sequence.length === 0)) {
-      lead.sequence = [...this.pastOf(about), lead].slice(-sequenceMax)
+      lead.needs = this.needsOf(call)
+      lead.sequence = [...this.pastOf(about), ...lead.needs, lead].slice(-sequenceMax)
       lead.collections = about.map(({ collection }) => collection)
     }
     if (memory.callWithId(call.id) === undefined) return false
-    lead.successes.push(call)
+    if (lead.successes.push(call) === 1) this.opened.push(lead)
+    lead.hasShown ||= memory.calls.at(-1)!.got!.length > 0
     if (!writes(service)) return true
+    caller.learn(call)
     lead.isHandover ??= this.isOfAnother(call)
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
+    const isGone = ({ id }: Tenant) => memory.withId(id).every(({ isDeleted }) => isDeleted)
+    lead.destroys ||= !rival && (tenants.some(isGone) || isSweep(stored, memory.documentCount))
     const changed = memory.sources.filter(({ steps }) => steps?.at(-1) === step.id)
+    for (const { collection, steps } of rival ? [] : changed)
+      if (steps!.length === 1) lead.makes.add(collection)
     if (changed.length > 0) this.subject = changed
+    if (tenant) return true
     if (changed.length > 0 && lead.successes.length <= 2) yield* this.pressOn()
-    if (!lead.endsSessions) yield* this.echo(service, drawn)
+    if (this.isOpen(lead)) yield* this.echo(service, drawn)
     return true
+  }
+
+  /** Those whose ids a call has, or else whose tokens. */
+  private documentsOf({ payload }: Call): ReadonlyArray<Source> {
+    const { memory } = this.parts
+    const named = memory.documentsIn(payload)
+    if (named.length > 0) return named
+    const tokens = leavesOf(payload).filter(([leaf]) => isReference(leaf) && !("$user" in leaf))
+    return tokens.flatMap(([leaf]) => memory.holdersOf(memory.resolve(leaf)))
+  }
+
+  private needsOf({ call, payload }: Call): ReadonlyArray<Lead> {
+    const tags = leavesOf(payload).map(
+      ([leaf]) => this.parts.memory.callWithId(Object(leaf).$result)?.call
+    )
+    return this.leads.filter(
+      ({ service }) =>
+        service._tag !== call &&
+        tags.includes(service._tag) &&
+        (!writes(service) || isUpload(service))
+    )
   }
 
   /** A document in a new state may open a service that has only failed so far. */
@@ -207,7 +358,7 @@ export class Explorer {
 
   /** Mostly a service that takes the id of the subject. */
   private follower(): Lead {
-    const open = this.leads.filter(({ endsSessions }) => !endsSessions)
+    const open = this.leads.filter(this.isOpen)
     const fitting = open.filter(this.takesSubject)
     const isFitting = fitting.length > 0 && this.parts.random.chance(0.6)
     return this.rarest(isFitting ? fitting : open) ?? this.leads[0]!

@@ -18,6 +18,8 @@ export interface Value {
 export interface Source {
   readonly values: ReadonlyArray<Value>
   readonly call?: Call
+  /** Of a call: those of its values that are from its result. */
+  readonly got?: ReadonlyArray<Value>
   readonly collection?: string
   /** The ids of the steps during which a document was written. */
   readonly steps?: ReadonlyArray<number>
@@ -48,20 +50,44 @@ export const nameOf = (path: Path): string => path.findLast((key) => typeof key 
 
 /** For `tag`: the values of `tag` and `tagList`. For `order`, `orderId` and `id`: also the ids of `orders` and `auth-order`. */
 export const named = (name: string, sources: ReadonlyArray<Source>): ReadonlyArray<Value> => {
-  const stem = name.replace(/(_id|Id|^id)s?$|y$/, "").toLowerCase()
-  return sources.flatMap(({ collection, values }) =>
-    values.filter((each) =>
-      each.name === "_id"
-        ? collection
-            ?.toLowerCase()
-            .replace(/^auth-/, "")
-            .startsWith(stem)
-        : each.name === name ||
-          (name !== "" && each.name.startsWith(name)) ||
-          (each.name === "id" && name.endsWith("Id"))
-    )
-  )
+  const found: Array<Value> = []
+  for (const source of sources) for (const value of namedIn(name, source)) found.push(value)
+  return found
 }
+
+/** A source never changes, and each draw asks all of them. */
+const answers = new WeakMap<Source, Map<string, ReadonlyArray<Value>>>()
+
+export const namedIn = (name: string, source: Source): ReadonlyArray<Value> => {
+  let byName = answers.get(source)
+  if (byName === undefined) answers.set(source, (byName = new Map()))
+  const known = byName.get(name)
+  if (known !== undefined) return known
+  const stem = name.replace(/(_id|Id|^id)s?$|y$/, "").toLowerCase()
+  const found = source.values.filter((each) =>
+    each.name === "_id"
+      ? source.collection
+          ?.toLowerCase()
+          .replace(/^auth-/, "")
+          .startsWith(stem)
+      : each.name === name ||
+        (name !== "" && each.name.startsWith(name)) ||
+        (each.name === "id" && name.endsWith("Id"))
+  )
+  byName.set(name, found)
+  return found
+}
+
+export const isKey = ({ name }: Value): boolean => name === "_id"
+
+/** Whether the program has made it up, and not the script. */
+export const isMadeUp = ({ value, written }: Value): boolean => written !== value
+
+export const isTime = (leaf: unknown): boolean =>
+  typeof leaf === "string" && /^[+-]?\d+-\d\d-\d\dT/.test(leaf)
+
+export const isDay = (leaf: unknown): boolean =>
+  typeof leaf === "string" && /^\d{4}-\d\d-\d\d$/.test(leaf)
 
 export class Memory {
   /** The time of the log when the documents were last taken in. */
@@ -70,27 +96,52 @@ export class Memory {
   /** By name. */
   readonly signedOut = new Set<string>()
   private readonly usersByName = new Map<string, TestUser>()
-  private readonly calls: Array<Source> = []
+  /** Those that have succeeded. */
+  readonly calls: Array<Source> = []
   private readonly results = new Map<number, { readonly call: Call; readonly result: unknown }>()
   private readonly collections = new Map<string, Map<string, Entry>>()
+  private readonly entriesById = new Map<unknown, Array<Entry>>()
   private readonly trees = new Map<string, unknown>()
   /** What the script itself has said. These values are the same in every run. */
   private readonly literals = new Set<unknown>()
   /** Where each other value first appeared. A later place would keep a needless step from being shrunk away. */
   private readonly origins = new Map<unknown, Reference>()
-  private readonly everStored = new Set<unknown>()
+  /** The id of the document that has first held each text. */
+  private readonly everStored = new Map<unknown, string>()
+  /** What follows from the documents and the people. It is dropped when they change. */
+  private readonly derived = new Map<unknown, unknown>()
+
+  /** The result of `compute`, which must depend only on the documents and the people. */
+  derive<A>(compute: (memory: Memory) => A): A {
+    if (!this.derived.has(compute)) this.derived.set(compute, compute(this))
+    return this.derived.get(compute) as A
+  }
 
   get sources(): ReadonlyArray<Source> {
-    const entries = [...this.collections.values()].flatMap((each) => [...each.values()])
-    return [...this.calls, ...entries.map(({ source }) => source)]
+    return this.calls.concat(this.derive(this.listEverStored))
+  }
+
+  /** Without the deleted ones. */
+  get documents(): ReadonlyArray<Source> {
+    return this.derive(this.listDocuments)
+  }
+
+  private readonly listEverStored = () =>
+    [...this.collections.values()].flatMap((each) => Array.from(each.values(), (it) => it.source))
+
+  private readonly listDocuments = () =>
+    this.derive(this.listEverStored).filter(({ isDeleted }) => !isDeleted)
+
+  private readonly listGone = () => {
+    const stored = new Set(this.documents.flatMap(textsOf))
+    return new Set([...this.everStored.keys()].filter((text) => !stored.has(text)))
   }
 
   /** Without the deleted documents, and the calls that name something that is no longer stored. */
   get currentSources(): ReadonlyArray<Source> {
-    const current = this.sources.filter(({ isDeleted }) => !isDeleted)
-    const stored = new Set(current.flatMap((each) => (each.collection ? textsOf(each) : [])))
-    const isGone = (text: unknown) => this.everStored.has(text) && !stored.has(text)
-    return current.filter((each) => !each.call || !textsOf(each).some(isGone))
+    const gone = this.derive(this.listGone)
+    const calls = this.calls.filter(({ values }) => !values.some(({ value }) => gone.has(value)))
+    return calls.concat(this.documents)
   }
 
   get users(): ReadonlyArray<TestUser> {
@@ -119,12 +170,17 @@ export class Memory {
   }
 
   get documentCount(): number {
-    return this.sources.filter(({ collection, isDeleted }) => collection && !isDeleted).length
+    return this.documents.length
   }
 
   /** The documents with this id, in any collection. */
   withId(id: unknown): ReadonlyArray<Source> {
-    return [...this.collections.values()].flatMap((each) => each.get(id as string)?.source ?? [])
+    return this.entriesById.get(id)?.map(({ source }) => source) ?? []
+  }
+
+  /** The documents under the id of the one that has first held this text. */
+  holdersOf(text: unknown): ReadonlyArray<Source> {
+    return this.withId(this.everStored.get(text))
   }
 
   /** The documents whose ids are in `json`. */
@@ -150,6 +206,7 @@ export class Memory {
   }
 
   noteSignUp(person: Person, user: TestUser): void {
+    this.derived.clear()
     this.usersByName.set(person.name, user)
     for (const text of Object.values(person)) this.literals.add(text)
     const values = this.valuesOf({ ...person, ...user }, (path) => ({ $user: person.name, path }))
@@ -166,7 +223,7 @@ export class Memory {
       valueAt(path, this.resolve(leaf), leaf as Value["written"])
     )
     const got = this.valuesOf(result, (path) => ({ $result: id, path }))
-    this.calls.push({ call, values: [...sent, ...got] })
+    this.calls.push({ call, got, values: [...sent, ...got] })
   }
 
   /** Takes in up to `limit` documents of each collection of the application, and returns the changes but expiry. */
@@ -178,6 +235,7 @@ export class Memory {
       const { documents } = Tree.get(state.collections, collection)!
       if (collection.startsWith("distri-") || this.trees.get(collection) === documents) continue
       this.trees.set(collection, documents)
+      this.derived.clear()
       const entries = this.collections.get(collection) ?? new Map<string, Entry>()
       this.collections.set(collection, entries)
       for (const [id, stored] of Iterable.take(Tree.entries(documents), limit)) {
@@ -185,10 +243,12 @@ export class Memory {
         if (known?.stored.fingerprint === stored.fingerprint && !known.source.isDeleted) continue
         const by = known?.by ?? step
         const nth = known?.nth ?? (by === setupId ? 0 : bornIn(entries, by).length)
-        entries.set(
-          id,
-          this.entryOf(collection, stored, [...(known?.source.steps ?? []), step], nth)
-        )
+        const entry = this.entryOf(collection, stored, [...(known?.source.steps ?? []), step], nth)
+        entries.set(id, entry)
+        const namesakes = this.entriesById.get(id)?.filter((each) => each !== known) ?? []
+        this.entriesById.set(id, [...namesakes, entry])
+        for (const text of textsOf(entry.source))
+          if (!this.everStored.has(text)) this.everStored.set(text, id)
         changes.push({ collection, id, stored })
       }
       for (const [id, entry] of entries) {
@@ -211,7 +271,6 @@ export class Memory {
     if (by === setupId) for (const [leaf] of leavesOf(json)) this.literals.add(leaf)
     const place = { $stored: collection, by, ...(nth > 0 && { nth }) }
     const values = this.valuesOf(json, (path) => ({ ...place, path }))
-    for (const text of textsOf({ values })) this.everStored.add(text)
     return { by, nth, stored, json, source: { collection, steps, values } }
   }
 

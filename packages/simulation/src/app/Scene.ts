@@ -10,7 +10,20 @@
  * ```
  */
 import type { Random } from "../random/Random.ts"
-import { type Memory, named, type Source, type Value } from "./Memory.ts"
+import {
+  isDay,
+  isKey,
+  isMadeUp,
+  isTime,
+  type Memory,
+  named,
+  namedIn,
+  nameOf,
+  type Source,
+  type Value
+} from "./Memory.ts"
+import { leavesOf } from "./Script.ts"
+import { above, beside, isOf, isPersonal, type Tenant } from "./tenants.ts"
 
 /** The share of values that are taken from anywhere: another's, or a deleted one. */
 const strayRatio = 0.04
@@ -19,42 +32,129 @@ const outsiderRatio = 0.15
 const callsMax = 30
 
 export class Scene {
+  /** Whether the anchor is the source of an id. */
+  hasId = false
   private readonly random: Random
   private readonly memory: Memory
   /** What the call should be about, if it can. */
   private readonly wanted: ReadonlyArray<Source>
+  private readonly calls: ReadonlyArray<Source>
+  private readonly documents: ReadonlyArray<Source>
   private readonly current: ReadonlyArray<Source>
   private readonly people: ReadonlyArray<Source>
+  private readonly strayRatio: number
   private anchor: Source | undefined
-  private hasId = false
+  /** The call whose result this one takes up. */
+  private offer: Source | undefined
 
-  constructor(random: Random, memory: Memory, wanted: ReadonlyArray<Source>) {
+  /** With `tenant`, nothing of another one is taken. */
+  constructor(random: Random, memory: Memory, wanted: ReadonlyArray<Source>, tenant?: Tenant) {
+    const isInside = (source: Source) => tenant === undefined || tenant.admits(source)
     this.random = random
     this.memory = memory
-    this.wanted = wanted
+    this.wanted = wanted.filter(isInside)
     this.people = memory.signedIn
-    const sources = memory.sources.filter(({ isDeleted }) => !isDeleted)
-    const calls = sources.filter(({ call }) => call).slice(-callsMax)
-    this.current = [...this.people, ...calls, ...sources.filter(({ collection }) => collection)]
+    this.strayRatio = tenant ? 0 : strayRatio
+    this.calls = memory.calls.slice(-callsMax).filter(isInside)
+    this.documents = tenant ? memory.documents.filter(isInside) : memory.documents
+    // A call may name what has been deleted since.
+    this.current = this.people.concat(tenant ? this.calls.slice(-3) : this.calls, this.documents)
+  }
+
+  /**
+   * Mostly builds on an *offer*: a call that was given some ids of `shape`, and has returned what another of its
+   * fields takes, as a list of free times does (SIM61).
+   */
+  takeUpOffer(shape: unknown): void {
+    const { calls, memory, random } = this
+    const fields = leavesOf(shape).map(([leaf, path]) => [nameOf(path), leaf] as const)
+    const scoreOf = (source: Source) => {
+      const sent = source.values.slice(0, source.values.length - source.got!.length)
+      const isSent = (name: string) =>
+        sent.some((each) => each.name === name && memory.withId(each.value).length > 0)
+      const ids = fields.filter(([name]) => isSent(name)).length
+      const isOffered = ([name, leaf]: (typeof fields)[number]) =>
+        !isSent(name) &&
+        offeredBy(source, name, leaf).some(({ value }) => memory.holdersOf(value).length === 0)
+      return ids > 0 && fields.some(isOffered) ? ids : 0
+    }
+    const scores = calls.map(scoreOf)
+    const best = Math.max(1, ...scores)
+    const offers = calls.filter((_, at) => scores[at] === best)
+    if (offers.length === 0 || random.chance(4 * this.strayRatio)) return
+    this.offer = this.anchor = random.chance(0.7) ? offers.at(-1) : random.pick(offers)
+    this.hasId = true
+  }
+
+  /** What the offer has for this field: an id that it was given, or a part of its result. */
+  offered(name: string, leaf: unknown): ReadonlyArray<Value["written"]> {
+    const { memory, offer, random } = this
+    if (offer === undefined) return []
+    const id = offer.values.find(
+      (each) => each.name === name && memory.withId(each.value).length > 0
+    )
+    const value = id ?? random.pick(offeredBy(offer, name, leaf))
+    return value === undefined ? [] : [value.written]
+  }
+
+  /** A word of a text that a call has stored nearby, at best in a collection that the name of the service has. */
+  word(service: string): ReadonlyArray<string> {
+    const { anchor, documents, random } = this
+    const textsOf = ({ values }: Source) =>
+      values.filter(
+        (each) => !isMadeUp(each) && !isKey(each) && /^\p{L}{2}/u.test(String(each.value))
+      )
+    const near = anchor ? this.beside(this.above([anchor])) : documents
+    const all = near.filter((each) => textsOf(each).length > 0)
+    const meant = all.filter(({ collection }) =>
+      service.toLowerCase().includes(collection!.toLowerCase().replace(/(ie)?s$/, ""))
+    )
+    const source = random.pick(meant.length > 0 && random.chance(0.9) ? meant : all)
+    if (source === undefined) return []
+    const texts = textsOf(source)
+    // A word that ends in a number is new, and so is no status or role.
+    const own = texts.filter(({ value }) => /^\p{L}+\d/u.test(String(value)))
+    const { value } = random.pick(own.length > 0 ? own : texts)
+    return [/^[\p{L}\d]+/u.exec(String(value))![0]]
+  }
+
+  /** Whether the field takes what the program gives out, such as an id or a token. */
+  isGivenOut(name: string): boolean {
+    const isToken = (each: Value) => each.name === name && isMadeUp(each) && !isTime(each.value)
+    const others = this.current.filter(({ collection = "" }) => !collection.startsWith("auth-"))
+    const like = named(name, /^(name|title)$/.test(name) ? others : this.current)
+    return (
+      name !== "" &&
+      like.some((each) => isKey(each) || (typeof each.value === "string" && isToken(each)))
+    )
   }
 
   /** A known value for the field `name`, or none if it should get a new one. `knownRatio` is not for ids. */
-  value(name: string, leaf: unknown, knownRatio: number): ReadonlyArray<Value["written"]> {
+  value(
+    name: string,
+    leaf: unknown,
+    knownRatio: number,
+    mayGuess = true
+  ): ReadonlyArray<Value["written"]> {
     const { people, random } = this
-    if (name === "cursor") return this.closest((source) => named("next", [source]))
+    if (name === "cursor") return this.closest((source) => namedIn("next", source))
     const fits = ({ value }: Value) => typeof value === typeof leaf
     const like = named(name, this.current).filter(fits)
     const hasKeys = name !== "" && like.some(isKey)
-    if (!random.chance(hasKeys || name.endsWith("Id") ? 1 - strayRatio : knownRatio)) return []
+    const isId = hasKeys || name.endsWith("Id") || (this.strayRatio === 0 && this.isGivenOut(name))
+    if (!random.chance(isId ? 1 - this.strayRatio : knownRatio)) return []
+    if (like.length === 0 && isTime(leaf))
+      return this.closest(({ values }) => values.filter(({ value }) => isTime(value)))
     // A name such as `assignee` or `token` does not say what it takes, until a call has succeeded.
-    const isGuess = !hasKeys && random.chance(like.length === 0 ? 0.7 : 0.1)
+    const isGuess =
+      !hasKeys && mayGuess && random.chance(like.length === 0 ? 0.7 : 2.5 * this.strayRatio)
     const isOfPerson = ({ value }: Value) => people.some((person) => isOf(person, value))
     if (/mail/i.test(name) && random.chance(0.8)) return this.ofPerson(true)
     const isPerson = isGuess ? random.chance(0.5) : random.sample(like, 1).some(isOfPerson)
     if (isPerson && typeof leaf === "string") return this.ofPerson(/mail/i.test(name))
-    const isMadeUp = (each: Value) => fits(each) && each.written !== each.value
-    if (isGuess) return this.closest(({ values }) => values.filter(isMadeUp))
-    return this.closest((source) => named(name, [source]).filter(hasKeys ? isKey : fits), hasKeys)
+    if (isGuess)
+      return this.closest(({ values }) => values.filter((each) => fits(each) && isMadeUp(each)))
+    return this.closest((source) => namedIn(name, source).filter(hasKeys ? isKey : fits), hasKeys)
   }
 
   /** Somebody whom the anchor names, or who has made it, or who has to do with it, and seldom any other. */
@@ -87,12 +187,18 @@ export class Scene {
   private closest(valuesOf: (source: Source) => ReadonlyArray<Value>, isId = false) {
     const { anchor, current, memory, random, wanted } = this
     const start = anchor ? [anchor] : wanted
-    const above = this.above(start)
-    const circles = random.chance(strayRatio)
-      ? [memory.sources]
-      : [wanted, start, above, this.beside(above), this.crowded(), current]
+    const circles = random.chance(this.strayRatio)
+      ? [() => memory.sources]
+      : [
+          () => wanted,
+          () => start,
+          () => this.above(start),
+          () => this.beside(this.above(start)),
+          () => this.crowded(),
+          () => current
+        ]
     for (const circle of circles) {
-      const source = random.pick(circle.filter((each) => valuesOf(each).length > 0))
+      const source = random.pick(circle().filter((each) => valuesOf(each).length > 0))
       if (source === undefined) continue
       const value = random.pick(valuesOf(source))
       // A title that is borrowed from elsewhere says nothing about who may call.
@@ -105,33 +211,28 @@ export class Scene {
 
   /** Of the surroundings of a few documents, those with the most people, so that these meet. */
   private crowded(): ReadonlyArray<Source> {
-    const documents = this.current.filter(({ collection }) => collection)
-    const circles = this.random.sample(documents, 4).map((each) => this.beside(this.above([each])))
+    const circles = this.random
+      .sample(this.documents, 4)
+      .map((each) => this.beside(this.above([each])))
     const sizeOf = (circle: ReadonlyArray<Source>) =>
       10 * this.peopleIn(circle).length + circle.length
     return circles.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0] ?? []
   }
 
-  /** These, the documents that they name, and so on. */
   private above(sources: ReadonlyArray<Source>): ReadonlyArray<Source> {
-    const found = new Set(sources)
-    for (const { values } of found)
-      for (const { value } of values)
-        if (!this.memory.people.some((person) => isOf(person, value)))
-          for (const each of this.memory.withId(value)) found.add(each)
-    return [...found]
+    return above(this.memory, sources)
   }
 
-  /** These, and the documents that name one of them. */
   private beside(sources: ReadonlyArray<Source>): ReadonlyArray<Source> {
-    const ids = new Set(sources.map(({ values }) => values.find(isKey)?.value))
-    return this.current.filter(
-      ({ collection, values }) => collection && values.some(({ value }) => ids.has(value))
-    )
+    const found = beside(this.memory, sources)
+    return this.documents === this.memory.documents
+      ? found
+      : found.filter((each) => this.documents.includes(each))
   }
 
   private peopleIn(sources: ReadonlyArray<Source>): ReadonlyArray<Source> {
-    const texts = new Set(sources.flatMap(({ values }) => values.map(({ value }) => value)))
+    const texts = new Set<unknown>()
+    for (const { values } of sources) for (const { value } of values) texts.add(value)
     const makers = new Set(sources.map((each) => this.memory.makerOf(each)))
     return this.people.filter(
       ({ person, values }) =>
@@ -140,9 +241,10 @@ export class Scene {
   }
 }
 
-const isKey = ({ name }: Value) => name === "_id"
-
-const isPersonal = ({ name }: Value) => name === "userId" || name === "email"
-
-const isOf = ({ values }: Source, text: unknown) =>
-  values.some((each) => each.value === text && isPersonal(each))
+/** The values of a call's result that have this name, or else this type if it is a time or a day. */
+const offeredBy = ({ got = [] }: Source, name: string, leaf: unknown): ReadonlyArray<Value> => {
+  const isOfType = isTime(leaf) ? isTime : isDay(leaf) ? isDay : undefined
+  const like = got.filter((each) => each.name === name && typeof each.value === typeof leaf)
+  if (isOfType === undefined) return like.filter(isMadeUp)
+  return like.length > 0 ? like : got.filter(({ value }) => isOfType(value))
+}

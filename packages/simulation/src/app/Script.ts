@@ -85,6 +85,18 @@ export const mapLeaves = (
 
 export const leavesOf = (json: unknown): ReadonlyArray<readonly [unknown, Path]> => {
   const leaves: Array<readonly [unknown, Path]> = []
-  mapLeaves(json, (leaf, path) => leaves.push([leaf, path]))
+  const visit = (part: unknown, path: Path): void => {
+    if (part === null || typeof part !== "object" || isReference(part)) leaves.push([part, path])
+    else if (Array.isArray(part)) part.forEach((each, at) => visit(each, [...path, at]))
+    else for (const [key, each] of Object.entries(part)) visit(each, [...path, key])
+  }
+  visit(json, [])
   return leaves
+}
+
+/** A copy of `json` that has `part` at `path`. */
+export const withPart = (json: unknown, [key, ...rest]: Path, part: unknown): unknown => {
+  if (key === undefined) return part
+  const inner = withPart(Object(json)[key], rest, part)
+  return Array.isArray(json) ? json.with(key as number, inner) : { ...Object(json), [key]: inner }
 }

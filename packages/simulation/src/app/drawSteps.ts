@@ -38,7 +38,9 @@ export function* drawSteps(setting: Setting): Generator<Step> {
   const explorer =
     accounts && new Explorer({ random, memory, caller, services, nextId: () => ++id })
   if (explorer) yield* explorer.begin()
-  const lasting = services.filter((each) => !explorer?.endsSessions(each))
+  const lasting = services.filter(
+    (each) => !explorer?.endsSessions(each) && !explorer?.holdsBack(each)
+  )
   // Each run favours other services (Groce et al., "Swarm testing", 2012).
   const urn = (lasting.length > 0 ? lasting : services).flatMap((each) =>
     Array.from({ length: random.pick(writes(each) ? [1, 2, 6] : [1, 2]) }, () => each)
@@ -70,7 +72,7 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     : [])
     for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
       const before = memory.documentCount
-      yield* numbered(caller.draw(service, 0.5))
+      yield* numbered(caller.draw(service, { newRatio: 0.5 }))
       grew = memory.documentCount > before || (tries === 0 && memory.documentCount === before)
     }
 
@@ -95,6 +97,7 @@ export function* drawSteps(setting: Setting): Generator<Step> {
     if (random.chance(0.15)) yield burst(1, false)
     if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield burst(5, true)
     if (explorer && turn % 2 === 1) yield* explorer.episode()
+    if (explorer && turn === Math.floor(count * 0.9)) yield* explorer.destroy()
     if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
       if (turn < count) yield* explorer.intrude()
       else if (accounts.signOut) yield* explorer.signOut()

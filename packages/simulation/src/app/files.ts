@@ -24,14 +24,23 @@ export const withBytes = (service: Service.Any, payload: unknown): unknown => {
 const isFile = Schema.is(StoredFile)
 
 /** Replaces each file of the payload by the result of an earlier call: of the same user, if there is one. */
-export const withUploads = (call: Call, memory: Memory, random: Random): Call => {
+export const withUploads = (
+  call: Call,
+  memory: Memory,
+  random: Random,
+  takesLatest = false
+): Call => {
   const resolved = memory.resolve(call.payload)
   const valueAt = (path: Path) => path.reduce((part, key) => Object(part)[key], resolved)
   const pick = () => {
-    const all = memory.sources.flatMap(({ call: each }) =>
-      each && isFile(memory.resolve({ $result: each.id, path: [] })) ? [each] : []
+    const all = memory.calls.flatMap(({ call: each, got }) =>
+      got?.some(({ name }) => name === "fileId") &&
+      isFile(memory.resolve({ $result: each!.id, path: [] }))
+        ? [each!]
+        : []
     )
-    return (random.pick(all.filter(({ user }) => equals(user, call.user))) ?? random.pick(all))?.id
+    const own = all.filter(({ user }) => equals(user, call.user))
+    return ((takesLatest ? own.at(-1) : random.pick(own)) ?? random.pick(all))?.id
   }
   const picked = new Map<unknown, number | undefined>()
   const payload = mapLeaves(call.payload, (leaf, path) => {
