@@ -1,5 +1,5 @@
 import { apiKey } from "@better-auth/api-key"
-import { Client, CloudNode, db, Query } from "@distri/core"
+import { Client, CloudNode, db, Mutation, Query } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
@@ -72,6 +72,32 @@ it.effect("[AC30] a check gets past the login, as members of two organizations o
     (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Mine), options), [auth.layer, mine]),
     { seeds: 2, coverageMin: 1 }
   ).pipe(Effect.map(() => assert.equal(seen.size, 3)))
+})
+
+it.effect("[AC30] a user of a check joins no organization that the program has deleted", () => {
+  const { member, organization: organizations } = auth.collections
+  const Close = Mutation.make("Close", { user: Me })
+  const close = Close.toLayer(function* () {
+    const filter = { userId: (yield* Me).id }
+    for (const organizationId of yield* db(member).distinct("organizationId", filter)) {
+      yield* db(member).deleteAll({ organizationId })
+      yield* db(organizations).delete(organizationId)
+    }
+  })
+  const closing = { call: "Close", user: { $user: "ada" } }
+  const steps = [{ signUp: "ada" }, { signUp: "bob" }, closing, { signUp: "cleo" }]
+  return Sim.check(
+    (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Close), options), [auth.layer, close]),
+    {
+      replay: { seed: 1, nodes: 1, steps },
+      invariants: {
+        *"a member has an organization"() {
+          for (const { organizationId } of yield* db(member).find({}))
+            yield* db(organizations).getOrFail(organizationId)
+        }
+      }
+    }
+  )
 })
 
 const cloud = {

@@ -39,12 +39,32 @@ export const makeTestUsers = ({ decodeUser, models }: Settings) => {
     yield* asSystem((yield* Database).documents.execute({ _tag: "Batch", operations }))
     return decodeUser(JSON.stringify({ ...operations[0]!.replace, id, sessionId }))
   })
+  /** The program may have deleted an organization, or closed it by removing its members. */
+  const isRunning = Effect.fnUntraced(
+    function* (organizationId: string) {
+      const { documents } = yield* Database
+      const has = (model: string, filter: Fields) =>
+        Effect.map(
+          documents.count(models[model]!.definition.collection, filter),
+          (count) => count > 0
+        )
+      return (
+        (yield* has("organization", { _id: organizationId })) &&
+        (yield* has("member", { organizationId }))
+      )
+    },
+    (reading) => asSystem(reading)
+  )
   return {
     add: (given: Given) => Effect.orDie(store(given, () => [])),
-    signUp: ({ email, name }: Person, { length }: ReadonlyArray<TestUser>) =>
-      store({ name, email }, (id) => (models["organization"] ? membership(id, length) : [])).pipe(
-        Effect.map((user) => ({ ...user }))
-      ),
+    signUp: Effect.fnUntraced(function* ({ email, name }: Person, others: ReadonlyArray<TestUser>) {
+      const { length } = others
+      const isJoinable =
+        models["organization"] && length >= 2 && (yield* isRunning(organizationOf(length)))
+      const rows = (id: string) =>
+        models["organization"] ? membership(id, length, !!isJoinable) : []
+      return { ...(yield* store({ name, email }, rows)) }
+    }),
     signOut: ({ sessionId }: TestUser) =>
       Database.use(({ documents }) =>
         documents.execute({
@@ -56,14 +76,21 @@ export const makeTestUsers = ({ decodeUser, models }: Settings) => {
   }
 }
 
-/** A check calls no route of better-auth. So its first two users found an organization each, and the others join. */
-const membership = (userId: string, number: number): Array<Row> => {
+const organizationOf = (number: number) => `organization-${number % 2}`
+
+/**
+ * A check calls no route of better-auth. So its first two users found an organization each, and the others join.
+ * If theirs is gone, they found a new one.
+ */
+const membership = (userId: string, number: number, isJoinable: boolean): Array<Row> => {
   // As every user does right after the sign-up, the fifth has none.
   if (number === 4) return []
-  const organizationId = `organization-${number % 2}`
-  const role = ["owner", "owner", "member", "admin"][number] ?? "member"
+  const organizationId = isJoinable ? organizationOf(number) : `organization-${number}`
+  const role = !isJoinable ? "owner" : number === 3 ? "admin" : "member"
   const member: Row = ["member", `member-${userId}`, { organizationId, userId, role }]
-  return number < 2 ? [["organization", organizationId, {}], member] : [member]
+  // With texts of their own, a check can tell which field a result shows.
+  const texts = { name: `Company${number}`, slug: `company-${number}` }
+  return isJoinable ? [member] : [["organization", organizationId, texts], member]
 }
 
 /** What a document gets for a field that nobody gives. */
