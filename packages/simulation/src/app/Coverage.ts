@@ -1,18 +1,29 @@
 /** Counts how the calls of each service ended. A service that never succeeded has hardly been tested. */
 
-/** By service, and then by `"succeeded"` or the name of an error. Plain data, so that threads can send it. */
+/**
+ * By service, and then by `"succeeded"` or the name of an error. Plain data, so that threads can send it.
+ * Until a service succeeds, it also has *hints* at the reason (SIM66), which are no calls.
+ */
 export type Coverage = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 export const succeeded = "succeeded"
 
 export const empty: Coverage = {}
 
+const [said, lacked] = ["hint: said ", "hint: lacked "]
+const isHint = (ending: string) => ending.startsWith("hint: ")
+/** Messages may quote what was sent, and so differ without end. */
+const endingsMax = 40
+
 export const merge = (a: Coverage, b: Coverage): Coverage => {
   const sum = { ...a }
   for (const [service, endings] of Object.entries(b)) {
     const counts = { ...sum[service] }
     for (const [ending, count] of Object.entries(endings))
-      counts[ending] = (counts[ending] ?? 0) + count
+      if (!ending.startsWith(said) || ending in counts || Object.keys(counts).length < endingsMax)
+        counts[ending] = (counts[ending] ?? 0) + count
+    if (counts[succeeded])
+      for (const hint of Object.keys(counts).filter(isHint)) delete counts[hint]
     sum[service] = counts
   }
   return sum
@@ -21,9 +32,26 @@ export const merge = (a: Coverage, b: Coverage): Coverage => {
 export const ofCall = (
   service: string,
   failure: { readonly error: unknown } | undefined
-): Coverage => ({
-  [service]: { [failure === undefined ? succeeded : nameOf(failure.error)]: 1 }
+): Coverage => {
+  if (failure === undefined) return { [service]: { [succeeded]: 1 } }
+  const [name, { message }] = [nameOf(failure.error), Object(failure.error)]
+  // Ids and invented texts have digits.
+  const words =
+    typeof message === "string" &&
+    message
+      .split("\n")[0]!
+      .slice(0, 160)
+      .replaceAll(/[\w@-]*\d[\w@-]*/g, "…")
+  return { [service]: { [name]: 1, ...(words && { [`${said}${name}: ${words}`]: 1 }) } }
+}
+
+/** Of a call for whose `field` there was no document. */
+export const ofLack = (service: string, field: string): Coverage => ({
+  [service]: { [lacked + field]: 1 }
 })
+
+const callsOf = (endings: Coverage[string]) =>
+  Object.entries(endings).filter(([ending]) => !isHint(ending))
 
 const nameOf = (error: unknown): string =>
   typeof error === "string" ? error.slice(0, 40) : (Object(error)._tag ?? "an error")
@@ -34,15 +62,51 @@ export const neverSucceeded = (coverage: Coverage): ReadonlyArray<string> =>
 export const describe = (coverage: Coverage): string => {
   const all = Object.values(coverage)
   const never = neverSucceeded(coverage)
-  const calls = total(all.flatMap((endings) => Object.values(endings)))
+  const calls = total(all.flatMap(callsOf).map(([, count]) => count))
   const successes = total(all.map((endings) => endings[succeeded] ?? 0))
   const headline = `${successes} of ${calls} calls succeeded, of ${all.length - never.length} of ${all.length} services`
   if (never.length === 0) return headline
   return [
     `${headline}. These never did, and so are hardly tested:`,
-    ...never.map((service) => `  ${service}: ${describeEndings(coverage[service]!)}`),
+    ...never.flatMap((service) => [
+      `  ${service}: ${describeEndings(coverage[service]!)}`,
+      ...adviceFor(service, coverage).map((line) => `    ${line}`)
+    ]),
+    `If they refuse made-up values, give those fields examples: Schema.String.annotate({ examples: ["Europe/Berlin"] }).`,
     "If they lack a login, documents or a role, add those with the options signUp, setup and users."
   ].join("\n")
+}
+
+/** The hints of one kind, the commonest first. */
+const hintsOf = (endings: Coverage[string], kind: string) =>
+  Object.entries(endings)
+    .filter(([ending]) => ending.startsWith(kind))
+    .toSorted(([, a], [, b]) => b - a)
+    .map(([ending, count]) => [ending.slice(kind.length), count] as const)
+
+/** The fields for which most calls had no document. */
+const lacksOf = (endings: Coverage[string]) => {
+  const calls = callsOf(endings).reduce((sum, [, count]) => sum + count, 0)
+  return hintsOf(endings, lacked).flatMap(([field, count]) => (count > calls / 2 ? field : []))
+}
+
+const adviceFor = (service: string, coverage: Coverage): ReadonlyArray<string> => {
+  const [message] = hintsOf(coverage[service]!, said)[0] ?? []
+  const lacks = lacksOf(coverage[service]!).map((field) => {
+    // So `bookingId` finds `Book`, and `staffId` finds `AddStaff`.
+    const stem = field
+      .replace(/(_id|Id)s?$/, "")
+      .slice(0, 4)
+      .toLowerCase()
+    const maker = neverSucceeded(coverage).find(
+      (other) =>
+        other !== service &&
+        other.toLowerCase().includes(stem) &&
+        !lacksOf(coverage[other]!).includes(field)
+    )
+    return `no document was there for ${field}${maker ? `; it seems to wait for ${maker}` : ""}`
+  })
+  return [...(message === undefined ? [] : [`most often ${message}`]), ...lacks]
 }
 
 /** Why the check fails, if too few services have succeeded. Those that it cannot call do not count. */
@@ -55,7 +119,7 @@ export const findShortfall = (coverage: Coverage, min = 0): string | undefined =
 
 /** An ending that never happened is the reason why a service is not called. */
 const describeEndings = (endings: Coverage[string]) =>
-  Object.entries(endings)
+  callsOf(endings)
     .toSorted(([, a], [, b]) => b - a)
     .map(([ending, count]) => (count === 0 ? ending : `${count} × ${ending}`))
     .join(", ") || "no payload or user that fits could be drawn"

@@ -15,6 +15,7 @@ import { writes } from "./Calls.ts"
 import { isUpload } from "./files.ts"
 import { intrusions } from "./intrusions.ts"
 import { type Memory, nameOf, type Source } from "./Memory.ts"
+import { repeatRatioOf } from "./repeats.ts"
 import { type Call, isReference, leavesOf, type Step } from "./Script.ts"
 import { crowd, names } from "./signUps.ts"
 import { isDestructive, isSweep, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
@@ -262,7 +263,7 @@ export class Explorer {
     if (this.holdsBack(service)) return false
     let drawn = draw(service)
     if (drawn && lead.isHandover && !this.isOfAnother(drawn)) drawn = draw(service)
-    if (drawn && lead.tries === 0) lead.destroys = mayDestroy(memory, service, drawn)
+    if (drawn && lead.successes.length === 0) lead.destroys ||= mayDestroy(memory, service, drawn)
     lead.tries++
     if (drawn === undefined || this.holdsBack(service)) return false
     const call = { ...drawn, id: nextId() }
@@ -337,7 +338,7 @@ export class Explorer {
   /** At times repeats a call: once, as somebody else, or so often that a page fills. */
   private *echo(service: Service.Any, call: Call): Steps {
     const { caller, nextId, random } = this.parts
-    const times = random.chance(0.02) ? 12 : random.chance(0.1) ? 1 : 0
+    const times = random.chance(0.02) ? 12 : random.chance(0.05 + repeatRatioOf(service)) ? 1 : 0
     for (let left = times; left > 0; left--) yield { ...call, id: nextId() }
     const other = random.chance(0.15) && caller.withUser(service, call)
     if (other) yield { ...other, id: nextId() }

@@ -5,6 +5,7 @@ import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Iterable from "effect/Iterable"
 import { epochMs } from "../kernel/simClock.ts"
+import * as Coverage from "./Coverage.ts"
 import { type Call, isReference, leavesOf, mapLeaves, type Path, type Reference } from "./Script.ts"
 
 /** A text or number, with the name of its field. `written` is how a script gives it. */
@@ -92,6 +93,8 @@ export const isDay = (leaf: unknown): boolean =>
 export class Memory {
   /** The time of the log when the documents were last taken in. */
   nowMs = epochMs
+  /** The ids for which the calls had no document to take. */
+  hints = Coverage.empty
   readonly people: Array<Source> = []
   /** By name. */
   readonly signedOut = new Set<string>()
@@ -201,7 +204,12 @@ export class Memory {
     return leavesOf(json).every(([leaf]) => !isReference(leaf) || this.resolve(leaf) !== undefined)
   }
 
-  noteSent({ payload, user }: Call): void {
+  noteSent({ call, payload, user }: Call): void {
+    const lacks = leavesOf(payload)
+      .map(([, path]) => nameOf(path))
+      .filter((name) => /.(_id|Id)s?$/.test(name) && !this.hasAnyFor(name))
+    for (const name of new Set(lacks))
+      this.hints = Coverage.merge(this.hints, Coverage.ofLack(call, name))
     for (const [leaf] of leavesOf([user, payload])) this.literals.add(leaf)
   }
 
@@ -258,6 +266,11 @@ export class Memory {
       }
     }
     return changes
+  }
+
+  private hasAnyFor(name: string): boolean {
+    const has = (source: Source) => namedIn(name, source).length > 0
+    return this.documents.some(has) || this.people.some(has)
   }
 
   private entryOf(

@@ -20,20 +20,53 @@ const ofTheCloud = new Set([
 
 export const isOfTheCloud = (tag: string | undefined): boolean => ofTheCloud.has(tag!)
 
-export const layerReportingDefects = (report: (violation: Violation) => void) =>
-  Logger.layer(
+export const layerReportingDefects = (report: (violation: Violation) => void) => {
+  const judgeJob = makeJobJudge()
+  return Logger.layer(
     [
       Logger.make(({ cause, logLevel, message }) => {
-        if (logLevel !== "Error") return
-        const [, service, words] =
-          /^(.+?) failed \([\w-]+\)(?:: (.*))?$/s.exec(String(message)) ?? []
-        if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return
-        const detail = `the handler of ${service} ended in a defect: ${words ?? describeCause(cause)}`
-        report(new Violation({ rule: "Defect", subject: service, detail }))
+        if (logLevel !== "Error" && logLevel !== "Warn") return
+        const violation =
+          judgeJob(String(message), cause) ??
+          (logLevel === "Error" ? judgeHandler(String(message), cause) : undefined)
+        if (violation !== undefined) report(violation)
       })
     ],
     { mergeWithExisting: true }
   )
+}
+
+const judgeHandler = (line: string, cause: Cause.Cause<unknown>) => {
+  const [, service, words] = /^(.+?) failed \([\w-]+\)(?:: (.*))?$/s.exec(line) ?? []
+  if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return undefined
+  const detail = `the handler of ${service} ended in a defect: ${words ?? describeCause(cause)}`
+  return new Violation({ rule: "Defect", subject: service, detail })
+}
+
+/**
+ * Reports a job that is given up with the cause of its last attempt (SIM66). What the job stores of it is cut off,
+ * mostly before the error that it wraps. A job that a fault has failed is left to `workflows.ts`.
+ */
+const makeJobJudge = () => {
+  const causes = new Map<string, Cause.Cause<unknown>>()
+  return (line: string, cause: Cause.Cause<unknown>): Violation | undefined => {
+    const [, failed] = /^attempt \d+ of (the job .* of the queue .*) has failed$/s.exec(line) ?? []
+    if (failed !== undefined) return void causes.set(failed, cause)
+    const [, job = "", id, queue] =
+      /^(the job "(.*?)" of the queue (.*?)) is given up /s.exec(line) ?? []
+    const last = causes.get(job)
+    if (last === undefined || isOfTheCloud(Object(Cause.squash(last))._tag)) return undefined
+    const text = describeCause(last)
+    if (text.includes("the simulation lost the")) return undefined
+    const cure = /fetch|HttpClient|\bJSON\b|\bstatus\b|\b[45]\d\d$/m.test(
+      text.replaceAll(/^\s+at .*/gm, "")
+    )
+      ? "It seems to need an answer from outside, which in a check comes only from the option fetch. Let that answer as the real server does."
+      : "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
+    const detail = `a job of the queue ${queue}, id ${id}, has failed for good: ${text}\n${cure}`
+    return new Violation({ rule: "JobFailed", subject: "", detail })
+  }
+}
 
 /** Judges the error of a call that no fault has touched. This also finds a defect if the program has its own logger. */
 export const judgeError = (

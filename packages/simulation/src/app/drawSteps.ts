@@ -8,8 +8,10 @@ import { Caller } from "./Caller.ts"
 import { writes } from "./Calls.ts"
 import { Explorer } from "./Explorer.ts"
 import type { Memory } from "./Memory.ts"
+import { drawRepeats, repeatRatioOf } from "./repeats.ts"
 import type { Burst, Call, Step } from "./Script.ts"
 import type { Accounts } from "./signUps.ts"
+import { isDestructive, isHub, isSweep } from "./tenants.ts"
 
 interface Setting {
   readonly seed: number
@@ -30,27 +32,130 @@ const fewDocuments = 8
 export const nodesFor = (seed: number): number => (seed % 2 === 0 ? 1 : 3)
 
 export function* drawSteps(setting: Setting): Generator<Step> {
-  const { accounts, memory, nodes, seed, services, users } = setting
-  if (services.length === 0) return
-  const random = new Random(seed, "calls")
-  const caller = new Caller(random, memory, users)
-  let [id, subscriptions] = [0, 0]
-  const explorer =
-    accounts && new Explorer({ random, memory, caller, services, nextId: () => ++id })
-  if (explorer) yield* explorer.begin()
-  const lasting = services.filter(
-    (each) => !explorer?.endsSessions(each) && !explorer?.holdsBack(each)
-  )
-  // Each run favours other services (Groce et al., "Swarm testing", 2012).
-  const urn = (lasting.length > 0 ? lasting : services).flatMap((each) =>
-    Array.from({ length: random.pick(writes(each) ? [1, 2, 6] : [1, 2]) }, () => each)
-  )
-  const writing = urn.some(writes) ? urn.filter(writes) : urn
-  const numbered = (call: Call | undefined) => (call === undefined ? [] : [{ ...call, id: ++id }])
+  if (setting.services.length > 0) yield* new Drawing(setting).steps()
+}
+
+class Drawing {
+  private readonly setting: Setting
+  private readonly random: Random
+  private readonly caller: Caller
+  private readonly explorer: Explorer | undefined
+  /** The services to draw from, each as often as it is favoured. */
+  private readonly urn: Array<Service.Any> = []
+  /** The ids of the calls that may be repeated under their key. */
+  private readonly keyed: Array<number> = []
+  /** The names of the services that have deleted much. */
+  private readonly sweepers = new Set<string>()
+  private id = 0
+  private subscriptions = 0
+  private isLate = false
+
+  constructor(setting: Setting) {
+    const { accounts, memory, seed, services, users } = setting
+    const random = new Random(seed, "calls")
+    const caller = new Caller(random, memory, users)
+    this.setting = setting
+    this.random = random
+    this.caller = caller
+    this.explorer =
+      accounts && new Explorer({ random, memory, caller, services, nextId: () => ++this.id })
+  }
+
+  *steps(): Generator<Step> {
+    const { explorer, random, setting } = this
+    const { accounts, nodes, services } = setting
+    if (explorer) yield* explorer.begin()
+    const lasting = services.filter((each) => !explorer?.endsSessions(each))
+    const early = lasting.filter((each) => !explorer?.holdsBack(each))
+    this.favour(early.length > 0 ? early : services)
+    if (!explorer && random.chance(0.8)) yield* this.opening()
+
+    const turns = Math.min(120, (nodes === 1 ? 40 : 12) + (nodes === 1 ? 3 : 1) * services.length)
+    // The episodes make up for it.
+    const count = explorer ? Math.min(turns, 6 + 3 * services.length, 60) : turns
+    for (let turn = 1; turn <= count; turn++) {
+      yield* this.turn()
+      if (random.chance(0.15)) yield this.burst(1, false)
+      if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield this.burst(5, true)
+      if (random.chance(0.1)) yield* this.repeats(1)
+      if (explorer && turn % 2 === 1) yield* explorer.episode()
+      if (turn === Math.floor(count * 0.85)) {
+        this.isLate = true
+        this.favour(lasting.filter((each) => !early.includes(each)))
+        if (explorer) yield* explorer.destroy()
+      }
+      if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
+        if (turn < count) yield* explorer.intrude()
+        else if (accounts!.signOut) yield* explorer.signOut()
+        yield { id: ++this.id, wait: "jobs" }
+        // A key is not remembered for ever.
+        this.keyed.length = 0
+        if (turn < count) yield* this.repeats(3)
+      }
+    }
+  }
+
+  /** Each run favours other services (Groce et al., "Swarm testing", 2012). */
+  private favour(services: ReadonlyArray<Service.Any>): void {
+    for (const each of services)
+      for (let left = this.random.pick(writes(each) ? [1, 2, 6] : [1, 2]); left > 0; left--)
+        this.urn.push(each)
+  }
+
+  /** Stores some documents. Programs tend to list first the services that others depend on. */
+  private *opening(): Generator<Step> {
+    const { memory, services } = this.setting
+    for (const service of services.filter(writes).slice(0, openingMax))
+      for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
+        const before = memory.documentCount
+        yield* this.numbered(this.caller.draw(service, { newRatio: 0.5 }))
+        if (isSweep(before, memory.documentCount)) this.sweepers.add(service._tag)
+        grew = memory.documentCount > before || (tries === 0 && memory.documentCount === before)
+      }
+  }
+
+  private *turn(): Generator<Step> {
+    const { caller, keyed, random, urn } = this
+    const { memory } = this.setting
+    const service = random.pick(urn)
+    const { kind, repeat } = Service.optionsOf(service)
+    const isLive = kind === "query" && random.chance(0.4) && this.subscriptions++ < subscriptionsMax
+    const [call] = this.numbered(caller.draw(service))
+    if (call === undefined) return
+    const before = memory.documentCount
+    yield isLive ? { ...call, live: true } : call
+    // Without this, the services that delete would leave little to work on.
+    if (memory.documentCount > before && before < fewDocuments) urn.push(service)
+    if (isSweep(before, memory.documentCount)) this.sweepers.add(service._tag)
+    if (memory.callWithId(call.id) && random.chance(repeatRatioOf(service)))
+      yield* this.numbered(call)
+    // A mutation is made to take effect once. Another keyed handler has to see to that itself.
+    if (repeat !== "keyed" || (kind === "mutation" && random.chance(0.9))) return
+    keyed.push(call.id)
+    yield { again: random.chance(0.5) ? call.id : random.pick(keyed) }
+  }
+
+  private repeats(count: number): ReadonlyArray<Call> {
+    const calls = drawRepeats(this.random, this.setting.memory, [...new Set(this.urn)], count)
+    return calls.flatMap((call) => this.numbered(call))
+  }
+
+  /** Nothing if it is too early for the call, since it would leave little to work on (SIM64). */
+  private numbered(call: Call | undefined): ReadonlyArray<Call & { readonly id: number }> {
+    const { memory, services } = this.setting
+    if (call === undefined) return []
+    const service = services.find(({ _tag }) => _tag === call.call)!
+    const destroys =
+      this.sweepers.has(call.call) ||
+      this.explorer?.holdsBack(service) ||
+      (isDestructive(service) && memory.documentsIn(call.payload).some((it) => isHub(memory, it)))
+    return destroys && !this.isLate ? [] : [{ ...call, id: ++this.id }]
+  }
 
   /** Calls at one moment. Most share their payload, so that they meet at one document. */
-  const wave = (at: number): ReadonlyArray<Call> => {
-    const service = random.pick(writing)
+  private wave(at: number): ReadonlyArray<Call> {
+    const { caller, random, urn } = this
+    const service = random.pick(urn.some(writes) ? urn.filter(writes) : urn)
     const first = caller.draw(service)
     const rival = () =>
       first === undefined || random.chance(0.4)
@@ -58,53 +163,15 @@ export function* drawSteps(setting: Setting): Generator<Step> {
         : random.chance(0.5)
           ? first
           : caller.withUser(service, first)
-    const calls = [first, ...Array.from({ length: random.integer(1, 4) }, rival)]
-    return calls.flatMap(numbered).map((call) => (at === 0 ? call : { ...call, at }))
-  }
-  const burst = (waves: number, isFaulty: boolean): Burst => {
-    const together = Array.from({ length: waves }, (_, index) => wave(index * waveMs)).flat()
-    return { together, ...(isFaulty && { faults: faultsFor(random, nodes, waves) }), id: ++id }
+    return [first, ...Array.from({ length: random.integer(1, 4) }, rival)]
+      .flatMap((call) => this.numbered(call))
+      .map((call) => (at === 0 ? call : { ...call, at }))
   }
 
-  // An opening stores some documents. Programs tend to list first the services that others depend on.
-  for (const service of !explorer && random.chance(0.8)
-    ? services.filter(writes).slice(0, openingMax)
-    : [])
-    for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
-      const before = memory.documentCount
-      yield* numbered(caller.draw(service, { newRatio: 0.5 }))
-      grew = memory.documentCount > before || (tries === 0 && memory.documentCount === before)
-    }
-
-  const keyed: Array<number> = []
-  const turns = Math.min(120, (nodes === 1 ? 40 : 12) + (nodes === 1 ? 3 : 1) * services.length)
-  // The episodes make up for it.
-  const count = explorer ? Math.min(turns, 6 + 3 * services.length, 60) : turns
-  for (let turn = 1; turn <= count; turn++) {
-    const service = random.pick(urn)
-    const { kind, repeat } = Service.optionsOf(service)
-    const isLive = kind === "query" && random.chance(0.4) && subscriptions++ < subscriptionsMax
-    for (const call of numbered(caller.draw(service))) {
-      const before = memory.documentCount
-      yield isLive ? { ...call, live: true } : call
-      // Without this, the services that delete would leave little to work on.
-      if (memory.documentCount > before && before < fewDocuments) urn.push(service)
-      // A mutation is made to take effect once. Another keyed handler has to see to that itself.
-      if (repeat !== "keyed" || (kind === "mutation" && random.chance(0.9))) continue
-      keyed.push(call.id)
-      yield { again: random.chance(0.5) ? call.id : random.pick(keyed) }
-    }
-    if (random.chance(0.15)) yield burst(1, false)
-    if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield burst(5, true)
-    if (explorer && turn % 2 === 1) yield* explorer.episode()
-    if (explorer && turn === Math.floor(count * 0.9)) yield* explorer.destroy()
-    if (explorer && (turn === Math.floor(count * 0.7) || turn === count)) {
-      if (turn < count) yield* explorer.intrude()
-      else if (accounts.signOut) yield* explorer.signOut()
-      yield { id: ++id, wait: "jobs" }
-      // A key is not remembered for ever.
-      keyed.length = 0
-    }
+  private burst(waves: number, isFaulty: boolean): Burst {
+    const together = Array.from({ length: waves }, (_, index) => this.wave(index * waveMs)).flat()
+    const faults = isFaulty && { faults: faultsFor(this.random, this.setting.nodes, waves) }
+    return { together, ...faults, id: ++this.id }
   }
 }
 

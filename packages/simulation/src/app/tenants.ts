@@ -131,3 +131,7 @@ export const mayDestroy = (memory: Memory, service: Service.Any, { payload }: Ca
 /** Whether a call has deleted much of what was stored, by the counts of the documents. */
 export const isSweep = (before: number, after: number): boolean =>
   before - after >= Math.max(6, before / 3)
+
+/** Whether most other documents name this one. */
+export const isHub = (memory: Memory, document: Source): boolean =>
+  beside(memory, [document]).length > Math.max(3, memory.documentCount / 2)

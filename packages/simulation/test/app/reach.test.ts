@@ -1,0 +1,116 @@
+/** What the check draws. The steps run without a cloud's faults, and one seed serves all tests. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { checkSeed } from "../../src/app/check.ts"
+import type { CheckOptions, SuccessfulCall } from "../../src/app/CheckOptions.ts"
+import * as Coverage from "../../src/app/Coverage.ts"
+import { withExamples } from "../../src/app/examples.ts"
+import { Memory } from "../../src/app/Memory.ts"
+import { callsOf } from "../../src/app/Script.ts"
+import { Random } from "../../src/random/Random.ts"
+import { clinic, Refused, services, signUp } from "./clinic.ts"
+
+/** Only a finding has the steps, so the run fails once a clinic is gone. */
+const run = async () => {
+  let successesOf!: (name: keyof typeof services) => ReadonlyArray<SuccessfulCall<any>>
+  const invariants: CheckOptions["invariants"] = {
+    stop({ calls }) {
+      successesOf = (name) => calls(services[name])
+      return successesOf("DeleteClinic").length === 0
+    }
+  }
+  const { finding } = await Effect.runPromise(checkSeed(clinic, { signUp, invariants }, 2))
+  assert.strictEqual(finding?.rule, "Invariant", finding?.detail)
+  const { steps } = finding!.script
+  return { steps, calls: steps.flatMap(callsOf), successesOf }
+}
+let once: ReturnType<typeof run> | undefined
+const seed = () => (once ??= run())
+
+describe("Sim.check", { timeout: 120_000 }, () => {
+  it("[SIM60] takes the examples of a field, a list, an item and a struct, if they fit", () => {
+    const { Array: List, Int, NullOr, String: Text, Struct } = Schema
+    const schema = Struct({
+      field: NullOr(Text.check(Schema.isMaxLength(3)).annotate({ examples: ["too long", "abc"] })),
+      list: List(Int).annotate({ examples: [[7, 8]] }),
+      items: List(Schema.Date.annotate({ examples: [new Date(0)] })),
+      struct: Struct({ a: Int }).annotate({ examples: [{ a: 9 }] }),
+      plain: Text
+    })
+    const drawn = { field: "", list: [], items: [], struct: { a: 0 }, plain: "x" }
+    assert.deepStrictEqual(withExamples(schema, drawn, new Random(1, ""), 1).shape, {
+      field: "abc",
+      list: [7, 8],
+      items: ["1970-01-01T00:00:00.000Z"],
+      struct: { a: 9 },
+      plain: "x"
+    })
+  })
+
+  it("[SIM60] [SIM61] books a time that a query has offered, and finds it by a word", async () => {
+    const { successesOf } = await seed()
+    assert.isNotEmpty(successesOf("Visit"))
+    assert.isTrue(successesOf("FindVisits").some(({ result }) => result.length > 0))
+  })
+
+  it("[SIM62] gives two tenants documents of each kind, with texts of their own", async () => {
+    const { successesOf } = await seed()
+    const first = [...successesOf("AddRoom"), ...successesOf("Visit")]
+    const [north, south] = ["north", "south"].map((id) => {
+      const isOurs = ({ payload }: SuccessfulCall<any>) => payload.clinicId === id
+      assert.isTrue(successesOf("Visit").some(isOurs), id)
+      return new Set(first.filter(isOurs).map(({ payload }) => payload.name))
+    })
+    const shared = [...north!].filter((name) => /\d$/.test(name) && south!.has(name))
+    assert.isBelow(shared.length, 2)
+  })
+
+  it("[SIM63] tries a service with mixed ids, and as each kind of outsider", async () => {
+    const visits = (await seed()).calls.filter(({ call }) => call === "Visit")
+    const users = visits.map(({ user }) => Object(user).$user ?? "visitor").join(" ")
+    assert.match(users, /(ada|bob) \1 \1 finn visitor cleo/)
+  })
+
+  it("[SIM64] destroys a tenant only late, although that service is listed first", async () => {
+    const { steps } = await seed()
+    assert.isTrue(steps.some((step) => "wait" in step))
+  })
+
+  it("[SIM65] repeats a write without a user under a new key, also after a pause", async () => {
+    const { steps } = await seed()
+    const pause = steps.findIndex((step) => "wait" in step)
+    const paidIn = (part: typeof steps) =>
+      part.flatMap(callsOf).filter(({ call }) => call === "Paid")
+    const [again] = paidIn(steps.slice(pause + 1, pause + 4))
+    const earlier = paidIn(steps.slice(0, pause))
+    assert.deepInclude(
+      earlier.map(({ payload }) => payload),
+      again?.payload
+    )
+    assert.notInclude(
+      earlier.map(({ id }) => id),
+      again!.id
+    )
+  })
+
+  it("[SIM66] says what a service that never succeeds was told, lacks and waits for", () => {
+    const memory = new Memory()
+    memory.noteSent({ call: "Visit", payload: { roomId: "roomid1" } })
+    const refusal = (service: string, message: string) =>
+      Coverage.ofCall(service, { error: new Refused({ message }) })
+    const coverage = [
+      refusal("AddRoom", "not yours"),
+      refusal("AddRoom", "zone1 is no zone"),
+      refusal("AddRoom", "zone2 is no zone"),
+      refusal("Visit", "no room"),
+      memory.hints
+    ].reduce(Coverage.merge)
+    const text = Coverage.describe(coverage)
+    assert.include(text, "0 of 4 calls")
+    assert.include(text, "AddRoom: 3 × Refused\n    most often Refused: … is no zone\n")
+    assert.include(text, "no document was there for roomId; it seems to wait for AddRoom")
+    assert.include(text, "examples")
+    const reached = Coverage.merge(coverage, Coverage.ofCall("Visit", undefined))
+    assert.deepStrictEqual(reached["Visit"], { Refused: 1, succeeded: 1 })
+  })
+})
