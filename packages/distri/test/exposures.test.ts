@@ -1,12 +1,12 @@
 /** A program of two tenants, with one slip of access at a time. */
-import { BetterAuth } from "distri/better-auth"
-import { App } from "distri/app"
-import { Queue, transact } from "distri/cluster"
-import { asSystem, Client, Collection, db, Mutation, Query, User } from "distri"
+import { BetterAuth } from "@distri/better-auth"
+import { App } from "@distri/app"
+import { Queue, transact } from "@distri/cluster"
+import { asSystem, Client, Collection, db, Mutation, Query, User } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { checkSeed } from "../../simulation/src/app/check.ts"
-import { Sim } from "distri/simulation"
+import { checkSeed } from "@distri/simulation/app/check"
+import { Sim } from "@distri/simulation"
 
 const { String: Text, Struct } = Schema
 
@@ -87,7 +87,9 @@ const appWith = (slip: string) => {
       }),
       Join.toLayer((orgId) => Effect.asVoid(loose("join", addSeat(orgId))))
     ],
-    workers: [Jobs.consume((_id) => transact(() => asSystem(db(Notes).deleteAll({ _id }))))]
+    workers: [
+      Jobs.consume((_id) => transact(() => Effect.asVoid(asSystem(db(Notes).deleteAll({ _id })))))
+    ]
   })
 }
 

@@ -1,7 +1,7 @@
 /** A form for a value of a known shape: a document, or the payload of a call. What it cannot lay out is edited as JSON. */
 import type { FieldIssue, FieldShape, ValueShape } from "@distri/core/cloud/EditServices"
 import { h, redraw, type View } from "./dom.ts"
-import { type Control, controlFor } from "./formControls.ts"
+import { type FieldControl, controlFor } from "./formControls.ts"
 import { errorMessage } from "./widgets.ts"
 
 export type Shape = ValueShape
@@ -34,7 +34,7 @@ export class ShapeForm {
   readonly #options: FormOptions
   readonly #isWhole: boolean
   readonly #initial: ReadonlyMap<string, unknown>
-  readonly #fields: ReadonlyArray<readonly [FieldShape, Control]>
+  readonly #fields: ReadonlyArray<readonly [FieldShape, FieldControl]>
   /** The text of each field that the user has touched. The others keep their value exactly. */
   readonly typed: Map<string, string>
   #issues: ReadonlyArray<FieldIssue> = []
@@ -101,7 +101,7 @@ export class ShapeForm {
     return this.#isWhole || path[0] === name
   }
 
-  #fieldView(field: FieldShape, control: Control, position: number) {
+  #fieldView(field: FieldShape, control: FieldControl, position: number) {
     const { isReadOnly, label = "Value", noteOn } = this.#options
     const { name } = field
     const id = `${this.#id}-${position}`

@@ -119,8 +119,10 @@ class Rehearsal extends Director {
     const { findings, plan, world } = this
     for (const node of world.nodes) yield* this.awaitStart(node, 1)
     for (const { name } of world.nodes) this.sides.set(name, "old")
-    if (plan.backup === undefined) yield* this.setUp(plan.setup)
+    const setup = plan.backup === undefined ? plan.setup : undefined
+    if (Effect.isEffect(setup)) yield* this.setUp(setup)
     yield* this.signUp()
+    if (setup && !Effect.isEffect(setup)) yield* this.setUp(setup(this.memory.users))
     this.services.old = servicesOf(world.nodes[0]!)
     // Without a backup, these calls store the data.
     for (let round = 0; round < (plan.backup ? 1 : 4); round++) yield* this.call()
@@ -160,8 +162,7 @@ class Rehearsal extends Director {
     yield* this.setUp(Effect.forEach(names.slice(0, crowd), one))
   }
 
-  private *setUp(setup: Plan["setup"]): Steps {
-    if (setup === undefined) return
+  private *setUp(setup: Effect.Effect<unknown, unknown, Client | Database>): Steps {
     const client = Client.layer({ seeds: [this.world.addressPool.addressOf("n1")] })
     yield* this.onNode((database) =>
       Effect.provide(Effect.provideService(setup, Database, database), client)

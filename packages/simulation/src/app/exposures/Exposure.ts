@@ -65,11 +65,16 @@ const groupBy = <A>(items: ReadonlyArray<A>, keyOf: (item: A) => string) =>
 
 const sorted = (texts: ReadonlyArray<string>) => [...new Set(texts)].toSorted()
 
-const aligned = (rows: ReadonlyArray<ReadonlyArray<string>>) =>
-  rows.map((row) => {
-    const widthOf = (at: number) => Math.min(44, Math.max(...rows.map((each) => each[at]!.length)))
-    return `  ${row.map((cell, at) => cell.padEnd(widthOf(at))).join("  ")}`.trimEnd()
-  })
+/** A longer cell does not widen its column. */
+const alignedMax = 44
+
+const aligned = (rows: ReadonlyArray<ReadonlyArray<string>>) => {
+  const widthOf = (at: number) =>
+    Math.min(alignedMax, Math.max(...rows.map((row) => row[at]!.length)))
+  return rows.map((row) =>
+    `  ${row.map((cell, at) => cell.padEnd(widthOf(at))).join("  ")}`.trimEnd()
+  )
+}
 
 /** The new ones come first. */
 export const describeExposures = (exposures: ReadonlyArray<Exposure>): ReadonlyArray<string> => {

@@ -2,6 +2,7 @@
 import { collectionInfos, Restriction } from "@distri/core/functions/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import { isDate } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import { memoize } from "effect/Function"
 
@@ -22,7 +23,7 @@ const decoder = new TextDecoder()
 
 /** Bytes count as text, since they may be a CSV. */
 export const leavesIn = (value: unknown, field = "", key = ""): ReadonlyArray<Leaf> => {
-  if (value instanceof Date) return [{ field, key, value: value.toJSON(), isDate: true }]
+  if (isDate(value)) return [{ field, key, value: value.toJSON(), isDate: true }]
   if (value instanceof Uint8Array) return [{ field, key, value: decoder.decode(value) }]
   if (Array.isArray(value)) return value.flatMap((item) => leavesIn(item, field, key))
   if (typeof value === "object" && value !== null)

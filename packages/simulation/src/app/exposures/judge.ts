@@ -72,8 +72,10 @@ export const findShown = Effect.fnUntraced(function* (of: Case, seen: ReadonlyAr
         ? seen.some(({ value }) => value === leaf.value)
         : isAmong(leaf, seen)
     const shown = leaves.filter((leaf) => isSeen(leaf) && !isAmong(leaf, sent))
-    if (shown.length === 0 || (yield* mayRead(of, located))) continue
     const { collection, document } = located
+    // A job may already have read what the call has added.
+    const isNew = find(before, collection, document._id) === undefined
+    if (shown.length === 0 || isNew || (yield* mayRead(of, located))) continue
     for (const leaf of shown)
       secrets.push({ ...leaf, document, target: `${collection}.${leaf.field}` })
   }
