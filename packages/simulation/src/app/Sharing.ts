@@ -3,8 +3,8 @@
  *
  * Any such value may be, or hold, a constant of the program, which must not change for good. So:
  *
- * - What a handler or caller has held is changed after the step, while the replicas are compared with their
- *   fingerprints, and is then restored. No other code runs in between.
+ * - What a handler or caller has held is changed after the step, while the replicas are searched for a change, and is
+ *   then restored. No other code runs in between. An object that no document holds is spared that (SIM67).
  * - `db`, `publish` and `offer` get copies of their arguments, which are changed for good as soon as they return. A commit
  *   that comes later must not have a trace of that.
  * - Two runs, reads or subscribers must not get one object. Only the outermost counts, since a schema may put
@@ -12,9 +12,7 @@
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import type { Intermediary } from "@distri/core/functions/Inspection"
-import type { State, Stored } from "@distri/store/state/State"
-import * as Tree from "@distri/store/tree/Tree"
-import * as Canonical from "@distri/store/value/Canonical"
+import type { State } from "@distri/store/state/State"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -22,6 +20,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { copy, hasTrace, isChangeable, scramble, whileScrambled } from "./inPlace.ts"
 import { withSecondRuns } from "./keptReads.ts"
+import { findChanged, ReplicaWatch } from "./ReplicaWatch.ts"
 import { show, Violation } from "./Violation.ts"
 
 const blame = "A program may change its values in place, so please report this as a bug of Distri"
@@ -30,7 +29,7 @@ export class Sharing {
   /** Since the last check, each with its description. */
   private held: Array<readonly [what: string, value: unknown]> = []
   private readonly owners = new WeakMap<object, object>()
-  private readonly searched = new WeakSet<Stored>()
+  private readonly watch = new ReplicaWatch()
   private violation: Violation | undefined
 
   /** For the nodes. */
@@ -60,24 +59,23 @@ export class Sharing {
 
   /** Fails if anything that was noted is shared. `replicas`: by the names of their nodes. */
   check(replicas: ReadonlyMap<string, State>): Effect.Effect<void, Violation> {
-    const documents = [...replicas].flatMap(([node, state]) => documentsOf(node, state))
-    const findChanged = (value: unknown) =>
-      whileScrambled(value, () => documents.find(({ stored }) => !isIntact(stored)))
+    const { added, all } = this.watch.update(replicas)
+    const findShared = (value: unknown) =>
+      whileScrambled(value, () => findChanged(all), this.watch.mayHold)
     const { held } = this
     this.held = []
-    if (held.length > 0 && findChanged(held) !== undefined) {
-      const isDamaged = findChanged(undefined) !== undefined
+    if (held.length > 0 && findShared(held.map(([, value]) => value)) !== undefined) {
+      const isDamaged = findChanged(all) !== undefined
       const [what, value] = isDamaged
         ? ["a value that the program has changed"]
-        : held.find(([, each]) => findChanged(each))!
-      const { place } = findChanged(value)!
+        : held.find(([, each]) => findShared(each))!
+      const { place } = findShared(value)!
       this.report(what, `shares an object with ${place}: a change in place changes the replica`)
     }
-    for (const { place, stored } of documents) {
-      if (this.searched.has(stored)) continue
-      this.searched.add(stored)
-      if (!hasTrace(JSON.stringify(stored.document))) continue
-      const how = `was changed after the call, and ${place} has the change: ${show(stored.document)}`
+    for (const watched of added) {
+      const { document } = watched.stored
+      if (!hasTrace(JSON.stringify(document))) continue
+      const how = `was changed after the call, and ${watched.place} has the change: ${show(document)}`
       this.report("an argument of db or publish", how)
     }
     return this.violation ?? Effect.void
@@ -90,13 +88,14 @@ export class Sharing {
 
   private readonly runHandler: Intermediary = (name, handler, [payload]) =>
     Effect.withFiber(({ context }) => {
-      const users = [...context.mapUnsafe].filter(([key]) => key.startsWith("User/"))
       // A query gets the values of its guard, and of the handler that runs it.
       const isOwn = Option.isSome(Context.getOption(context, DbWrite))
       const note = (what: string, value: unknown) =>
         isOwn ? this.noteOwn(what, value, "run") : this.note(what, value)
       note(`the payload of ${name}`, payload)
-      for (const [, user] of users) note(`the user of ${name}`, user)
+      context.mapUnsafe.forEach((service, key) => {
+        if (key.startsWith("User/")) note(`the user of ${name}`, service)
+      })
       return Effect.onExit(handler(payload), (exit) => Effect.sync(() => this.noteExit(name, exit)))
     })
 
@@ -127,19 +126,4 @@ const documentsIn = (result: unknown): ReadonlyArray<unknown> => {
   const found = Option.isOption(result) ? Option.getOrUndefined(result) : result
   const isPage = !("_id" in Object(found)) && Array.isArray(Object(found).documents)
   return [isPage ? Object(found).documents : found].flat().filter((each) => "_id" in Object(each))
-}
-
-const documentsOf = (node: string, { collections }: State) =>
-  Array.from(Tree.entries(collections)).flatMap(([collection, { documents }]) =>
-    Array.from(Tree.entries(documents), ([id, stored]) => ({
-      stored,
-      get place() {
-        return `the document ${show(id)} of ${collection} on ${node}`
-      }
-    }))
-  )
-
-const isIntact = ({ document, fingerprint }: Stored) => {
-  const measured = Canonical.measure(document)
-  return measured._tag !== "Issue" && measured.fingerprint === fingerprint
 }

@@ -37,12 +37,17 @@ export const scramble = (object: object): (() => void) => {
   return () => void Reflect.deleteProperty(object, mark)
 }
 
-/** Returns what `look` sees while everything in `value` is changed. */
-export const whileScrambled = <A>(value: unknown, look: () => A): A => {
+/** Returns what `look` sees while everything in `value` is changed. `maySee`: whether it can notice an object. */
+export const whileScrambled = <A>(
+  value: unknown,
+  look: () => A,
+  maySee: (object: object) => boolean = () => true
+): A => {
   const objects = new Set<unknown>([value])
   // The loop also visits what it adds.
-  for (const each of objects) for (const member of membersOf(each)) objects.add(member)
-  const undos = [...objects].filter(isChangeable).map(scramble)
+  for (const each of objects)
+    for (const member of membersOf(each)) if (Predicate.isObjectOrArray(member)) objects.add(member)
+  const undos = [...objects].filter(isChangeable).filter(maySee).map(scramble)
   try {
     return look()
   } finally {
@@ -52,8 +57,7 @@ export const whileScrambled = <A>(value: unknown, look: () => A): A => {
 
 const membersOf = (value: unknown): ReadonlyArray<unknown> => {
   if (!Predicate.isObjectOrArray(value) || ArrayBuffer.isView(value)) return []
-  const isKeyed = value instanceof Map || value instanceof Set
-  return (isKeyed ? [...value] : Object.values(value)).filter(Predicate.isObjectOrArray)
+  return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }
 
 /** Copies dates, bytes, lists and plain objects, and adds each copy to `made`. Other objects stay as they are. */
