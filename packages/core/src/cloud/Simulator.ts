@@ -10,6 +10,8 @@ import type { CloudNode, CloudNodeOptions } from "./CloudNode.ts"
 
 /** What the simulator knows of the node on one machine. It decides by this which faults the cloud survives. */
 export interface Simulator {
+  /** Set by the simulator: takes the place of the default of `shardsPerGroup` (SIM68). */
+  shardsPerGroup?: number | undefined
   /** Set when the node begins to start. */
   options?: CloudNodeOptions
   services?: ReadonlyMap<string, Service.Any>
@@ -29,6 +31,10 @@ export const Simulator = Context.Reference<Simulator | undefined>("@distri/core/
 /** Not an effect, because one more step of a fiber would change the order of events for existing seeds. */
 export const tellSimulator = (facts: Simulator): void =>
   void Object.assign(Fiber.getCurrent()?.getRef(Simulator) ?? {}, facts)
+
+/** Undefined outside the simulator. Like `tellSimulator`, it takes no step of the fiber. */
+export const simulatedShards = (): number | undefined =>
+  Fiber.getCurrent()?.getRef(Simulator)?.shardsPerGroup
 
 /** What code outside of any fiber needs to start one in a simulated process. */
 export interface SimulatedProcess {

@@ -22,6 +22,8 @@ export abstract class Director {
   coverage = Coverage.empty
   protected readonly memory = new Memory()
   protected world!: World
+  /** Each of the usual 300 shards costs a write whenever it moves, and a few still reach every node (SIM68). */
+  protected readonly shardsPerGroup: number | undefined = 12
 
   /** Makes a node, at each of its starts. */
   protected abstract node(options: CloudNodeOptions): ReturnType<AnyOptions["node"]>
@@ -49,6 +51,7 @@ export abstract class Director {
   private *boot(world: World, aheadMs: number): Steps<[]> {
     this.world = world
     world.shiftWallClocks(aheadMs)
+    for (const { cloud } of world.nodes) cloud.shardsPerGroup = this.shardsPerGroup
     for (const machine of world.machines) machine.boot()
     yield* this.direct()
     return []

@@ -77,6 +77,8 @@ export const run = (plan: Plan) =>
 
 class Rehearsal extends Director {
   readonly findings = new Findings()
+  /** The messages of a backup name their shards, and an earlier release has the usual number. */
+  protected override readonly shardsPerGroup = undefined
   private readonly plan: Plan
   private readonly random: Random
   /** The release with which each node starts next. Without an entry, it starts from the backup. */
