@@ -25,7 +25,9 @@ const watched = () => {
   const check = (held: object = {}) => {
     sharing.note("the result", held)
     const checking = sharing.check(new Map([["n1", { ...State.empty, collections }]]))
-    return Effect.runSync(Effect.catch(checking, ({ detail }) => Effect.succeed(detail))) ?? "none"
+    return Effect.runSync(
+      Effect.match(checking, { onFailure: ({ detail }) => detail, onSuccess: () => "none" })
+    )
   }
   assert.equal(check(), "none")
   return { check, counts, document }
