@@ -69,6 +69,9 @@ export class Caller {
   private readonly profiles = new Map<string, unknown>()
   /** By service: the fields whose new text it has stored. They need no known one. */
   private readonly freeFields = new Map<string, Set<string>>()
+  /** By service that has succeeded, and field: the collection whose ids it has always had, as a `room` may. */
+  private readonly idFields = new Map<string, Map<string, string | undefined>>()
+  private readonly guesses = new Map<string, number>()
   private readonly invented = new Set<unknown>()
   private newValues = 0
   private newDays = 0
@@ -125,13 +128,17 @@ export class Caller {
     return fits ? { ...call, user } : undefined
   }
 
-  /** Notes which of its fields a call that has succeeded was free to choose. */
+  /** Notes which fields of a call that has succeeded were free to choose, and which had an id. */
   learn({ call, id, payload }: Call): void {
     const free = this.freeFields.get(call) ?? new Set()
     this.freeFields.set(call, free)
+    const ids = this.idFields.get(call) ?? new Map<string, string | undefined>()
+    this.idFields.set(call, ids)
     for (const [leaf, path] of leavesOf(payload)) {
-      if (!this.invented.has(leaf)) continue
       const name = nameOf(path)
+      const collection = this.memory.withId(this.memory.resolve(leaf))[0]?.collection
+      if (!ids.has(name) || collection === undefined) ids.set(name, collection)
+      if (!this.invented.has(leaf)) continue
       const stored = isIdName(name) ? this.memory.withId(leaf) : this.memory.holdersOf(leaf)
       if (stored.some(({ steps }) => steps!.at(-1) === id)) free.add(name)
     }
@@ -145,6 +152,8 @@ export class Caller {
     if ((isDay(leaf) || isTime(leaf)) && random.chance(isPlain ? 1 : 0.6)) return []
     const isSearch = !writes(service) && typeof leaf === "string" && asksForWords.test(name)
     if (isSearch && random.chance(isPlain ? 1 : 0.8)) return scene.word(service._tag)
+    const id = typeof leaf === "string" && !hasExample ? this.unnamedId(draft, name) : []
+    if (id.length > 0) return id
     const { isUserOptional, user } = Service.optionsOf(service)
     // A member gives the address of a person, as for an invitation. A visitor gives their own.
     const isOfPerson = /mail/i.test(name) && user !== undefined && !isUserOptional
@@ -156,6 +165,20 @@ export class Caller {
       if (isPlain && !scene.isGivenOut(name)) return []
     }
     return scene.value(name, leaf, knownRatio, !hasExample && !free?.has(name))
+  }
+
+  /** An id for a field whose name does not say so. Until its service succeeds, each collection is tried in turn. */
+  private unnamedId({ isPlain, scene, service: { _tag } }: Draft, name: string): Candidates {
+    const { guesses, idFields, memory, random } = this
+    if (scene!.hasId || named(name, memory.documents).length > 0) return []
+    const learnt = idFields.get(_tag)?.get(name)
+    if (learnt !== undefined) return isPlain || random.chance(0.9) ? scene!.idIn(learnt) : []
+    const turn = guesses.get(_tag) ?? 0
+    if (idFields.has(_tag) || !random.chance(isPlain ? 1 : 0.5)) return []
+    guesses.set(_tag, turn + 1)
+    const all = [...new Set(memory.documents.map(({ collection }) => collection!))]
+    // First it gets a new text, which may be all that it needs.
+    return turn === 0 || all.length === 0 ? [] : scene!.idIn(all.at(-1 - ((turn - 1) % all.length))!)
   }
 
   /** Mostly one that the service has accepted. */
