@@ -93,7 +93,12 @@ export class Caller {
     const sample = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(sample)) return undefined
     const ratio = isPlain ? 1 : isOdd ? 0.5 : 0.9
-    const { exampleAt, shape } = withExamples(schema, sample.value, random, ratio)
+    const { exampleAt, shape } = withExamples(
+      schema,
+      isPlain ? firstPage(schema, sample.value) : sample.value,
+      random,
+      ratio
+    )
     const scene = this.sceneAbout(about, tenant)
     if (writes(service)) scene?.takeUpOffer(shape)
     const sources = scene ? [] : random.chance(0.85) ? memory.currentSources : memory.sources
@@ -178,7 +183,9 @@ export class Caller {
     guesses.set(_tag, turn + 1)
     const all = [...new Set(memory.documents.map(({ collection }) => collection!))]
     // First it gets a new text, which may be all that it needs.
-    return turn === 0 || all.length === 0 ? [] : scene!.idIn(all.at(-1 - ((turn - 1) % all.length))!)
+    return turn === 0 || all.length === 0
+      ? []
+      : scene!.idIn(all.at(-1 - ((turn - 1) % all.length))!)
   }
 
   /** Mostly one that the service has accepted. */
@@ -338,6 +345,13 @@ export class Caller {
 }
 
 export const isIdName = (name: string): boolean => /(_id|Id|^id)s?$/.test(name)
+
+/** Without its cursor, if it may be left out. */
+const firstPage = (schema: Schema.Top, shape: unknown): unknown => {
+  if (Object(shape).cursor === undefined) return shape
+  const rest = Struct.omit(Object(shape), ["cursor"])
+  return Json.countIssues(schema, rest) <= Json.countIssues(schema, shape) ? rest : shape
+}
 
 /** Effect draws no text that passes the usual limits of a line, such as 255 characters. */
 const lengthened = (leaf: unknown) =>

@@ -109,7 +109,7 @@ export class Explorer {
         }
       for (const lead of this.leads)
         if (lead.successes.length === 0 || (!writes(lead.service) && !lead.hasShown))
-          yield* this.reachIn(id, lead, 1)
+          yield* this.reachIn(id, lead)
     }
   }
 
@@ -285,8 +285,8 @@ export class Explorer {
     if (memory.callWithId(call.id) === undefined) return false
     if (lead.successes.push(call) === 1) this.opened.push(lead)
     lead.hasShown ||= memory.calls.at(-1)!.got!.length > 0
-    if (!writes(service)) return true
     caller.learn(call)
+    if (!writes(service)) return true
     lead.isHandover ??= this.isOfAnother(call)
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
     const isGone = ({ id }: Tenant) => memory.withId(id).every(({ isDeleted }) => isDeleted)

@@ -153,13 +153,15 @@ export class Memory {
 
   /** Without the people whose user names a deleted document, such as a session. */
   get signedIn(): ReadonlyArray<Source> {
+    return this.derive(this.listLasting).filter(({ person }) => !this.signedOut.has(person!))
+  }
+
+  private readonly listLasting = () => {
     const isGone = ({ value }: Value) => {
       const documents = this.withId(value)
       return documents.length > 0 && documents.every(({ isDeleted }) => isDeleted)
     }
-    return this.people.filter(
-      ({ person, values }) => !this.signedOut.has(person!) && !values.some(isGone)
-    )
+    return this.people.filter(({ values }) => !values.some(isGone))
   }
 
   /** Undefined unless it has succeeded. */
@@ -193,6 +195,7 @@ export class Memory {
 
   /** `json` without its references. A reference that leads nowhere becomes `undefined`. */
   resolve(json: unknown): unknown {
+    if (typeof json !== "object") return json
     return mapLeaves(json, (leaf) => {
       if (isReference(leaf))
         return (leaf.path ?? []).reduce((part, key) => Object(part)[key], this.rootOf(leaf))

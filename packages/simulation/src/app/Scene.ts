@@ -118,14 +118,21 @@ export class Scene {
     return [/^[\p{L}\d]+/u.exec(String(value))![0]]
   }
 
+  idIn(collection: string): ReadonlyArray<Value["written"]> {
+    return this.closest(
+      (each) => (each.collection === collection ? each.values.filter(isKey) : []),
+      true
+    )
+  }
+
   /** Whether the field takes what the program gives out, such as an id or a token. */
   isGivenOut(name: string): boolean {
-    const isToken = (each: Value) => each.name === name && isMadeUp(each) && !isTime(each.value)
-    const others = this.current.filter(({ collection = "" }) => !collection.startsWith("auth-"))
-    const like = named(name, /^(name|title)$/.test(name) ? others : this.current)
-    return (
-      name !== "" &&
-      like.some((each) => isKey(each) || (typeof each.value === "string" && isToken(each)))
+    // The name of an organisation may not be from the script either.
+    if (/^(name|title|)$/.test(name)) return false
+    const isToken = (each: Value) =>
+      each.name === name && isMadeUp(each) && typeof each.value === "string" && !isTime(each.value)
+    return this.current.some((source) =>
+      namedIn(name, source).some((each) => isKey(each) || isToken(each))
     )
   }
 

@@ -47,8 +47,20 @@ export const above = (memory: Memory, sources: ReadonlyArray<Source>): ReadonlyA
 
 /** These, and the documents that name one of them. */
 export const beside = (memory: Memory, sources: ReadonlyArray<Source>): ReadonlyArray<Source> => {
-  const ids = new Set(sources.map(idOf))
-  return memory.documents.filter(({ values }) => values.some(({ value }) => ids.has(value)))
+  const namers = memory.derive(findNamers)
+  return [...new Set(sources.flatMap((each) => namers.get(idOf(each)) ?? []))]
+}
+
+/** By each text, the documents that have it. */
+const findNamers = ({ documents }: Memory) => {
+  const namers = new Map<unknown, Array<Source>>()
+  for (const document of documents)
+    for (const { value } of document.values) {
+      if (typeof value !== "string") continue
+      if (!namers.has(value)) namers.set(value, [])
+      namers.get(value)!.push(document)
+    }
+  return namers
 }
 
 /** By the id of a tenant, its seats. */
