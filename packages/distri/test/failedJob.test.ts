@@ -9,6 +9,7 @@ class Letters extends Queue.make("letters", Schema.String, { maxAttempts: 1 }) {
 class Send extends Mutation.make("Send") {}
 
 const askProvider = async () => {
+  // oxlint-disable-next-line eslint/no-restricted-globals -- the simulator answers it
   const { status } = await fetch("https://provider.test")
   if (status !== 200) throw new Error(`the provider has answered ${status}`)
 }

@@ -90,7 +90,10 @@ export class Caller {
     const { payload: schema } = Parts.of(service)
     const isPlain = tenant !== undefined
     const isOdd = !isPlain && random.chance(this.oddRatio)
-    const sample = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
+    const sample =
+      isPlain && writes(service) && random.chance(0.8)
+        ? this.fullSample(schema)
+        : Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(sample)) return undefined
     const ratio = isPlain ? 1 : isOdd ? 0.5 : 0.9
     const { exampleAt, shape } = withExamples(
@@ -100,7 +103,7 @@ export class Caller {
       ratio
     )
     const scene = this.sceneAbout(about, tenant)
-    if (writes(service)) scene?.takeUpOffer(shape)
+    if (writes(service)) scene?.takeUpOffer(shape, this.freeFields.get(service._tag))
     const sources = scene ? [] : random.chance(0.85) ? memory.currentSources : memory.sources
     const focus = this.focusFor(shape, sources)
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
@@ -149,6 +152,12 @@ export class Caller {
     }
   }
 
+  /** Of a few, that with the most fields, so that a document gets its optional ones too, such as a file. */
+  private fullSample(schema: Schema.Top): Option.Option<unknown> {
+    const samples = Array.from({ length: 4 }, () => Json.sample(schema, 4, this.random.uint32()))
+    return samples.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
+  }
+
   private fromScene(draft: Draft, name: string, leaf: unknown, hasExample: boolean): Candidates {
     const { isPlain, knownRatio, service } = draft
     const [{ random }, scene] = [this, draft.scene!]
@@ -165,8 +174,9 @@ export class Caller {
     const free = this.freeFields.get(service._tag)
     if (writes(service) && !isOfPerson) {
       // A text that is copied from elsewhere would hide where a result has it from (SIM62).
-      const newRatio = isPlain ? 1 : isIdName(name) ? 0.5 : scene.hasId ? 0.9 : 0
-      if (free?.has(name) && random.chance(newRatio)) return []
+      if (free?.has(name) && (isPlain || (isIdName(name) && random.chance(0.5)))) return []
+      if (free?.has(name) && scene.hasId && !isIdName(name))
+        return random.chance(0.2) ? scene.sentBefore(service._tag, name) : []
       if (isPlain && !scene.isGivenOut(name)) return []
     }
     return scene.value(name, leaf, knownRatio, !hasExample && !free?.has(name))
@@ -359,3 +369,10 @@ const lengthened = (leaf: unknown) =>
 
 const hasUser = ({ call, values }: Source) =>
   call?.user !== undefined || values.some(({ value }) => strangers.includes(value as string))
+
+const sizeOf = (sample: Option.Option<unknown>) =>
+  new Set(
+    Option.toArray(sample)
+      .flatMap(leavesOf)
+      .map(([, path]) => nameOf(path))
+  ).size

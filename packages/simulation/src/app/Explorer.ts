@@ -12,13 +12,13 @@ import type * as Service from "@distri/core/rpc/Service"
 import type { Random } from "../random/Random.ts"
 import { type Caller, isIdName } from "./Caller.ts"
 import { writes } from "./Calls.ts"
-import { isUpload } from "./files.ts"
 import { intrusions } from "./intrusions.ts"
+import { documentsOf, isOfAnother, type Lead, needsOf, pastOf } from "./Lead.ts"
 import { type Memory, nameOf, type Source } from "./Memory.ts"
 import { repeatRatioOf } from "./repeats.ts"
-import { type Call, isReference, leavesOf, type Step } from "./Script.ts"
+import { type Call, leavesOf, type Step } from "./Script.ts"
 import { crowd, names } from "./signUps.ts"
-import { isDestructive, isSweep, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
+import { isDestructive, isSweep, lonerOf, mayDestroy, type Tenant, tenantsOf } from "./tenants.ts"
 
 interface Parts {
   readonly random: Random
@@ -26,27 +26,6 @@ interface Parts {
   readonly caller: Caller
   readonly services: ReadonlyArray<Service.Any>
   readonly nextId: () => number
-}
-
-/** What a run has learnt about a service. */
-interface Lead {
-  readonly service: Service.Any
-  readonly successes: Array<Call>
-  /** Of its first success, and until then of its latest try. */
-  sequence: ReadonlyArray<Lead>
-  /** Those whose ids that call had. */
-  collections: ReadonlyArray<string | undefined>
-  /** The reads and uploads whose results that call has taken up. */
-  needs: ReadonlyArray<Lead>
-  /** The collections to which it has added. */
-  readonly makes: Set<string | undefined>
-  tries: number
-  /** Whether a result has had anything in it. */
-  hasShown?: boolean
-  destroys?: boolean
-  /** Whether that call took up what another user had made, as an invitation. Such sequences bring people together. */
-  isHandover?: boolean
-  endsSessions?: boolean
 }
 
 type Steps<A = void> = Generator<Step, A>
@@ -88,29 +67,44 @@ export class Explorer {
       if (lead.successes.length === 0) yield* this.repeat(lead)
       if (lead.isHandover) for (let times = 0; times < 2; times++) yield* this.repeat(lead)
     }
-    yield* this.furnish()
+    yield* this.furnish(false)
   }
 
-  /** Gives the two largest tenants the kinds of documents that they lack, and tries what has never succeeded. */
-  private *furnish(): Steps {
-    const { memory } = this.parts
-    const founding = this.opened.find(({ makes }) =>
-      makes.has(tenantsOf(memory)[0]?.collection ?? "")
-    )
-    for (let tries = 0; founding && tries < triesMax && this.rivals().length < 2; tries++)
-      yield* this.attempt(founding)
+  /** Gives the two largest tenants new documents, or only the kinds that they lack. Tries what has never succeeded. */
+  private *furnish(isAfresh: boolean): Steps {
+    const { founding } = this
+    for (let tries = 0; tries < triesMax; tries++)
+      if (founding && this.rivals().length < 2) yield* this.attempt(founding)
     for (const { id } of this.rivals()) {
       const lacks = (collection: string | undefined) =>
-        !this.tenant(id)?.documents.some((each) => each.collection === collection)
-      for (const lead of this.opened.slice())
-        if (lead !== founding && !lead.endsSessions && [...lead.makes].some(lacks)) {
-          for (const need of lead.needs) yield* this.reachIn(id, need)
-          yield* this.reachIn(id, lead)
-        }
+        isAfresh ||
+        !this.parts.memory.documents.some(
+          (each) => each.collection === collection && this.tenant(id)?.owns(each)
+        )
+      for (const lead of this.makers) if ([...lead.makes].some(lacks)) yield* this.supply(id, lead)
       for (const lead of this.leads)
         if (lead.successes.length === 0 || (!writes(lead.service) && !lead.hasShown))
           yield* this.reachIn(id, lead)
     }
+  }
+
+  private *supply(id: unknown, lead: Lead): Steps {
+    for (const need of lead.needs) yield* this.reachIn(id, need)
+    yield* this.reachIn(id, lead, lead.isHandover ? 1 : triesMax)
+  }
+
+  /** The service that makes a tenant. */
+  private get founding(): Lead | undefined {
+    const [tenant] = tenantsOf(this.parts.memory)
+    return tenant && this.opened.find(({ makes }) => makes.has(tenant.collection))
+  }
+
+  /** The services that add documents to a tenant. */
+  private get makers(): ReadonlyArray<Lead> {
+    const { founding } = this
+    return this.opened.filter(
+      (lead) => lead !== founding && this.isOpen(lead) && lead.makes.size > 0
+    )
   }
 
   /** The largest tenant, and the largest whose founder is not in it. */
@@ -160,11 +154,9 @@ export class Explorer {
   /** Lets others try each service on the documents of a tenant, or else of a user. What deletes comes last. */
   *intrude(): Steps {
     const { memory } = this.parts
+    yield* this.furnish(true)
     // By now all may be colleagues.
     yield* this.signUp(memory.signedIn.length + 1)
-    yield* this.furnish()
-    const rankOf = ({ destroys, service }: Lead) =>
-      destroys ? 3 : isDestructive(service) ? 2 : Number(writes(service))
     for (const lead of this.leads.toSorted((a, b) => rankOf(a) - rankOf(b)))
       if (!lead.endsSessions) yield* this.intrudeBy(lead)
   }
@@ -172,8 +164,15 @@ export class Explorer {
   private *intrudeBy(lead: Lead): Steps {
     const { caller, memory, nextId, random } = this.parts
     const { service, successes } = lead
+    // The last one without a tenant may have founded or joined one.
+    if (this.newcomers.length > 2 && lonerOf(memory) === undefined)
+      yield* this.signUp(memory.signedIn.length + 1)
     const tenants = random.sample(this.rivals(), 2)
     const calls: Array<Call | undefined> = []
+    // A document that an earlier service has closed would not show that it can be changed.
+    const maker = this.makers.find(({ makes }) => makes.has(lead.collections[0]))
+    if (tenants[0] && maker && writes(service) && lead.makes.size === 0)
+      yield* this.supply(tenants[0].id, maker)
     for (const { id } of tenants) {
       for (const need of lead.needs) yield* this.reachIn(id, need, 1)
       const read = writes(service) ? undefined : yield* this.reachIn(id, lead, 1)
@@ -262,12 +261,12 @@ export class Explorer {
       caller.draw(of, { newRatio: 0.25, about: this.subject, tenant })
     if (this.holdsBack(service)) return false
     let drawn = draw(service)
-    if (drawn && lead.isHandover && !this.isOfAnother(drawn)) drawn = draw(service)
+    if (drawn && lead.isHandover && !isOfAnother(memory, drawn)) drawn = draw(service)
     if (drawn && lead.successes.length === 0) lead.destroys ||= mayDestroy(memory, service, drawn)
     lead.tries++
     if (drawn === undefined || this.holdsBack(service)) return false
     const call = { ...drawn, id: nextId() }
-    const about = this.documentsOf(call)
+    const about = documentsOf(memory, call)
     const [sessions, tenants, stored] = [
       memory.signedIn.length,
       tenantsOf(memory),
@@ -278,16 +277,21 @@ export class Explorer {
     const step = rival ? { together: [call, { ...rival, id: nextId() }], id: nextId() } : call
     yield step
     if (lead.successes.length === 0 && (about.length > 0 || lead.sequence.length === 0)) {
-      lead.needs = this.needsOf(call)
-      lead.sequence = [...this.pastOf(about), ...lead.needs, lead].slice(-sequenceMax)
+      lead.needs = needsOf(memory, this.leads, call)
+      lead.sequence = [...pastOf(memory, this.leads, about), ...lead.needs, lead].slice(
+        -sequenceMax
+      )
       lead.collections = about.map(({ collection }) => collection)
     }
     if (memory.callWithId(call.id) === undefined) return false
     if (lead.successes.push(call) === 1) this.opened.push(lead)
     lead.hasShown ||= memory.calls.at(-1)!.got!.length > 0
     caller.learn(call)
+    // A file may be optional, and so have been missing from the first call.
+    const uploads = needsOf(memory, this.leads, call).filter((each) => writes(each.service))
+    lead.needs = [...new Set([...lead.needs, ...uploads])]
     if (!writes(service)) return true
-    lead.isHandover ??= this.isOfAnother(call)
+    lead.isHandover ??= isOfAnother(memory, call)
     lead.endsSessions ||= !rival && memory.signedIn.length < sessions
     const isGone = ({ id }: Tenant) => memory.withId(id).every(({ isDeleted }) => isDeleted)
     lead.destroys ||= !rival && (tenants.some(isGone) || isSweep(stored, memory.documentCount))
@@ -299,27 +303,6 @@ export class Explorer {
     if (changed.length > 0 && lead.successes.length <= 2) yield* this.pressOn()
     if (this.isOpen(lead)) yield* this.echo(service, drawn)
     return true
-  }
-
-  /** Those whose ids a call has, or else whose tokens. */
-  private documentsOf({ payload }: Call): ReadonlyArray<Source> {
-    const { memory } = this.parts
-    const named = memory.documentsIn(payload)
-    if (named.length > 0) return named
-    const tokens = leavesOf(payload).filter(([leaf]) => isReference(leaf) && !("$user" in leaf))
-    return tokens.flatMap(([leaf]) => memory.holdersOf(memory.resolve(leaf)))
-  }
-
-  private needsOf({ call, payload }: Call): ReadonlyArray<Lead> {
-    const tags = leavesOf(payload).map(
-      ([leaf]) => this.parts.memory.callWithId(Object(leaf).$result)?.call
-    )
-    return this.leads.filter(
-      ({ service }) =>
-        service._tag !== call &&
-        tags.includes(service._tag) &&
-        (!writes(service) || isUpload(service))
-    )
   }
 
   /** A document in a new state may open a service that has only failed so far. */
@@ -344,19 +327,6 @@ export class Explorer {
     if (other) yield { ...other, id: nextId() }
   }
 
-  private isOfAnother(call: Call): boolean {
-    const { memory } = this.parts
-    const makers = memory.documentsIn(call.payload).flatMap((each) => memory.makerOf(each) ?? [])
-    return makers.length > 0 && !makers.includes(memory.makerOf({ call })!)
-  }
-
-  /** The services that have written the youngest of these documents. */
-  private pastOf(documents: ReadonlyArray<Source>): ReadonlyArray<Lead> {
-    const [steps = []] = documents.map((each) => each.steps!).toSorted((a, b) => b[0]! - a[0]!)
-    const tags = new Set(steps.map((id) => this.parts.memory.callWithId(id)?.call))
-    return [...tags].flatMap((tag) => this.leads.filter(({ service }) => service._tag === tag))
-  }
-
   /** Mostly a service that takes the id of the subject. */
   private follower(): Lead {
     const open = this.leads.filter(this.isOpen)
@@ -367,7 +337,11 @@ export class Explorer {
 
   /** Of two, that which has succeeded less. Tries count a little, or a hopeless one would take them all. */
   private rarest(leads: ReadonlyArray<Lead>): Lead | undefined {
-    const wear = ({ successes, tries }: Lead) => successes.length + tries / 3
     return this.parts.random.sample(leads, 2).toSorted((a, b) => wear(a) - wear(b))[0]
   }
 }
+
+const rankOf = ({ destroys, service }: Lead) =>
+  destroys ? 3 : isDestructive(service) ? 2 : Number(writes(service))
+
+const wear = ({ successes, tries }: Lead) => successes.length + tries / 3

@@ -23,7 +23,7 @@ import {
   type Value
 } from "./Memory.ts"
 import { leavesOf } from "./Script.ts"
-import { above, beside, isOf, isPersonal, type Tenant } from "./tenants.ts"
+import { above, beside, isOf, peopleNamedBy, type Tenant } from "./tenants.ts"
 
 /** The share of values that are taken from anywhere: another's, or a deleted one. */
 const strayRatio = 0.04
@@ -42,6 +42,7 @@ export class Scene {
   private readonly documents: ReadonlyArray<Source>
   private readonly current: ReadonlyArray<Source>
   private readonly people: ReadonlyArray<Source>
+  private readonly isPlain: boolean
   private readonly strayRatio: number
   private anchor: Source | undefined
   /** The call whose result this one takes up. */
@@ -54,6 +55,7 @@ export class Scene {
     this.memory = memory
     this.wanted = wanted.filter(isInside)
     this.people = memory.signedIn
+    this.isPlain = tenant !== undefined
     this.strayRatio = tenant ? 0 : strayRatio
     this.calls = memory.calls.slice(-callsMax).filter(isInside)
     this.documents = tenant ? memory.documents.filter(isInside) : memory.documents
@@ -63,18 +65,19 @@ export class Scene {
 
   /**
    * Mostly builds on an *offer*: a call that was given some ids of `shape`, and has returned what another of its
-   * fields takes, as a list of free times does (SIM61).
+   * fields takes, as a list of free times does (SIM61). `free`: the fields that take any text.
    */
-  takeUpOffer(shape: unknown): void {
+  takeUpOffer(shape: unknown, free?: ReadonlySet<string>): void {
     const { calls, memory, random } = this
     const fields = leavesOf(shape).map(([leaf, path]) => [nameOf(path), leaf] as const)
     const scoreOf = (source: Source) => {
-      const sent = source.values.slice(0, source.values.length - source.got!.length)
+      const sent = sentOf(source).values
       const isSent = (name: string) =>
         sent.some((each) => each.name === name && memory.withId(each.value).length > 0)
       const ids = fields.filter(([name]) => isSent(name)).length
       const isOffered = ([name, leaf]: (typeof fields)[number]) =>
         !isSent(name) &&
+        !free?.has(name) &&
         offeredBy(source, name, leaf).some(({ value }) => memory.holdersOf(value).length === 0)
       return ids > 0 && fields.some(isOffered) ? ids : 0
     }
@@ -97,25 +100,30 @@ export class Scene {
     return value === undefined ? [] : [value.written]
   }
 
-  /** A word of a text that a call has stored nearby, at best in a collection that the name of the service has. */
+  /** A word of a text that a call has stored nearby. At best the service has found such a word, or names its collection. */
   word(service: string): ReadonlyArray<string> {
-    const { anchor, documents, random } = this
-    const textsOf = ({ values }: Source) =>
-      values.filter(
-        (each) => !isMadeUp(each) && !isKey(each) && /^\p{L}{2}/u.test(String(each.value))
-      )
+    const { anchor, documents, memory, random } = this
     const near = anchor ? this.beside(this.above([anchor])) : documents
-    const all = near.filter((each) => textsOf(each).length > 0)
-    const meant = all.filter(({ collection }) =>
+    const meant = near.filter(({ collection }) =>
       service.toLowerCase().includes(collection!.toLowerCase().replace(/(ie)?s$/, ""))
     )
-    const source = random.pick(meant.length > 0 && random.chance(0.9) ? meant : all)
-    if (source === undefined) return []
-    const texts = textsOf(source)
-    // A word that ends in a number is new, and so is no status or role.
-    const own = texts.filter(({ value }) => /^\p{L}+\d/u.test(String(value)))
-    const { value } = random.pick(own.length > 0 ? own : texts)
-    return [/^[\p{L}\d]+/u.exec(String(value))![0]]
+    const all = wordsIn(meant.length > 0 && random.chance(0.9) ? meant : near)
+    const hits = memory.calls.filter(({ call, got }) => call!.call === service && got!.length > 0)
+    // A new word is the name of its field and a number.
+    const fields = wordsIn(hits.map(sentOf)).map((word) => word.replace(/\d+$/, ""))
+    const news = all.filter((word) => /\d$/.test(word))
+    const likely = news.filter((word) => fields.includes(word.replace(/\d+$/, "")))
+    const words = [likely, news].find((each) => each.length > 0 && random.chance(0.85)) ?? all
+    return random.sample(words, 1)
+  }
+
+  /** What an earlier call of the service had in this field, about the same documents. */
+  sentBefore(service: string, name: string): ReadonlyArray<Value["written"]> {
+    const near = this.above(this.anchor ? [this.anchor] : [])
+    const calls = this.calls.filter(
+      (each) => each.call!.call === service && this.above([each]).some((it) => near.includes(it))
+    )
+    return this.random.sample(named(name, calls), 1).map(({ written }) => written)
   }
 
   idIn(collection: string): ReadonlyArray<Value["written"]> {
@@ -127,12 +135,11 @@ export class Scene {
 
   /** Whether the field takes what the program gives out, such as an id or a token. */
   isGivenOut(name: string): boolean {
-    // The name of an organisation may not be from the script either.
-    if (/^(name|title|)$/.test(name)) return false
-    const isToken = (each: Value) =>
-      each.name === name && isMadeUp(each) && typeof each.value === "string" && !isTime(each.value)
+    if (isLabel(name)) return false
     return this.current.some((source) =>
-      namedIn(name, source).some((each) => isKey(each) || isToken(each))
+      namedIn(name, source).some(
+        (each) => isKey(each) || (each.name === name && isToken(each) && !isTime(each.value))
+      )
     )
   }
 
@@ -148,7 +155,7 @@ export class Scene {
     const fits = ({ value }: Value) => typeof value === typeof leaf
     const like = named(name, this.current).filter(fits)
     const hasKeys = name !== "" && like.some(isKey)
-    const isId = hasKeys || name.endsWith("Id") || (this.strayRatio === 0 && this.isGivenOut(name))
+    const isId = hasKeys || name.endsWith("Id") || (this.isPlain && this.isGivenOut(name))
     if (!random.chance(isId ? 1 - this.strayRatio : knownRatio)) return []
     if (like.length === 0 && isTime(leaf))
       return this.closest(({ values }) => values.filter(({ value }) => isTime(value)))
@@ -201,11 +208,13 @@ export class Scene {
           () => start,
           () => this.above(start),
           () => this.beside(this.above(start)),
-          () => this.crowded(),
+          () => (this.isPlain ? [] : this.crowded()),
           () => current
         ]
     for (const circle of circles) {
-      const source = random.pick(circle().filter((each) => valuesOf(each).length > 0))
+      const fitting = circle().filter((each) => valuesOf(each).length > 0)
+      // The youngest is least likely to be cancelled or closed.
+      const source = this.isPlain && random.chance(0.9) ? fitting.at(-1) : random.pick(fitting)
       if (source === undefined) continue
       const value = random.pick(valuesOf(source))
       // A title that is borrowed from elsewhere says nothing about who may call.
@@ -238,20 +247,32 @@ export class Scene {
   }
 
   private peopleIn(sources: ReadonlyArray<Source>): ReadonlyArray<Source> {
-    const texts = new Set<unknown>()
-    for (const { values } of sources) for (const { value } of values) texts.add(value)
-    const makers = new Set(sources.map((each) => this.memory.makerOf(each)))
-    return this.people.filter(
-      ({ person, values }) =>
-        makers.has(person) || values.some((each) => isPersonal(each) && texts.has(each.value))
-    )
+    const names = new Set(sources.flatMap((each) => peopleNamedBy(this.memory, each)))
+    return this.people.filter(({ person }) => names.has(person))
   }
 }
+
+const isToken = (each: Value) =>
+  isMadeUp(each) && typeof each.value === "string" && !/\s/.test(each.value)
+
+/** Such a text opens nothing, even if the program has made it up. */
+const isLabel = (name: string) => /^(name|title|)$/.test(name)
 
 /** The values of a call's result that have this name, or else this type if it is a time or a day. */
 const offeredBy = ({ got = [] }: Source, name: string, leaf: unknown): ReadonlyArray<Value> => {
   const isOfType = isTime(leaf) ? isTime : isDay(leaf) ? isDay : undefined
   const like = got.filter((each) => each.name === name && typeof each.value === typeof leaf)
-  if (isOfType === undefined) return like.filter(isMadeUp)
+  if (isOfType === undefined) return isLabel(name) ? [] : like.filter(isToken)
   return like.length > 0 ? like : got.filter(({ value }) => isOfType(value))
+}
+
+/** A call without its result. */
+const sentOf = ({ got = [], values }: Source): Source => ({
+  values: values.slice(0, values.length - got.length)
+})
+
+/** The first word of each text that is from the script. */
+const wordsIn = (sources: ReadonlyArray<Source>): ReadonlyArray<string> => {
+  const texts = sources.flatMap(({ values }) => values.filter((it) => !isMadeUp(it) && !isKey(it)))
+  return [...new Set(texts.flatMap(({ value }) => /^\p{L}{2}[\p{L}\d]*/u.exec(`${value}`) ?? []))]
 }

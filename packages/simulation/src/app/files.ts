@@ -30,6 +30,7 @@ export const withUploads = (
   random: Random,
   takesLatest = false
 ): Call => {
+  if (!JSON.stringify(call.payload)?.includes('"fileId"')) return call
   const resolved = memory.resolve(call.payload)
   const valueAt = (path: Path) => path.reduce((part, key) => Object(part)[key], resolved)
   const pick = () => {

@@ -1,4 +1,5 @@
 /** Turns the calls of two tenants' founders into those of people who may have no right to them (SIM63). */
+import * as Parts from "@distri/core/rpc/codec/Parts"
 import * as Service from "@distri/core/rpc/Service"
 import * as Struct from "effect/Struct"
 import type { Caller } from "./Caller.ts"
@@ -6,8 +7,7 @@ import { writes } from "./Calls.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
 import { type Call, isReference, leavesOf } from "./Script.ts"
-import { type Tenant, tenantsOf } from "./tenants.ts"
-import * as Parts from "@distri/core/rpc/codec/Parts"
+import { lonerOf, type Tenant } from "./tenants.ts"
 
 const mixesMax = 4
 
@@ -22,9 +22,7 @@ export const intrusions = (
   if (victim === undefined || foreign === undefined) return []
   const as = (person: string | undefined, call: Call | undefined) =>
     (person && call && caller.asPerson(service, call, person)) || []
-  const all = tenantsOf(memory)
   const outsider = other?.seats.find(({ person }) => !victim.has(person))?.person
-  const loner = memory.signedIn.findLast(({ person }) => !all.some((each) => each.has(person)))
   const roles = new Set([victim.seats[0]!.role])
   // A role that one tenant lacks is tried in the other.
   const colleagues = tenants.flatMap(({ seats }, at) =>
@@ -38,7 +36,7 @@ export const intrusions = (
   return [
     mixes.flatMap((call) => (call.user === undefined ? call : as(outsider, call))),
     as(outsider, foreign),
-    as(loner?.person, foreign),
+    as(lonerOf(memory), foreign),
     Service.optionsOf(service).isUserOptional ? Struct.omit(foreign, ["user"]) : [],
     colleagues
   ].flat()
@@ -56,11 +54,12 @@ const mixesOf = (
   const isTheirs = (part: unknown) =>
     !writes(service) ||
     leavesOf(part).some(([leaf]) => isReference(leaf) || memory.withId(leaf).length > 0)
-  return fields
-    .filter(
-      ([key, part]) =>
-        isTheirs(part) && JSON.stringify(part) !== JSON.stringify(Object(own.payload)[key])
-    )
+  const differing = fields.filter(
+    ([key, part]) =>
+      isTheirs(part) && JSON.stringify(part) !== JSON.stringify(Object(own.payload)[key])
+  )
+  // With only one such field, nothing of their own is left.
+  return (differing.length > 1 ? differing : [])
     .map(([key, part]) => ({ ...own, payload: { ...Object(own.payload), [key]: part } }))
     .filter(
       ({ payload }) => Json.countIssues(Parts.of(service).payload, memory.resolve(payload)) === 0

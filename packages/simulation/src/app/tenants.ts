@@ -20,13 +20,13 @@ export interface Tenant {
   readonly collection: string | undefined
   /** Of those who are signed in. The first is the founder's: an owner's, or else the oldest. */
   readonly seats: ReadonlyArray<Seat>
-  readonly documents: ReadonlyArray<Source>
+  owns(document: Source): boolean
   has(person: string | undefined): boolean
   /** Whether a document or a call names no other tenant. */
   admits(source: Source): boolean
 }
 
-export const isPersonal = ({ name }: Value): boolean => name === "userId" || name === "email"
+const isPersonal = ({ name }: Value): boolean => name === "userId" || name === "email"
 
 export const isOf = ({ values }: Source, text: unknown): boolean =>
   values.some((each) => each.value === text && isPersonal(each))
@@ -34,7 +34,21 @@ export const isOf = ({ values }: Source, text: unknown): boolean =>
 const idOf = ({ values }: Source) => values.find(isKey)?.value
 
 const personalTexts = ({ people }: Memory) =>
-  new Set(people.flatMap(({ values }) => values.filter(isPersonal).map(({ value }) => value)))
+  new Map(
+    people.flatMap(({ person, values }) =>
+      values.filter(isPersonal).map(({ value }) => [value, person] as const)
+    )
+  )
+
+/** The names of its maker, and of those whose id or address it has. */
+export const peopleNamedBy = (
+  memory: Memory,
+  source: Source
+): ReadonlyArray<string | undefined> => {
+  const [names, personal] = [[memory.makerOf(source)], memory.derive(personalTexts)]
+  for (const { value } of source.values) if (personal.has(value)) names.push(personal.get(value))
+  return names
+}
 
 /** These, the documents that they name, and so on. */
 export const above = (memory: Memory, sources: ReadonlyArray<Source>): ReadonlyArray<Source> => {
@@ -101,30 +115,32 @@ const findTenants = (memory: Memory): ReadonlyArray<Tenant> => {
       )
     return known.get(source)!
   }
-  const rankOf = ({ role }: Seat) => Number(role !== "owner")
   return [...seatsById].map(([id, seats]) => ({
     id,
     collection: memory.withId(id).toSorted((a, b) => a.steps![0]! - b.steps![0]!)[0]!.collection,
     seats: seats.toSorted((a, b) => rankOf(a) - rankOf(b) || a.since - b.since),
-    get documents() {
-      return memory.documents.filter((each) => idsAbove(each).includes(id))
-    },
+    owns: (document) => idsAbove(document).includes(id),
     has: (person) => seats.some((seat) => seat.person === person),
     admits: (source) => idsAbove(source).every((each) => each === id)
   }))
 }
 
-/** Those with somebody who is signed in, and first those with the most. */
+/** Those with somebody who is signed in, and first those with the most roles and people. */
 export const tenantsOf = (memory: Memory): ReadonlyArray<Tenant> => {
   const present = new Set(memory.signedIn.map(({ person }) => person))
   return memory
     .derive(findTenants)
-    .map((tenant): Tenant => {
-      const seats = tenant.seats.filter(({ person }) => present.has(person))
-      return Object.create(tenant, { seats: { value: seats } })
-    })
+    .map((each) => ({ ...each, seats: each.seats.filter(({ person }) => present.has(person)) }))
     .filter(({ seats }) => seats.length > 0)
-    .toSorted((a, b) => b.seats.length - a.seats.length)
+    .toSorted((a, b) => rolesIn(b) - rolesIn(a) || b.seats.length - a.seats.length)
+}
+
+const rolesIn = ({ seats }: Tenant) => new Set(seats.map(({ role }) => role)).size
+
+/** Somebody who is signed in and has no tenant. */
+export const lonerOf = (memory: Memory): string | undefined => {
+  const tenants = memory.derive(findTenants)
+  return memory.signedIn.findLast(({ person }) => !tenants.some((each) => each.has(person)))?.person
 }
 
 export const isDestructive = (service: Service.Any): boolean =>
@@ -147,3 +163,5 @@ export const isSweep = (before: number, after: number): boolean =>
 /** Whether most other documents name this one. */
 export const isHub = (memory: Memory, document: Source): boolean =>
   beside(memory, [document]).length > Math.max(3, memory.documentCount / 2)
+
+const rankOf = ({ role }: Seat) => Number(role !== "owner")

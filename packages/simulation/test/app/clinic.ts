@@ -9,7 +9,7 @@ import {
   Query,
   User
 } from "@distri/core"
-import { Effect, Layer, Option, Schema } from "effect"
+import { DateTime, Effect, Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import type { CheckOptions } from "../../src/app/CheckOptions.ts"
 
@@ -74,7 +74,9 @@ const requireOwner = Effect.fnUntraced(function* (clinicId: string) {
   if (seats === 0) yield* refuse("not yours")
 })
 const startsOn = (weekday: number, text: string) =>
-  new Date(text).getUTCDay() === weekday ? [new Date(`${text}T10:17:00Z`)] : []
+  Option.toArray(DateTime.make(`${text}T10:17:00Z`))
+    .map(DateTime.toDate)
+    .filter((start) => start.getUTCDay() === weekday)
 
 const handlers = Layer.mergeAll(
   DeleteClinic.toLayer(function* ({ clinicId }) {

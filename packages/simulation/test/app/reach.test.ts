@@ -1,4 +1,5 @@
-/** What the check draws. The steps run without a cloud's faults, and one seed serves all tests. */
+/** What the check draws. One seed without faults serves most tests. */
+import { date } from "@distri/store/value/Compare"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { checkSeed } from "../../src/app/check.ts"
@@ -33,7 +34,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     const schema = Struct({
       field: NullOr(Text.check(Schema.isMaxLength(3)).annotate({ examples: ["too long", "abc"] })),
       list: List(Int).annotate({ examples: [[7, 8]] }),
-      items: List(Schema.Date.annotate({ examples: [new Date(0)] })),
+      items: List(Schema.Date.annotate({ examples: [date(0)] })),
       struct: Struct({ a: Int }).annotate({ examples: [{ a: 9 }] }),
       plain: Text
     })
@@ -96,8 +97,6 @@ describe("Sim.check", { timeout: 120_000 }, () => {
   it("[SIM66] says what a service that never succeeds was told, lacks and waits for", () => {
     const memory = new Memory()
     memory.noteSent({ call: "Visit", payload: { roomId: "roomid1" } })
-    const refusal = (service: string, message: string) =>
-      Coverage.ofCall(service, { error: new Refused({ message }) })
     const coverage = [
       refusal("AddRoom", "not yours"),
       refusal("AddRoom", "zone1 is no zone"),
@@ -114,3 +113,6 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     assert.deepStrictEqual(reached["Visit"], { Refused: 1, succeeded: 1 })
   })
 })
+
+const refusal = (service: string, message: string) =>
+  Coverage.ofCall(service, { error: new Refused({ message }) })
