@@ -64,6 +64,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     })
     const shared = [...north!].filter((name) => /\d$/.test(name) && south!.has(name))
     assert.isBelow(shared.length, 2)
+    assert.isAbove(north!.size + south!.size, first.length / 2)
   })
 
   it("[SIM63] tries a service with mixed ids, and as each kind of outsider", async () => {
