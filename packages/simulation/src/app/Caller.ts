@@ -69,6 +69,9 @@ export class Caller {
   private readonly profiles = new Map<string, unknown>()
   /** By service: the fields whose new text it has stored. They need no known one. */
   private readonly freeFields = new Map<string, Set<string>>()
+  /** By service that has succeeded, and field: the collection whose ids it has always had, as a `room` may. */
+  private readonly idFields = new Map<string, Map<string, string | undefined>>()
+  private readonly guesses = new Map<string, number>()
   private readonly invented = new Set<unknown>()
   private newValues = 0
   private newDays = 0
@@ -87,12 +90,20 @@ export class Caller {
     const { payload: schema } = Parts.of(service)
     const isPlain = tenant !== undefined
     const isOdd = !isPlain && random.chance(this.oddRatio)
-    const sample = Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
+    const sample =
+      isPlain && writes(service) && random.chance(0.8)
+        ? this.fullSample(schema)
+        : Json.sample(schema, random.pick(isOdd ? [0, 8, 100] : [2, 4]), random.uint32())
     if (Option.isNone(sample)) return undefined
     const ratio = isPlain ? 1 : isOdd ? 0.5 : 0.9
-    const { exampleAt, shape } = withExamples(schema, sample.value, random, ratio)
+    const { exampleAt, shape } = withExamples(
+      schema,
+      isPlain ? firstPage(schema, sample.value) : sample.value,
+      random,
+      ratio
+    )
     const scene = this.sceneAbout(about, tenant)
-    if (writes(service)) scene?.takeUpOffer(shape)
+    if (writes(service)) scene?.takeUpOffer(shape, this.freeFields.get(service._tag))
     const sources = scene ? [] : random.chance(0.85) ? memory.currentSources : memory.sources
     const focus = this.focusFor(shape, sources)
     const knownRatio = random.chance(newRatio) ? 0.1 : random.pick([0.8, 1, 1])
@@ -125,16 +136,26 @@ export class Caller {
     return fits ? { ...call, user } : undefined
   }
 
-  /** Notes which of its fields a call that has succeeded was free to choose. */
+  /** Notes which fields of a call that has succeeded were free to choose, and which had an id. */
   learn({ call, id, payload }: Call): void {
     const free = this.freeFields.get(call) ?? new Set()
     this.freeFields.set(call, free)
+    const ids = this.idFields.get(call) ?? new Map<string, string | undefined>()
+    this.idFields.set(call, ids)
     for (const [leaf, path] of leavesOf(payload)) {
-      if (!this.invented.has(leaf)) continue
       const name = nameOf(path)
+      const collection = this.memory.withId(this.memory.resolve(leaf))[0]?.collection
+      if (!ids.has(name) || collection === undefined) ids.set(name, collection)
+      if (!this.invented.has(leaf)) continue
       const stored = isIdName(name) ? this.memory.withId(leaf) : this.memory.holdersOf(leaf)
       if (stored.some(({ steps }) => steps!.at(-1) === id)) free.add(name)
     }
+  }
+
+  /** Of a few, that with the most fields, so that a document gets its optional ones too, such as a file. */
+  private fullSample(schema: Schema.Top): Option.Option<unknown> {
+    const samples = Array.from({ length: 4 }, () => Json.sample(schema, 4, this.random.uint32()))
+    return samples.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a))
   }
 
   private fromScene(draft: Draft, name: string, leaf: unknown, hasExample: boolean): Candidates {
@@ -145,17 +166,36 @@ export class Caller {
     if ((isDay(leaf) || isTime(leaf)) && random.chance(isPlain ? 1 : 0.6)) return []
     const isSearch = !writes(service) && typeof leaf === "string" && asksForWords.test(name)
     if (isSearch && random.chance(isPlain ? 1 : 0.8)) return scene.word(service._tag)
+    const id = typeof leaf === "string" && !hasExample ? this.unnamedId(draft, name) : []
+    if (id.length > 0) return id
     const { isUserOptional, user } = Service.optionsOf(service)
     // A member gives the address of a person, as for an invitation. A visitor gives their own.
     const isOfPerson = /mail/i.test(name) && user !== undefined && !isUserOptional
     const free = this.freeFields.get(service._tag)
     if (writes(service) && !isOfPerson) {
       // A text that is copied from elsewhere would hide where a result has it from (SIM62).
-      const newRatio = isPlain ? 1 : isIdName(name) ? 0.5 : scene.hasId ? 0.9 : 0
-      if (free?.has(name) && random.chance(newRatio)) return []
+      if (free?.has(name) && (isPlain || (isIdName(name) && random.chance(0.5)))) return []
+      if (free?.has(name) && scene.hasId && !isIdName(name))
+        return random.chance(0.2) ? scene.sentBefore(service._tag, name) : []
       if (isPlain && !scene.isGivenOut(name)) return []
     }
     return scene.value(name, leaf, knownRatio, !hasExample && !free?.has(name))
+  }
+
+  /** An id for a field whose name does not say so. Until its service succeeds, each collection is tried in turn. */
+  private unnamedId({ isPlain, scene, service: { _tag } }: Draft, name: string): Candidates {
+    const { guesses, idFields, memory, random } = this
+    if (scene!.hasId || named(name, memory.documents).length > 0) return []
+    const learnt = idFields.get(_tag)?.get(name)
+    if (learnt !== undefined) return isPlain || random.chance(0.9) ? scene!.idIn(learnt) : []
+    const turn = guesses.get(_tag) ?? 0
+    if (idFields.has(_tag) || !random.chance(isPlain ? 1 : 0.5)) return []
+    guesses.set(_tag, turn + 1)
+    const all = [...new Set(memory.documents.map(({ collection }) => collection!))]
+    // First it gets a new text, which may be all that it needs.
+    return turn === 0 || all.length === 0
+      ? []
+      : scene!.idIn(all.at(-1 - ((turn - 1) % all.length))!)
   }
 
   /** Mostly one that the service has accepted. */
@@ -316,9 +356,23 @@ export class Caller {
 
 export const isIdName = (name: string): boolean => /(_id|Id|^id)s?$/.test(name)
 
+/** Without its cursor, if it may be left out. */
+const firstPage = (schema: Schema.Top, shape: unknown): unknown => {
+  if (Object(shape).cursor === undefined) return shape
+  const rest = Struct.omit(Object(shape), ["cursor"])
+  return Json.countIssues(schema, rest) <= Json.countIssues(schema, shape) ? rest : shape
+}
+
 /** Effect draws no text that passes the usual limits of a line, such as 255 characters. */
 const lengthened = (leaf: unknown) =>
   typeof leaf === "string" && leaf.length > 5 ? [leaf.padEnd(300, "x")] : []
 
 const hasUser = ({ call, values }: Source) =>
   call?.user !== undefined || values.some(({ value }) => strangers.includes(value as string))
+
+const sizeOf = (sample: Option.Option<unknown>) =>
+  new Set(
+    Option.toArray(sample)
+      .flatMap(leavesOf)
+      .map(([, path]) => nameOf(path))
+  ).size
