@@ -60,7 +60,10 @@ const appWith = (slip: string) => {
     handlers: [
       Seats.rules(Me, { read: ofOrg, write: ofOrg }),
       Orgs.rules(Me, { read: orgItself, write: orgItself }),
-      Notes.rules(Me, { read: slip === "rule" ? () => Effect.succeed({}) : ofOrg, write: ofOrg }),
+      Notes.rules(Me, {
+        read: (me) => Effect.map(ofOrg(me), (own) => (slip === "rule" ? {} : own)),
+        write: ofOrg
+      }),
       Found.toLayer(function* (text) {
         const orgId = yield* Effect.orDie(asSystem(db(Orgs).add({})))
         yield* asSystem(addSeat(orgId))

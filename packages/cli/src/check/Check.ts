@@ -178,7 +178,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     files: first.files,
     seeds: ran,
     ms: elapsedMs(),
-    coverage,
+    coverage: Coverage.withoutHints(coverage),
     exposures: access.exposures
   }
   const coverageMin = input.coverageMin ?? (input.seed === undefined ? first.coverageMin : 0)

@@ -26,3 +26,21 @@ it.effect.each([1, 2, 3, 8])("[SIM27] %i workers give the earliest failure", (wo
     assert.deepEqual([failure, ended.toSorted()], [undefined, [0, 1, 2, 3, 4, 5]])
   })
 )
+
+it.effect("gives up the seeds that run when the time is up, once one has ended", () =>
+  Effect.gen(function* () {
+    const ended: Array<number> = []
+    const run = (seconds: number) =>
+      Effect.delay(
+        Effect.sync(() => void ended.push(seconds)),
+        seconds * 1000
+      )
+    const workers = [Effect.succeed(run), Effect.succeed(run)]
+    const fiber = yield* Effect.forkChild(
+      firstFailure([50, 5].values(), workers, Effect.sleep(1000))
+    )
+    yield* TestClock.adjust("10 seconds")
+    assert.isDefined(fiber.pollUnsafe(), "still waits")
+    assert.deepEqual(ended, [5])
+  })
+)

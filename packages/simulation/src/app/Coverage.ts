@@ -56,6 +56,15 @@ const callsOf = (endings: Coverage[string]) =>
 const nameOf = (error: unknown): string =>
   typeof error === "string" ? error.slice(0, 40) : (Object(error)._tag ?? "an error")
 
+/** For a report, whose readers take each entry for a count of calls. */
+export const withoutHints = (coverage: Coverage): Coverage =>
+  Object.fromEntries(
+    Object.entries(coverage).map(([service, endings]) => [
+      service,
+      Object.fromEntries(callsOf(endings))
+    ])
+  )
+
 export const neverSucceeded = (coverage: Coverage): ReadonlyArray<string> =>
   Object.keys(coverage).filter((service) => !coverage[service]![succeeded])
 

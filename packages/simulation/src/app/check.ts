@@ -89,7 +89,7 @@ export const check = Effect.fnUntraced(function* (
     })
   if (replay === undefined) yield* Console.log([Coverage.describe(coverage), ...tables].join("\n"))
   return {
-    coverage,
+    coverage: Coverage.withoutHints(coverage),
     neverSucceeded: Coverage.neverSucceeded(coverage),
     exposures: access.exposures
   }

@@ -17,7 +17,7 @@ import { Calls, obstacleOf, type OnEnd } from "./Calls.ts"
 import type { App, CheckOptions, SetupAsUsers } from "./CheckOptions.ts"
 import * as Coverage from "./Coverage.ts"
 import { databaseOf, servicesOf, userSchemasOf } from "./declared.ts"
-import { judgeError, layerReportingDefects } from "./defects.ts"
+import { judgeError, layerReportingDefects, reusesKey } from "./defects.ts"
 import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { type Access, ofRules } from "./exposures/Exposure.ts"
@@ -95,6 +95,8 @@ class Run extends Director {
   private readonly sharing = new Sharing()
   private readonly unrun = new UnrunWrites()
   private readonly watch: Watch
+  /** A note for each service that has reused the key of a workflow. */
+  private readonly sharedKeys = new Map<string, string>()
   private calls: Calls | undefined
   private accounts: Accounts | undefined
   private notes: Iterable<string> = []
@@ -128,15 +130,14 @@ class Run extends Director {
       this.simulate({ seed, nodes, clients: 1, budget, fetch: this.options.fetch }),
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
-        const { coverage } = this
-        const notes = [...this.notes, ...this.unrun.notes]
+        const coverage = Coverage.merge(this.coverage, this.memory.hints)
+        const notes = [...this.notes, ...this.unrun.notes, ...this.sharedKeys.values()]
         // Real I/O explains whatever else went wrong.
         const { violations } = report
         const first =
           violations.find(({ rule }) => rule === "Stray") ?? this.violation ?? violations[0]
         const { access, sightings } = this.watch
-        const isClosed = this.world.nodes[0]!.cloud.options?.closed === true
-        const exposed = (isClosed ? sightings : []).map(({ steps, ...sighting }) =>
+        const exposed = (this.isClosed ? sightings : []).map(({ steps, ...sighting }) =>
           this.findingOf({ rule: "Exposure", ...sighting }, steps)
         )
         return Effect.succeed(
@@ -146,6 +147,10 @@ class Run extends Director {
         )
       }
     )
+  }
+
+  private get isClosed(): boolean {
+    return this.world.nodes[0]!.cloud.options?.closed === true
   }
 
   private findingOf(
@@ -185,6 +190,10 @@ class Run extends Director {
   }
 
   private readonly report = (violation: Violation): void => {
+    const { detail, subject } = violation
+    // Up to 0.2.0 that was no defect, and a program that has passed must go on passing.
+    if (reusesKey(violation) && !this.isClosed)
+      return void this.sharedKeys.set(subject, detail.split("\n")[0]!)
     this.violation ??= violation
     this.world.recordViolation(violation.rule, violation.detail)
   };
@@ -263,7 +272,8 @@ class Run extends Director {
     this.count(Coverage.ofCall(name, failure))
     if (failure === undefined || this.steps.some(hasFaults)) return
     const violation = judgeError(service, failure.error, this.options.mayWait ?? [])
-    if (violation !== undefined) this.report(violation)
+    const isNoted = violation?.rule === "Defect" && this.sharedKeys.has(name)
+    if (violation !== undefined && !isNoted) this.report(violation)
   }
 
   /** Enters all services into the coverage, so that it names those that are never called too. */
