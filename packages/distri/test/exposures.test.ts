@@ -128,7 +128,7 @@ it.live.each([
   ["write", ["Clear changes notes.text"]],
   ["job", ["Later deletes notes"]],
   ["join", ["Join adds seats"]],
-  ["rule", ["rules shows notes"]]
+  ["rule", ["rules shows notes", "Later deletes notes"]]
 ] as const)("[SIM56] [SIM57] [SIM58] the slip %j", ([slip, expected]) =>
   Effect.map(checkSeed(appWith(slip), { replay }, 1), ({ exposed = [], finding }) => {
     assert.isUndefined(finding?.detail)
