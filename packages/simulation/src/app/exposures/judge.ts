@@ -95,7 +95,9 @@ export const findAdmitted = (of: Case) => {
   const { before, request } = of.trace
   if (!isUpload(request.service) && definitionOf(request.service) === undefined)
     return Effect.succeed([])
-  const ids = new Set(leavesIn(request.payload).map(({ value }) => value))
+  // The drawn name of a file may be an id too.
+  const keys = leavesIn(request.payload).filter(({ key }) => /^room$|id$/i.test(key))
+  const ids = new Set(keys.map(({ value }) => value))
   const named = allOf(before).filter(({ document }) => ids.has(document._id))
   // Two collections may share an id, and one that the caller may read is reason enough.
   return Effect.map(hiddenOf(of, named), (hidden) =>
