@@ -1,7 +1,7 @@
 /** A program of two tenants, with one slip of access at a time. */
 import { BetterAuth } from "@distri/better-auth"
 import { App } from "@distri/app"
-import { Queue, transact } from "@distri/cluster"
+import { Queue, read, transact } from "@distri/cluster"
 import { asSystem, Client, Collection, db, Mutation, Query, User } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
@@ -34,6 +34,8 @@ class Copy extends Mutation.make("Copy", {
   payload: Struct({ noteId: Text, orgId: Text })
 }) {}
 class Join extends Mutation.make("Join", { user: Me, payload: Text }) {}
+class Mail extends Mutation.make("Mail", byId) {}
+class Mails extends Queue.make("mails", Text) {}
 class Jobs extends Queue.make("jobs", Text) {}
 
 const ofSeats = Effect.fnUntraced(function* ({ id }: { readonly id: string }) {
@@ -54,7 +56,7 @@ const appWith = (slip: string) => {
     Me.use(({ id }) => Effect.orDie(db(Seats).add({ orgId, userId: id, role: "owner" })))
   return App.make({
     name: "notes",
-    api: [Found, Read, Count, Clear, Later, Copy, Join],
+    api: [Found, Read, Count, Clear, Later, Mail, Copy, Join],
     collections: [Seats, Orgs, Notes],
     accounts: BetterAuth.make(Me, { emailAndPassword: { enabled: true }, secret: "s".repeat(40) }),
     handlers: [
@@ -85,12 +87,17 @@ const appWith = (slip: string) => {
       Later.toLayer(({ noteId }) =>
         Effect.asVoid(Effect.andThen(load("job", noteId), Jobs.offer(noteId)))
       ),
+      Mail.toLayer(function* ({ noteId }) {
+        if (slip !== "mail") yield* Effect.mapError(db(Notes).getOrFail(noteId), () => "none")
+        yield* Mails.offer(noteId)
+      }),
       Copy.toLayer(function* ({ noteId, orgId }) {
         yield* Effect.orDie(db(Notes).add({ orgId, text: (yield* load("copy", noteId)).text }))
       }),
       Join.toLayer((orgId) => Effect.asVoid(loose("join", addSeat(orgId))))
     ],
     workers: [
+      Mails.consume((id) => Effect.asVoid(read(asSystem(db(Notes).get(id))))),
       Jobs.consume((_id) => transact(() => Effect.asVoid(asSystem(db(Notes).deleteAll({ _id })))))
     ]
   })
@@ -110,6 +117,7 @@ const steps = [
   { id: 2, call: "Found", user: bob, payload: "other2" },
   ...[bob, ada].flatMap((user, at) => [
     { call: "Read", user, payload: { noteId } },
+    { call: "Mail", user, payload: { noteId } },
     { call: "Count", user, payload: orgId },
     { call: "Copy", user, payload: { noteId, orgId: { $result: 2 - at, path: ["orgId"] } } },
     { call: "Clear", user, payload: { noteId } },
@@ -127,6 +135,7 @@ it.live.each([
   ["copy", ["Copy shows notes.text"]],
   ["write", ["Clear changes notes.text"]],
   ["job", ["Later deletes notes"]],
+  ["mail", ["Mail admits notes"]],
   ["join", ["Join adds seats"]],
   ["rule", ["rules shows notes", "Later deletes notes"]]
 ] as const)("[SIM56] [SIM57] [SIM58] the slip %j", ([slip, expected]) =>
@@ -159,12 +168,12 @@ const setup = ([first]: ReadonlyArray<any>) =>
 it.live("[SIM59] a function as setup runs after the sign-ups, and can call as a user", () =>
   Effect.gen(function* () {
     const signUps = ["ada", "bob", "cleo", "dan", "eve"].map((signUp) => ({ signUp }))
-    const read = {
+    const reading = {
       call: "Read",
       user: bob,
       payload: { noteId: { $stored: "notes", by: 0, path: ["_id"] } }
     }
-    const options = { setup, replay: { ...replay, steps: [...signUps, read] } }
+    const options = { setup, replay: { ...replay, steps: [...signUps, reading] } }
     const { exposed } = yield* checkSeed(appWith("result"), options, 1)
     assert.strictEqual(exposed![0]!.subject, "Read shows notes.text")
   })

@@ -11,7 +11,7 @@ export const ofRules = "rules"
  *
  * - `shows`: a field of a document that the caller may not read has reached the caller.
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
- * - `admits`: a presence or an upload has admitted the caller to a document that they may not read.
+ * - `admits`: a presence, an upload or a job has accepted the id of a document that the caller may not read.
  *
  * @category models
  */

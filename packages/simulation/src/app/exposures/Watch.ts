@@ -13,7 +13,15 @@ import type { Memory } from "../Memory.ts"
 import { show } from "../Violation.ts"
 import { allOf, leavesIn, Links, seatsIn } from "./documents.ts"
 import * as Exposure from "./Exposure.ts"
-import { type Breach, type Case, findAdmitted, findShown, findWritten, isWrite } from "./judge.ts"
+import {
+  type Breach,
+  type Case,
+  findAdmitted,
+  findShown,
+  findTrusted,
+  findWritten,
+  isWrite
+} from "./judge.ts"
 import { Rights } from "./Rights.ts"
 import { type Trace, Tracer, type Use } from "./Trace.ts"
 
@@ -91,17 +99,22 @@ export class Watch {
     }
   )
 
-  /** Judges what calls, and the work that they have started, have written since the last time. */
+  /** Judges what calls, and the work that they have started, have written or taken on trust since the last time. */
   readonly judgeWrites = Effect.gen({ self: this }, function* () {
     const { grown } = this.tracer
     const traces = [...grown].filter(({ after }) => after !== undefined)
     for (const trace of traces) {
       grown.delete(trace)
-      const due = trace.uses.filter((use) => isWrite(use) && !this.judged.has(use))
+      const due = trace.uses.filter((use) => (isWrite(use) || use.isLate) && !this.judged.has(use))
       // A write under the caller's rules can only copy what some other use has read.
       if (due.length === 0 || trace.uses.every(({ isRuled }) => isRuled)) continue
       const of = this.caseOf(trace)
       for (const use of due) {
+        if (!isWrite(use)) {
+          this.noteAll(of, use.isRuled ? [] : yield* findTrusted(of, use))
+          this.judged.add(use)
+          continue
+        }
         const now = this.parts.host()!.current()
         const breaches = yield* findWritten(of, use, now)
         if (breaches) this.noteAll(of, breaches)

@@ -109,6 +109,27 @@ export const findAdmitted = (of: Case) => {
   )
 }
 
+/**
+ * A job has read a hidden document whose id the caller has sent, and at which the handler has not looked. What the job
+ * does with it, such as to mail it, may be beyond what a check sees.
+ */
+export const findTrusted = (of: Case, use: Use) => {
+  const { request, uses } = of.trace
+  const sent = leavesIn(request.payload).filter(({ key }) => /id$/i.test(key))
+  const looked = uses.filter(({ isLate, isRuled }) => !isLate && !isRuled).flatMap(readBy)
+  const trusted = readBy(use)
+    .map(({ located }) => located)
+    .filter(({ document }) => sent.some(({ value }) => value === document._id))
+    .filter(({ document }) => !looked.some(({ located }) => located.document._id === document._id))
+  return Effect.map(hiddenOf(of, trusted), (hidden) =>
+    hidden.map(({ collection, document }): Breach => ({
+      verb: "admits",
+      target: collection,
+      document
+    }))
+  )
+}
+
 interface Written {
   readonly changed: ReadonlyArray<string>
   readonly before: Document | undefined
