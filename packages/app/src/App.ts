@@ -33,7 +33,8 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { join, resolve } from "node:path"
 import { callerOf, type Caller } from "./internal/caller.ts"
 import { checkedHandlers, checkedWorkers } from "./internal/checkedLayers.ts"
-import { type Parts, partsOf } from "./internal/parts.ts"
+import { type AnyLayer, type Parts, partsOf } from "./internal/parts.ts"
+import { openRoutes } from "./internal/simulatedRoutes.ts"
 import type { Checked, NodeServices, Platform, Provided } from "./internal/types.ts"
 import { checkOptions, type Options } from "./internal/options.ts"
 
@@ -114,12 +115,13 @@ const keepFinished = "7 days"
 const migrateAfter = "10 minutes"
 
 const nodeLayer = (
-  { accounts, name, node, work }: Options,
+  given: Options,
   parts: Parts,
   settings: CloudNodeOptions<unknown>,
   caller: Caller
 ) => {
-  tellSimulator({ exposed: new Set(parts.exposed.map(({ _tag }) => _tag)) })
+  const { accounts, name, node, work } = given
+  tellSimulator(factsOf(given, parts))
   const own = {
     ...node,
     migrateAfter: node?.migrateAfter ?? migrateAfter,
@@ -145,6 +147,17 @@ const nodeLayer = (
     withoutClient,
     Layer.provideMerge(base)
   )
+}
+
+/** What a check cannot learn from the node. Its gateway needs no page. */
+const factsOf = (options: Options, parts: Parts) => {
+  const withoutFiles = { ...options, gateway: { ...options.gateway, files: undefined } }
+  const gatewayWith = (routes: AnyLayer) =>
+    gatewayLayer(withoutFiles, { ...parts, routes }, undefined, { listen: "127.0.0.1:8080" })
+  return {
+    exposed: new Set(parts.exposed.map(({ _tag }) => _tag)),
+    openRoutes: parts.routes && openRoutes(parts.routes, gatewayWith)
+  }
 }
 
 /** `TestCloud` hides its platform, of which a gateway on top of the node needs this much. */

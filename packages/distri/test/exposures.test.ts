@@ -5,6 +5,7 @@ import { Queue, read, transact } from "@distri/cluster"
 import { asSystem, Client, Collection, db, Mutation, Query, User } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import { HttpRouter, HttpServerResponse } from "effect/http"
 import { checkSeed } from "@distri/simulation/app/check"
 import { Sim } from "@distri/simulation"
 
@@ -34,6 +35,7 @@ class Copy extends Mutation.make("Copy", {
   payload: Struct({ noteId: Text, orgId: Text })
 }) {}
 class Join extends Mutation.make("Join", { user: Me, payload: Text }) {}
+class Wipe extends Mutation.make("Wipe", { payload: Text }) {}
 class Mail extends Mutation.make("Mail", byId) {}
 class Mails extends Queue.make("mails", Text) {}
 class Jobs extends Queue.make("jobs", Text) {}
@@ -91,11 +93,21 @@ const appWith = (slip: string) => {
         if (slip !== "mail") yield* Effect.mapError(db(Notes).getOrFail(noteId), () => "none")
         yield* Mails.offer(noteId)
       }),
+      Wipe.toLayer((_id) => Effect.asVoid(asSystem(db(Notes).deleteAll({ _id })))),
       Copy.toLayer(function* ({ noteId, orgId }) {
         yield* Effect.orDie(db(Notes).add({ orgId, text: (yield* load("copy", noteId)).text }))
       }),
       Join.toLayer((orgId) => Effect.asVoid(loose("join", addSeat(orgId))))
     ],
+    routes: HttpRouter.add("POST", "/hook/:noteId", (request) =>
+      Effect.gen(function* () {
+        const { noteId = "" } = yield* HttpRouter.params
+        if (slip === "body") JSON.parse(yield* Effect.orDie(request.text))
+        if (slip === "signature") yield* Effect.orDie((yield* Client).call(Wipe, noteId))
+        return HttpServerResponse.empty()
+      })
+    ),
+    internal: [Wipe],
     workers: [
       Mails.consume((id) => Effect.asVoid(read(asSystem(db(Notes).get(id))))),
       Jobs.consume((_id) => transact(() => Effect.asVoid(asSystem(db(Notes).deleteAll({ _id })))))
@@ -176,5 +188,26 @@ it.live("[SIM59] a function as setup runs after the sign-ups, and can call as a 
     const options = { setup, replay: { ...replay, steps: [...signUps, reading] } }
     const { exposed } = yield* checkSeed(appWith("result"), options, 1)
     assert.strictEqual(exposed![0]!.subject, "Read shows notes.text")
+  })
+)
+
+const withRequest = (slip: string) => {
+  const request = { route: "POST /hook/:noteId", params: { noteId }, body: "no JSON" }
+  return checkSeed(
+    appWith(slip),
+    { replay: { ...replay, steps: [...steps.slice(0, 4), request] } },
+    1
+  )
+}
+
+it.live("[SIM69] a route is blamed for a status 500, and for what it lets anybody write", () =>
+  Effect.gen(function* () {
+    assert.deepInclude(yield* withRequest("none"), { exposed: [], unmade: undefined })
+    assert.match(
+      (yield* withRequest("body")).finding!.detail,
+      /POST .hook.:noteId answers with status 500/
+    )
+    const { exposed } = yield* withRequest("signature")
+    assert.strictEqual(exposed![0]!.subject, "POST /hook/:noteId deletes notes")
   })
 )

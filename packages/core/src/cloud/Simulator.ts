@@ -1,12 +1,27 @@
 /** Lets a node, gateway or client notice that it runs in the simulator, whichever layers of the program hide it. */
 import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
 import type * as SecureRandom from "effect/crypto/SecureRandom"
 import type { Load } from "../rpc/Load.ts"
 import type { Transport } from "../transport/Transport.ts"
 import type * as Service from "../rpc/Service.ts"
 import type { CloudNode, CloudNodeOptions } from "./CloudNode.ts"
+
+/** Starts a gateway, with the `Client` and the platform of its fiber. A name is as in `POST /hooks/:id`. */
+export type OpenRoutes = Effect.Effect<
+  {
+    readonly names: ReadonlyArray<string>
+    readonly send: (
+      path: string,
+      init: object
+    ) => Promise<{ readonly status: number; text(): Promise<string> }>
+  },
+  never,
+  Scope.Scope
+>
 
 /** What the simulator knows of the node on one machine. It decides by this which faults the cloud survives. */
 export interface Simulator {
@@ -17,6 +32,8 @@ export interface Simulator {
   services?: ReadonlyMap<string, Service.Any>
   /** The names of the services that its gateway exposes, if the program says. */
   exposed?: ReadonlySet<string>
+  /** Set by an `App` that has routes. */
+  openRoutes?: OpenRoutes | undefined
   /** `Integrity.findProblem`. */
   findReplicaProblem?: (() => string | undefined) | undefined
   /** Lets the workers of queues notice at once that the clock was set ahead. */

@@ -13,6 +13,7 @@ import type * as Layer from "effect/Layer"
 import type * as Option from "effect/Option"
 import type { Services } from "../program/Program.ts"
 import { type Accepted, verbs } from "./exposures/Exposure.ts"
+import { isRoute } from "./Routes.ts"
 import type { Script } from "./Script.ts"
 
 /** Makes one node of the application. @category models */
@@ -84,8 +85,8 @@ export interface CheckOptions {
   readonly signOut?: SignUps<Client | Database>["signOut"] | undefined
   /** From 0 to 1. The check fails if a smaller share of the services that it calls has ever succeeded. Default 0. */
   readonly coverageMin?: number | undefined
-  /** The services that are not called. */
-  readonly except?: ReadonlyArray<Service.Any> | undefined
+  /** The services that are not called, and the routes, as in `"POST /hooks/:id"`. */
+  readonly except?: ReadonlyArray<Service.Any | string> | undefined
   /** The names of the workflows and services that may wait for ever, as for a person's approval. */
   readonly mayWait?: ReadonlyArray<string> | undefined
   /** Answers the program's calls of `fetch`, as in `Sim.run`. */
@@ -142,7 +143,10 @@ const findInOptions = issueFinder<CheckOptions>(
     signOut: callback,
     coverageMin: (value) =>
       (typeof value === "number" && value >= 0 && value <= 1) || "a share from 0 to 1, such as 0.9",
-    except: listOf(Rpc.isRpc, "a list of services, not of their names"),
+    except: listOf(
+      (each) => Rpc.isRpc(each) || isRoute(each),
+      "a list of services, not of their names"
+    ),
     mayWait: listOf(
       (name) => typeof name === "string",
       "a list of the names of workflows and services"

@@ -13,7 +13,8 @@ import type { World } from "../program/World.ts"
 import type { Answer, Request } from "./Calls.ts"
 import type { Change } from "./Memory.ts"
 import { Oracle, type Parts } from "./Oracle.ts"
-import type { Again, Burst, Call, SignOut, SignUp, Step, Wait } from "./Script.ts"
+import * as Routes from "./Routes.ts"
+import type { Again, Burst, Call, RouteCall, SignOut, SignUp, Step, Wait } from "./Script.ts"
 import { signUp } from "./signUps.ts"
 import { describeCause, show, Violation } from "./Violation.ts"
 import { asSystem } from "@distri/core/functions/System"
@@ -37,6 +38,7 @@ export class Player {
   /** The id of the latest step that has one. A document that appears now is that step's. */
   private stepId = -1
   private hadFaults = false
+  private routes: Effect.Success<ReturnType<typeof Routes.open>> | undefined
 
   constructor(parts: Parts, restless: ReadonlySet<string>) {
     this.parts = parts
@@ -51,6 +53,7 @@ export class Player {
 
   play(step: Step): Playing {
     if ("again" in step) return this.again(step)
+    if ("route" in step) return this.route(step)
     if ("wait" in step) return this.wait(step)
     if ("signUp" in step) return this.signUp(step)
     if ("signOut" in step) return this.signOut(step)
@@ -103,6 +106,27 @@ export class Player {
     yield* this.oracle.checkInvariants
     yield* this.oracle.checkLiveResults
   })
+
+  /** Undefined for a program without routes. The gateway starts when it is first needed. */
+  readonly openRoutes = Effect.gen({ self: this }, function* () {
+    const { memory, watch, world } = this.parts
+    const { openRoutes } = world.nodes[0]!.cloud
+    return openRoutes && (this.routes ??= yield* Routes.open(openRoutes, memory, watch))
+  })
+
+  private readonly route = Effect.fnUntraced(
+    { self: this },
+    function* (this: Player, step: RouteCall) {
+      const { calls, memory } = this.parts
+      const routes = yield* this.openRoutes
+      if (!routes?.names.includes(step.route) || !memory.hasAllOf(step))
+        return void (calls.unmade ??= { call: step.route })
+      this.stepId = step.id ?? -1
+      yield* routes.play(step)
+      yield* this.changes
+      yield* this.oracle.checkInvariants
+    }
+  )
 
   private prepare(call: Call): Request | undefined {
     const { calls, world } = this.parts

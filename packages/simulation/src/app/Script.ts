@@ -55,7 +55,15 @@ export interface Wait {
   readonly wait: "jobs"
 }
 
-export type Step = Call | Again | Burst | SignUp | SignOut | Wait
+/** A request without a login to a route, such as `POST /hooks/:id`. A `body` that is a text is sent as it is. */
+export interface RouteCall {
+  readonly id?: number
+  readonly route: string
+  readonly params?: unknown
+  readonly body?: unknown
+}
+
+export type Step = Call | Again | Burst | SignUp | SignOut | Wait | RouteCall
 
 export interface Script {
   readonly seed: number

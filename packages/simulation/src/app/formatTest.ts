@@ -34,7 +34,7 @@ export const formatTest = ({ rule, script, subject }: Finding, options: CheckOpt
 const idsUsedBy = (step: Step): ReadonlyArray<number> =>
   "again" in step
     ? [step.again]
-    : leavesOf(callsOf(step)).flatMap(([leaf]) =>
+    : leavesOf("route" in step ? step : callsOf(step)).flatMap(([leaf]) =>
         isReference(leaf) && !("$user" in leaf) ? ("by" in leaf ? leaf.by : leaf.$result) : []
       )
 

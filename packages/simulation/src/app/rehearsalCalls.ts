@@ -32,7 +32,7 @@ export const callForEver = Effect.fnUntraced(function* (options: Options) {
   for (let turn = 0; ; turn++) {
     yield* Effect.sleep(pauseMs)
     const all = services().filter(
-      (each) => !obstacleOf(each) && !except.some(({ _tag }) => _tag === each._tag)
+      (each) => !obstacleOf(each) && !except.some((other) => Object(other)._tag === each._tag)
     )
     const service = all[turn % all.length]
     if (service === undefined || underWay.get(service) === underWayMax) continue

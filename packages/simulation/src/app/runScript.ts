@@ -24,6 +24,7 @@ import { type Access, ofRules } from "./exposures/Exposure.ts"
 import { Watch } from "./exposures/Watch.ts"
 import { setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
+import { drawRequests, isRoute } from "./Routes.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
 import { type Accounts, accountsOf, crowd } from "./signUps.ts"
@@ -243,6 +244,8 @@ class Run extends Director {
         // Later steps may delete a tenant.
         yield* "wait" in step ? watch.noteGrants : watch.noteNewRoles
       }
+      // One gateway in two seeds is enough, and a single node is the cheaper.
+      if (plan.steps === undefined && plan.nodes === 1) yield* this.tryRoutes(player)
       if (this.idleMs !== undefined) {
         yield* player.changes
         yield* Effect.sleep(this.idleMs + idleMarginMs)
@@ -257,6 +260,18 @@ class Run extends Director {
       yield* watch.noteGrants
     },
     Effect.scoped
+  )
+
+  private readonly tryRoutes = Effect.fnUntraced(
+    { self: this },
+    function* (this: Run, player: Player) {
+      const { names = [] } = (yield* player.openRoutes) ?? {}
+      const wanted = names.filter((name) => !this.options.except?.includes(name))
+      for (const step of drawRequests(wanted, this.memory)) {
+        this.steps.push(step)
+        yield* player.play(step)
+      }
+    }
   )
 
   private setUpAsUsers(player: Player, setup: SetupAsUsers) {
@@ -280,7 +295,7 @@ class Run extends Director {
   private callable(services: ReadonlyArray<Service.Any>) {
     const { except = [] } = this.options
     return services.filter((service) => {
-      if (except.some(({ _tag }) => _tag === service._tag)) return false
+      if (except.some((each) => Object(each)._tag === service._tag)) return false
       const obstacle = obstacleOf(service)
       const endings = obstacle === undefined ? {} : { [obstacle]: 0 }
       this.count({ [service._tag]: endings })
@@ -308,7 +323,9 @@ const findProblem = (
   const schemas = userSchemasOf(node)
   const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
   if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
-  const unoffered = Object.keys(exposures).find((name) => name !== ofRules && !services.has(name))
+  const unoffered = Object.keys(exposures).find(
+    (name) => name !== ofRules && !isRoute(name) && !services.has(name)
+  )
   if (unoffered !== undefined)
     return `the option exposures names ${unoffered}, which the node does not offer; correct or remove it`
   const unknown = steps.flatMap(callsOf).find(({ call }) => !services.has(call))

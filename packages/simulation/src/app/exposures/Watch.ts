@@ -75,10 +75,12 @@ export class Watch {
       valueOf: () => unknown
     ) {
       const host = this.parts.host()!
-      const { exposed } = this.parts.node().cloud
+      const { exposed, services } = this.parts.node().cloud
       const { isClosed, ruled } = host.gate.options
+      // What is no service of the node is a route.
       const hasCaller =
         Service.optionsOf(request.service).user !== undefined ||
+        !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
       if (request.user) this.userIds.add(request.user.id)

@@ -1,0 +1,117 @@
+/**
+ * Sends requests to the routes of an `App`, as anybody on the internet could: without a login, with real ids, with a
+ * made-up signature, and with bodies that its services have taken or that are no JSON (SIM69).
+ */
+import type { OpenRoutes } from "@distri/core/cloud/Simulator"
+import * as Service from "@distri/core/rpc/Service"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
+import type { Answer } from "./Calls.ts"
+import { isOfTheCloud } from "./defects.ts"
+import type { Watch } from "./exposures/Watch.ts"
+import { type Memory, named } from "./Memory.ts"
+import type { RouteCall } from "./Script.ts"
+import { describeCause, show, Violation } from "./Violation.ts"
+
+const bodiesMax = 12
+const signatureHeaders = [
+  "x-signature",
+  "x-hub-signature-256",
+  "stripe-signature",
+  "webhook-signature"
+]
+
+/** Each request has another signature, since a route may take that for the key of its call. */
+const headersOf = (count: number) => ({
+  "content-type": "application/json",
+  ...Object.fromEntries(signatureHeaders.map((name) => [name, String(count).padStart(64, "0")]))
+})
+
+const parameter = /:(\w+)\??|\*/g
+
+/** Whether a name in the options is that of a route, as `POST /hooks` is. */
+export const isRoute = (name: unknown): name is string => /^(\*|[A-Z]+) [/*]/.test(String(name))
+
+/** Starts the gateway in the process of the client, until the scope closes. */
+export const open = Effect.fnUntraced(function* (
+  opening: OpenRoutes,
+  memory: Memory,
+  watch: Watch
+) {
+  let count = 0
+  let lastCause: Cause.Cause<unknown> = Cause.empty
+  const logger = Logger.make(({ cause }) => void (cause.reasons.length > 0 && (lastCause = cause)))
+  const { names, send } = yield* Effect.provideService(
+    opening,
+    Logger.CurrentLoggers,
+    new Set([logger])
+  )
+
+  const request = Effect.fnUntraced(function* (
+    { route }: RouteCall,
+    params: unknown,
+    body: unknown
+  ) {
+    const [method, pattern] = route.split(" ") as [string, string]
+    const path = pattern.replaceAll(parameter, (_, name) =>
+      encodeURIComponent(Object(params)[name] ?? "any")
+    )
+    const text = typeof body === "string" ? body : JSON.stringify(body)
+    const init = {
+      method: method === "*" ? "POST" : method,
+      headers: headersOf(++count),
+      body: text
+    }
+    const response = yield* Effect.promise(() => send(path, init))
+    const reply = yield* Effect.promise(() => response.text()).pipe(
+      // A stream of events does not end.
+      Effect.timeoutOrElse({ duration: "1 second", orElse: () => Effect.succeed("") })
+    )
+    return { status: response.status, reply }
+  })
+
+  const play = Effect.fnUntraced(function* (step: RouteCall) {
+    const { route } = step
+    const [params, body] = [memory.resolve(step.params), memory.resolve(step.body)]
+    lastCause = Cause.empty
+    let outcome = { status: 0, reply: "" }
+    const calling = Effect.map(request(step, params, body), (got): Answer => {
+      outcome = got
+      return got.status < 400 ? { result: got.reply } : { error: got.reply }
+    })
+    // To the search for exposures, a route is a plain service without a user.
+    const asCall = {
+      call: { call: route },
+      service: Service.make(route),
+      user: undefined,
+      payload: [params, body]
+    }
+    yield* watch.during(asCall, calling, () => outcome.reply)
+    if (outcome.status !== 500 || isOfTheCloud(Object(Cause.squash(lastCause))._tag)) return
+    const cause = lastCause.reasons.length > 0 ? describeCause(lastCause) : show(outcome.reply)
+    const detail = `the route ${route} answers with status 500: ${cause}\nAnybody can send such a request, so answer it with a status such as 400.`
+    return yield* new Violation({ rule: "Defect", subject: route, detail })
+  })
+
+  return { names, play }
+})
+
+export const drawRequests = (
+  names: ReadonlyArray<string>,
+  memory: Memory
+): ReadonlyArray<RouteCall> => {
+  const latest = new Map(memory.calls.map(({ call }) => [call!.call, call!.payload]))
+  const payloads = [...latest.values()].filter((each) => Object.keys(Object(each)).length > 1)
+  const bodies = ["no JSON", {}, ...payloads.slice(0, bodiesMax)]
+  return names.flatMap((route) => {
+    const params = Object.fromEntries(
+      Array.from(route.matchAll(/:(\w+)/g), ([, name]) => [
+        name,
+        named(name!, memory.documents).at(-1)?.written ?? "unknown1"
+      ])
+    )
+    const call = { route, ...(Object.keys(params).length > 0 && { params }) }
+    return /^(GET|HEAD|OPTIONS) /.test(route) ? [call] : bodies.map((body) => ({ ...call, body }))
+  })
+}
