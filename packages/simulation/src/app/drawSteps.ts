@@ -1,4 +1,9 @@
-/** Draws the steps of a run, each after the last has ended: calls one by one, and now and then a burst. */
+/**
+ * Draws the steps of a run, each after the last has ended: calls one by one, and now and then a burst.
+ *
+ * Tests pin their seeds. So for a program without sign-ups, a seed draws as it does in release 0.2.0, and
+ * its repeats come at the end.
+ */
 import * as Service from "@distri/core/rpc/Service"
 import type { Fault } from "../program/Fault.ts"
 import { drawFaults } from "../program/FaultPlan.ts"
@@ -42,6 +47,8 @@ class Drawing {
   private readonly explorer: Explorer | undefined
   /** The services to draw from, each as often as it is favoured. */
   private readonly urn: Array<Service.Any> = []
+  /** Those that a wave begins with. */
+  private writing: ReadonlyArray<Service.Any> = []
   /** The ids of the calls that may be repeated under their key. */
   private readonly keyed: Array<number> = []
   /** The names of the services that have deleted much. */
@@ -77,7 +84,7 @@ class Drawing {
       yield* this.turn()
       if (random.chance(0.15)) yield this.burst(1, false)
       if (nodes > 1 && (turn === count >> 1 || turn === count - 4)) yield this.burst(5, true)
-      if (random.chance(0.1)) yield* this.repeats(1)
+      if (explorer && random.chance(0.1)) yield* this.repeats(1)
       if (explorer && turn % 2 === 1) yield* explorer.episode()
       if (turn === Math.floor(count * 0.85)) {
         this.isLate = true
@@ -93,6 +100,7 @@ class Drawing {
         if (turn < count) yield* this.repeats(3)
       }
     }
+    if (!explorer) yield* this.repeats(5)
   }
 
   /** Each run favours other services (Groce et al., "Swarm testing", 2012). */
@@ -100,6 +108,7 @@ class Drawing {
     for (const each of services)
       for (let left = this.random.pick(writes(each) ? [1, 2, 6] : [1, 2]); left > 0; left--)
         this.urn.push(each)
+    this.writing = this.urn.some(writes) ? this.urn.filter(writes) : this.urn
   }
 
   /** Stores some documents. Programs tend to list first the services that others depend on. */
@@ -109,13 +118,12 @@ class Drawing {
       for (let tries = 0, grew = true; tries < 3 && grew; tries++) {
         const before = memory.documentCount
         yield* this.numbered(this.caller.draw(service, { newRatio: 0.5 }))
-        if (isSweep(before, memory.documentCount)) this.sweepers.add(service._tag)
         grew = memory.documentCount > before || (tries === 0 && memory.documentCount === before)
       }
   }
 
   private *turn(): Generator<Step> {
-    const { caller, keyed, random, urn } = this
+    const { caller, explorer, keyed, random, urn } = this
     const { memory } = this.setting
     const service = random.pick(urn)
     const { kind, repeat } = Service.optionsOf(service)
@@ -127,7 +135,7 @@ class Drawing {
     // Without this, the services that delete would leave little to work on.
     if (memory.documentCount > before && before < fewDocuments) urn.push(service)
     if (isSweep(before, memory.documentCount)) this.sweepers.add(service._tag)
-    if (memory.callWithId(call.id) && random.chance(repeatRatioOf(service)))
+    if (explorer && memory.callWithId(call.id) && random.chance(repeatRatioOf(service)))
       yield* this.numbered(call)
     // A mutation is made to take effect once. Another keyed handler has to see to that itself.
     if (repeat !== "keyed" || (kind === "mutation" && random.chance(0.9))) return
@@ -149,13 +157,13 @@ class Drawing {
       this.sweepers.has(call.call) ||
       this.explorer?.holdsBack(service) ||
       (isDestructive(service) && memory.documentsIn(call.payload).some((it) => isHub(memory, it)))
-    return destroys && !this.isLate ? [] : [{ ...call, id: ++this.id }]
+    return this.explorer && destroys && !this.isLate ? [] : [{ ...call, id: ++this.id }]
   }
 
   /** Calls at one moment. Most share their payload, so that they meet at one document. */
   private wave(at: number): ReadonlyArray<Call> {
     const { caller, random, urn } = this
-    const service = random.pick(urn.some(writes) ? urn.filter(writes) : urn)
+    const service = random.pick(this.writing)
     const first = caller.draw(service)
     const rival = () =>
       first === undefined || random.chance(0.4)
