@@ -174,11 +174,13 @@ it.live("the download has the rows of all pages @long", () =>
   Effect.gen(function* () {
     const products = yield* TestCloud.collection(Products)
     yield* products.addAll(Array.from({ length: 501 }, (_, n) => ({ _id: `"${n}`, stock: n })))
+    yield* products.add({ _id: "=1+1", stock: 2 })
     const response = yield* request("/stock.csv")
     assert.include(response.headers.get("content-disposition"), "stock.csv")
     const lines = (yield* Effect.promise(() => response.text())).trim().split("\r\n")
     assert.deepStrictEqual(lines.slice(0, 2), ["product,stock", '"""0",0'])
-    assert.lengthOf(lines, 502)
+    assert.strictEqual(lines.at(-1), `"'=1+1",2`)
+    assert.lengthOf(lines, 503)
   }).pipe(Effect.provide(Csv.app.gateway({ listen })), Effect.provide(TestCloud.layer(Csv.app)))
 )
 

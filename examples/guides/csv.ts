@@ -28,7 +28,11 @@ const loadPage = Effect.fn(function* (cursor: string | undefined) {
   return [page.documents, Option.fromUndefinedOr(page.next)] as const
 })
 
-const quoted = (text: string) => `"${text.replaceAll('"', '""')}"`
+const quoted = (text: string) => {
+  // A spreadsheet would run such a text as a formula.
+  const inert = /^[=+\-@\t\r]/.test(text) ? `'${text}` : text
+  return `"${inert.replaceAll('"', '""')}"`
+}
 
 const exportStock = ExportStock.toLayer(() => {
   const products = Stream.paginate(undefined, loadPage)
