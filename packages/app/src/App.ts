@@ -149,11 +149,13 @@ const nodeLayer = (
   )
 }
 
-/** What a check cannot learn from the node. Its gateway needs no page. */
+/** What a check cannot learn from the node. Its gateway has no page, public name or certificate. */
 const factsOf = (options: Options, parts: Parts) => {
-  const withoutFiles = { ...options, gateway: { ...options.gateway, files: undefined } }
+  const gateway = { ...options.gateway, files: undefined, hosts: [], tls: undefined }
   const gatewayWith = (routes: AnyLayer) =>
-    gatewayLayer(withoutFiles, { ...parts, routes }, undefined, { listen: "127.0.0.1:8080" })
+    gatewayLayer({ ...options, gateway }, { ...parts, routes }, undefined, {
+      listen: "127.0.0.1:8080"
+    })
   return {
     exposed: new Set(parts.exposed.map(({ _tag }) => _tag)),
     openRoutes: parts.routes && openRoutes(parts.routes, gatewayWith)
