@@ -20,7 +20,7 @@ import { Job, JobState, Run, RunDetail, RunState, WorkSummary } from "./Work.ts"
 /** No node of the cloud is a runner. @category errors */
 export class NoRunner extends Schema.TaggedError<NoRunner>()("NoRunner", {}) {
   override get message() {
-    return "this cloud runs no workflows or queues; its nodes need ClusterDistri.layer()"
+    return "this cloud runs no workflows or queues; its nodes need ClusterDistri.layer(), which an App has once it lists workers"
   }
 }
 
