@@ -173,7 +173,9 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   const isOver = () => elapsedMs() >= (input.timeMs ?? Infinity)
   const timeUp = Effect.sleep(Math.max(0, (input.timeMs ?? Infinity) - elapsedMs()))
   const failure = (yield* firstFailure(seedsUntil(isOver, at, count), workers, timeUp)) ?? exposed
-  const tables = Exposure.describe(access)
+  // The list of exposures is only as complete as the services that have succeeded.
+  const hasRunAll = failure === exposed
+  const tables = [...(hasRunAll ? [Coverage.describe(coverage)] : []), ...Exposure.describe(access)]
   const summary = {
     files: first.files,
     seeds: ran,
@@ -189,7 +191,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     shortfall,
     summary,
     tables,
-    text: [Coverage.describe(coverage), ...tables, ...notes, verdict].join("\n")
+    text: [...tables, ...notes, verdict].join("\n")
   }
 })
 

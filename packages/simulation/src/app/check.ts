@@ -73,7 +73,7 @@ export const check = Effect.fnUntraced(function* (
       : `seed ${seed}: ${yield* explain(app, options, finding)}`
     return yield* new SimulationFailed({ text })
   }
-  const tables = Exposure.describe(access)
+  const tables = [Coverage.describe(coverage), ...Exposure.describe(access)]
   if (exposed !== undefined) {
     const text = replay
       ? describe(exposed)
@@ -87,7 +87,7 @@ export const check = Effect.fnUntraced(function* (
     return yield* new SimulationFailed({
       text: `${Coverage.describe(coverage)}\nCoverage: ${shortfall}`
     })
-  if (replay === undefined) yield* Console.log([Coverage.describe(coverage), ...tables].join("\n"))
+  if (replay === undefined) yield* Console.log(tables.join("\n"))
   return {
     coverage: Coverage.withoutHints(coverage),
     neverSucceeded: Coverage.neverSucceeded(coverage),
