@@ -2,7 +2,17 @@
 import { BetterAuth } from "@distri/better-auth"
 import { App } from "@distri/app"
 import { Queue, read, transact } from "@distri/cluster"
-import { asSystem, Client, Collection, db, Mutation, Query, User } from "@distri/core"
+import {
+  asSystem,
+  Client,
+  Collection,
+  db,
+  Mutation,
+  Query,
+  StoredFile,
+  Upload,
+  User
+} from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
@@ -15,7 +25,15 @@ class Me extends User.make("Me", Struct({ id: Text, sessionId: Text })) {}
 class Seats extends Collection.make("seats", {
   document: Struct({ _id: Text, orgId: Text, userId: Text, role: Text })
 }) {}
-class Orgs extends Collection.make("orgs", { document: Struct({ _id: Text }) }) {}
+class Orgs extends Collection.make("orgs", { document: Struct({ _id: Text, planId: Text }) }) {}
+class Plans extends Collection.make("plans", {
+  document: Struct({ _id: Text, name: Text }),
+  open: true
+}) {}
+class Scans extends Collection.make("scans", {
+  document: Struct({ _id: Text, orgId: Text, file: StoredFile }),
+  open: true
+}) {}
 class Notes extends Collection.make("notes", {
   document: Struct({ _id: Text, orgId: Text, text: Text })
 }) {}
@@ -37,6 +55,27 @@ class Copy extends Mutation.make("Copy", {
 class Join extends Mutation.make("Join", { user: Me, payload: Text }) {}
 class Wipe extends Mutation.make("Wipe", { payload: Text }) {}
 class Mail extends Mutation.make("Mail", byId) {}
+class MailAll extends Mutation.make("MailAll", {
+  user: Me,
+  payload: Struct({ noteIds: Schema.Array(Text) })
+}) {}
+class Prices extends Query.make("Prices", { user: Me, success: Schema.Array(Plans.document) }) {}
+class Send extends Upload.make("Send", { user: Me }) {}
+class Keep extends Mutation.make("Keep", {
+  user: Me,
+  payload: Struct({ orgId: Text, file: StoredFile })
+}) {}
+class ListScans extends Query.make("ListScans", {
+  user: Me,
+  payload: Text,
+  success: Schema.Array(StoredFile)
+}) {}
+class Preview extends Query.make("Preview", {
+  user: Me,
+  payload: StoredFile,
+  success: StoredFile
+}) {}
+class Print extends Mutation.make("Print", { user: Me, payload: StoredFile }) {}
 class Mails extends Queue.make("mails", Text) {}
 class Jobs extends Queue.make("jobs", Text) {}
 
@@ -46,7 +85,7 @@ const ofSeats = Effect.fnUntraced(function* ({ id }: { readonly id: string }) {
 const ofOrg = (me: { readonly id: string }) => Effect.map(ofSeats(me), (orgId) => ({ orgId }))
 const orgItself = (me: { readonly id: string }) => Effect.map(ofSeats(me), (_id) => ({ _id }))
 
-const appWith = (slip: string) => {
+const appWith = (slip: string, gateway = {}) => {
   const loose = <A, E, R>(name: string, effect: Effect.Effect<A, E, R>) =>
     slip === name ? asSystem(effect) : effect
   const load = (name: string, noteId: string) =>
@@ -58,8 +97,25 @@ const appWith = (slip: string) => {
     Me.use(({ id }) => Effect.orDie(db(Seats).add({ orgId, userId: id, role: "owner" })))
   return App.make({
     name: "notes",
-    api: [Found, Read, Count, Clear, Later, Mail, Copy, Join],
-    collections: [Seats, Orgs, Notes],
+    api: [
+      Found,
+      Read,
+      Count,
+      Clear,
+      Later,
+      Mail,
+      Copy,
+      Join,
+      MailAll,
+      Prices,
+      Send,
+      Keep,
+      ListScans,
+      Preview,
+      Print
+    ],
+    gateway,
+    collections: [Seats, Orgs, Notes, Plans, Scans],
     accounts: BetterAuth.make(Me, { emailAndPassword: { enabled: true }, secret: "s".repeat(40) }),
     handlers: [
       Seats.rules(Me, { read: ofOrg, write: ofOrg }),
@@ -69,7 +125,8 @@ const appWith = (slip: string) => {
         write: ofOrg
       }),
       Found.toLayer(function* (text) {
-        const orgId = yield* Effect.orDie(asSystem(db(Orgs).add({})))
+        const planId = yield* Effect.orDie(db(Plans).add({ name: "basic" }))
+        const orgId = yield* Effect.orDie(asSystem(db(Orgs).add({ planId })))
         yield* asSystem(addSeat(orgId))
         return { orgId, noteId: yield* Effect.orDie(db(Notes).add({ orgId, text })) }
       }),
@@ -93,6 +150,17 @@ const appWith = (slip: string) => {
         if (slip !== "mail") yield* Effect.mapError(db(Notes).getOrFail(noteId), () => "none")
         yield* Mails.offer(noteId)
       }),
+      MailAll.toLayer(function* ({ noteIds }) {
+        for (const id of noteIds) yield* Mails.offer(id)
+      }),
+      Prices.toLayer(() => db(Plans).find({})),
+      Send.toLayer(() => Effect.succeed(true)),
+      Keep.toLayer((scan) => Effect.asVoid(Effect.orDie(db(Scans).add(scan)))),
+      ListScans.toLayer(function* (orgId) {
+        return (yield* db(Scans).find({ filter: { orgId } })).map(({ file }) => file)
+      }),
+      Preview.toLayer((file) => Effect.succeed(file)),
+      Print.toLayer(({ fileId }) => Effect.asVoid(Mails.offer(fileId))),
       Wipe.toLayer((_id) => Effect.asVoid(asSystem(db(Notes).deleteAll({ _id })))),
       Copy.toLayer(function* ({ noteId, orgId }) {
         yield* Effect.orDie(db(Notes).add({ orgId, text: (yield* load("copy", noteId)).text }))
@@ -103,7 +171,11 @@ const appWith = (slip: string) => {
       Effect.gen(function* () {
         const { noteId = "" } = yield* HttpRouter.params
         if (slip === "body") JSON.parse(yield* Effect.orDie(request.text))
-        if (slip === "signature") yield* Effect.orDie((yield* Client).call(Wipe, noteId))
+        const [given, right] = [request.headers["x-signature"], "5f".repeat(32)]
+        if (slip === "hint" && given !== right)
+          return HttpServerResponse.text(`got ${given}, expected ${right}`, { status: 401 })
+        if (slip === "signature" || slip === "hint")
+          yield* Effect.orDie((yield* Client).call(Wipe, noteId))
         return HttpServerResponse.empty()
       })
     ),
@@ -160,6 +232,44 @@ it.live.each([
   })
 )
 
+const file = { $result: 3, path: [] }
+
+it.live.each([
+  ["ListScans", orgId, ["ListScans shows scans.file"]],
+  ["Prices", undefined, []],
+  ["Preview", file, ["Preview shows scans.file"]],
+  ["Print", file, ["Print admits scans.file"]],
+  ["MailAll", { noteIds: [noteId] }, ["MailAll admits notes"]]
+] as const)(
+  "[SIM70] %s asks no rule, and is blamed only for what is another tenant's",
+  ([call, payload, expected]) =>
+    Effect.gen(function* () {
+      for (const user of [ada, bob]) {
+        const script = [
+          ...steps.slice(0, 4),
+          {
+            id: 3,
+            call: "Send",
+            user: ada,
+            payload: { file: { name: "a.png", type: "image/png" } }
+          },
+          { call: "Keep", user: ada, payload: { orgId, file } },
+          { call, user, payload }
+        ]
+        const outcome = yield* checkSeed(
+          appWith("none"),
+          { replay: { ...replay, steps: script } },
+          1
+        )
+        assert.deepStrictEqual(outcome.coverage[call], { succeeded: 1 })
+        assert.deepStrictEqual(
+          outcome.exposed!.map(({ subject }) => subject),
+          user === ada ? [] : [...expected]
+        )
+      }
+    })
+)
+
 const check = (exposures: object) => Sim.check(appWith("result"), { replay, exposures } as never)
 
 it.live("[SIM59] an exposure fails the check until it is accepted by name", () =>
@@ -167,6 +277,7 @@ it.live("[SIM59] an exposure fails the check until it is accepted by name", () =
     const { message } = yield* Effect.flip(check({ Read: { shows: ["notes.orgId"] } }))
     assert.match(message, /Read +shows +notes.text +to a stranger\n/)
     assert.match(message, /notes +read by its owner; written by its owner/)
+    assert.match(message, /calls succeeded, of \d+ of 16 services/)
     const { exposures } = yield* check({ Read: { shows: ["notes"] } })
     assert.include(exposures[0], { target: "notes.text", isAccepted: true })
     assert.include((yield* Effect.flip(check({ Raed: {} }))).message, "names Raed")
@@ -191,10 +302,10 @@ it.live("[SIM59] a function as setup runs after the sign-ups, and can call as a 
   })
 )
 
-const withRequest = (slip: string) => {
+const withRequest = (slip: string, gateway = {}) => {
   const request = { route: "POST /hook/:noteId", params: { noteId }, body: "no JSON" }
   return checkSeed(
-    appWith(slip),
+    appWith(slip, gateway),
     { replay: { ...replay, steps: [...steps.slice(0, 4), request] } },
     1
   )
@@ -209,5 +320,16 @@ it.live("[SIM69] a route is blamed for a status 500, and for what it lets anybod
     )
     const { exposed } = yield* withRequest("signature")
     assert.strictEqual(exposed![0]!.subject, "POST /hook/:noteId deletes notes")
+  })
+)
+
+it.live.each([
+  ["whose refusal tells the signature", "hint", {}],
+  ["of a gateway with a public name", "signature", { hosts: ["example.com"] }],
+  ["under a base path", "signature", { basePath: "/api" }]
+] as const)("[SIM69] a request gets through to a route %s", ([, slip, gateway]) =>
+  Effect.map(withRequest(slip, gateway), ({ exposed, finding }) => {
+    assert.isUndefined(finding?.detail)
+    assert.strictEqual(exposed![0]?.subject, "POST /hook/:noteId deletes notes")
   })
 )

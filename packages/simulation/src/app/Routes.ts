@@ -22,11 +22,13 @@ const signatureHeaders = [
   "webhook-signature"
 ]
 
-/** Each request has another signature, since a route may take that for the key of its call. */
-const headersOf = (count: number) => ({
+const headersOf = (signature: string) => ({
   "content-type": "application/json",
-  ...Object.fromEntries(signatureHeaders.map((name) => [name, String(count).padStart(64, "0")]))
+  ...Object.fromEntries(signatureHeaders.map((name) => [name, signature]))
 })
+
+/** A digest of at least 160 bits in hex or Base64, perhaps with the name of its algorithm. */
+const digest = /(sha\d+=)?([\da-f]{40,}|[\w+/]{27,88}=+)/g
 
 const parameter = /:(\w+)\??|\*/g
 
@@ -51,7 +53,8 @@ export const open = Effect.fnUntraced(function* (
   const request = Effect.fnUntraced(function* (
     { route }: RouteCall,
     params: unknown,
-    body: unknown
+    body: unknown,
+    signature: string
   ) {
     const [method, pattern] = route.split(" ") as [string, string]
     const path = pattern.replaceAll(parameter, (_, name) =>
@@ -60,7 +63,7 @@ export const open = Effect.fnUntraced(function* (
     const text = typeof body === "string" ? body : JSON.stringify(body)
     const init = {
       method: method === "*" ? "POST" : method,
-      headers: headersOf(++count),
+      headers: headersOf(signature),
       body: text
     }
     const response = yield* Effect.promise(() => send(path, init))
@@ -71,12 +74,12 @@ export const open = Effect.fnUntraced(function* (
     return { status: response.status, reply }
   })
 
-  const play = Effect.fnUntraced(function* (step: RouteCall) {
+  const judge = Effect.fnUntraced(function* (step: RouteCall, signature: string) {
     const { route } = step
     const [params, body] = [memory.resolve(step.params), memory.resolve(step.body)]
     lastCause = Cause.empty
     let outcome = { status: 0, reply: "" }
-    const calling = Effect.map(request(step, params, body), (got): Answer => {
+    const calling = Effect.map(request(step, params, body, signature), (got): Answer => {
       outcome = got
       return got.status < 400 ? { result: got.reply } : { error: got.reply }
     })
@@ -88,10 +91,19 @@ export const open = Effect.fnUntraced(function* (
       payload: [params, body]
     }
     yield* watch.during(asCall, calling, () => outcome.reply)
-    if (outcome.status !== 500 || isOfTheCloud(Object(Cause.squash(lastCause))._tag)) return
+    if (outcome.status !== 500 || isOfTheCloud(Object(Cause.squash(lastCause))._tag)) return outcome
     const cause = lastCause.reasons.length > 0 ? describeCause(lastCause) : show(outcome.reply)
     const detail = `the route ${route} answers with status 500: ${cause}\nAnybody can send such a request, so answer it with a status such as 400.`
     return yield* new Violation({ rule: "Defect", subject: route, detail })
+  })
+
+  const play = Effect.fnUntraced(function* (step: RouteCall) {
+    // Each request has another signature, since a route may take that for the key of its call.
+    const madeUp = String(++count).padStart(64, "0")
+    const { reply, status } = yield* judge(step, madeUp)
+    // A refusal may tell the signature that it has expected.
+    const told = reply.match(digest)?.find((each) => !each.includes(madeUp))
+    if (status >= 400 && told !== undefined) yield* judge(step, told)
   })
 
   return { names, play }

@@ -11,14 +11,14 @@ export const ofRules = "rules"
  *
  * - `shows`: a field of a document that the caller may not read has reached the caller.
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
- * - `admits`: a presence, an upload or a job has accepted the id of a document that the caller may not read.
+ * - `admits`: a presence, an upload or a job has accepted the id or the file of a document that the caller may not read.
  *
  * @category models
  */
 export interface Exposure {
   readonly service: string
   readonly verb: Verb
-  /** A collection, and for `shows` and `changes` its field: `staff.name`. */
+  /** A collection, and for `shows`, `changes` and a file its field: `staff.name`. */
   readonly target: string
   /** Such as "a visitor" or "a stranger". */
   readonly audience: string

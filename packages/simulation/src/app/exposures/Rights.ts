@@ -28,7 +28,12 @@ export class Rights {
       const { collection, document } = located
       const { isClosed, ruled } = this.host.gate.options
       if (!ruled.has(collection)) {
-        if (!isClosed || !collection.startsWith("auth-")) return true
+        if (!isClosed) return true
+        // `open` trusts every handler, and so says nothing about a tenant's documents.
+        if (!collection.startsWith("auth-")) {
+          const audience = this.links.audienceOf(this.caller.user as never, document)
+          return !this.links.isForeign(audience, document)
+        }
         const { id } = Object(this.caller.user)
         if (id === undefined) return false
         if (usage === "read") return this.links.isNear(id, document)

@@ -3,6 +3,7 @@
  *
  * A rule runs in a context of its own, which has no `Origin`. So what it reads is not taken for the call's.
  */
+import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
 import type { Intermediary } from "@distri/core/functions/Inspection"
 import { Acting, CurrentPlace } from "@distri/core/rpc/Actor"
 import * as Service from "@distri/core/rpc/Service"
@@ -36,6 +37,8 @@ export interface Trace {
   /** Set when the call has ended. */
   after?: State
   readonly uses: Array<Use>
+  /** The values in the jobs that it has offered, and in the events that it has published. */
+  readonly passedOn: Array<Leaf>
 }
 
 const Origin = Context.Reference<Trace | undefined>("@distri/simulation/app/Origin", {
@@ -49,10 +52,10 @@ export class Tracer {
   readonly grown = new Set<Trace>()
   /** By the id of a job, or the JSON of an event. Null if two calls have published that event. */
   private readonly origins = new Map<string, Trace | null>()
-  private readonly stateNow: () => State | undefined
+  private readonly host: () => FunctionHost | undefined
 
-  constructor(stateNow: Tracer["stateNow"]) {
-    this.stateNow = stateNow
+  constructor(host: Tracer["host"]) {
+    this.host = host
   }
 
   /** Whether a traced call has offered a job or published an event. */
@@ -102,6 +105,7 @@ export class Tracer {
     name: string,
     use: Pick<Use, "args" | "isLate" | "isRuled" | "result">
   ) {
+    if (/\.(offer|publish)$/.test(name)) trace.passedOn.push(...leavesIn(use.args[0]))
     if (name.endsWith(".offer")) return void this.origins.set(keyOf(use.result), trace)
     if (name.endsWith(".publish")) {
       const key = keyOf(use.args[0])
@@ -109,16 +113,19 @@ export class Tracer {
       return void this.origins.set(key, known === undefined || known === trace ? trace : null)
     }
     const [, collection, method] = /^db\((.*)\)\.(\w+)$/s.exec(name) ?? []
-    const state = this.stateNow()
-    if (collection === undefined || state === undefined) return
-    const got = use.isRuled ? [] : leavesIn(use.result)
-    trace.uses.push({ ...use, collection, method: method!, state, got })
+    const host = this.host()
+    if (collection === undefined || host === undefined) return
+    const isRuled = use.isRuled && host.gate.options.ruled.has(collection)
+    const got = isRuled ? [] : leavesIn(use.result)
+    trace.uses.push({ ...use, collection, method: method!, state: host.current(), got, isRuled })
     this.grown.add(trace)
   }
 }
 
-const isPlain = (service: Service.Any) => Service.optionsOf(service).kind === undefined
-const isQuery = (service: Service.Any) => Service.optionsOf(service).kind === "query"
+export const isPlain = (service: Service.Any): boolean =>
+  Service.optionsOf(service).kind === undefined
+export const isQuery = (service: Service.Any): boolean =>
+  Service.optionsOf(service).kind === "query"
 
 const keyOf = (value: unknown) =>
   JSON.stringify(value, (_, each) => (typeof each === "bigint" ? String(each) : each)) ?? ""

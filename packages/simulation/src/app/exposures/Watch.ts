@@ -17,6 +17,7 @@ import {
   type Breach,
   type Case,
   findAdmitted,
+  findBorrowed,
   findShown,
   findTrusted,
   findWritten,
@@ -58,7 +59,7 @@ export class Watch {
 
   constructor(parts: Parts) {
     this.parts = parts
-    this.tracer = new Tracer(() => parts.host()?.current())
+    this.tracer = new Tracer(parts.host)
   }
 
   get access(): Exposure.Access {
@@ -84,7 +85,7 @@ export class Watch {
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
       if (request.user) this.userIds.add(request.user.id)
-      const trace: Trace = { request, before: host.current(), uses: [] }
+      const trace: Trace = { request, before: host.current(), uses: [], passedOn: [] }
       this.tracer.current = trace
       const answer = yield* calling
       this.tracer.current = undefined
@@ -96,6 +97,7 @@ export class Watch {
       const seen = leavesIn(isDone ? valueOf() : answer?.error)
       this.noteAll(of, yield* findShown(of, seen), answer)
       if (isDone) this.noteAll(of, yield* findAdmitted(of))
+      if (isDone) this.noteAll(of, yield* findBorrowed(of, seen), answer)
       yield* this.judgeWrites
       return answer
     }

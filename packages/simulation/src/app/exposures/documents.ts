@@ -127,7 +127,10 @@ export class Links {
   /** Whether the document is a tenant's, and `audience` has nothing to do with it. */
   isForeign(audience: string, document: Document): boolean {
     const isOutside = audience === "a stranger" || audience === "a visitor"
-    return isOutside && this.seats.some((seat) => this.meet(seat, document))
+    // What a tenant only refers to, such as its price plan, is not its own.
+    const isBelow = (seat: Document) =>
+      this.namedBy(seat).some((tenant) => this.above(document).has(tenant.document._id))
+    return isOutside && this.seats.some((seat) => seat === document || isBelow(seat))
   }
 
   /** The user's role in the tenant of the document. */
