@@ -9,6 +9,7 @@ export class Post extends Mutation.make("Post", {
 }) {}
 
 export class Login extends Service.make("Login", {
+  user: Me.optional,
   payload: Schema.Struct({ email: Schema.String, password: Schema.String }),
   limit: [
     { calls: 30, per: "1 minute", by: "address" },
