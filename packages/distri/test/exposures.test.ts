@@ -23,7 +23,7 @@ const { String: Text, Struct } = Schema
 
 class Me extends User.make("Me", Struct({ id: Text, sessionId: Text })) {}
 class Seats extends Collection.make("seats", {
-  document: Struct({ _id: Text, orgId: Text, userId: Text, role: Text })
+  document: Struct({ _id: Text, orgId: Text, userId: Text, role: Text, invitedBy: Text })
 }) {}
 class Orgs extends Collection.make("orgs", { document: Struct({ _id: Text, planId: Text }) }) {}
 class Plans extends Collection.make("plans", {
@@ -85,6 +85,9 @@ const ofSeats = Effect.fnUntraced(function* ({ id }: { readonly id: string }) {
 const ofOrg = (me: { readonly id: string }) => Effect.map(ofSeats(me), (orgId) => ({ orgId }))
 const orgItself = (me: { readonly id: string }) => Effect.map(ofSeats(me), (_id) => ({ _id }))
 
+/** Every seat names Bob, which gives him no role there. */
+const invitedBy = "user-bob@example.com"
+
 const appWith = (slip: string, gateway = {}) => {
   const loose = <A, E, R>(name: string, effect: Effect.Effect<A, E, R>) =>
     slip === name ? asSystem(effect) : effect
@@ -94,7 +97,7 @@ const appWith = (slip: string, gateway = {}) => {
       Effect.mapError(db(Notes).getOrFail(noteId), () => "none")
     )
   const addSeat = (orgId: string) =>
-    Me.use(({ id }) => Effect.orDie(db(Seats).add({ orgId, userId: id, role: "owner" })))
+    Me.use(({ id }) => Effect.orDie(db(Seats).add({ orgId, userId: id, role: "owner", invitedBy })))
   return App.make({
     name: "notes",
     api: [

@@ -135,7 +135,7 @@ export class Links {
 
   /** The user's role in the tenant of the document. */
   roleAt(userId: string, document: Document): string | undefined {
-    const seat = this.seats.find((each) => names(each, userId) && this.meet(each, document))
+    const seat = this.seats.find((each) => isHeldBy(each, userId) && this.meet(each, document))
     return seat?.["role"] as string | undefined
   }
 
@@ -144,7 +144,7 @@ export class Links {
     if (names(document, userId) || this.roleAt(userId, document) !== undefined) return true
     return (
       this.userIds.has(document._id) &&
-      this.seats.some((seat) => names(seat, document._id) && this.roleAt(userId, seat))
+      this.seats.some((seat) => isHeldBy(seat, document._id) && this.roleAt(userId, seat))
     )
   }
 
@@ -162,6 +162,10 @@ export const seatsIn = (state: State): ReadonlyArray<Document> =>
         typeof document["role"] === "string" && !/(users?|accounts?|invit\w+)$/i.test(collection)
     )
     .map(({ document }) => document)
+
+/** A seat may name others too, such as who has invited its holder. */
+const isHeldBy = (seat: Document, userId: unknown) =>
+  "userId" in seat ? seat["userId"] === userId : names(seat, userId)
 
 const names = (document: Document, text: unknown) =>
   leavesOf(document).some(({ value }) => value === text)
