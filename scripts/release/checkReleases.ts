@@ -10,7 +10,7 @@
 import { execFile } from "node:child_process"
 import * as fs from "node:fs"
 import { homedir } from "node:os"
-import { delimiter, dirname, join } from "node:path"
+import { basename, delimiter, dirname, join } from "node:path"
 import { promisify } from "node:util"
 import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
@@ -20,6 +20,7 @@ answerHelp()
 
 /** Each record, with its archives that need a server. */
 const records = {
+  "2026-12-31": ["postgres"],
   "2026-12-30": ["postgres"],
   "2026-12-27": ["postgres", "postgres-workflows"],
   "2026-12-27-supplement": ["jetstream"],
@@ -77,7 +78,9 @@ const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>)
   for (const file of fs.globSync(`${record}/*/tsconfig.json`, { cwd }))
     add(file, () => passes(cwd, "node_modules/typescript/bin/tsc", "--project", file))
   for (const file of fs.globSync(`${record}/*/*.test.ts`, { cwd }))
-    add(file, () => passes(cwd, "node_modules/vitest/vitest.mjs", "run", "--root", dirname(file)))
+    add(file, () =>
+      passes(cwd, "node_modules/vitest/vitest.mjs", "run", "--root", dirname(file), basename(file))
+    )
 }
 
 for (const [record, archives] of Object.entries(records)) {

@@ -14,10 +14,11 @@ export interface Record {
 
 /** Release 0.1.0. */
 export const third = { name: "2026-12-27", commit: "77817488a2233e03dd85b436040ea8dcbce365bb" }
-/** Release 0.2.0, whose record has its package. */
-export const latest = { name: "2026-12-30" }
+/** Release 0.3.0. From 0.2.0 on, a record has its package. */
+export const latest = { name: "2026-12-31" }
 export const all: ReadonlyArray<Record> = [
   latest,
+  { name: "2026-12-30" },
   third,
   { name: "2026-12-26", commit: "fe3841e2fefc65d86d26d5fd9139f9b37e9913cf" },
   { name: "2026-12" }
