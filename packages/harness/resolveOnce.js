@@ -15,6 +15,13 @@ const packageFolder =
 /** @type {Map<string, module.ResolveFnOutput>} */
 const resolved = new Map()
 
+/** @type {(specifier: string, parentURL: string, folder: string) => string} */
+const keyOf = (specifier, parentURL, folder) => {
+  if (specifier.startsWith(".")) return new URL(specifier, parentURL).href
+  // The workspace has one copy of these, whoever imports them.
+  return /^(@distri|effect)\//.test(specifier) ? specifier : `${specifier} ${folder}`
+}
+
 // Some tests start Node.js 20, which has no hooks.
 module.registerHooks?.({
   resolve: (specifier, context, next) => {
@@ -22,9 +29,7 @@ module.registerHooks?.({
     const isOurs = parentURL.startsWith(repository) && conditions.includes("import")
     const folder = isOurs && packageFolder.exec(parentURL.slice(repository.length))?.[0]
     if (!folder) return next(specifier, context)
-    const key = specifier.startsWith(".")
-      ? new URL(specifier, parentURL).href
-      : `${specifier} ${folder}`
+    const key = keyOf(specifier, parentURL, folder)
     const found = resolved.get(key) ?? { ...next(specifier, context), shortCircuit: true }
     resolved.set(key, found)
     return found
