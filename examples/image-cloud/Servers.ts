@@ -29,6 +29,8 @@ export interface Servers {
   readonly addresses: ReadonlyArray<Address.Address>
   /** Never succeeds. Fails when the last server has ended. */
   readonly allGone: Effect.Effect<never, ServersFailed>
+  /** Kills the server at this address with SIGKILL, and waits until it has ended. */
+  readonly kill: (address: string) => Effect.Effect<void>
 }
 
 export interface Options {
@@ -39,6 +41,8 @@ export interface Options {
   readonly log?: string | undefined
   /** At this interval, the next server in turn is killed with SIGKILL and restarted. */
   readonly killEverySeconds?: number | undefined
+  /** Receives the servers' log lines, and a line for each server that ends. Default: they are printed. */
+  readonly onLog?: (line: string) => void
 }
 
 const mainFile = fileURLToPath(new URL("main.ts", import.meta.url))
@@ -49,23 +53,36 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   const { count, killEverySeconds } = options
   const screen = yield* Screen
   yield* screen.say(`Starting ${count} ${count === 1 ? "server" : "servers"} ...`)
-  const { addresses, children } = yield* attempt(options).pipe(
+  const { onLog = (line: string) => Effect.runSync(screen.say(line)) } = options
+  let isStopping = false
+  const logUntilStop = (line: string) => {
+    if (!isStopping) onLog(line)
+  }
+  const { addresses, children } = yield* attempt(options, logUntilStop).pipe(
     Effect.retry({ while: ({ addressInUse }) => addressInUse, times: attemptsMax - 1 })
   )
+  // Servers that stop together log that they lose each other, which would bury the command's result.
+  yield* Effect.addFinalizer(() => Effect.sync(() => (isStopping = true)))
   for (const { address, pid } of children) yield* screen.say(`  ${address}  pid ${pid}`)
   const watch =
-    killEverySeconds === undefined ? reportEnds(children) : killInTurn(children, killEverySeconds)
+    killEverySeconds === undefined
+      ? reportEnds(children, onLog)
+      : killInTurn(children, killEverySeconds)
   // Forked after the children, so it ends before they are stopped.
   const allGone = Fiber.join(yield* Effect.forkScoped(watch))
-  return { addresses, allGone } satisfies Servers
+  const kill = (address: string) =>
+    Effect.asVoid(children.find((child) => child.address === address)!.kill)
+  return { addresses, allGone, kill } satisfies Servers
 })
 
 const toServersFailed = ({ message, status }: Processes.ProcessFailed) =>
   new ServersFailed({ issue: `server ${message}`, addressInUse: status === addressInUseStatus })
 
 /** Starts all servers on newly chosen ports. If one fails to start, stops the others. */
-const attempt = Effect.fnUntraced(function* ({ count, data, log }: Options) {
-  const screen = yield* Screen
+const attempt = Effect.fnUntraced(function* (
+  { count, data, log }: Options,
+  onLog: (line: string) => void
+) {
   const addresses = yield* FreePorts.find(count)
   const children = yield* Processes.start(addresses, (own, seeds) => {
     const args = [mainFile, "--mode", "server", "--attached", "--ips", [own, ...seeds].join()]
@@ -75,19 +92,20 @@ const attempt = Effect.fnUntraced(function* ({ count, data, log }: Options) {
       // Detached, so that Ctrl-C reaches only this process, which then stops them.
       spawn: () => spawn(process.execPath, args, { detached: process.platform !== "win32" }),
       onLine: (line, output) => {
-        if (output === "stdout" && !/^(ready|stopped) /.test(line))
-          Effect.runSync(screen.say(`  ${own}: ${line}`))
+        if (output === "stdout" && !/^(ready|stopped) /.test(line)) onLog(`  ${own}: ${line}`)
       }
     }
   })
   return { addresses, children }
 }, Effect.mapError(toServersFailed))
 
-const reportEnds = Effect.fnUntraced(function* (children: ReadonlyArray<Processes.NodeProcess>) {
-  const screen = yield* Screen
+const reportEnds = Effect.fnUntraced(function* (
+  children: ReadonlyArray<Processes.NodeProcess>,
+  onLog: (line: string) => void
+) {
   const report = ({ address, ended, pid }: Processes.NodeProcess) =>
-    Effect.flatMap(ended, (how) =>
-      screen.say(`Server ${address} (pid ${pid}) ${how}; the run goes on without it`)
+    Effect.map(ended, (how) =>
+      onLog(`Server ${address} (pid ${pid}) ${how}; the run goes on without it`)
     )
   yield* Effect.forEach(children, report, { concurrency: "unbounded" })
   return yield* new ServersFailed({

@@ -1,6 +1,7 @@
 /**
  * A demo that takes a few seconds: node processes form a cloud, a client encrypts a picture
  * and opens it again, documents are written and read on every node, and the nodes report.
+ * Then the leader is killed under load, and no request may be lost.
  *
  *   node demo.ts --image photo.jpg --nodes 3
  */
@@ -14,6 +15,7 @@ import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Documents from "./Documents.ts"
 import * as Encryption from "./Encryption.ts"
+import * as Failover from "./Failover.ts"
 import * as Flags from "./Flags.ts"
 import * as Nodes from "./Nodes.ts"
 import * as Picture from "./Picture.ts"
@@ -100,32 +102,59 @@ const documents = Effect.fnUntraced(function* (nodes: ReadonlyArray<Address.Addr
   return { written: writes.done, readBack, failed: writes.failed + reads.failed }
 })
 
-const run = Effect.fnUntraced(
-  function* (image: Option.Option<string>, nodes: number) {
-    const screen = yield* Screen
-    const picture = yield* Picture.load(image)
-    const { addresses } = yield* Servers.start({ count: nodes })
-    yield* Effect.gen(function* () {
-      const one = yield* onePicture(picture)
-      const encrypt = yield* manyPictures()
-      const db = yield* documents(addresses)
-      const reports = yield* Nodes.reports(addresses)
-      yield* screen.say(`\n${Nodes.render(reports)}`)
-      const ok =
-        one.identical &&
-        encrypt.failed === 0 &&
-        db.failed === 0 &&
-        db.readBack === documentsWritten &&
-        reports.size === nodes
-      yield* screen.say(`\n${ok ? "All was right." : "Not all was right; see above."}`)
-      const stats = yield* Effect.forEach(reports.values(), encodeStats)
-      yield* screen.result({ ok, nodes, image: one, encrypt, db, stats })
-      if (!ok) return yield* Program.failCommand("a check of the demo failed")
-    }).pipe(Effect.provide(Client.layer({ seeds: addresses, warm: nodes })))
-  },
-  Effect.provide(Encryption.layer),
-  Effect.scoped
-)
+const failover = Effect.fnUntraced(function* (servers: Servers.Servers, reports: Nodes.Reports) {
+  const screen = yield* Screen
+  if (servers.addresses.length < Failover.nodesMin) {
+    yield* screen.say(
+      `Failover    skipped: it takes ${Failover.nodesMin} nodes to survive the loss of one`
+    )
+    return null
+  }
+  const leader = Stats.leaderOf([...reports.values()])
+  if (leader === undefined) return yield* Program.failCommand("the cloud has no leader")
+  return yield* Failover.run(servers, leader.address)
+})
+
+const useCloud = Effect.fnUntraced(function* (servers: Servers.Servers, picture: Picture.Picture) {
+  const screen = yield* Screen
+  const nodes = servers.addresses.length
+  const image = yield* onePicture(picture)
+  const encrypt = yield* manyPictures()
+  const db = yield* documents(servers.addresses)
+  const reports = yield* Nodes.reports(servers.addresses)
+  yield* screen.say(`\n${Nodes.render(reports)}\n`)
+  const afterKill = yield* failover(servers, reports)
+  const ok =
+    image.identical &&
+    encrypt.failed === 0 &&
+    db.failed === 0 &&
+    db.readBack === documentsWritten &&
+    reports.size === nodes &&
+    (afterKill === null || afterKill.ok)
+  const stats = yield* Effect.forEach(reports.values(), encodeStats)
+  return { ok, nodes, image, encrypt, db, failover: afterKill, stats }
+})
+
+const run = Effect.fnUntraced(function* (image: Option.Option<string>, nodes: number) {
+  const screen = yield* Screen
+  const picture = yield* Picture.load(image)
+  const logs: Array<string> = []
+  const showLogs = () => Effect.forEach(logs, screen.say, { discard: true })
+  // The servers stop before the result is printed, so that it is the last line.
+  const result = yield* Effect.gen(function* () {
+    const servers = yield* Servers.start({ count: nodes, onLog: (line) => logs.push(line) })
+    const client = Client.layer({ seeds: servers.addresses, warm: nodes })
+    return yield* Effect.provide(useCloud(servers, picture), client)
+  }).pipe(Effect.scoped, Effect.tapError(showLogs))
+  yield* screen.result(result)
+  if (!result.ok) {
+    yield* showLogs()
+    return yield* Program.failCommand("a check of the demo failed; see above")
+  }
+  const survived =
+    result.failover === null ? "" : " The leader was killed, and no request was lost."
+  yield* screen.say(`\nAll checks passed.${survived}`)
+}, Effect.provide(Encryption.layer))
 
 const encodeStats = (stats: Stats.Stats) =>
   Effect.orDie(Schema.encodeEffect(Schema.toCodecJson(Stats.Stats))(stats))
@@ -143,5 +172,9 @@ const flags = {
 Program.run(
   Command.make("demo", flags, ({ image, json, nodes }) =>
     Effect.provide(run(image, nodes), [Screen.layer(json), DistriNode.layer])
-  ).pipe(Command.withDescription("Starts a cloud, uses all it offers, reports, and stops it"))
+  ).pipe(
+    Command.withDescription(
+      "Starts a cloud, uses it, kills its leader under load, and checks the results"
+    )
+  )
 )
