@@ -2,6 +2,7 @@
  * What was promised in December 2026 still holds: programs written then run unchanged, and folders written
  * then open whole.
  */
+// @module-tag long
 import { execFile } from "node:child_process"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
@@ -19,13 +20,13 @@ const lastLine = async (file: string) => {
 const programs = readdirSync(join(release, "api")).filter((file) => /^\d+-/.test(file))
 
 // Its nodes mostly wait, so the programs run meanwhile.
-it.concurrent("the folders open, with every document as it was @long", async ({ expect }) => {
+it.concurrent("the folders open, with every document as it was", async ({ expect }) => {
   expect(await lastLine("format/open.ts")).toBe(
     "ok one snapshot killed three: 2240 documents as they were"
   )
 }, 180_000)
 
-describe.concurrent("a program @long", () => {
+describe.concurrent("a program", () => {
   it.for([...programs, "names.ts"])(
     "%s runs as it was written",
     { concurrent: false },

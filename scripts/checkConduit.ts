@@ -1,7 +1,7 @@
 /**
  * Runs RealWorld's suite against three nodes: once as it is, and once while the leader is killed.
  *
- *   pnpm check-conduit path/to/Conduit.postman_collection.json
+ *   pnpm check conduit path/to/Conduit.postman_collection.json
  *
  * The suite is in the folder `api` of github.com/gothinkster/realworld. `npx` fetches newman.
  * With the URL of an empty database in CONDUIT_POSTGRES, the nodes keep their documents there.

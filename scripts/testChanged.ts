@@ -3,7 +3,7 @@
  *
  *   pnpm test-changed             what is not committed
  *   pnpm test-changed main        and the commits since this branch has left main
- *   pnpm test-changed --long      with the tests marked @long
+ *   pnpm test-changed --long      with the tests tagged "long"
  *   pnpm test-changed --list      only names the test files
  */
 import { execFileSync, spawnSync } from "node:child_process"
@@ -43,6 +43,6 @@ if (tests.length === 0 && changed.length > 0)
   console.log('Run "pnpm lint", and what CONTRIBUTING.md names for this kind of change.')
 if (values.list) for (const test of tests) console.log(test)
 else if (tests.length > 0) {
-  const args = ["run", ...(values.long ? ["--testNamePattern=."] : []), ...tests]
+  const args = ["run", ...(values.long ? [] : ["--tags-filter=!long"]), ...tests]
   process.exitCode = spawnSync("vitest", args, { stdio: "inherit" }).status ?? 1
 }

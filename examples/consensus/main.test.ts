@@ -4,7 +4,7 @@ import { assert, it } from "vitest"
 const run = (file: string) =>
   execFileSync(process.execPath, [`${import.meta.dirname}/${file}`], { encoding: "utf8" })
 
-it("a history that one register cannot have is not linearizable @long", () => {
+it("a history that one register cannot have is not linearizable", { tags: "long" }, () => {
   assert.match(run("history.ts"), /^not linearizable/)
 })
 

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { runScript } from "../../packages/harness/ProgramProcess.ts"
@@ -6,7 +7,7 @@ const run = (file: string, ...args: ReadonlyArray<string>) =>
   runScript(`${import.meta.dirname}/${file}`, ...args)
 
 it.live(
-  "pages, changes and copies agree while parcels are written, and after a node is killed @long",
+  "pages, changes and copies agree while parcels are written, and after a node is killed",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("main.ts", "--json")
@@ -32,7 +33,7 @@ it.live(
 )
 
 it.live(
-  "every section of the guide runs, and prints its results @long",
+  "every section of the guide runs, and prints its results",
   () =>
     Effect.gen(function* () {
       const { status, stderr, stdout } = yield* run("guide.ts")

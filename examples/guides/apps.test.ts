@@ -6,6 +6,7 @@ import { Gateway } from "distri/gateway"
 import { TestCloud } from "distri/simulation"
 import { ConfigProvider, Context, Effect, Layer, Schedule, Schema } from "effect"
 import { createHmac } from "node:crypto"
+import { long } from "../../packages/harness/tags.ts"
 import * as Accounts from "./accounts.ts"
 import * as Caches from "./caches.ts"
 import * as Calls from "./callsBetweenServices.ts"
@@ -157,7 +158,7 @@ const post = (id: string, secret: string) => {
   return Effect.map(response, ({ status }) => status)
 }
 
-it.live("the webhook stores a signed payment once, and no other @long", () =>
+long(it.live)("the webhook stores a signed payment once, and no other", () =>
   Effect.gen(function* () {
     const statuses = yield* Effect.all([post("a", "right"), post("a", "right"), post("b", "wrong")])
     assert.deepStrictEqual(statuses, [204, 204, 401])
@@ -170,7 +171,7 @@ it.live("the webhook stores a signed payment once, and no other @long", () =>
   )
 )
 
-it.live("the download has the rows of all pages @long", () =>
+long(it.live)("the download has the rows of all pages", () =>
   Effect.gen(function* () {
     const products = yield* TestCloud.collection(Products)
     yield* products.addAll(Array.from({ length: 501 }, (_, n) => ({ _id: `"${n}`, stock: n })))
@@ -184,7 +185,7 @@ it.live("the download has the rows of all pages @long", () =>
   }).pipe(Effect.provide(Csv.app.gateway({ listen })), Effect.provide(TestCloud.layer(Csv.app)))
 )
 
-it.live("the gateways of the page on layers reach their node @long", () =>
+long(it.live)("the gateways of the page on layers reach their node", () =>
   Effect.gen(function* () {
     const open = request("/call/OpenTicket", { method: "POST", body: '{"title":"No sound"}' })
     const both = yield* Layer.build(Layers.besideNode(listen, { listen }))

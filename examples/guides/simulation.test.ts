@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Client, Collection, db, Mutation, Query } from "distri"
 import { App } from "distri/app"
@@ -64,4 +65,4 @@ const options = {
   check: [Sim.noStalls, Sim.noErrors]
 }
 
-it.effect("counts every visit once @long", () => Sim.passes(options), 60_000)
+it.effect("counts every visit once", () => Sim.passes(options), 60_000)

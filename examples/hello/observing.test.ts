@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it, onTestFinished } from "@effect/vitest"
 import { execFile } from "node:child_process"
 import { once } from "node:events"
@@ -6,7 +7,7 @@ import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { promisify } from "node:util"
 
-it("[OB10] the trace and the metrics of docs/operating/observing.md reach an OTLP endpoint @long", async () => {
+it("[OB10] the trace and the metrics of docs/operating/observing.md reach an OTLP endpoint", async () => {
   let received = ""
   const collector = createServer(async (request, response) => {
     const body = await text(request)

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Client, StatsService } from "distri"
 import { Encrypt } from "distri/image"
 import { DistriNode } from "distri/node"

@@ -11,6 +11,7 @@ import * as Runtime from "effect/Runtime"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as path from "node:path"
+import { long } from "../../packages/harness/tags.ts"
 import * as FreePorts from "../database/FreePorts.ts"
 import * as command from "./command.ts"
 import * as Flags from "./Flags.ts"
@@ -33,7 +34,7 @@ const runs = <A, E, R extends Layer.Success<typeof platform>>(
 ) => it.live(name, () => test().pipe(Effect.scoped, Effect.provide(platform)) as never, 120_000)
 
 describe("input that cannot be used", () => {
-  runs("is reported in one line with the fix, and a failing exit status @long", () =>
+  long(runs)("is reported in one line with the fix, and a failing exit status", () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem
       const folder = yield* fs.makeTempDirectoryScoped()
@@ -51,7 +52,7 @@ describe("input that cannot be used", () => {
     })
   )
 
-  runs("is an address at which nothing listens @long", () =>
+  long(runs)("is an address at which nothing listens", () =>
     Effect.gen(function* () {
       const [unused] = yield* FreePorts.find(1)
       const run = (mode: string) => command.run("main.ts", "--mode", mode, "--ips", unused!)
@@ -72,7 +73,7 @@ describe("input that cannot be used", () => {
     )
   )
 
-  runs("names the port when the address of a server is in use @long", () =>
+  long(runs)("names the port when the address of a server is in use", () =>
     Effect.gen(function* () {
       const transport = yield* Transport
       const { address } = yield* transport.listen(Address.Address.make("127.0.0.1:0"))
@@ -82,7 +83,7 @@ describe("input that cannot be used", () => {
     })
   )
 
-  runs("says that a server is of another version @long", () =>
+  long(runs)("says that a server is of another version", () =>
     Effect.gen(function* () {
       const transport = yield* Transport
       const listener = yield* transport.listen(Address.Address.make("127.0.0.1:0"))
@@ -102,7 +103,7 @@ describe("input that cannot be used", () => {
 })
 
 describe("a client of a running cloud", () => {
-  runs("seals a picture, opens it again, and never replaces a file @long", () =>
+  long(runs)("seals a picture, opens it again, and never replaces a file", () =>
     Effect.gen(function* () {
       const fs = yield* FileSystem.FileSystem
       const folder = yield* fs.makeTempDirectoryScoped()
@@ -139,7 +140,7 @@ describe("a client of a running cloud", () => {
 })
 
 describe("a load test", () => {
-  runs("encrypts for each client and opens every reply @long", () =>
+  long(runs)("encrypts for each client and opens every reply", () =>
     Effect.gen(function* () {
       const ended = yield* test("test-client-encrypt", "--n", "5", "--n-servers", "1")
       assert.strictEqual(ended.status, 0, ended.stderr)
@@ -150,7 +151,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("finds the documents of all clients on every node @long", () =>
+  long(runs)("finds the documents of all clients on every node", () =>
     Effect.gen(function* () {
       const ended = yield* test("test-client-db", "--n", "5", "--n-servers", "3")
       assert.strictEqual(ended.status, 0, ended.stderr)
@@ -159,7 +160,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("loses nothing when a server is killed in the middle @long", () =>
+  long(runs)("loses nothing when a server is killed in the middle", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGKILL")
       assert.match(ended.stderr, /Server \S+ \(pid \d+\) was killed; the run goes on/)
@@ -169,7 +170,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("loses nothing when a server is told to stop in the middle @long", () =>
+  long(runs)("loses nothing when a server is told to stop in the middle", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGTERM")
       assert.match(ended.stderr, /Server \S+ \(pid \d+\) ended with status 0; the run goes on/)
@@ -179,7 +180,7 @@ describe("a load test", () => {
     })
   )
 
-  runs("stops its servers when the user interrupts it, or when it is killed @long", () =>
+  long(runs)("stops its servers when the user interrupts it, or when it is killed", () =>
     Effect.forEach(
       ["SIGINT", "SIGKILL"] as const,
       Effect.fnUntraced(function* (signal) {

@@ -2,6 +2,7 @@ import { Client } from "distri"
 import { Sim } from "distri/simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Stream } from "effect"
+import { long } from "../../packages/harness/tags.ts"
 import { orderOf, place, stockUp } from "./customers.ts"
 import { Ledger, type Order, type Outcome, SentMails } from "./shop.ts"
 import { options, stock } from "./simulation.ts"
@@ -30,11 +31,11 @@ const crashAfterPayment = Effect.fnUntraced(function* (isBroken: boolean) {
 })
 
 describe("the shop", () => {
-  it.effect("[WF9] adds up under faults, the same way in each run @long", () =>
+  long(it.effect)("[WF9] adds up under faults, the same way in each run", () =>
     Sim.passes({ ...options(false), seeds: [seed] })
   )
 
-  it.effect("[WF31] pays once after a crash, and twice if the payment is no step @long", () =>
+  long(it.effect)("[WF31] pays once after a crash, and twice if the payment is no step", () =>
     Effect.gen(function* () {
       assert.deepEqual(yield* crashAfterPayment(false), [])
       assert.include(JSON.stringify(yield* crashAfterPayment(true)), "paid,paid")

@@ -1,3 +1,4 @@
+// @module-tag long
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -15,13 +16,13 @@ const on =
   (args, options) =>
     node(args, options).process
 
-it.live("the scripted demo runs on one machine @long", () =>
+it.live("the scripted demo runs on one machine", () =>
   Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ awaitLine }) =>
     Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All was right/))
   )
 )
 
-it.live("the program of docs/guides/peers.md prints what the page shows @long", () =>
+it.live("the program of docs/guides/peers.md prints what the page shows", () =>
   Effect.gen(function* () {
     const [address] = yield* FreePorts.find(1)
     const { folder, invite, photo } = yield* startCloud([[address!, thisMachine]])
@@ -36,7 +37,7 @@ it.live("the program of docs/guides/peers.md prints what the page shows @long", 
 )
 
 it.live(
-  "the photograph is relayed where routers let neither peer dial the other @long",
+  "the photograph is relayed where routers let neither peer dial the other",
   (context) => {
     Hosts.skipIfUnavailable(context, { routers: true })
     return Effect.gen(function* () {

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Sim } from "distri/simulation"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -10,7 +11,7 @@ describe("a counter of visits", () => {
   it.effect("counts every visit once", () => Sim.passes(options(exact, seeds)), 60_000)
 
   it.effect(
-    "that loses visits is detected, and the smallest failing run needs no fault @long",
+    "that loses visits is detected, and the smallest failing run needs no fault",
     () =>
       Effect.gen(function* () {
         const failure = yield* Sim.search(options(forgetful, seeds))

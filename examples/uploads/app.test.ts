@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Sim } from "distri/simulation"
 import { Effect } from "effect"

@@ -1,10 +1,11 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import * as Chromium from "../../packages/harness/chromium.ts"
 import { startScript } from "../../packages/harness/ProgramProcess.ts"
 
 it.live(
-  "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed @long",
+  "[GW12] in Chromium the page calls a service, shows changes, and goes on when a node is killed",
   (context) => {
     Chromium.skipIfMissing(context)
     return Effect.gen(function* () {

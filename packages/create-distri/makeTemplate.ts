@@ -41,6 +41,9 @@ export const makeTemplate = (folder: string) => {
   cpSync(join(import.meta.dirname, "files"), folder, { recursive: true })
   for (const file of globSync(["*.{ts,md}", "page/*.{html,js,tsx}"], { cwd: starter }))
     cpSync(join(starter, file), join(folder, file))
+  // The tag selects a stage of this repository's tests. Vitest would reject it in a new project.
+  const test = read(starter, "app.test.ts").replace(/^.*@module-tag.*\n/, "")
+  writeFileSync(join(folder, "app.test.ts"), test)
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest(), undefined, 2)}\n`)
 }
 

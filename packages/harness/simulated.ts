@@ -23,7 +23,7 @@ const seed = Number(process.env["SEED"] ?? 1)
 const turnMs = 2
 const testMaxMs = 600_000
 
-/** `pnpm check-jetstream` and `check-on-postgres` replace `register`, to run some of these tests against real servers. */
+/** `pnpm check jetstream` and `pnpm check on-postgres` replace `register`, to run some of these tests against real servers. */
 export const runner = {
   register: (name: string, test: () => Test): void => it.live(name, () => run(test()))
 }

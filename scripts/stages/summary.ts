@@ -1,38 +1,80 @@
-/** A Vitest reporter that tells how far a stage has come, and at its end where the time went. */
-import type { Reporter, TestModule, TestSpecification } from "vitest/node"
+/**
+ * The Vitest reporter of a stage: progress, failures and a summary. Vitest's own summary would count the tests of the
+ * other stages as skipped. Here, a skipped test is one whose prerequisite is missing.
+ */
+import {
+  MinimalReporter,
+  type TestCase,
+  type TestModule,
+  type TestSpecification
+} from "vitest/node"
+import { type Stage, stageOf, stages } from "./stages.ts"
 
-const secondsOf = (module: TestModule) => {
-  const { collectDuration, duration } = module.diagnostic()
-  return (collectDuration + duration) / 1000
+const secondsOf = (test: TestCase) => (test.diagnostic()?.duration ?? 0) / 1000
+
+const nameOf = ({ fullName, module }: TestCase) => `${module.relativeModuleId} > ${fullName}`
+
+/** The reason of a test that has skipped itself, or else its name. */
+const whySkipped = (test: TestCase) => {
+  const result = test.result()
+  return (result.state === "skipped" && result.note) || nameOf(test)
 }
 
-const hasRun = ({ children }: TestModule) =>
-  [...children.allTests()].some((test) => test.result().state !== "skipped")
-
-export default class implements Reporter {
+export default class extends MinimalReporter {
   private total = 0
   private ended = 0
 
-  onTestRunStart(files: ReadonlyArray<TestSpecification>) {
+  override onTestRunStart(files: ReadonlyArray<TestSpecification>) {
+    super.onTestRunStart(files)
     this.total = files.length
   }
 
-  onTestModuleEnd(module: TestModule) {
+  override onTestModuleEnd(module: TestModule) {
+    super.onTestModuleEnd(module)
     this.ended += 1
-    if (module.state() === "failed") console.log(`FAILED: ${module.relativeModuleId}`)
-    if (this.ended % 100 === 0) console.log(`${this.ended} of ${this.total} test files`)
+    if (this.ended % 100 === 0) this.log(`${this.ended} of ${this.total} test files`)
   }
 
-  onTestRunEnd(modules: ReadonlyArray<TestModule>) {
-    if (!modules.some(hasRun)) {
-      console.error(
-        `No test of this stage was chosen. "pnpm unit FILE -t ." runs those of all stages`
-      )
-      process.exitCode = 1
-      return
+  override reportTestSummary(_: unknown, errors: ReadonlyArray<unknown>) {
+    const { stage } = this.ctx.getProvidedContext()
+    const { testNamePattern } = this.ctx.config
+    const modules = this.ctx.state.getTestModules()
+    const tests = modules
+      .flatMap(({ children }) => [...children.allTests()])
+      .filter(({ fullName }) => testNamePattern?.test(fullName) ?? true)
+    const testsOf = (one: string) => tests.filter(({ tags }) => stageOf(tags) === one)
+
+    this.reportStage(stage, testsOf(stage))
+    for (const [other, { command, title }] of Object.entries(stages)) {
+      const { length } = testsOf(other)
+      if (other !== stage && length > 0) this.log(`${length} more run in ${title}: ${command}`)
     }
-    console.log("The slowest files:")
-    for (const module of modules.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, 5))
-      console.log(`${secondsOf(module).toFixed(0).padStart(5)} s  ${module.relativeModuleId}`)
+    // A file can fail without a failed test: when it is imported, or in a hook.
+    for (const module of modules) if (!module.ok()) this.log(`FAILED: ${module.relativeModuleId}`)
+    if (errors.length > 0) this.log(`FAILED: ${errors.length} unhandled errors`)
+  }
+
+  private reportStage(stage: Stage, tests: ReadonlyArray<TestCase>) {
+    if (tests.length === 0) {
+      process.exitCode = 1
+      return this.error(
+        `No test of this stage was selected. "pnpm unit FILE" runs those of all stages`
+      )
+    }
+    const withState = (state: string) => tests.filter((test) => test.result().state === state)
+    this.log("\nThe slowest tests:")
+    for (const test of tests.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, 5))
+      this.log(`${secondsOf(test).toFixed(1).padStart(6)} s  ${nameOf(test)}`)
+
+    const reasons = withState("skipped").map(whySkipped)
+    if (reasons.length > 0) this.log("\nSkipped:")
+    for (const reason of new Set(reasons))
+      this.log(`${String(reasons.filter((one) => one === reason).length).padStart(6)} x  ${reason}`)
+
+    const counts = ["passed", "failed", "skipped"].map(
+      (state) => `${withState(state).length} ${state}`
+    )
+    const seconds = Math.round((this.end - this.start) / 1000)
+    return this.log(`\nTests of ${stages[stage].title}: ${counts.join(", ")}, in ${seconds} s`)
   }
 }

@@ -1,4 +1,4 @@
-/** The API over HTTP, on one node. `pnpm check-conduit` runs the official suite on three. */
+/** The API over HTTP, on one node. `pnpm check conduit` runs the official suite on three. */
 import { assert, it } from "@effect/vitest"
 import { Validator } from "@seriousme/openapi-schema-validator"
 import { Gateway } from "distri/gateway"
@@ -54,7 +54,7 @@ const write = async (title: string, tagList: Array<string> = []) =>
   (await ada("POST /articles", { article: { title, description: "d", body: "b", tagList } }))
     .article
 
-it("logs in by any spelling of the email, and reveals no hash", async () => {
+it("logs in by any spelling of the email, and reveals no hash", { tags: "long" }, async () => {
   const { user } = await guest("POST /users/login", {
     user: { email: "ADA@example.com", password: "secret" }
   })
@@ -64,7 +64,7 @@ it("logs in by any spelling of the email, and reveals no hash", async () => {
   })
 })
 
-it("answers each mistake with its status, in RealWorld's format", async () => {
+it("answers each mistake with its status, in RealWorld's format", { tags: "long" }, async () => {
   const { slug } = await write("Mine")
   const { comment } = await ada(`POST /articles/${slug}/comments`, { comment: { body: "first" } })
   for (const [status, sentence, response] of [
@@ -93,7 +93,7 @@ it("answers each mistake with its status, in RealWorld's format", async () => {
   }
 })
 
-it("admits 30 logins a minute for one email", async () => {
+it("admits 30 logins a minute for one email", { tags: "long" }, async () => {
   const user = account("eve")
   const responses = await Promise.all(
     Array.from({ length: 31 }, () => guest("POST /users/login", { user }))
@@ -152,7 +152,7 @@ it("deletes the comments and favourites of a deleted article, however many", asy
   )
 })
 
-it("describes all 19 routes in a valid OpenAPI document", async () => {
+it("describes all 19 routes in a valid OpenAPI document", { tags: "long" }, async () => {
   const { body: document } = await send(HttpClientRequest.get("/openapi.json"))
   assert.deepStrictEqual(await new Validator().validate(document), { valid: true })
   const routes = Object.keys(document.paths).filter((path) => path.startsWith("/api/"))

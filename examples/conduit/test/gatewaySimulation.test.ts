@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Client } from "distri"
 import { Gateway } from "distri/gateway"

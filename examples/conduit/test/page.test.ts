@@ -1,4 +1,5 @@
 /** Two users in Chromium, on what `pnpm conduit --nodes 3` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -8,7 +9,7 @@ import { startExample } from "../../../packages/harness/startExample.ts"
 type Tab = Awaited<ReturnType<typeof open>>
 
 it.live(
-  "two users see each other's writes and no private data, also when a node is killed @long",
+  "two users see each other's writes and no private data, also when a node is killed",
   (context) => {
     Chromium.skipIfMissing(context)
     return Effect.gen(function* () {

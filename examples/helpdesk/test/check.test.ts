@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Sim } from "distri/simulation"
 import { Effect } from "effect"
@@ -13,10 +14,10 @@ const run = ({ app, options }: typeof check, except: Sim.CheckOptions["except"] 
 const allowAll =
   "Tickets.rules(Me, { read: () => Effect.succeed({}), write: () => Effect.succeed({}) }),"
 
-it.live("the help desk keeps its invariants @long", () => run(check), 120_000)
+it.live("the help desk keeps its invariants", () => run(check), 120_000)
 
 it.live(
-  "with a rule that allows all tickets, the check fails without an invariant @long",
+  "with a rule that allows all tickets, the check fails without an invariant",
   () =>
     Effect.gen(function* () {
       const [cwd, copy] = [join(import.meta.dirname, ".."), yield* newFolder]

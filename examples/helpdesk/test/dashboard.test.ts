@@ -1,4 +1,5 @@
 /** An operator in Chromium, beside two users of the help desk on three nodes. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { openPage, type Page, skipIfMissing } from "../../../packages/harness/chromium.ts"
@@ -9,7 +10,7 @@ const [member, stranger, password] = ["ada@example.test", "eve@example.test", "c
 const [subject, mended] = ["The printer is on fire", "The printer is wet"]
 
 it.live(
-  "[DA30] [DA40] [DA41] [DA42] [DA44] an operator mends a ticket, calls as users, and finds a 500 @long",
+  "[DA30] [DA40] [DA41] [DA42] [DA44] an operator mends a ticket, calls as users, and finds a 500",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -1,4 +1,5 @@
 /** Three users in Chromium, on what `pnpm helpdesk` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { createServer } from "node:http"
@@ -11,7 +12,7 @@ import { choose, click, loses, sees, shoot, submit } from "./steps.ts"
 const [email, password, subject] = ["ada@example.test", "correct horse", "The printer is on fire"]
 
 it.live(
-  "[AC40] [AC41] [RM5] users sign up and work together, until a removal, a logout or a reset @long",
+  "[AC40] [AC41] [RM5] users sign up and work together, until a removal, a logout or a reset",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -1,4 +1,5 @@
 /** Three nodes and a gateway as processes, on a real bucket. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { DateTime, Effect, Schedule } from "effect"
 import { FetchHttpClient } from "effect/http"
@@ -14,7 +15,7 @@ const draft = { subject: "The printer is on fire", body: "See the log.", request
 const attachment = "lp0 on fire\n".repeat(800_000)
 
 it.live(
-  "[SO8] [BK15] the desk outlasts its bucket's outage, and the loss of all data folders @long",
+  "[SO8] [BK15] the desk outlasts its bucket's outage, and the loss of all data folders",
   (context) => {
     skipOrFail(context, missingMinio)
     return Effect.gen(function* () {

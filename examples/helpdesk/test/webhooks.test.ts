@@ -1,4 +1,5 @@
 /** What drawn calls cannot reach: signed requests. The simulator answers those that go out. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Client } from "distri"
 import { Gateway } from "distri/gateway"

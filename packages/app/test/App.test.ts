@@ -32,6 +32,7 @@ import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcGroup } from "effect/rpc"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import { join } from "node:path"
+import { long } from "../../harness/tags.ts"
 import { App } from "../src/index.ts"
 
 const document = Schema.Struct({ _id: Schema.String })
@@ -101,7 +102,7 @@ const servicesOf = (made: App.App) => {
 }
 
 describe("an App", () => {
-  it.live("[AP1] serves its handlers, and runs its workers with their Client", () =>
+  long(it.live)("[AP1] serves its handlers, and runs its workers with their Client", () =>
     Effect.gen(function* () {
       const client = yield* Client
       yield* client.call(Send, "Ada")
@@ -134,7 +135,7 @@ describe("an App", () => {
     }).pipe(Effect.provide(TestCloud.layer(App.make({ api: [Send], handlers: [send], workers }))))
   })
 
-  it.live("[AP1] has a runner only for its workers, and hides that runner's Client", () =>
+  long(it.live)("[AP1] has a runner only for its workers, and hides that runner's Client", () =>
     Effect.gen(function* () {
       const plain = { api: [], handlers: [] }
       const consumer = Added.consume("log", () => Effect.void)
@@ -146,7 +147,7 @@ describe("an App", () => {
     })
   )
 
-  it.live("[AP2] exposes its api and its routes, and no internal service", () =>
+  long(it.live)("[AP2] exposes its api and its routes, and no internal service", () =>
     Effect.gen(function* () {
       const { fetch, url } = yield* Gateway
       const request = (path: string, init?: RequestInit) =>
@@ -194,8 +195,8 @@ describe("an App", () => {
       join(import.meta.dirname, "page")
     ))
 
-  it.live(
-    "[AP1] is checked and rehearsed @long",
+  long(it.live)(
+    "[AP1] is checked and rehearsed",
     () =>
       Effect.gen(function* () {
         const counter = App.make({ api: Count, collections: Notes, handlers: count })
@@ -223,11 +224,13 @@ const logOf = (
   )
 }
 
-it.live.each([
-  [[], "this App has no workers"],
-  [[Other.consume(() => Effect.void)], "the jobs of the queue mails only wait"],
-  [[Mails.consume(() => Effect.void)], undefined]
-] as const)("[AP4] says so if no worker would run a job: %#", ([workers, expected]) =>
+long(
+  it.live.each([
+    [[], "this App has no workers"],
+    [[Other.consume(() => Effect.void)], "the jobs of the queue mails only wait"],
+    [[Mails.consume(() => Effect.void)], undefined]
+  ] as const)
+)("[AP4] says so if no worker would run a job: %#", ([workers, expected]) =>
   Effect.gen(function* () {
     const log = yield* logOf({ api: Send, handlers: send, workers }, (client) =>
       client.call(Send, "Ada")

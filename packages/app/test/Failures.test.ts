@@ -1,4 +1,5 @@
 /** What a node keeps of the failures of an application, whose handlers, workers and routes are built outside it. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { ClusterDistri, Queue } from "@distri/cluster"
 import { Client, CloudNode, Mutation, Query, Service, Topic, User } from "@distri/core"

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
@@ -6,7 +7,7 @@ import { join } from "node:path"
 const folder = join(import.meta.dirname, "slips")
 const tsc = join(import.meta.dirname, "../../../node_modules/.bin/tsc")
 
-it("[AP3] the compiler reports each slip in one line, at its option @long", () => {
+it("[AP3] the compiler reports each slip in one line, at its option", () => {
   const expected = readFileSync(join(folder, "slips.ts"), "utf8")
     .split("\n")
     .flatMap((line, index) =>

@@ -11,6 +11,7 @@ import { vi } from "vitest"
 import { commands } from "../../cli/test/inProcess.ts"
 import { Dashboard, type DashboardOptions } from "../../dashboard/src/index.ts"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import * as Services from "../src/internal/services.ts"
 import { emailAndPassword, live, Me, password, start } from "./program.ts"
@@ -65,7 +66,7 @@ const startWithoutAccounts = Effect.fnUntraced(function* (part: Layer.Layer<neve
   return { logs, url, ...commands(`--address ${address}`) }
 })
 
-live(
+long(live)(
   "[DA42] the dashboard calls as an account, and changes one, only with allowEdits",
   function* () {
     const { address, documents, logs, signUp } = yield* start(
@@ -101,7 +102,7 @@ live(
   }
 )
 
-live(
+long(live)(
   "[DA43] without accounts, a call with a user is logged, and its failure is readable",
   function* () {
     const { error, logs, text, url } = yield* startWithoutAccounts()
@@ -137,7 +138,7 @@ live("[DA37] says so if the nodes are too old", function* () {
     assert.include(yield* error(line), "upgrade one")
 })
 
-live(
+long(live)(
   "[DA38] [DA42] distri users shows text as text, and distri call follows as a user",
   function* () {
     const auth = underDev(Me, { emailAndPassword, emailVerification: { sendOnSignUp: true } })
@@ -206,8 +207,8 @@ const startWithMarkup = Effect.gen(function* () {
   return { url, who: who(login) }
 })
 
-it.live(
-  "[DA38] [DA40] [DA41] the page shows markup as text, and logs out by keyboard @long",
+long(it.live)(
+  "[DA38] [DA40] [DA41] the page shows markup as text, and logs out by keyboard",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -5,10 +5,11 @@ import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
 import { Array as Arrays, Effect, Schema } from "effect"
 import { expectTypeOf } from "vitest"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import { emailAndPassword, Me, password, start, test } from "./program.ts"
 
-const long = "a".repeat(5000)
+const longText = "a".repeat(5000)
 const halfAnEmoji = "\ud83d"
 
 const person = (name: string, fields?: object) => ({
@@ -23,51 +24,54 @@ const outcome = Effect.map(({ json, status }: { readonly json: any; readonly sta
   status === 200 ? "200" : `${status} ${json.field}`
 )
 
-test("[AC32] what better-auth writes fits the schema, or is refused with its field", function* () {
-  const additionalFields = {
-    age: { type: "number", required: false },
-    born: { type: "date", required: false },
-    prefs: { type: "json", required: false }
-  } as const
-  const auth = BetterAuth.make(Me, {
-    emailAndPassword,
-    user: { additionalFields },
-    plugins: [organization()]
-  })
-  const { auth: post, documents, onNode } = yield* start(auth)
-  const { login } = yield* post("/sign-up/email", person("ada", { age: "42", prefs: 7 }))
-  for (const [path, body, field] of [
-    ["/sign-up/email", person("bo", { age: "old" }), "age"],
-    ["/sign-up/email", person("bo", { born: "soon" }), "born"],
-    ["/sign-up/email", person("bo", { name: halfAnEmoji }), "name"],
-    ["/sign-up/email", person("bo", { email: `${long}@example.com` }), "email"],
-    ["/update-user", { age: [] }, "age"],
-    ["/update-user", { name: null }, "name"],
-    ["/update-user", { name: halfAnEmoji }, "name"],
-    ["/organization/create", { name: "A", slug: long }, "slug"],
-    ["/organization/create", { name: "A", slug: halfAnEmoji }, "slug"]
-  ] as const)
-    assert.equal(yield* outcome(post(path, body, login)), `400 ${field}`)
-  const { found } = yield* Collection.over(documents, auth.collections.user).read({})
-  assert.deepEqual(
-    found.map(({ document: { age, name, prefs } }) => [name, age, prefs]),
-    [["ada", 42, "7"]]
-  )
+long(test)(
+  "[AC32] what better-auth writes fits the schema, or is refused with its field",
+  function* () {
+    const additionalFields = {
+      age: { type: "number", required: false },
+      born: { type: "date", required: false },
+      prefs: { type: "json", required: false }
+    } as const
+    const auth = BetterAuth.make(Me, {
+      emailAndPassword,
+      user: { additionalFields },
+      plugins: [organization()]
+    })
+    const { auth: post, documents, onNode } = yield* start(auth)
+    const { login } = yield* post("/sign-up/email", person("ada", { age: "42", prefs: 7 }))
+    for (const [path, body, field] of [
+      ["/sign-up/email", person("bo", { age: "old" }), "age"],
+      ["/sign-up/email", person("bo", { born: "soon" }), "born"],
+      ["/sign-up/email", person("bo", { name: halfAnEmoji }), "name"],
+      ["/sign-up/email", person("bo", { email: `${longText}@example.com` }), "email"],
+      ["/update-user", { age: [] }, "age"],
+      ["/update-user", { name: null }, "name"],
+      ["/update-user", { name: halfAnEmoji }, "name"],
+      ["/organization/create", { name: "A", slug: longText }, "slug"],
+      ["/organization/create", { name: "A", slug: halfAnEmoji }, "slug"]
+    ] as const)
+      assert.equal(yield* outcome(post(path, body, login)), `400 ${field}`)
+    const { found } = yield* Collection.over(documents, auth.collections.user).read({})
+    assert.deepEqual(
+      found.map(({ document: { age, name, prefs } }) => [name, age, prefs]),
+      [["ada", 42, "7"]]
+    )
 
-  const create = outcome(post("/organization/create", { name: "A", slug: "a" }, login))
-  const both = yield* Effect.all([create, create], { concurrency: 2 })
-  assert.sameMembers(
-    both.map((text) => text.slice(0, 3)),
-    ["200", "400"]
-  )
-  const again = auth.use(async ({ $context }) => {
-    const data = { name: "A", slug: "a", createdAt: new Date() }
-    await (await $context).adapter.create({ model: "organization", data })
-  })
-  assert.equal((yield* Effect.flip(onNode(again))).body?.["field"], "slug")
-})
+    const create = outcome(post("/organization/create", { name: "A", slug: "a" }, login))
+    const both = yield* Effect.all([create, create], { concurrency: 2 })
+    assert.sameMembers(
+      both.map((text) => text.slice(0, 3)),
+      ["200", "400"]
+    )
+    const again = auth.use(async ({ $context }) => {
+      const data = { name: "A", slug: "a", createdAt: new Date() }
+      await (await $context).adapter.create({ model: "organization", data })
+    })
+    assert.equal((yield* Effect.flip(onNode(again))).body?.["field"], "slug")
+  }
+)
 
-test("[AC32] a text is stored as what it means, or refused", function* () {
+long(test)("[AC32] a text is stored as what it means, or refused", function* () {
   const additionalFields = {
     age: { type: "number", required: false },
     born: { type: "date", required: false },
@@ -133,17 +137,24 @@ const Pictured = User.make(
 test("[AC33] no sign-up or change makes a user whose calls would fail", function* () {
   const { auth: post, documents } = yield* start(BetterAuth.make(Pictured, { emailAndPassword }))
   const { login } = yield* post("/sign-up/email", person("ada"))
-  for (const fields of [{ name: long }, { name: "" }, { image: `data:image/png;base64,${long}` }]) {
+  for (const fields of [
+    { name: longText },
+    { name: "" },
+    { image: `data:image/png;base64,${longText}` }
+  ]) {
     const expected = `400 ${Object.keys(fields)}`
     assert.equal(yield* outcome(post("/sign-up/email", person("bo", fields))), expected)
     assert.equal(yield* outcome(post("/update-user", fields, login)), expected)
   }
-  const set = { name: long, image: long }
+  const set = { name: longText, image: longText }
   yield* documents.execute({ _tag: "UpdateDocuments", collection: "auth-user", filter: {}, set })
   assert.equal(yield* outcome(post("/update-user", { name: "ada" }, login)), "200")
 
   const other = yield* start(BetterAuth.make(Me, { emailAndPassword }))
-  assert.equal(yield* outcome(other.auth("/sign-up/email", person("bo", { image: long }))), "200")
+  assert.equal(
+    yield* outcome(other.auth("/sign-up/email", person("bo", { image: longText }))),
+    "200"
+  )
 })
 
 test("[AC33] a refusal does not tell whether an address has an account", function* () {
@@ -154,7 +165,7 @@ test("[AC33] a refusal does not tell whether an address has an account", functio
     })
   )
   assert.equal(yield* outcome(signUp("ada")), "200")
-  for (const fields of [{ name: long }, { age: "old" }])
+  for (const fields of [{ name: longText }, { age: "old" }])
     for (const name of ["ada", "bo"])
       assert.equal(
         yield* outcome(post("/sign-up/email", person(name, fields))),
@@ -162,41 +173,44 @@ test("[AC33] a refusal does not tell whether an address has an account", functio
       )
 })
 
-test("[AC33] a sign-up with a taken address is answered as one with a new address", function* () {
-  const additionalFields = {
-    born: { type: "date", required: false },
-    prefs: { type: "json", required: false },
-    handle: { type: "string", required: false, unique: true },
-    badge: { type: "number", required: false, unique: true, returned: false }
-  } as const
-  const { auth: post, documents } = yield* start(
-    BetterAuth.make(Me, {
-      emailAndPassword: { ...emailAndPassword, requireEmailVerification: true },
-      mail: () => {},
-      user: { additionalFields }
-    })
-  )
-  const signUp = (name: string, fields: object) => post("/sign-up/email", person(name, fields))
-  yield* signUp("ada", { handle: "a", badge: 1 })
-  for (const fields of [
-    { handle: "a" },
-    { badge: "1" },
-    { handle: long },
-    { born: "1990-02-31" },
-    { image: halfAnEmoji }
-  ]) {
-    const [taken, free] = [yield* signUp("ada", fields), yield* signUp("bo", fields)]
-    assert.equal(free.json.field, Object.keys(fields)[0])
-    assert.deepEqual([taken.status, taken.json], [400, free.json])
+long(test)(
+  "[AC33] a sign-up with a taken address is answered as one with a new address",
+  function* () {
+    const additionalFields = {
+      born: { type: "date", required: false },
+      prefs: { type: "json", required: false },
+      handle: { type: "string", required: false, unique: true },
+      badge: { type: "number", required: false, unique: true, returned: false }
+    } as const
+    const { auth: post, documents } = yield* start(
+      BetterAuth.make(Me, {
+        emailAndPassword: { ...emailAndPassword, requireEmailVerification: true },
+        mail: () => {},
+        user: { additionalFields }
+      })
+    )
+    const signUp = (name: string, fields: object) => post("/sign-up/email", person(name, fields))
+    yield* signUp("ada", { handle: "a", badge: 1 })
+    for (const fields of [
+      { handle: "a" },
+      { badge: "1" },
+      { handle: longText },
+      { born: "1990-02-31" },
+      { image: halfAnEmoji }
+    ]) {
+      const [taken, free] = [yield* signUp("ada", fields), yield* signUp("bo", fields)]
+      assert.equal(free.json.field, Object.keys(fields)[0])
+      assert.deepEqual([taken.status, taken.json], [400, free.json])
+    }
+    for (const name of ["ada", "bo"]) {
+      const { json } = yield* signUp(name, { handle: "b", born: "1990-02-03", prefs: "7" })
+      assert.include(json.user, { handle: "b", born: "1990-02-03T00:00:00.000Z", prefs: 7 })
+      assert.notProperty(json.user, "badge")
+    }
+    assert.equal(yield* documents.count("auth-user"), 2)
+    assert.equal(yield* documents.count("auth-user", { email: "ada@example.com", handle: "a" }), 1)
   }
-  for (const name of ["ada", "bo"]) {
-    const { json } = yield* signUp(name, { handle: "b", born: "1990-02-03", prefs: "7" })
-    assert.include(json.user, { handle: "b", born: "1990-02-03T00:00:00.000Z", prefs: 7 })
-    assert.notProperty(json.user, "badge")
-  }
-  assert.equal(yield* documents.count("auth-user"), 2)
-  assert.equal(yield* documents.count("auth-user", { email: "ada@example.com", handle: "a" }), 1)
-})
+)
 
 test("[AC21] a plugin's model gains fields, from its options and from another plugin", function* () {
   const old = yield* start(BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] }))
@@ -316,28 +330,34 @@ test("[AC44] a new password or address ends the reset links of that user", funct
   assert.equal(yield* reset(ofBo), 200)
 })
 
-test("[AC22] an admin goes with the sessions in which they act as another user", function* () {
-  const { auth, login, signUp, userId, who } = yield* withAdmin()
-  const [bo, otherAdmin] = [yield* signUp("bo"), yield* signUp("cy")]
-  yield* auth("/admin/set-role", { userId: bo.json.user.id, role: "user" }, login)
-  const reply = yield* auth("/admin/impersonate-user", { userId: bo.json.user.id }, login)
-  const asBo = { cookie: reply.login.cookie.replaceAll(/[^ ]+=; /g, "") }
-  assert.equal(yield* who(asBo), "bo@example.com")
-  yield* auth("/admin/remove-user", { userId }, otherAdmin.login)
-  assert.deepEqual([yield* who(asBo), yield* who(bo.login)], [401, "bo@example.com"])
-})
+long(test)(
+  "[AC22] an admin goes with the sessions in which they act as another user",
+  function* () {
+    const { auth, login, signUp, userId, who } = yield* withAdmin()
+    const [bo, otherAdmin] = [yield* signUp("bo"), yield* signUp("cy")]
+    yield* auth("/admin/set-role", { userId: bo.json.user.id, role: "user" }, login)
+    const reply = yield* auth("/admin/impersonate-user", { userId: bo.json.user.id }, login)
+    const asBo = { cookie: reply.login.cookie.replaceAll(/[^ ]+=; /g, "") }
+    assert.equal(yield* who(asBo), "bo@example.com")
+    yield* auth("/admin/remove-user", { userId }, otherAdmin.login)
+    assert.deepEqual([yield* who(asBo), yield* who(bo.login)], [401, "bo@example.com"])
+  }
+)
 
-test("[AC34] all other sessions are listed and ended, and a list that fails is not empty", function* () {
-  const { addSessions, auth, documents, list, login } = yield* withAdmin()
-  yield* addSessions(1050)
-  assert.lengthOf((yield* auth("/list-sessions", undefined, login)).json, 1051)
-  yield* auth("/revoke-other-sessions", {}, login)
-  assert.equal(yield* documents.count("auth-session"), 1)
-  for (const query of ["sortBy=nmae", "limit=-1", "filterField=nmae&filterValue=a"])
-    assert.equal((yield* list(query)).status, 400)
-})
+long(test)(
+  "[AC34] all other sessions are listed and ended, and a list that fails is not empty",
+  function* () {
+    const { addSessions, auth, documents, list, login } = yield* withAdmin()
+    yield* addSessions(1050)
+    assert.lengthOf((yield* auth("/list-sessions", undefined, login)).json, 1051)
+    yield* auth("/revoke-other-sessions", {}, login)
+    assert.equal(yield* documents.count("auth-session"), 1)
+    for (const query of ["sortBy=nmae", "limit=-1", "filterField=nmae&filterValue=a"])
+      assert.equal((yield* list(query)).status, 400)
+  }
+)
 
-test("[AC34] lists and resets work beyond what one read may match @long", function* () {
+long(test)("[AC34] lists and resets work beyond what one read may match", function* () {
   const { addSessions, addUsers, auth, documents, fill, links, list, login } = yield* withAdmin()
   yield* addUsers(10_050)
   const names = (query: string) =>

@@ -2,12 +2,11 @@ import { apiKey } from "@better-auth/api-key"
 import { Client, Service, User } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import * as GatewayClient from "@distri/gateway/GatewayClient"
-import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
 import { Effect, Layer, Option, Schema, Stream } from "effect"
-import { vi } from "vitest"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import * as Services from "../src/internal/services.ts"
 import * as Settings from "../src/internal/settings.ts"
@@ -15,7 +14,7 @@ import { bearer, emailAndPassword, live, Me, start, test, visitorOf, Who } from 
 
 const ada = "ada@example.com"
 
-test("[AC24] a cookie or a signed token is the user, until the logout @long", function* () {
+long(test)("[AC24] a cookie or a signed token is the user, until the logout", function* () {
   const session = { cookieCache: { enabled: true } }
   const node = yield* start(BetterAuth.make(Me, { emailAndPassword, session }))
   const { headers, login } = yield* node.signUp("ada")
@@ -33,24 +32,27 @@ test("[AC24] a cookie or a signed token is the user, until the logout @long", fu
   assert.equal((yield* node.send("/metrics", undefined, login)).status, 401)
 })
 
-test("[AC24] an API key is its user, within its limit, and never beyond its permissions", function* () {
-  const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 2 } })] })
-  const { onNode, who } = yield* start(auth)
-  const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
-  const create = (body: object) => onNode(auth.use(({ api }) => api.createApiKey({ body })))
-  const { key } = yield* create({ userId })
-  const narrow = yield* create({ userId, permissions: { files: ["read"] } })
-  assert.deepEqual(
-    yield* Effect.forEach(
-      [bearer(key), { "x-api-key": key }, bearer(key), bearer("other"), bearer(narrow.key)],
-      who
-    ),
-    [ada, ada, 429, 401, 403]
-  )
-  assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
-})
+long(test)(
+  "[AC24] an API key is its user, within its limit, and never beyond its permissions",
+  function* () {
+    const auth = BetterAuth.make(Me, { plugins: [apiKey({ rateLimit: { maxRequests: 2 } })] })
+    const { onNode, who } = yield* start(auth)
+    const { id: userId } = yield* onNode(auth.addUser({ name: "ada" }))
+    const create = (body: object) => onNode(auth.use(({ api }) => api.createApiKey({ body })))
+    const { key } = yield* create({ userId })
+    const narrow = yield* create({ userId, permissions: { files: ["read"] } })
+    assert.deepEqual(
+      yield* Effect.forEach(
+        [bearer(key), { "x-api-key": key }, bearer(key), bearer("other"), bearer(narrow.key)],
+        who
+      ),
+      [ada, ada, 429, 401, 403]
+    )
+    assert.equal((yield* Effect.flip(create({}))).statusCode, 401)
+  }
+)
 
-live("[AC24] only a key whose configuration says so is a login", function* () {
+long(live)("[AC24] only a key whose configuration says so is a login", function* () {
   const keys = apiKey([
     { configId: "default", enableSessionForAPIKeys: true, rateLimit: { maxRequests: 2 } },
     { configId: "public" }
@@ -86,7 +88,7 @@ for (const [closed, expected] of [
     )
   })
 
-live("[AC12] on closed nodes, the metrics are for the token and no login", function* () {
+long(live)("[AC12] on closed nodes, the metrics are for the token and no login", function* () {
   const metricsToken = "0123456789abcdef"
   for (const [closed, ofLogin] of [
     [false, 200],
@@ -248,7 +250,7 @@ it("[AC24] only a key that may vouch for the user may pass requests on", () => {
   }
 })
 
-test("[AC25] a live query ends with its session, its key or its user", function* () {
+long(test)("[AC25] a live query ends with its session, its key or its user", function* () {
   const auth = BetterAuth.make(Me, { plugins: [apiKey(), admin()] })
   const { client, onNode } = yield* start(auth)
   const past = { expiresAt: new Date(0) }
@@ -392,32 +394,4 @@ test("[AC27] mails verify an address, invite, and reset a password", function* (
     ["verify", "invitation", "reset"]
   )
   assert.match(node.logs.join(), /kind reset was not sent.*no stamp/)
-})
-
-live("[AC27] without mail, production warns or refuses; distri dev prints", function* () {
-  const secret = DistriNode.secret()
-  const strict = {
-    secret,
-    emailAndPassword: { ...emailAndPassword, requireEmailVerification: true }
-  }
-  vi.stubEnv("NODE_ENV", "")
-  assert.match(
-    (yield* start(BetterAuth.make(Me, { secret, emailAndPassword }))).logs.join(),
-    /option mail/
-  )
-  assert.match(
-    String(yield* Effect.exit(Effect.asVoid(start(BetterAuth.make(Me, strict))))),
-    /nobody could log in/
-  )
-  vi.stubEnv("DISTRI_UNDER_DEV", "1")
-  const mail = vi.fn()
-  const auth = BetterAuth.make(Me, { ...strict, mail, baseURL: "https://app.example.com" })
-  vi.unstubAllEnvs()
-  const { logs, signUp } = yield* start(auth)
-  yield* signUp("ada")
-  assert.match(
-    logs.join(),
-    /mail to ada@example.com[^]*http:\/\/127.0.0.1:\d+\/api\/auth\/verify-email/
-  )
-  assert.isEmpty(mail.mock.calls)
 })

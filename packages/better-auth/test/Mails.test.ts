@@ -1,12 +1,15 @@
 import { Client, CloudNode, Database } from "@distri/core"
 import * as NodePart from "@distri/core/cloud/NodePart"
+import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
 import { emailOTP } from "better-auth/plugins/email-otp"
 import { Effect, Exit, Layer, Scope } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { vi } from "vitest"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import * as Services from "../src/internal/services.ts"
-import { emailAndPassword, Me, password, start, test } from "./program.ts"
+import { emailAndPassword, live, Me, password, start, test } from "./program.ts"
 
 const strict = { emailAndPassword: { ...emailAndPassword, requireEmailVerification: true } }
 const email = "ada@example.com"
@@ -33,46 +36,52 @@ test("[AC35] [AC36] a mail that fails is sent again, and waits encrypted", funct
   assert.equal(yield* onNode(waitingMails), "[]")
 })
 
-test("[AC35] one other node sends the mail of a node that has ended, and gives up in the end", function* () {
-  const sent: Array<string> = []
-  const make = (name: string) =>
-    BetterAuth.make(Me, {
-      ...strict,
-      mail: ({ to }) => {
-        if (to !== email) return Effect.void
-        sent.push(name)
-        return name === "first" ? Effect.never : Effect.fail("no stamp")
-      }
-    })
-  const second = yield* start(make("other"))
-  const third = yield* start(make("other"), { seeds: [second.address] })
-  // In the simulator, a node looks for mails only once it has sent one.
-  for (const [at, { signUp }] of [second, third].entries()) yield* signUp(`user${at}`)
-  const scope = yield* Scope.make()
-  const auth = make("first")
-  const first = yield* Scope.provide(start(auth, { seeds: [second.address] }), scope)
-  // A gateway would choose any node.
-  yield* first.onNode(
-    auth.use(({ api }) => api.signUpEmail({ body: { name: "ada", email, password } }))
-  )
-  yield* Scope.close(scope, Exit.void)
-  const edit = (set: object) =>
-    second.documents.execute({
-      _tag: "UpdateDocuments",
-      collection: "distri-auth-mails",
-      filter: {},
-      set: { ...set }
-    })
-  assert.deepEqual(sent, ["first"])
-  yield* edit({ attempts: 18, due: new Date() })
-  yield* Effect.sleep("2 seconds")
-  assert.deepEqual(sent, ["first", "other"])
-  yield* edit({ due: new Date() })
-  yield* Effect.sleep("2 seconds")
-  assert.lengthOf(sent, 3)
-  assert.match([...second.logs, ...third.logs].join(), /kind verify was not sent, and is given up/)
-  assert.equal(yield* second.onNode(waitingMails), "[]")
-})
+long(test)(
+  "[AC35] one other node sends the mail of a node that has ended, and gives up in the end",
+  function* () {
+    const sent: Array<string> = []
+    const make = (name: string) =>
+      BetterAuth.make(Me, {
+        ...strict,
+        mail: ({ to }) => {
+          if (to !== email) return Effect.void
+          sent.push(name)
+          return name === "first" ? Effect.never : Effect.fail("no stamp")
+        }
+      })
+    const second = yield* start(make("other"))
+    const third = yield* start(make("other"), { seeds: [second.address] })
+    // In the simulator, a node looks for mails only once it has sent one.
+    for (const [at, { signUp }] of [second, third].entries()) yield* signUp(`user${at}`)
+    const scope = yield* Scope.make()
+    const auth = make("first")
+    const first = yield* Scope.provide(start(auth, { seeds: [second.address] }), scope)
+    // A gateway would choose any node.
+    yield* first.onNode(
+      auth.use(({ api }) => api.signUpEmail({ body: { name: "ada", email, password } }))
+    )
+    yield* Scope.close(scope, Exit.void)
+    const edit = (set: object) =>
+      second.documents.execute({
+        _tag: "UpdateDocuments",
+        collection: "distri-auth-mails",
+        filter: {},
+        set: { ...set }
+      })
+    assert.deepEqual(sent, ["first"])
+    yield* edit({ attempts: 18, due: new Date() })
+    yield* Effect.sleep("2 seconds")
+    assert.deepEqual(sent, ["first", "other"])
+    yield* edit({ due: new Date() })
+    yield* Effect.sleep("2 seconds")
+    assert.lengthOf(sent, 3)
+    assert.match(
+      [...second.logs, ...third.logs].join(),
+      /kind verify was not sent, and is given up/
+    )
+    assert.equal(yield* second.onNode(waitingMails), "[]")
+  }
+)
 
 function* withCodes() {
   const sent: Array<string> = []
@@ -85,15 +94,18 @@ function* withCodes() {
   return { sent, ...(yield* start(BetterAuth.make(Me, { ...strict, mail, plugins: [codes] }))) }
 }
 
-test("[AC27] [AC36] a plugin's code replaces the link, and is stored encrypted", function* () {
-  const { auth, onNode, sent, signUp } = yield* withCodes()
-  yield* signUp("ada")
-  assert.deepEqual(sent, ["the code"])
-  const verify = (otp: string) => auth("/email-otp/verify-email", { email, otp })
-  assert.equal((yield* verify("another")).status, 400)
-  assert.match(yield* onNode(stored("auth-verification")), /"sealed\.[\w-]+:1"/)
-  assert.equal((yield* verify("the code")).status, 200)
-})
+long(test)(
+  "[AC27] [AC36] a plugin's code replaces the link, and is stored encrypted",
+  function* () {
+    const { auth, onNode, sent, signUp } = yield* withCodes()
+    yield* signUp("ada")
+    assert.deepEqual(sent, ["the code"])
+    const verify = (otp: string) => auth("/email-otp/verify-email", { email, otp })
+    assert.equal((yield* verify("another")).status, 400)
+    assert.match(yield* onNode(stored("auth-verification")), /"sealed\.[\w-]+:1"/)
+    assert.equal((yield* verify("the code")).status, 200)
+  }
+)
 
 test("[AC36] a code stays readable for a node of 0.2.0", function* () {
   const { address, onNode, signUp } = yield* withCodes()
@@ -109,4 +121,32 @@ test("[AC36] a code stays readable for a node of 0.2.0", function* () {
   yield* Layer.build(Layer.provide(CloudNode.layer(RpcGroup.make(), options), old))
   yield* Effect.delay(signUp("ada"), "1 second")
   assert.include(yield* onNode(stored("auth-verification")), "the code:0")
+})
+
+long(live)("[AC27] without mail, production warns or refuses; distri dev prints", function* () {
+  const secret = DistriNode.secret()
+  const strict = {
+    secret,
+    emailAndPassword: { ...emailAndPassword, requireEmailVerification: true }
+  }
+  vi.stubEnv("NODE_ENV", "")
+  assert.match(
+    (yield* start(BetterAuth.make(Me, { secret, emailAndPassword }))).logs.join(),
+    /option mail/
+  )
+  assert.match(
+    String(yield* Effect.exit(Effect.asVoid(start(BetterAuth.make(Me, strict))))),
+    /nobody could log in/
+  )
+  vi.stubEnv("DISTRI_UNDER_DEV", "1")
+  const mail = vi.fn()
+  const auth = BetterAuth.make(Me, { ...strict, mail, baseURL: "https://app.example.com" })
+  vi.unstubAllEnvs()
+  const { logs, signUp } = yield* start(auth)
+  yield* signUp("ada")
+  assert.match(
+    logs.join(),
+    /mail to ada@example.com[^]*http:\/\/127.0.0.1:\d+\/api\/auth\/verify-email/
+  )
+  assert.isEmpty(mail.mock.calls)
 })

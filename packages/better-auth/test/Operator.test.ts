@@ -1,3 +1,4 @@
+// @module-tag long
 import { apiKey } from "@better-auth/api-key"
 import { Client } from "@distri/core"
 import { borrowUser } from "@distri/core/client/borrowUser"

@@ -2,6 +2,7 @@ import { assert } from "@effect/vitest"
 import { APIError } from "better-auth/api"
 import { organization } from "better-auth/plugins/organization"
 import { Deferred, Effect, Fiber } from "effect"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import { emailAndPassword, Me, start, test } from "./program.ts"
 
@@ -60,7 +61,7 @@ function* tenant(hooks: { onSession?: () => Promise<void>; onHook?: (name: strin
   }
 }
 
-test("[AC42] a user becomes a member of an organisation or a team only once", function* () {
+long(test)("[AC42] a user becomes a member of an organisation or a team only once", function* () {
   const { ada, add, bo, invite, post, rolesOfBo, stored, userId } = yield* tenant()
   const invitation = yield* invite
   yield* Effect.all([add, add, add].map(Effect.exit), all)
@@ -75,7 +76,7 @@ test("[AC42] a user becomes a member of an organisation or a team only once", fu
   assert.lengthOf(yield* stored("teamMember", "_id", { userId }), 1)
 })
 
-test("[AC42] a removal or a new role covers all memberships that are stored", function* () {
+long(test)("[AC42] a removal or a new role covers all memberships that are stored", function* () {
   const { ada, bo, post, rolesOfBo, store } = yield* tenant()
   for (const [change, roles] of [
     [post(ada, "remove-member", { memberIdOrEmail: "bo@example.com" }), []],
@@ -105,7 +106,7 @@ for (const route of ["leave", "remove-member", "update-member-role"])
     assert.lengthOf(yield* stored("member", "_id", { role: { $contains: "owner" } }), 1)
   })
 
-test("[AC43] an invitation is accepted together with its member, and once", function* () {
+long(test)("[AC43] an invitation is accepted together with its member, and once", function* () {
   const seen: Array<string> = []
   const hooks: Parameters<typeof tenant>[0] = { onHook: (name) => void seen.push(name) }
   const { bo, invite, post, rolesOfBo, stored } = yield* tenant(hooks)

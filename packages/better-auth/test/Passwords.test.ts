@@ -7,6 +7,7 @@ import { Clock, Effect, Fiber, Layer, Option } from "effect"
 import { scryptSync } from "node:crypto"
 import { readdirSync } from "node:fs"
 import { getPriority } from "node:os"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import * as Scrypt from "../src/internal/scrypt.ts"
 import { app, live, Me, password, test } from "./program.ts"
@@ -96,7 +97,7 @@ const threads = () => readdirSync("/proc/self/task")
 const lowThreadsBesides = (earlier: ReadonlyArray<string>) =>
   threads().filter((id) => !earlier.includes(id) && getPriority(Number(id)) > getPriority())
 
-live(
+long(live)(
   "[FA25] the hashes are better-auth's, and on Linux their thread has a low priority",
   function* () {
     const { hash, verify } = yield* Scrypt.make

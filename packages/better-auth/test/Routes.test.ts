@@ -2,6 +2,7 @@ import { apiKey } from "@better-auth/api-key"
 import { assert } from "@effect/vitest"
 import { customSession } from "better-auth/plugins/custom-session"
 import { Effect } from "effect"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import { bearer, emailAndPassword, Me, start, test } from "./program.ts"
 
@@ -33,24 +34,27 @@ test("[AC24] on a closed node no key manages its account, in whichever header it
   )
 })
 
-test("[AC37] a login lasts while its secret is listed, also that from before the first rotation", function* () {
-  const [spring, autumn] = [1, 2].map((version) => ({ version, value: `${version}`.repeat(40) }))
-  const first = yield* start(BetterAuth.make(Me, { emailAndPassword }))
-  const deploy = (...secrets: Array<typeof spring>) =>
-    start(BetterAuth.make(Me, { emailAndPassword, secrets: secrets as never }), {
-      seeds: [first.address]
-      // Until its gateway has heard that this node is ready, it uses the others, which have other secrets.
-    }).pipe(Effect.tap(Effect.sleep("1 second")))
-  const early = yield* first.signUp("ada")
-  const { headers, login } = yield* (yield* deploy(spring)).signIn("ada")
-  const logins = [early.login, login, bearer(headers.get("set-auth-token"))]
-  const rotated = yield* deploy(autumn, spring)
-  for (const each of logins) {
-    assert.equal(yield* rotated.who(each), ada)
-    assert.equal((yield* rotated.auth("/get-session", undefined, each)).json?.user.email, ada)
+long(test)(
+  "[AC37] a login lasts while its secret is listed, also that from before the first rotation",
+  function* () {
+    const [spring, autumn] = [1, 2].map((version) => ({ version, value: `${version}`.repeat(40) }))
+    const first = yield* start(BetterAuth.make(Me, { emailAndPassword }))
+    const deploy = (...secrets: Array<typeof spring>) =>
+      start(BetterAuth.make(Me, { emailAndPassword, secrets: secrets as never }), {
+        seeds: [first.address]
+        // Until its gateway has heard that this node is ready, it uses the others, which have other secrets.
+      }).pipe(Effect.tap(Effect.sleep("1 second")))
+    const early = yield* first.signUp("ada")
+    const { headers, login } = yield* (yield* deploy(spring)).signIn("ada")
+    const logins = [early.login, login, bearer(headers.get("set-auth-token"))]
+    const rotated = yield* deploy(autumn, spring)
+    for (const each of logins) {
+      assert.equal(yield* rotated.who(each), ada)
+      assert.equal((yield* rotated.auth("/get-session", undefined, each)).json?.user.email, ada)
+    }
+    assert.deepEqual(yield* Effect.forEach(logins, (yield* deploy(autumn)).who), [ada, 401, 401])
   }
-  assert.deepEqual(yield* Effect.forEach(logins, (yield* deploy(autumn)).who), [ada, 401, 401])
-})
+)
 
 test("[AC29] paths that a visitor makes up share one count", function* () {
   const auth = BetterAuth.make(Me, { rateLimit: { enabled: true, max: 5, window: 3600 } })

@@ -7,6 +7,7 @@ import { organization } from "better-auth/plugins/organization"
 import { Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { setTimeout } from "node:timers/promises"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import { app, bearer, emailAndPassword, Me, runOnce, visitorOf, Who } from "./program.ts"
 
@@ -17,7 +18,7 @@ const auth = BetterAuth.make(Me, {
   databaseHooks: { account: { create: { before: () => setTimeout(500) } } }
 })
 
-it.effect("[AC22] whatever crashes, an address is free or its password works @long", () => {
+long(it.effect)("[AC22] whatever crashes, an address is free or its password works", () => {
   const names = Array.from({ length: 20 }, (_, n) => `user${n}`)
   let broken = 0
   return Sim.passes({
@@ -37,7 +38,7 @@ it.effect("[AC22] whatever crashes, an address is free or its password works @lo
   }).pipe(Effect.map(() => assert.isAbove(broken, 0)))
 })
 
-it.effect("[AC24] without a majority, a login is not called invalid @long", () =>
+long(it.effect)("[AC24] without a majority, a login is not called invalid", () =>
   runOnce({
     ...cloud,
     seed: 1,
@@ -57,22 +58,27 @@ it.effect("[AC24] without a majority, a login is not called invalid @long", () =
   })
 )
 
-it.effect("[AC30] a check gets past the login, as members of two organizations or of none", () => {
-  const seen = new Set<string>()
-  const Mine = Query.make("Mine", { user: Me, success: Schema.String })
-  const mine = Mine.toLayer(function* () {
-    const [member] = yield* db(auth.collections.member).find({ filter: { userId: (yield* Me).id } })
-    const { slug } = member
-      ? yield* Effect.orDie(db(auth.collections.organization).getOrFail(member.organizationId))
-      : { slug: "none" }
-    seen.add(slug)
-    return slug
-  })
-  return Sim.check(
-    (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Mine), options), [auth.layer, mine]),
-    { seeds: 2, coverageMin: 1 }
-  ).pipe(Effect.map(() => assert.equal(seen.size, 3)))
-})
+long(it.effect)(
+  "[AC30] a check gets past the login, as members of two organizations or of none",
+  () => {
+    const seen = new Set<string>()
+    const Mine = Query.make("Mine", { user: Me, success: Schema.String })
+    const mine = Mine.toLayer(function* () {
+      const [member] = yield* db(auth.collections.member).find({
+        filter: { userId: (yield* Me).id }
+      })
+      const { slug } = member
+        ? yield* Effect.orDie(db(auth.collections.organization).getOrFail(member.organizationId))
+        : { slug: "none" }
+      seen.add(slug)
+      return slug
+    })
+    return Sim.check(
+      (options) => Layer.provide(CloudNode.layer(RpcGroup.make(Mine), options), [auth.layer, mine]),
+      { seeds: 2, coverageMin: 1 }
+    ).pipe(Effect.map(() => assert.equal(seen.size, 3)))
+  }
+)
 
 it.effect("[AC30] a user of a check joins no organization that the program has deleted", () => {
   const { member, organization: organizations } = auth.collections

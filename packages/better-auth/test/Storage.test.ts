@@ -9,6 +9,7 @@ import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { expectTypeOf } from "vitest"
 import { newFolder } from "../../harness/newFolder.ts"
+import { long } from "../../harness/tags.ts"
 import { BetterAuth } from "../src/index.ts"
 import { bearer, emailAndPassword, live, Me, password, start, test } from "./program.ts"
 
@@ -64,60 +65,69 @@ live(
   }
 )
 
-test("[AC21] a release with more plugins and fields runs beside the old, on its documents", function* () {
-  const before = BetterAuth.make(Me, { emailAndPassword })
-  const old = yield* start(before)
-  const [{ login }] = [yield* old.signUp("ada"), yield* old.signUp("bob")]
-  const auth = BetterAuth.make(Me, {
-    emailAndPassword,
-    user: {
-      additionalFields: { plan: { type: "string", defaultValue: "free" }, city: { type: "string" } }
-    },
-    plugins: [organization(), username()]
-  })
-  const next = yield* start(auth, { seeds: [old.address] })
-  const headers = new Headers(login)
-  const onNext = auth.use(async ({ api }) => {
-    assert.include((await api.getSession({ headers }))!.user as object, {
-      plan: "free",
-      city: null
+long(test)(
+  "[AC21] a release with more plugins and fields runs beside the old, on its documents",
+  function* () {
+    const before = BetterAuth.make(Me, { emailAndPassword })
+    const old = yield* start(before)
+    const [{ login }] = [yield* old.signUp("ada"), yield* old.signUp("bob")]
+    const auth = BetterAuth.make(Me, {
+      emailAndPassword,
+      user: {
+        additionalFields: {
+          plan: { type: "string", defaultValue: "free" },
+          city: { type: "string" }
+        }
+      },
+      plugins: [organization(), username()]
     })
-    await api.createOrganization({ headers, body: { name: "A", slug: "a" } })
-    await api.updateUser({ headers, body: { username: "ada" } })
-  })
-  yield* next.onNode(onNext)
-  yield* old.onNode(before.use(({ api }) => api.updateUser({ headers, body: { name: "Ada" } })))
-  const users = Collection.over(next.documents, auth.collections.user)
-  assert.lengthOf((yield* users.read({})).found, 2)
-  const taken = yield* Effect.flip(users.updateOne({ name: "bob" }, { set: { username: "ada" } }))
-  assert.equal(taken._tag, "DuplicateKey")
-})
+    const next = yield* start(auth, { seeds: [old.address] })
+    const headers = new Headers(login)
+    const onNext = auth.use(async ({ api }) => {
+      assert.include((await api.getSession({ headers }))!.user as object, {
+        plan: "free",
+        city: null
+      })
+      await api.createOrganization({ headers, body: { name: "A", slug: "a" } })
+      await api.updateUser({ headers, body: { username: "ada" } })
+    })
+    yield* next.onNode(onNext)
+    yield* old.onNode(before.use(({ api }) => api.updateUser({ headers, body: { name: "Ada" } })))
+    const users = Collection.over(next.documents, auth.collections.user)
+    assert.lengthOf((yield* users.read({})).found, 2)
+    const taken = yield* Effect.flip(users.updateOne({ name: "bob" }, { set: { username: "ada" } }))
+    assert.equal(taken._tag, "DuplicateKey")
+  }
+)
 
-test("[AC22] a user goes with all that refers to it, and increments are not lost", function* () {
-  const auth = BetterAuth.make(Me, {
-    user: { additionalFields: { visits: { type: "number" } } },
-    plugins: [organization()]
-  })
-  const { documents, onNode } = yield* start(auth)
-  const { id } = yield* onNode(auth.addUser({ name: "adé" }))
-  const scenario = auth.use(async ({ $context, api }) => {
-    const { adapter, internalAdapter } = await $context
-    assert.isNull(await adapter.findOne(named("ade")))
-    const visit = () =>
-      adapter.transaction((tx) => tx.incrementOne({ ...named("ADÉ"), increment: { visits: 1 } }))
-    await Promise.all(Arrays.makeBy(20, visit))
-    assert.include(await internalAdapter.findUserById(id), { visits: 20 } as object)
-    await api.createOrganization({ body: { name: "A", slug: "a", userId: id } })
-    await Promise.all(Arrays.makeBy(120, () => internalAdapter.createSession(id)))
-    await internalAdapter.deleteUser(id)
-  })
-  yield* onNode(scenario)
-  const count = (model: string) => documents.count(`auth-${model}`)
-  assert.deepEqual(
-    yield* Effect.forEach(["user", "session", "member", "organization"], count),
-    [0, 0, 0, 1]
-  )
-})
+long(test)(
+  "[AC22] a user goes with all that refers to it, and increments are not lost",
+  function* () {
+    const auth = BetterAuth.make(Me, {
+      user: { additionalFields: { visits: { type: "number" } } },
+      plugins: [organization()]
+    })
+    const { documents, onNode } = yield* start(auth)
+    const { id } = yield* onNode(auth.addUser({ name: "adé" }))
+    const scenario = auth.use(async ({ $context, api }) => {
+      const { adapter, internalAdapter } = await $context
+      assert.isNull(await adapter.findOne(named("ade")))
+      const visit = () =>
+        adapter.transaction((tx) => tx.incrementOne({ ...named("ADÉ"), increment: { visits: 1 } }))
+      await Promise.all(Arrays.makeBy(20, visit))
+      assert.include(await internalAdapter.findUserById(id), { visits: 20 } as object)
+      await api.createOrganization({ body: { name: "A", slug: "a", userId: id } })
+      await Promise.all(Arrays.makeBy(120, () => internalAdapter.createSession(id)))
+      await internalAdapter.deleteUser(id)
+    })
+    yield* onNode(scenario)
+    const count = (model: string) => documents.count(`auth-${model}`)
+    assert.deepEqual(
+      yield* Effect.forEach(["user", "session", "member", "organization"], count),
+      [0, 0, 0, 1]
+    )
+  }
+)
 
 function* crowd() {
   let mails = 0
@@ -153,11 +163,14 @@ function* crowd() {
     [200, 200, 200, 429, 200]
   )
 }
-test("[AC23] [AC29] three nodes make one account of twenty sign-ups, and share the limits", crowd)
-live("[AC23] and so they do over sockets @long", crowd)
+long(test)(
+  "[AC23] [AC29] three nodes make one account of twenty sign-ups, and share the limits",
+  crowd
+)
+long(live)("[AC23] and so they do over sockets", crowd)
 
-live(
-  "[AC28] neither the data folder nor the output has a password, or anything that logs in @long",
+long(live)(
+  "[AC28] neither the data folder nor the output has a password, or anything that logs in",
   function* () {
     const data = yield* newFolder
     let link = ""

@@ -6,6 +6,7 @@ import { Effect, Schema } from "effect"
 import { join } from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
 import { cloudKeyOf, newSecret } from "../../harness/peer/cloud.ts"
+import { long } from "../../harness/tags.ts"
 import { Environment } from "../../node/src/internal/machine.ts"
 import { startNode } from "./inProcess.ts"
 
@@ -32,7 +33,7 @@ const useAll = Effect.fnUntraced(function* () {
   return { ...node, backup }
 })
 
-it.live(
+long(it.live)(
   "[AC11] the operator uses the database of a closed cloud, and a client key is refused",
   () =>
     Effect.gen(function* () {

@@ -4,6 +4,7 @@ import type * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
+import { long } from "../../harness/tags.ts"
 import { distri } from "../src/Distri.ts"
 import * as Files from "../src/Files.ts"
 import { describeHealth, screen } from "../src/Status.ts"
@@ -82,7 +83,7 @@ it.live("[CM2] shows nodes and services, calls each kind of service, and suggest
   })
 )
 
-it.live("[CM2] [CM8] reads and changes documents, and deletes many only when confirmed @long", () =>
+long(it.live)("[CM2] [CM8] reads and changes documents, and deletes many only when confirmed", () =>
   Effect.gen(function* () {
     const { error, json, text } = yield* startNode()
     assert.strictEqual(yield* text('db add items {"_id":"a","n":1,"old":true}'), "a")
@@ -164,7 +165,7 @@ const documents = [
 ]
 const lines = documents.map((document) => JSON.stringify(document)).join("\n")
 
-it.live(
+long(it.live)(
   "[CM4] [CM7] an export imports as the same documents in each format, and text stays text",
   () =>
     Effect.gen(function* () {
@@ -226,7 +227,7 @@ it.live("rejects input of which a part would be dropped, and names flags without
   })
 )
 
-it.live("[CM5] an import checks the whole file first, and says how far it got", () =>
+long(it.live)("[CM5] an import checks the whole file first, and says how far it got", () =>
   Effect.gen(function* () {
     const { error, json, succeed, text } = yield* startNode()
     const stdin = Array.from(
@@ -247,7 +248,7 @@ it.live("[CM5] an import checks the whole file first, and says how far it got", 
   })
 )
 
-it.live("[CM3] [BK2] [BK7] backs up, restores in both ways, and recovers from a folder", () =>
+long(it.live)("[CM3] [BK2] [BK7] backs up, restores in both ways, and recovers from a folder", () =>
   Effect.gen(function* () {
     const folder = yield* newFolder
     const [file, data] = [`${folder}/shop.backup`, `${folder}/data`]

@@ -5,6 +5,7 @@ import { Context, Effect, Schema } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { long } from "../../harness/tags.ts"
 import { startNode } from "./inProcess.ts"
 
 const _id = Schema.String
@@ -15,7 +16,7 @@ class Prices extends Collection.make("prices", {
   upgrades: [Collection.upgrade(InEuros, ({ euros }) => ({ cents: Math.round(euros * 100) }))]
 }) {}
 
-it.live("[CM18] migrate needs no code, and names the documents that fail", () =>
+long(it.live)("[CM18] migrate needs no code, and names the documents that fail", () =>
   Effect.gen(function* () {
     const { error, fail, json, succeed, text } = yield* startNode({ collections: [Prices] })
     for (const document of ['{"_id":"a","euros":2}', '{"_id":"b","euros":"two"}'])
@@ -88,40 +89,45 @@ const startTenants = Effect.gen(function* () {
   return { ...node, comments, file, orgs, show, tickets }
 })
 
-it.live("[BK19] a restore by filter shows its changes first, and leaves other tenants alone", () =>
-  Effect.gen(function* () {
-    const { comments, error, fail, file, show, succeed, tickets } = yield* startTenants
-    for (const each of [tickets, comments]) yield* each.deleteAll({ _id: { $in: ["a1", "b1"] } })
-    yield* tickets.updateAll({ _id: { $in: ["a2", "b2"] } }, { set: { text: "new" } })
-    yield* tickets.update("a3", { set: { org: "b" } })
-    yield* tickets.add({ _id: "a5", org: "a", text: "new" })
-    const before = yield* show
-    const command = `restore ${file} --collection tickets --filter {"org":"a"}`
-    const { stderr, stdout } = yield* fail(command)
-    assert.match(stdout, /ADD +REPLACE +DELETE +SAME +LEAVE\ntickets +1 +1 +0 +1 +2\ncomments +1 /)
-    assert.include(stderr, "such as a3, to leave, since they no longer match")
-    assert.include(stderr, "this would change 3 documents; confirm with --yes")
-    assert.deepEqual(yield* show, before)
+long(it.live)(
+  "[BK19] a restore by filter shows its changes first, and leaves other tenants alone",
+  () =>
+    Effect.gen(function* () {
+      const { comments, error, fail, file, show, succeed, tickets } = yield* startTenants
+      for (const each of [tickets, comments]) yield* each.deleteAll({ _id: { $in: ["a1", "b1"] } })
+      yield* tickets.updateAll({ _id: { $in: ["a2", "b2"] } }, { set: { text: "new" } })
+      yield* tickets.update("a3", { set: { org: "b" } })
+      yield* tickets.add({ _id: "a5", org: "a", text: "new" })
+      const before = yield* show
+      const command = `restore ${file} --collection tickets --filter {"org":"a"}`
+      const { stderr, stdout } = yield* fail(command)
+      assert.match(
+        stdout,
+        /ADD +REPLACE +DELETE +SAME +LEAVE\ntickets +1 +1 +0 +1 +2\ncomments +1 /
+      )
+      assert.include(stderr, "such as a3, to leave, since they no longer match")
+      assert.include(stderr, "this would change 3 documents; confirm with --yes")
+      assert.deepEqual(yield* show, before)
 
-    yield* succeed(`${command} --on-conflict keep --yes`)
-    assert.deepEqual(yield* show, ["a1 a old", ...before])
-    assert.deepEqual(yield* comments.distinct("_id"), ["a1", "a2", "a3", "a4", "b2"])
-    yield* succeed(`${command} --drop --yes`)
-    assert.deepEqual(yield* show, ["a1 a old", "a2 a old", "a3 b old", "a4 a old", "b2 b new"])
-    assert.include((yield* succeed(command)).stderr, "there is nothing to change")
-    assert.include(
-      yield* error(`restore ${file} --all --filter {"orgId":"a"} --drop`),
-      "no document"
-    )
-    assert.include(yield* error(`restore ${file} --filter {}`), "--all or --collection")
-    assert.include(
-      yield* error(`restore ${file} --all --filter {"org":{"$is":1}}`),
-      "--filter is wrong"
-    )
-  })
+      yield* succeed(`${command} --on-conflict keep --yes`)
+      assert.deepEqual(yield* show, ["a1 a old", ...before])
+      assert.deepEqual(yield* comments.distinct("_id"), ["a1", "a2", "a3", "a4", "b2"])
+      yield* succeed(`${command} --drop --yes`)
+      assert.deepEqual(yield* show, ["a1 a old", "a2 a old", "a3 b old", "a4 a old", "b2 b new"])
+      assert.include((yield* succeed(command)).stderr, "there is nothing to change")
+      assert.include(
+        yield* error(`restore ${file} --all --filter {"orgId":"a"} --drop`),
+        "no document"
+      )
+      assert.include(yield* error(`restore ${file} --filter {}`), "--all or --collection")
+      assert.include(
+        yield* error(`restore ${file} --all --filter {"org":{"$is":1}}`),
+        "--filter is wrong"
+      )
+    })
 )
 
-it.live(
+long(it.live)(
   "[BK19] a deleted tenant comes back with all that its cascade took, and no orphan does",
   () =>
     Effect.gen(function* () {

@@ -1,4 +1,5 @@
 /** `distri dev` on the template, with real processes and a real browser. */
+// @module-tag long
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
@@ -15,7 +16,7 @@ const starter = join(import.meta.dirname, "../../../examples/starter/main.ts")
 const bin = join(import.meta.dirname, "../src/bin.ts")
 
 it.live(
-  "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader @long",
+  "[DA6] [DA12] loses no request, and the page goes on, when the fault panel kills the leader",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
@@ -69,7 +70,7 @@ it.live(
 )
 
 it.live(
-  "[DA13] [DA19] [DA22] [DA23] a page follows its handlers, its components and the number of nodes, and stays logged in @long",
+  "[DA13] [DA19] [DA22] [DA23] a page follows its handlers, its components and the number of nodes, and stays logged in",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
@@ -135,7 +136,7 @@ it.live(
   240_000
 )
 
-it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays @long", () =>
+it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays", () =>
   Effect.gen(function* () {
     const [main, data] = [join(yield* newFolder, "main.mjs"), yield* newFolder]
     fs.writeFileSync(main, "setInterval(() => console.log('has:', process.env.DISTRI_SECRET), 50)")
@@ -147,7 +148,7 @@ it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 s
   }).pipe(Effect.scoped)
 )
 
-it.live("in production, one process is the node and the gateway @long", () =>
+it.live("in production, one process is the node and the gateway", () =>
   Effect.gen(function* () {
     const [address] = yield* FreePorts.find(1)
     const { printed, stop } = yield* start([starter], {

@@ -1,4 +1,5 @@
 /** The command `distri` as a user runs it. What needs a cloud is in `hosts/`. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { execFile, spawnSync } from "node:child_process"
@@ -23,7 +24,7 @@ const distri = (line: string, DISTRI_KEY?: string) =>
       )
   )
 
-it("makes a client's key, and prints nothing else: it may go into a file @long", async () => {
+it("makes a client's key, and prints nothing else: it may go into a file", async () => {
   const folder = fs.mkdtempSync(path.join(tmpdir(), "distri-key-"))
   try {
     const key = path.join(folder, "cloud.key")
@@ -39,25 +40,18 @@ it("makes a client's key, and prints nothing else: it may go into a file @long",
   }
 })
 
-it.runIf(fs.existsSync("/dev/full"))(
-  "fails with a message if its output cannot be written @long",
-  () => {
-    const full = fs.openSync("/dev/full", "w")
-    const { status, stderr } = spawnSync(
-      process.execPath,
-      [file, "db", "import", "a", "--dry-run"],
-      {
-        input: "{}",
-        stdio: ["pipe", full, "pipe"]
-      }
-    )
-    fs.closeSync(full)
-    assert.match(String(stderr), /error: the output is incomplete: ENOSPC/)
-    assert.strictEqual(status, 1)
-  }
-)
+it.runIf(fs.existsSync("/dev/full"))("fails with a message if its output cannot be written", () => {
+  const full = fs.openSync("/dev/full", "w")
+  const { status, stderr } = spawnSync(process.execPath, [file, "db", "import", "a", "--dry-run"], {
+    input: "{}",
+    stdio: ["pipe", full, "pipe"]
+  })
+  fs.closeSync(full)
+  assert.match(String(stderr), /error: the output is incomplete: ENOSPC/)
+  assert.strictEqual(status, 1)
+})
 
-it("prints an error as one line, and exits with status 1 @long", async () => {
+it("prints an error as one line, and exits with status 1", async () => {
   const wrong: ReadonlyArray<readonly [line: string, says: RegExp]> = [
     ["client web", /DISTRI_KEY is not set/],
     ["clint web", /Did you mean this\? client/],

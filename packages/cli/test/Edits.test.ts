@@ -2,6 +2,7 @@
 import { Collection } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import { long } from "../../harness/tags.ts"
 import { startNode } from "./inProcess.ts"
 
 const _id = Schema.String
@@ -36,7 +37,7 @@ const start = Effect.gen(function* () {
   return { ...node, stored }
 })
 
-it.live("[DA44] a write that does not fit names its field, and stores nothing", () =>
+long(it.live)("[DA44] a write that does not fit names its field, and stores nothing", () =>
   Effect.gen(function* () {
     const { error, stored } = yield* start
     for (const [command, issue] of [
@@ -65,7 +66,7 @@ it.live("[DA44] a write that does not fit names its field, and stores nothing", 
   })
 )
 
-it.live("[DA44] --unchecked stores anything, and a checked write can mend it", () =>
+long(it.live)("[DA44] --unchecked stores anything, and a checked write can mend it", () =>
   Effect.gen(function* () {
     const { error, stored, succeed, text } = yield* start
     yield* succeed('db update tickets t1 {"status":"canceled","extra":1} --unchecked')
@@ -78,7 +79,7 @@ it.live("[DA44] --unchecked stores anything, and a checked write can mend it", (
   })
 )
 
-it.live("[DA44] an edit keeps references, conditions and revisions, and upgrades first", () =>
+long(it.live)("[DA44] an edit keeps references, conditions and revisions, and upgrades first", () =>
   Effect.gen(function* () {
     const { error, json, stored, succeed } = yield* start
     assert.match(yield* error('db update tickets t1 {"org":"b"}'), /"b".*"orgs"|"orgs".*"b"/)

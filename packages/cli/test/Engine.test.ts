@@ -1,3 +1,4 @@
+// @module-tag long
 import { JetStreamLog } from "@distri/jetstream"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"

@@ -6,11 +6,12 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import { Writable } from "node:stream"
+import { long } from "../../harness/tags.ts"
 import { distri } from "../src/Distri.ts"
 import * as Program from "../src/Program.ts"
 import { startNode } from "./inProcess.ts"
 
-it.live("[CM16] replaces an index in one write or by a build, and lists a failed build", () =>
+long(it.live)("[CM16] replaces an index in one write or by a build, and lists a failed build", () =>
   Effect.gen(function* () {
     const { context, error, json, succeed, text } = yield* startNode()
     const { documents } = Context.get(context, Database)

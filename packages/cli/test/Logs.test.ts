@@ -7,6 +7,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Schedule, Scope, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Readable, Writable } from "node:stream"
+import { long } from "../../harness/tags.ts"
 import { distri } from "../src/Distri.ts"
 import * as Program from "../src/Program.ts"
 import { commands } from "./inProcess.ts"
@@ -72,7 +73,7 @@ it.live("[DA35] lists failures, finds one by its message, and escapes control ch
   })
 )
 
-it.live("[DA35] follows a node that joins, and that restarts @long", () =>
+long(it.live)("[DA35] follows a node that joins, and that restarts", () =>
   Effect.gen(function* () {
     const a = yield* startNode("a")
     let output = ""

@@ -1,4 +1,5 @@
 /** Runs the commands for peers beside a node of this process. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { eachItem } from "@distri/core"
 import * as Effect from "effect/Effect"
@@ -14,7 +15,7 @@ import { newSecret, startCloud } from "../../harness/peer/cloud.ts"
 
 const bin = path.resolve(import.meta.dirname, "../src/bin.ts")
 
-it.live("invite, enrol, share, peers and view take a file to another peer and back @long", () =>
+it.live("invite, enrol, share, peers and view take a file to another peer and back", () =>
   Effect.gen(function* () {
     const [cwd, secret] = [yield* newFolder, newSecret()]
     const { join, seeds } = yield* startCloud(cwd, secret)

@@ -1,4 +1,5 @@
 /** `distri engine copy` and `distri backup` with PostgreSQL. */
+// @module-tag long
 import { PostgresEngine } from "@distri/postgres"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { assert, it } from "@effect/vitest"
@@ -25,7 +26,7 @@ const users = (
     Effect.map(run(`db get users ${id} --rev --json`), (text) => JSON.parse(text))
   )
 
-test("[PG24] engine copy moves a cloud to PostgreSQL and back @long", function* (postgres) {
+test("[PG24] engine copy moves a cloud to PostgreSQL and back", function* (postgres) {
   const url = `${postgres.url}?schema=moved`
   const before = yield* startNode()
   yield* before.succeed('db add users {"_id":"before"}')
@@ -119,7 +120,7 @@ const startProcess = Effect.fnUntraced(function* (options: { data: string } | { 
   return { ...commands(`--address ${listen}`), address: listen }
 })
 
-test("@long a cloud of processes moves there and back by the commands of the docs", function* (postgres) {
+test("a cloud of processes moves there and back by the commands of the docs", function* (postgres) {
   const url = `${postgres.url}?schema=processes`
   const folder = yield* newFolder
   const [there, first] = yield* Effect.gen(function* () {
@@ -146,7 +147,7 @@ test("@long a cloud of processes moves there and back by the commands of the doc
   assert.deepStrictEqual(yield* users(run, "a", "b", "c"), all)
 }, 180_000)
 
-test("@long a backup that is larger than the heap is verified and copied, but refused for a folder", function* (postgres) {
+test("a backup that is larger than the heap is verified and copied, but refused for a folder", function* (postgres) {
   const url = `${postgres.url}?schema=large`
   const folder = yield* newFolder
   const file = `${folder}/backup`

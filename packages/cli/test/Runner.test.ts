@@ -4,10 +4,11 @@ import { Effect } from "effect"
 import * as fs from "node:fs"
 import { dirname, join } from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
+import { long } from "../../harness/tags.ts"
 import { until } from "../src/dev/cloudState.ts"
 import { Runner } from "../src/dev/Runner.ts"
 
-it.live("[DA19] imports the project's modules again, of every kind, and no package", () =>
+long(it.live)("[DA19] imports the project's modules again, of every kind, and no package", () =>
   Effect.gen(function* () {
     const { runner, save } = yield* project()
     const main = `import { a } from "./a.ts"; import b from "./b.json" with { type: "json" }; import c from "./c.cjs"
@@ -24,7 +25,7 @@ it.live("[DA19] imports the project's modules again, of every kind, and no packa
   }).pipe(Effect.scoped)
 )
 
-it.live(
+long(it.live)(
   "[DA19] a change of a linked package, or of a module that is required, takes a new process",
   () =>
     Effect.gen(function* () {
@@ -44,22 +45,24 @@ it.live(
     }).pipe(Effect.scoped)
 )
 
-it.live("[DA19] a save during a reload is not lost, and a process that has grown is replaced", () =>
-  Effect.gen(function* () {
-    const { runner, save } = yield* project(-Infinity)
-    yield* save({ "main.js": `serve(() => 1)` })
-    const savesAgain = `import { writeFileSync } from "node:fs"; import a from "./a.js"
+long(it.live)(
+  "[DA19] a save during a reload is not lost, and a process that has grown is replaced",
+  () =>
+    Effect.gen(function* () {
+      const { runner, save } = yield* project(-Infinity)
+      yield* save({ "main.js": `serve(() => 1)` })
+      const savesAgain = `import { writeFileSync } from "node:fs"; import a from "./a.js"
       serve(() => (a === 1 && writeFileSync(import.meta.dirname + "/a.js", "export default 22"), a))`
-    assert.strictEqual(
-      yield* save({ "main.js": savesAgain, "a.js": "export default 1" }),
-      "load 2: 1"
-    )
-    assert.match(runner.changedFile()!, /a\.js$/)
-    const grown = runner.process!
-    yield* until(() => runner.isDue)
-    assert.match(yield* save({}), /: 22$/)
-    assert.isFalse(grown.isAlive)
-  }).pipe(Effect.scoped)
+      assert.strictEqual(
+        yield* save({ "main.js": savesAgain, "a.js": "export default 1" }),
+        "load 2: 1"
+      )
+      assert.match(runner.changedFile()!, /a\.js$/)
+      const grown = runner.process!
+      yield* until(() => runner.isDue)
+      assert.match(yield* save({}), /: 22$/)
+      assert.isFalse(grown.isAlive)
+    }).pipe(Effect.scoped)
 )
 
 it.live("[DA20] ends the timers and listeners of the old program, and of one that has failed", () =>
@@ -75,10 +78,12 @@ it.live("[DA20] ends the timers and listeners of the old program, and of one tha
   }).pipe(Effect.scoped)
 )
 
-it.live.each([
-  ["a server", `process.getBuiltinModule("net").createServer().listen(0, "127.0.0.1")`],
-  ["a timer", `(await import("../cli/src/serve.js")).poll()`]
-])("[DA20] replaces a process in which %s outlives the program", ([name, code]) =>
+long(
+  it.live.each([
+    ["a server", `process.getBuiltinModule("net").createServer().listen(0, "127.0.0.1")`],
+    ["a timer", `(await import("../cli/src/serve.js")).poll()`]
+  ])
+)("[DA20] replaces a process in which %s outlives the program", ([name, code]) =>
   Effect.gen(function* () {
     const { lines, save } = yield* project()
     yield* save({ "main.js": `${code}; serve(() => 1)` })
@@ -87,34 +92,39 @@ it.live.each([
   }).pipe(Effect.scoped)
 )
 
-it.live("[DA21] a program that does not start leaves the old one, and the error says where", () =>
-  Effect.gen(function* () {
-    const { runner, save } = yield* project()
-    const main = `import a from "./a.ts"; import "./b.js"; serve(a)`
-    const good = { "main.js": main, "a.ts": "export default () => 1", "b.js": "" }
-    assert.match(yield* save({ "main.js": main }), /when the program changes[^]*Cannot find module/)
-    yield* save(good)
-    const { pid } = runner.process!
-    for (const [file, code, error] of [
-      ["a.ts", "\nexport default (", /a\.ts:2\n/],
-      ["b.js", "\n\nlet let", /b\.js:3\n/],
-      ["b.js", "undeclared", /undeclared is not defined\n +at .*b\.js:1:1$/],
-      ["a.ts", "export default () => missing", /missing is not defined\n +at .*a\.ts:1:\d+\)$/]
-    ] as const) {
-      const text = yield* save({ ...good, [file]: code })
-      assert.match(text, error)
-      assert.include(text, "The previous program goes on")
+long(it.live)(
+  "[DA21] a program that does not start leaves the old one, and the error says where",
+  () =>
+    Effect.gen(function* () {
+      const { runner, save } = yield* project()
+      const main = `import a from "./a.ts"; import "./b.js"; serve(a)`
+      const good = { "main.js": main, "a.ts": "export default () => 1", "b.js": "" }
+      assert.match(
+        yield* save({ "main.js": main }),
+        /when the program changes[^]*Cannot find module/
+      )
+      yield* save(good)
+      const { pid } = runner.process!
+      for (const [file, code, error] of [
+        ["a.ts", "\nexport default (", /a\.ts:2\n/],
+        ["b.js", "\n\nlet let", /b\.js:3\n/],
+        ["b.js", "undeclared", /undeclared is not defined\n +at .*b\.js:1:1$/],
+        ["a.ts", "export default () => missing", /missing is not defined\n +at .*a\.ts:1:\d+\)$/]
+      ] as const) {
+        const text = yield* save({ ...good, [file]: code })
+        assert.match(text, error)
+        assert.include(text, "The previous program goes on")
+        assert.deepStrictEqual([runner.process!.pid, runner.url?.port], [pid, "1"])
+        assert.isUndefined(runner.changedFile())
+      }
+      // In a new process too.
+      assert.include(yield* save({ "../cli/src/serve.js": `${serveSource}\n` }), "goes on")
       assert.deepStrictEqual([runner.process!.pid, runner.url?.port], [pid, "1"])
-      assert.isUndefined(runner.changedFile())
-    }
-    // In a new process too.
-    assert.include(yield* save({ "../cli/src/serve.js": `${serveSource}\n` }), "goes on")
-    assert.deepStrictEqual([runner.process!.pid, runner.url?.port], [pid, "1"])
-    assert.strictEqual(yield* save(good), "load 1: 1")
-  }).pipe(Effect.scoped)
+      assert.strictEqual(yield* save(good), "load 1: 1")
+    }).pipe(Effect.scoped)
 )
 
-it.live("[DA21] a program without serve gets a new process, once it compiles", () =>
+long(it.live)("[DA21] a program without serve gets a new process, once it compiles", () =>
   Effect.gen(function* () {
     const { lines, runner, save, write } = yield* project()
     const run = (code: string) => (

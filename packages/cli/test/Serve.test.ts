@@ -1,4 +1,5 @@
 /** `serve` in a process of its own. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { join } from "node:path"
@@ -7,7 +8,7 @@ import { newFolder } from "../../harness/newFolder.ts"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 it.live(
-  "[OB15] serve answers for a node that starts, and then serves it @long",
+  "[OB15] serve answers for a node that starts, and then serves it",
   () =>
     Effect.gen(function* () {
       const [node, http] = yield* FreePorts.find(2)

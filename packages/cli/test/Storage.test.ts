@@ -9,40 +9,43 @@ import * as Schedule from "effect/Schedule"
 import { mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { newFolder } from "../../harness/newFolder.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 import { commands, startNode } from "./inProcess.ts"
 
-it.live("[BK13] [BK15] restore lists the verified backups of a storage, and takes the newest", () =>
-  Effect.gen(function* () {
-    const { error, json, succeed } = commands()
-    const [folder, storage] = [yield* newFolder, yield* newFolder]
-    assert.include(yield* error(`restore ${storage}/typo`), "no verified backup")
-    yield* backUp(storage, { data: `${folder}/old` })
-    for (const name of [
-      "99990101T000000Z-a.backup",
-      "20000101T000000Z-a.backup",
-      "20000101T000000Z-a.verified"
-    ])
-      writeFileSync(`${storage}/backups/${name}`, "")
-    const listed = yield* json(`restore ${storage}/`)
-    assert.lengthOf(listed, 2)
-    yield* succeed(`restore ${listed[0].file} --check`)
+long(it.live)(
+  "[BK13] [BK15] restore lists the verified backups of a storage, and takes the newest",
+  () =>
+    Effect.gen(function* () {
+      const { error, json, succeed } = commands()
+      const [folder, storage] = [yield* newFolder, yield* newFolder]
+      assert.include(yield* error(`restore ${storage}/typo`), "no verified backup")
+      yield* backUp(storage, { data: `${folder}/old` })
+      for (const name of [
+        "99990101T000000Z-a.backup",
+        "20000101T000000Z-a.backup",
+        "20000101T000000Z-a.verified"
+      ])
+        writeFileSync(`${storage}/backups/${name}`, "")
+      const listed = yield* json(`restore ${storage}/`)
+      assert.lengthOf(listed, 2)
+      yield* succeed(`restore ${listed[0].file} --check`)
 
-    const restore = `restore ${storage} --data ${folder}/a --data ${folder}`
-    assert.include(yield* error(`${restore}/old`), "is not empty")
-    yield* succeed(`${restore}/b`)
-    yield* (yield* startNode({ data: `${folder}/b` })).succeed("db get users ada")
+      const restore = `restore ${storage} --data ${folder}/a --data ${folder}`
+      assert.include(yield* error(`${restore}/old`), "is not empty")
+      yield* succeed(`${restore}/b`)
+      yield* (yield* startNode({ data: `${folder}/b` })).succeed("db get users ada")
 
-    const empty = yield* startNode({
-      backup,
-      storage: FolderStorage.layer(storage),
-      database: "nodes"
+      const empty = yield* startNode({
+        backup,
+        storage: FolderStorage.layer(storage),
+        database: "nodes"
+      })
+      yield* Effect.repeat(empty.text("nodes"), { until: (text) => text.includes("lost its data") })
+      yield* empty.succeed(`restore ${storage} --all --drop`)
+      yield* empty.succeed("db get users ada")
+      writeFileSync(listed[0].file, "")
+      assert.include(yield* error(`restore ${storage} --check`), `before it is ${listed[1].file}`)
     })
-    yield* Effect.repeat(empty.text("nodes"), { until: (text) => text.includes("lost its data") })
-    yield* empty.succeed(`restore ${storage} --all --drop`)
-    yield* empty.succeed("db get users ada")
-    writeFileSync(listed[0].file, "")
-    assert.include(yield* error(`restore ${storage} --check`), `before it is ${listed[1].file}`)
-  })
 )
 
 it.live("[BK18] restore goes by the history and not by dates, and says which backup it takes", () =>
@@ -84,8 +87,8 @@ it.live("[BK18] restore goes by the history and not by dates, and says which bac
   })
 )
 
-withSharedServer()(
-  "[BK15] a cloud on PostgreSQL comes back from its storage @long",
+long(withSharedServer())(
+  "[BK15] a cloud on PostgreSQL comes back from its storage",
   function* ({ url }) {
     const on = (schema: string) => ({
       engine: Layer.orDie(PostgresEngine.layer({ url: `${url}?schema=${schema}` })),

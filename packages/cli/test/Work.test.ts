@@ -3,6 +3,7 @@ import { ActionRefused, Client, ServiceNotFound, type Work, WorkNotFound } from 
 import { type Handlers, serve } from "@distri/core/cloud/workflows/WorkflowServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { long } from "../../harness/tags.ts"
 import { explainErrors } from "../src/operator/Operator.ts"
 import * as render from "../src/operator/render.ts"
 import { startNode } from "./inProcess.ts"
@@ -175,7 +176,7 @@ it("suggests a retry of a failed run only if its steps are not undone", () => {
   assert.include(hints("compensation"), "distri workflows delete Pay a")
 })
 
-it.live("[CM7] lists runs and jobs through all pages, and prints their text as text", () =>
+long(it.live)("[CM7] lists runs and jobs through all pages, and prints their text as text", () =>
   Effect.gen(function* () {
     const recent = Array.from({ length: 22 }, (_, n) => runOf(`r${n}`, "completed"))
     const { json, succeed, text } = yield* start([...recent, runOf("old", "failed", new Date(1))])

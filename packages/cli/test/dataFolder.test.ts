@@ -9,9 +9,10 @@ import { RpcGroup } from "effect/rpc"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { newFolder } from "../../harness/newFolder.ts"
+import { long } from "../../harness/tags.ts"
 import { prepareDataFolder } from "../src/dev/dataFolder.ts"
 
-it.live(
+long(it.live)(
   "[DA22] documents, files and the salt follow the number of nodes, and nothing is deleted",
   () =>
     Effect.gen(function* () {

@@ -93,6 +93,8 @@ export const startNode = (options: Partial<CloudNodeOptions> = {}) =>
     name: "alpha",
     leaveOnStop: false,
     drainTimeout: 0,
+    // The test shares the node's thread. On a busy machine, the node would reject a command for that delay.
+    limits: { eventLoopMaxMs: 60_000 },
     log: { segmentBytes: 65_536 },
     ...options
   }).pipe(

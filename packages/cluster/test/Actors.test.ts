@@ -5,6 +5,7 @@ import { Effect, Layer, Logger, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { ClusterDistri, Queue, transact } from "../src/index.ts"
 import { eventually, Platform } from "./cloud.ts"
 
@@ -58,7 +59,7 @@ type InBlock = (
 const inBlock: InBlock = (name, body) =>
   transact(name, () => body as Effect.Effect<number>, { success: Schema.Int })
 
-simulated("[AC7] work acts for a user who has logged out, and catches a refusal", () =>
+long(simulated)("[AC7] work acts for a user who has logged out, and catches a refusal", () =>
   Effect.gen(function* () {
     const seen: Record<string, unknown> = {}
     const work = (id: string, commit: InBlock) =>

@@ -6,6 +6,7 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
 import {
   Flow,
@@ -98,15 +99,17 @@ simulated("[WF77] a compensation from a race may sleep", () =>
   })
 )
 
-simulated("[WF77] an activity that a crash has cut short runs again before a stored failure", () =>
-  Effect.gen(function* () {
-    const body = together(verdict, undoable("book", call("book", 10_000)))
-    const { crash, deploy, outcome, program, run } = yield* start(body)
-    yield* run(decline)
-    yield* crash
-    yield* deploy(program)
-    assert.deepEqual(yield* outcome, ["declined", ["book", "book", "undo book"]])
-  })
+long(simulated)(
+  "[WF77] an activity that a crash has cut short runs again before a stored failure",
+  () =>
+    Effect.gen(function* () {
+      const body = together(verdict, undoable("book", call("book", 10_000)))
+      const { crash, deploy, outcome, program, run } = yield* start(body)
+      yield* run(decline)
+      yield* crash
+      yield* deploy(program)
+      assert.deepEqual(yield* outcome, ["declined", ["book", "book", "undo book"]])
+    })
 )
 
 simulated("[WF77] a branch that a caught failure has ended gets no further in a replay", () =>
@@ -119,7 +122,7 @@ simulated("[WF77] a branch that a caught failure has ended gets no further in a 
   })
 )
 
-simulated(
+long(simulated)(
   "[WF77] an activity that never ends holds a failed run for 30 s, and that is logged",
   () =>
     Effect.gen(function* () {
@@ -169,7 +172,7 @@ simulated("[WF77] what follows a missed step does not happen", () =>
 
 const withChild = together(verdict, undoable("child", Child.execute(payload)))
 
-simulated("[WF78] a failed run lets its child end, and compensates it", () =>
+long(simulated)("[WF78] a failed run lets its child end, and compensates it", () =>
   Effect.gen(function* () {
     const { outcome, run } = yield* start(withChild, call("ship", 5000))
     yield* run(decline)
@@ -194,7 +197,7 @@ simulated("[WF78] a failed run cancels a child that waits, and ends after its co
   })
 )
 
-simulated("[WF78] a cancelled run compensates a child that completes all the same", () =>
+long(simulated)("[WF78] a cancelled run compensates a child that completes all the same", () =>
   Effect.gen(function* () {
     const { id, run } = yield* start(withChild, call("ship", 5000))
     yield* run(Flow.interrupt(id))
@@ -208,7 +211,7 @@ for (const [what, wait] of [
   ["sleep", nap(1500)],
   ["signal in a race", race(Effect.ignore(verdict), nap(500_000))]
 ] as const)
-  simulated(`[WF79] a ${what} goes on beside an activity, which runs once`, () =>
+  long(simulated)(`[WF79] a ${what} goes on beside an activity, which runs once`, () =>
     Effect.gen(function* () {
       const { id, run } = yield* start(
         together(Effect.andThen(wait, step("next")), call("label", 5000))

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Address, Client, CloudNode, Collection, Database, Service } from "@distri/core"
 import { NodeRequest } from "@distri/core/cloud/NodeRequests"
 import { assert } from "@effect/vitest"

@@ -8,6 +8,7 @@ import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workfl
 import { entityOfRun } from "../src/internal/envelopes.ts"
 import { RunTable } from "../src/internal/entityEngine/runTable.ts"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import type { ClusterDistri } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import {
@@ -202,7 +203,7 @@ simulated("[WF18] retry of a child does not change the past of its parent", () =
   })
 )
 
-simulated(
+long(simulated)(
   "[WF18] retry goes on after SuspendOnFailure, and after the last attempt of a schedule",
   () =>
     Effect.gen(function* () {
@@ -235,7 +236,7 @@ simulated(
     })
 )
 
-simulated("[WF10] persisted streams that outlast keepFinished arrive whole @long", () =>
+long(simulated)("[WF10] persisted streams that outlast keepFinished arrive whole", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
     const Feed = Entity.make("Feed", [

@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Context, Cron, DateTime, Effect, Layer } from "effect"
 import { ClusterCron, Sharding } from "effect/cluster"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { CronJob, transact } from "../src/index.ts"
 import { MachineZone } from "../src/internal/messages/cronZone.ts"
 import { isScheduled } from "../src/internal/messages/cron.ts"
@@ -66,7 +67,7 @@ simulated("[WF37] a cron run that lasts beyond the next time is reported", () =>
   })
 )
 
-simulated("[WF37] a node stops while a cron run waits for its next attempt @long", () =>
+long(simulated)("[WF37] a node stops while a cron run waits for its next attempt", () =>
   Effect.gen(function* () {
     const sharding = { shardsPerGroup: 3, entityTerminationTimeout: 500 }
     const { deploy } = yield* makeCloud({ options: { sharding } })

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { CronJob } from "../src/index.ts"
 import type { Request } from "../src/internal/collections.ts"
 import { findEarlier, isPassedOver } from "../src/internal/pure/CronOrder.ts"
@@ -16,7 +17,7 @@ const ticking = (events: Array<string>, msOf: (second: number) => number) =>
     events.push(`${second} ends`)
   })
 
-simulated("[WF81] after a start, no run overtakes one that is overdue", () =>
+long(simulated)("[WF81] after a start, no run overtakes one that is overdue", () =>
   Effect.gen(function* () {
     const { deploy, logs } = yield* makeCloud()
     const events: Array<string> = []

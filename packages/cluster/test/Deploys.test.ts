@@ -6,6 +6,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,
@@ -22,8 +23,8 @@ import {
 
 const untilWritten = (count: number) => eventually(written, (all) => all.length >= count)
 
-simulated(
-  "[WF12] runs of a workflow that only some nodes have wait, also through a rollback @long",
+long(simulated)(
+  "[WF12] runs of a workflow that only some nodes have wait, also through a rollback",
   () =>
     Effect.gen(function* () {
       const { deploy, logs, run, runners } = yield* makeCloud({
@@ -105,7 +106,7 @@ const untilUnreadable = Effect.fnUntraced(function* (kind: string) {
   return cloud
 })
 
-simulated.each(["activity", "deferred", "child", "message"])(
+long(simulated.each(["activity", "deferred", "child", "message"]))(
   "[WF12] a run waits, and undoes nothing, while the release cannot read the result of its %s",
   Effect.fnUntraced(function* (kind) {
     const { deploy, run } = yield* untilUnreadable(kind)
@@ -117,7 +118,7 @@ simulated.each(["activity", "deferred", "child", "message"])(
   })
 )
 
-simulated(
+long(simulated)(
   "[WF12] the cancellation of a waiting run takes effect when all its steps can be undone",
   () =>
     Effect.gen(function* () {
@@ -151,7 +152,7 @@ const accountOf = (
   }
 }
 
-simulated(
+long(simulated)(
   "[WF12] a message that cannot be read waits, and holds up only the later ones to its entity",
   () =>
     Effect.gen(function* () {
@@ -181,21 +182,25 @@ simulated(
     })
 )
 
-simulated("[WF18] deleting a waiting message tells its caller, and lets the next one go on", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    yield* deploy(accountOf(["cash"], []).layer)
-    const account = (yield* run(accountOf(["cash", "card"], []).Account.client))("a")
-    const first = yield* Effect.forkChild(failureOf(account.Book({ kind: "card" })))
-    const second = yield* Effect.forkChild(Effect.delay(account.Book({ kind: "cash" }), 100))
-    const { held } = yield* eventually(run(summary), ({ heldCount }) => heldCount === 1)
-    yield* run(Client.use(({ call }) => call(SteerMessage, { id: held[0]!.id, action: "delete" })))
-    assert.include(yield* Fiber.join(first), "was deleted while its caller waited")
-    yield* Fiber.join(second)
-  })
+long(simulated)(
+  "[WF18] deleting a waiting message tells its caller, and lets the next one go on",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      yield* deploy(accountOf(["cash"], []).layer)
+      const account = (yield* run(accountOf(["cash", "card"], []).Account.client))("a")
+      const first = yield* Effect.forkChild(failureOf(account.Book({ kind: "card" })))
+      const second = yield* Effect.forkChild(Effect.delay(account.Book({ kind: "cash" }), 100))
+      const { held } = yield* eventually(run(summary), ({ heldCount }) => heldCount === 1)
+      yield* run(
+        Client.use(({ call }) => call(SteerMessage, { id: held[0]!.id, action: "delete" }))
+      )
+      assert.include(yield* Fiber.join(first), "was deleted while its caller waited")
+      yield* Fiber.join(second)
+    })
 )
 
-simulated("[WF12] a node that lacks a workflow stores a signal for it", () =>
+long(simulated)("[WF12] a node that lacks a workflow stores a signal for it", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const Signal = signalOf(Schema.String)
@@ -221,7 +226,7 @@ simulated("[WF12] a node that lacks a workflow stores a signal for it", () =>
 const queueOf = (kinds: ReadonlyArray<string>) =>
   PersistedQueue.make({ name: "notices", schema: Schema.Literals(kinds), maxAttempts: 1 })
 
-simulated(
+long(simulated)(
   "[WF12] a job that no worker can read waits without using attempts, until one starts that can",
   () =>
     Effect.gen(function* () {

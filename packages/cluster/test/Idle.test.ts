@@ -2,6 +2,7 @@ import { Client, Database, ListRuns } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { Flow, makeCloud, nap, summary } from "./runners.ts"
@@ -25,8 +26,8 @@ const addWork = Effect.forEach(
 const isAtRest = ({ queues, workflows }: Effect.Success<typeof summary>) =>
   workflows[0]!.runs.running === 0 && queues[0]!.jobs.completed === 20
 
-simulated(
-  "[WF55] a runner with sleeping runs, delayed jobs and finished work polls nothing @long",
+long(simulated)(
+  "[WF55] a runner with sleeping runs, delayed jobs and finished work polls nothing",
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ options: { keepFinished: "1 day" } })

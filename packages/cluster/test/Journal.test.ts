@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Latch, Layer, Schema, Tracer } from "effect"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { ActiveMax } from "../src/internal/journal/sweeps.ts"
 import * as Claim from "../src/internal/pure/Claim.ts"
 import { eventually } from "./cloud.ts"
@@ -33,7 +34,7 @@ const storedRuns = Database.use(({ documents }) =>
   )
 )
 
-simulated(
+long(simulated)(
   "[WF70] a run is one document and an entry for each step, on the node that starts it",
   () =>
     Effect.gen(function* () {

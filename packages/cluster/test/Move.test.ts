@@ -5,6 +5,7 @@ import { assert } from "@effect/vitest"
 import { Array, Effect, Exit, Fiber, Latch, Layer, Option, Schema, Stream } from "effect"
 import { Activity, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 import { eventually } from "./cloud.ts"
@@ -44,7 +45,7 @@ const Mails = DurableQueue.make({
   idempotencyKey: ({ id }) => id
 })
 
-simulated("[WF40] a node logs once why the switch waits, and once that it is made", () =>
+long(simulated)("[WF40] a node logs once why the switch waits, and once that it is made", () =>
   Effect.gen(function* () {
     const { deploy, infos, upgrade } = yield* makeOldCloud()
     yield* deploy(awaitsApproval)
@@ -57,7 +58,7 @@ simulated("[WF40] a node logs once why the switch waits, and once that it is mad
   })
 )
 
-simulated("[WF40] a new cloud begins on the journal, and logs nothing of it", () =>
+long(simulated)("[WF40] a new cloud begins on the journal, and logs nothing of it", () =>
   Effect.gen(function* () {
     const { deploy, infos, run } = yield* makeCloud({ nodes: 3 })
     yield* deploy(awaitsApproval)
@@ -129,7 +130,7 @@ simulated("[WF41] a signal, a cancellation and a second start reach a run that h
   })
 )
 
-simulated("[WF42] runs that have ended keep their results, their keys and their steps", () =>
+long(simulated)("[WF42] runs that have ended keep their results, their keys and their steps", () =>
   Effect.gen(function* () {
     const { deploy, run, upgrade } = yield* makeOldCloud()
     const { count, starts } = makeSteps()
@@ -202,7 +203,7 @@ for (const [crashesBefore, crashesMax] of [
   [4, 4],
   [2, 5]
 ] as const)
-  simulated(`[WF42] a run that has ended ${crashesBefore} processes keeps that count @long`, () =>
+  long(simulated)(`[WF42] a run that has ended ${crashesBefore} processes keeps that count`, () =>
     Effect.gen(function* () {
       const sharding = { shardsPerGroup: 3, entityTerminationTimeout: 10 }
       const { crash, deploy, run, upgrade } = yield* makeOldCloud({ options: { sharding } })
@@ -222,48 +223,50 @@ for (const [crashesBefore, crashesMax] of [
     })
   )
 
-simulated("[WF43] the operator sees and steers all runs before, during and after the move", () =>
-  Effect.gen(function* () {
-    const { deploy, run, upgrade } = yield* makeOldCloud()
-    const { count, starts } = makeSteps()
-    const mayEnd = Latch.makeUnsafe()
-    const order = Order.toLayer(({ id }) =>
-      Effect.andThen(
-        count(id, id.startsWith("slow") ? mayEnd.await : Effect.void),
-        DurableDeferred.await(Approval)
+long(simulated)(
+  "[WF43] the operator sees and steers all runs before, during and after the move",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run, upgrade } = yield* makeOldCloud()
+      const { count, starts } = makeSteps()
+      const mayEnd = Latch.makeUnsafe()
+      const order = Order.toLayer(({ id }) =>
+        Effect.andThen(
+          count(id, id.startsWith("slow") ? mayEnd.await : Effect.void),
+          DurableDeferred.await(Approval)
+        )
       )
-    )
-    yield* deploy(order)
-    const ids = ["a", "slow1", "b", "c", "slow2", "slow3", "d"]
-    for (const id of ids) yield* Effect.delay(run(start(id)), 20)
-    yield* eventually(Effect.void, () => starts.length === ids.length)
-    const pagesFrom = Effect.fnUntraced(function* (cursor?: string) {
-      const shown: Array<string> = []
-      do {
-        const page = yield* list({ limit: 2, ...(cursor !== undefined && { cursor }) })
-        assert.equal(page.total, ids.length)
-        shown.push(...page.runs.map(({ payload }) => JSON.parse(payload!).id))
-        cursor = page.next
-      } while (cursor !== undefined)
-      return shown
+      yield* deploy(order)
+      const ids = ["a", "slow1", "b", "c", "slow2", "slow3", "d"]
+      for (const id of ids) yield* Effect.delay(run(start(id)), 20)
+      yield* eventually(Effect.void, () => starts.length === ids.length)
+      const pagesFrom = Effect.fnUntraced(function* (cursor?: string) {
+        const shown: Array<string> = []
+        do {
+          const page = yield* list({ limit: 2, ...(cursor !== undefined && { cursor }) })
+          assert.equal(page.total, ids.length)
+          shown.push(...page.runs.map(({ payload }) => JSON.parse(payload!).id))
+          cursor = page.next
+        } while (cursor !== undefined)
+        return shown
+      })
+      const check = Effect.gen(function* () {
+        assert.deepEqual(yield* pagesFrom(), ids.toReversed())
+        const { runs } = (yield* summary).workflows[0]!
+        assert.equal(runs.running + runs.suspended + runs.cancelled, ids.length)
+        yield* Effect.forEach(ids, stateOf)
+      })
+      yield* run(check)
+      const { next } = yield* run(list({ limit: 2 }))
+      yield* Effect.andThen(upgrade, run(eventually(documentsIn("runs"), (moved) => moved === 4)))
+      yield* run(check)
+      assert.includeMembers(yield* run(pagesFrom(next)), ids.slice(0, 5))
+      assert.include(yield* run(failureOf(steer("delete", "slow1"))), "when its step has ended")
+      yield* run(Effect.all([steer("cancel", "slow1"), steer("cancel", "a"), mayEnd.open]))
+      yield* run(
+        Effect.all([untilMoved, until("slow1", "cancelled"), until("a", "cancelled"), check])
+      )
     })
-    const check = Effect.gen(function* () {
-      assert.deepEqual(yield* pagesFrom(), ids.toReversed())
-      const { runs } = (yield* summary).workflows[0]!
-      assert.equal(runs.running + runs.suspended + runs.cancelled, ids.length)
-      yield* Effect.forEach(ids, stateOf)
-    })
-    yield* run(check)
-    const { next } = yield* run(list({ limit: 2 }))
-    yield* Effect.andThen(upgrade, run(eventually(documentsIn("runs"), (moved) => moved === 4)))
-    yield* run(check)
-    assert.includeMembers(yield* run(pagesFrom(next)), ids.slice(0, 5))
-    assert.include(yield* run(failureOf(steer("delete", "slow1"))), "when its step has ended")
-    yield* run(Effect.all([steer("cancel", "slow1"), steer("cancel", "a"), mayEnd.open]))
-    yield* run(
-      Effect.all([untilMoved, until("slow1", "cancelled"), until("a", "cancelled"), check])
-    )
-  })
 )
 
 simulated("[WF44] after the move, nothing reads the runs of Effect's engine", () =>
@@ -307,8 +310,8 @@ simulated("[WF45] a signal that comes while its run is moved follows it", () =>
   })
 )
 
-simulated(
-  "[WF45] a long run moves in small writes, and a crash in between loses nothing @long",
+long(simulated)(
+  "[WF45] a long run moves in small writes, and a crash in between loses nothing",
   () =>
     Effect.gen(function* () {
       const { crash, database, deploy, run, upgrade } = yield* makeOldCloud({ options: {} })

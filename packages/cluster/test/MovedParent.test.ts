@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer } from "effect"
 import { simulated } from "../../harness/simulated.ts"

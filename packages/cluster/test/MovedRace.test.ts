@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity, DurableDeferred } from "effect/workflow"

@@ -7,6 +7,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { ClusterDistri, Queue } from "../src/index.ts"
 import { Platform } from "./cloud.ts"
 
@@ -103,16 +104,19 @@ test("[EV3] those of a consumer exist once, although it fails at first", functio
   assert.sameMembers(yield* cloud.settle, ["mail a", "order a", "note a"])
 })
 
-test("[WF20] [WF21] the jobs of a mutation exist if it commits, and start in their order", function* (cloud) {
-  const { offer } = Queue.make(Mails.name, Mails.schema)
-  const texts = [..."abcdefghijkl"]
-  const offerAll = (key?: string) => Effect.forEach(texts, (text) => offer(text, { key }))
-  assert.equal(yield* cloud.run(Effect.andThen(offerAll(), new Denied())), "Denied")
-  for (const key of [undefined, "key"]) {
-    assert.equal(yield* cloud.run(offerAll(key)), "ok")
-    assert.deepEqual(yield* cloud.settle, texts)
+long(test)(
+  "[WF20] [WF21] the jobs of a mutation exist if it commits, and start in their order",
+  function* (cloud) {
+    const { offer } = Queue.make(Mails.name, Mails.schema)
+    const texts = [..."abcdefghijkl"]
+    const offerAll = (key?: string) => Effect.forEach(texts, (text) => offer(text, { key }))
+    assert.equal(yield* cloud.run(Effect.andThen(offerAll(), new Denied())), "Denied")
+    for (const key of [undefined, "key"]) {
+      assert.equal(yield* cloud.run(offerAll(key)), "ok")
+      assert.deepEqual(yield* cloud.settle, texts)
+    }
   }
-})
+)
 
 test("a workflow starts once for its idempotency key", function* ({ run, settle }) {
   const ids: Array<string> = []

@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Queue, transact } from "../src/index.ts"
 import { describeRun, makeCloud, nap, summary } from "./runners.ts"
 
@@ -65,7 +66,7 @@ const Odd = Workflow.make("Odd", {
   idempotencyKey: ({ place, what }) => `${place}/${what}`
 })
 
-simulated("[WF80] a run ends whatever its error or result holds", () =>
+long(simulated)("[WF80] a run ends whatever its error or result holds", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     yield* deploy(Odd.toLayer(({ place, what }) => places[place]!(odd[what]!())))

@@ -4,6 +4,7 @@ import { Effect, Layer, Metric, Schedule, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,
@@ -193,7 +194,7 @@ simulated("[WF18] a failed job keeps its cause, and is retried, cancelled and de
   })
 )
 
-simulated("[WF18] the metrics show runs, their age and the space", () =>
+long(simulated)("[WF18] the metrics show runs, their age and the space", () =>
   Effect.gen(function* () {
     const { run } = yield* withRuns
     yield* Effect.sleep("17 seconds")

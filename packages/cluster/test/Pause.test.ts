@@ -1,3 +1,4 @@
+// @module-tag long
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -25,18 +26,16 @@ const run = Effect.fnUntraced(function* (faults: ReadonlyArray<Sim.Fault>) {
   return { started, finished, result: history[0]!.outcome!.value }
 })
 
-it.effect(
-  "[WF3] a runner that is paused past its lease finishes first, and stores nothing @long",
-  () =>
-    Effect.gen(function* () {
-      const calm = yield* run([])
-      assert.deepEqual(calm.result, { reply: "attempt 1", written: ["attempt 1"] })
-      const node = calm.started[0]!
-      const { finished, result, started } = yield* run([
-        { kind: "pause", node, at: 8000, forMs: 11_000 }
-      ])
-      assert.equal(finished[0], node)
-      assert.notEqual(started[1], node)
-      assert.deepEqual(result, { reply: "attempt 2", written: ["attempt 2"] })
-    })
+it.effect("[WF3] a runner that is paused past its lease finishes first, and stores nothing", () =>
+  Effect.gen(function* () {
+    const calm = yield* run([])
+    assert.deepEqual(calm.result, { reply: "attempt 1", written: ["attempt 1"] })
+    const node = calm.started[0]!
+    const { finished, result, started } = yield* run([
+      { kind: "pause", node, at: 8000, forMs: 11_000 }
+    ])
+    assert.equal(finished[0], node)
+    assert.notEqual(started[1], node)
+    assert.deepEqual(result, { reply: "attempt 2", written: ["attempt 2"] })
+  })
 )

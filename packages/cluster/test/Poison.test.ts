@@ -6,6 +6,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import * as Poison from "../src/internal/pure/Poison.ts"
 import { eventually } from "./cloud.ts"
 import {
@@ -83,7 +84,7 @@ const all = ["slow1", "fast1", "bad", "slow2", "fast2"]
 const startRuns = (ids: ReadonlyArray<string>) =>
   Effect.forEach(ids, (id) => Flow.execute({ id }, { discard: true }), { concurrency: 99 })
 
-simulated.each([100, 2500])(
+long(simulated.each([100, 2500]))(
   "[WF13] a run that ends its process after %d ms is set aside, its neighbours end, and retry finishes it",
   Effect.fnUntraced(function* (fuseMs) {
     const { call, logs, run, state, untilWritten } = yield* supervised(fuseMs)
@@ -104,7 +105,7 @@ simulated.each([100, 2500])(
   })
 )
 
-simulated("[WF13] a run that is set aside can be cancelled, which undoes its steps", () =>
+long(simulated)("[WF13] a run that is set aside can be cancelled, which undoes its steps", () =>
   Effect.gen(function* () {
     const { call, run, state } = yield* supervised(100)
     yield* run(startRuns(["bad"]))
@@ -116,7 +117,7 @@ simulated("[WF13] a run that is set aside can be cancelled, which undoes its ste
   })
 )
 
-simulated(
+long(simulated)(
   "[WF13] of the messages in one mailbox, only the one that ends its process is set aside",
   () =>
     Effect.gen(function* () {
@@ -133,8 +134,8 @@ simulated(
     })
 )
 
-simulated(
-  "[WF13] a job that ends its process is given up with that cause, and its neighbours are not @long",
+long(simulated)(
+  "[WF13] a job that ends its process is given up with that cause, and its neighbours are not",
   () =>
     Effect.gen(function* () {
       const { call, run, state, untilWritten } = yield* supervised(300)
@@ -151,7 +152,7 @@ simulated(
     })
 )
 
-simulated("[WF13] a suspect is not blamed for new work that ends the process", () =>
+long(simulated)("[WF13] a suspect is not blamed for new work that ends the process", () =>
   Effect.gen(function* () {
     const { run, state, untilWritten } = yield* supervised(100)
     yield* run(startRuns(["brief", "bad"]))
@@ -164,7 +165,7 @@ simulated("[WF13] a suspect is not blamed for new work that ends the process", (
   })
 )
 
-simulated("[WF13] the count holds when a suspect's shard is handed over in between", () =>
+long(simulated)("[WF13] the count holds when a suspect's shard is handed over in between", () =>
   Effect.gen(function* () {
     const { run, state } = yield* supervised(100)
     state.isHandedOver = true

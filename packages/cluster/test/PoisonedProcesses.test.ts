@@ -1,3 +1,4 @@
+// @module-tag long
 import { it } from "@effect/vitest"
 import * as Check from "./poison/check.ts"
 
@@ -5,7 +6,7 @@ import * as Check from "./poison/check.ts"
 const leaseMs = 18_000
 
 it.live.each(["message", "job"] as const)(
-  "a %s that ends real processes is set aside while writes go on, and a retry finishes it @long",
+  "a %s that ends real processes is set aside while writes go on, and a retry finishes it",
   (kind) => Check.run([kind], leaseMs),
   300_000
 )

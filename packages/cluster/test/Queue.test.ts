@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Array, Clock, Effect, Exit, Layer, Schedule, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { ClusterDistri, Queue, transact } from "../src/index.ts"
 import { countAccesses, Mails, makeDiary, steer, untilJobs } from "./jobs.ts"
 import { failureOf, Flow, makeCloud, nap, summary } from "./runners.ts"
@@ -34,7 +35,7 @@ simulated("[WF20] an offer without a node, or of a wrong value, is a defect", ()
   })
 )
 
-simulated("[WF21] offers that share a log entry start in their order", () =>
+long(simulated)("[WF21] offers that share a log entry start in their order", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const { note, until } = makeDiary()
@@ -88,7 +89,7 @@ simulated("[WF22] a run that is deleted and started again offers its jobs again"
   })
 )
 
-simulated("[WF25] a node runs `concurrency` jobs at a time, and claims them together", () =>
+long(simulated)("[WF25] a node runs `concurrency` jobs at a time, and claims them together", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const { note, until } = makeDiary()
@@ -127,7 +128,7 @@ simulated("[WF25] idle workers neither read nor write, and wake for a job of ano
   })
 )
 
-simulated("[WF26] a job is retried ever later, given up, and retried by an operator", () =>
+long(simulated)("[WF26] a job is retried ever later, given up, and retried by an operator", () =>
   Effect.gen(function* () {
     const { deploy, logs, run } = yield* makeCloud()
     const starts: Array<{ attempts: number; atMs: number }> = []
@@ -214,7 +215,7 @@ simulated("[WF25] a second consumer of a queue, and a missing layer, are refused
   })
 )
 
-simulated("[WF7] jobs that have filled the store may still offer others, and so end", () =>
+long(simulated)("[WF7] jobs that have filled the store may still offer others, and so end", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 20_000 } })
     yield* deploy(Layer.empty)

@@ -3,6 +3,7 @@ import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Layer, Random } from "effect"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Jobs } from "../src/internal/collections.ts"
 import { hashOf } from "../src/internal/envelopes.ts"
 import { firstInLine } from "../src/internal/jobs/jobKeys.ts"
@@ -16,7 +17,7 @@ const offerInLine = (...ids: ReadonlyArray<string>) =>
 
 const textsOf = (key: string) => Array.makeBy(8, (at) => `${key}${at}`)
 
-simulated("[WF23] the jobs of a key keep their order across nodes and retries @long", () =>
+long(simulated)("[WF23] the jobs of a key keep their order across nodes and retries", () =>
   Effect.gen(function* () {
     const { deploy, runners } = yield* makeCloud({ nodes: 3 })
     const { note, until } = makeDiary()
@@ -54,7 +55,7 @@ simulated("[WF23] a delayed job holds its key, and no other", () =>
   })
 )
 
-simulated("[WF23] [WF24] a cut-off worker stops before its job starts elsewhere @long", () =>
+long(simulated)("[WF23] [WF24] a cut-off worker stops before its job starts elsewhere", () =>
   Effect.gen(function* () {
     const { runners } = yield* makeCloud({ nodes: 2 })
     const [cutOff, other] = [runners[0]!, runners[1]!]

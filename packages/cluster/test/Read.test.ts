@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, type Layer, Schema } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Jobs } from "../src/internal/collections.ts"
 import { read } from "../src/index.ts"
 import { failureOf } from "./runners.ts"
@@ -34,7 +35,7 @@ const Flow = Workflow.make("Flow", {
   idempotencyKey: ({ isInActivity }) => String(isInActivity)
 })
 
-simulated("[WF84] read runs in an activity, and is refused where it would mislead", () =>
+long(simulated)("[WF84] read runs in an activity, and is refused where it would mislead", () =>
   Effect.gen(function* () {
     const execute = Effect.orDie(emailOf("c"))
     const flow = Flow.toLayer(({ isInActivity }) =>

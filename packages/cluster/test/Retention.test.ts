@@ -6,6 +6,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, DurableQueue } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import {
   failureOf,
@@ -53,7 +54,7 @@ const everything = Layer.mergeAll(
 )
 const eachOnce = ["child a", "child detached", "label", "pay", "ring", "ship"]
 
-simulated(
+long(simulated)(
   "[WF10] an ended run goes whole, and nothing that a sleeping run may need goes before",
   () =>
     Effect.gen(function* () {
@@ -130,8 +131,8 @@ simulated("[WF10] a late signal to a deleted run is deleted too", () =>
   })
 )
 
-simulated(
-  "[WF10] a caller on another node gets the result of a long run, and does not start it again @long",
+long(simulated)(
+  "[WF10] a caller on another node gets the result of a long run, and does not start it again",
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ nodes: 3, options: { keepFinished: 1000 } })
@@ -142,7 +143,7 @@ simulated(
     })
 )
 
-simulated(
+long(simulated)(
   "[WF7] [WF11] without keepFinished the store warns and fills, and the option frees it",
   () =>
     Effect.gen(function* () {
@@ -165,7 +166,7 @@ simulated(
     })
 )
 
-simulated("[WF11] old cron runs go without keepFinished @long", () =>
+long(simulated)("[WF11] old cron runs go without keepFinished", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     yield* deploy(
@@ -212,33 +213,35 @@ simulated("[WF7] a full database takes the result and the writes of a running ac
   })
 )
 
-simulated("[WF10] [WF18] more jobs than one filter can name are woken, retried and deleted", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ options })
-    yield* deploy(Layer.empty)
-    const queue = yield* run(PersistedQueue.make({ name: "many", schema: Schema.Int }))
-    yield* Effect.forEach(Array.range(1, 600), (n) => queue.offer(n), { concurrency: 600 })
-    const { documents } = yield* run(Effect.service(Database))
-    const collection = "distri--cluster-jobs"
-    const setAll = (set: object, inMs: number) =>
-      documents.execute({
-        _tag: "UpdateDocuments",
-        collection,
-        filter: {},
-        set: { ...set },
-        currentDate: { at: inMs }
-      })
-    yield* setAll({ waits: 9 }, 300_000)
-    yield* Effect.timeout(
-      queue.take(() => Effect.void),
-      1000
-    )
-    yield* setAll({ state: "failed" }, 0)
-    assert.equal(
-      yield* run(Client.use(({ call }) => call(SteerJobs, { queue: "many", action: "retry" }))),
-      600
-    )
-    yield* setAll({ state: "completed" }, 0)
-    yield* Effect.timeout(run(untilEmpty), 5000)
-  })
+long(simulated)(
+  "[WF10] [WF18] more jobs than one filter can name are woken, retried and deleted",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options })
+      yield* deploy(Layer.empty)
+      const queue = yield* run(PersistedQueue.make({ name: "many", schema: Schema.Int }))
+      yield* Effect.forEach(Array.range(1, 600), (n) => queue.offer(n), { concurrency: 600 })
+      const { documents } = yield* run(Effect.service(Database))
+      const collection = "distri--cluster-jobs"
+      const setAll = (set: object, inMs: number) =>
+        documents.execute({
+          _tag: "UpdateDocuments",
+          collection,
+          filter: {},
+          set: { ...set },
+          currentDate: { at: inMs }
+        })
+      yield* setAll({ waits: 9 }, 300_000)
+      yield* Effect.timeout(
+        queue.take(() => Effect.void),
+        1000
+      )
+      yield* setAll({ state: "failed" }, 0)
+      assert.equal(
+        yield* run(Client.use(({ call }) => call(SteerJobs, { queue: "many", action: "retry" }))),
+        600
+      )
+      yield* setAll({ state: "completed" }, 0)
+      yield* Effect.timeout(run(untilEmpty), 5000)
+    })
 )

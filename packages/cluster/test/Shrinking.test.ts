@@ -4,6 +4,7 @@ import { Array, Effect, Layer, Option, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { Activity, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import {
   describeRun,
@@ -42,36 +43,38 @@ const isShrunk = (id: string, name = "Echo") =>
 const steer = (action: "retry" | "delete", id: string, name = "Echo") =>
   Client.use(({ call }) => call(SteerRun, { workflow: name, id, action }))
 
-simulated("[WF50] the oldest completed runs shrink, and keep their key and their result", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ options: { bytesMax: 50_000 } })
-    const started: Array<string> = []
-    yield* deploy(echo(started))
-    const long = { id: "long", size: 3000 }
-    yield* run(Effect.all([runEchoes("bad", 1), Echo.execute(long), runEchoes("ok", 40)]))
-    assert.deepEqual(yield* run(Effect.forEach(["bad1", "ok1", "ok40"], (id) => isShrunk(id))), [
-      false,
-      true,
-      false
-    ])
-    assert.deepInclude(yield* run(describeRun("ok1", "Echo")), {
-      state: "completed",
-      result: '"x"',
-      stepCount: 0
-    })
-    assert.equal(yield* run(Echo.execute({ id: "ok1", size: 2 })), "x")
-    assert.lengthOf(yield* run(Echo.execute(long)), 3000)
-    const polled = yield* run(Effect.flatMap(Echo.executionId(long), (id) => Echo.poll(id)))
-    assert.equal(Option.getOrThrow(polled)._tag, "Complete")
-    assert.lengthOf(started, 42)
-    assert.deepInclude((yield* run(summary)).workflows[0]!.runs, { completed: 41, failed: 1 })
+long(simulated)(
+  "[WF50] the oldest completed runs shrink, and keep their key and their result",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options: { bytesMax: 50_000 } })
+      const started: Array<string> = []
+      yield* deploy(echo(started))
+      const long = { id: "long", size: 3000 }
+      yield* run(Effect.all([runEchoes("bad", 1), Echo.execute(long), runEchoes("ok", 40)]))
+      assert.deepEqual(yield* run(Effect.forEach(["bad1", "ok1", "ok40"], (id) => isShrunk(id))), [
+        false,
+        true,
+        false
+      ])
+      assert.deepInclude(yield* run(describeRun("ok1", "Echo")), {
+        state: "completed",
+        result: '"x"',
+        stepCount: 0
+      })
+      assert.equal(yield* run(Echo.execute({ id: "ok1", size: 2 })), "x")
+      assert.lengthOf(yield* run(Echo.execute(long)), 3000)
+      const polled = yield* run(Effect.flatMap(Echo.executionId(long), (id) => Echo.poll(id)))
+      assert.equal(Option.getOrThrow(polled)._tag, "Complete")
+      assert.lengthOf(started, 42)
+      assert.deepInclude((yield* run(summary)).workflows[0]!.runs, { completed: 41, failed: 1 })
 
-    yield* deploy(echo(), { keepFinished: 1000 })
-    yield* run(eventually(storedCounts, ([runs, steps]) => runs === 0 && steps === 0))
-  })
+      yield* deploy(echo(), { keepFinished: 1000 })
+      yield* run(eventually(storedCounts, ([runs, steps]) => runs === 0 && steps === 0))
+    })
 )
 
-simulated("[WF50] failed runs shrink last, but not those that a parent may need @long", () =>
+long(simulated)("[WF50] failed runs shrink last, but not those that a parent may need", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 50_000 } })
     const Parent = workflow("Parent").annotate(Workflow.SuspendOnFailure, true)
@@ -91,7 +94,7 @@ simulated("[WF50] failed runs shrink last, but not those that a parent may need 
   })
 )
 
-simulated("[WF50] a parent goes on with a shrunk child, and is deleted with it", () =>
+long(simulated)("[WF50] a parent goes on with a shrunk child, and is deleted with it", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 20_000 } })
     const started: Array<string> = []
@@ -110,7 +113,7 @@ simulated("[WF50] a parent goes on with a shrunk child, and is deleted with it",
   })
 )
 
-simulated("[WF10] [WF50] a journal of several pages shrinks, and is deleted @long", () =>
+long(simulated)("[WF10] [WF50] a journal of several pages shrinks, and is deleted", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const steps = Array.makeBy(1100, (n) => ballast(`${n}`, 1))
@@ -124,7 +127,7 @@ simulated("[WF10] [WF50] a journal of several pages shrinks, and is deleted @lon
   })
 )
 
-simulated("[WF51] completed jobs without an id of their own make room @long", () =>
+long(simulated)("[WF51] completed jobs without an id of their own make room", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { bytesMax: 10_000 } })
     yield* deploy(Layer.empty)
@@ -146,7 +149,7 @@ simulated("[WF52] runs shrink for the room of the database too, and a warning sa
   })
 )
 
-simulated("[WF53] children that stay hold up no deletion, and go with their parent @long", () =>
+long(simulated)("[WF53] children that stay hold up no deletion, and go with their parent", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { keepFinished: 1000 } })
     const Child = workflow("Child")

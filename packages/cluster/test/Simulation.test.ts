@@ -1,3 +1,4 @@
+// @module-tag long
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -12,9 +13,9 @@ const passes = Effect.fnUntraced(function* (seed: number) {
 })
 
 it.effect("[WF60] runs end right while nodes fail", () => passes(3), timeoutMs)
-it.effect("[WF60] runs end right through the switch of engines @long", () => passes(5), timeoutMs)
+it.effect("[WF60] runs end right through the switch of engines", () => passes(5), timeoutMs)
 it.effect(
-  "[WF14] a worker that is cut off does not run its block again @long",
+  "[WF14] a worker that is cut off does not run its block again",
   () => passes(103),
   timeoutMs
 )
@@ -30,7 +31,7 @@ const planted: Record<WorkflowBug, readonly [RegExp, number]> = {
 
 for (const [bug, [finding, from]] of Object.entries(planted))
   it.effect(
-    `[SIM8] the simulation of workflows finds ${bug} @long`,
+    `[SIM8] the simulation of workflows finds ${bug}`,
     () =>
       Effect.gen(function* () {
         const simulate = yield* load([bug as WorkflowBug])

@@ -5,6 +5,7 @@ import { MessageStorage, RunnerStorage, ShardingConfig, Snowflake } from "effect
 import { PersistedQueue } from "effect/persistence"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import * as Collections from "../src/internal/collections.ts"
 import { makeParts } from "../src/internal/runner.ts"
 import * as Runners from "../src/internal/runnerStorage.ts"
@@ -121,7 +122,7 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
     })
   )
 
-  simulated("clears more replies than one write may delete", () =>
+  long(simulated)("clears more replies than one write may delete", () =>
     Effect.gen(function* () {
       const { messages, replies } = yield* Effect.tap(onDistri(), ownShards)
       yield* messages.saveRequest(request(1))

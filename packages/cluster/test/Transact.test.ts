@@ -1,10 +1,11 @@
-/** `pnpm check-on-postgres` runs these too, in real time. */
+/** `pnpm check on-postgres` runs these too, in real time. */
 import { Client, Database, db, SteerRun } from "@distri/core"
 import { Ambiguous } from "@distri/core/log/ReplicatedLog"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
+import { long, tagged } from "../../harness/tags.ts"
 import { CronJob, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { inJob, inOldWorkflow, inWorkflow, type Place, places, Tasks, type Work } from "./places.ts"
@@ -45,7 +46,8 @@ const resultIn = Effect.fnUntraced(function* <A>(place: Place, work: Effect.Effe
 
 /** Its next time leaves room for retries. */
 const inSlowCronRun = {
-  name: "a cron run (@long)",
+  name: "a cron run",
+  tags: ["long"],
   layer: (work: Work) => CronJob.make("report", "*/10 * * * * *", { zone: "UTC" }, () => work),
   start: Effect.void
 } as unknown as Place
@@ -65,8 +67,9 @@ const noReply = Effect.fail(new Ambiguous({ id: "lost" }))
 
 for (const place of places) {
   const { language, name } = place
+  const test = tagged(place.tags ?? [], simulated)
 
-  simulated(`[WF30] after a crash, the blocks of ${name} get their first results and errors`, () =>
+  test(`[WF30] after a crash, the blocks of ${name} get their first results and errors`, () =>
     Effect.gen(function* () {
       const { crash, deploy, run } = yield* makeCloud({ language })
       const seen: Array<unknown> = []
@@ -99,10 +102,9 @@ for (const place of places) {
         [1n, 0]
       ])
       assert.deepEqual(yield* run(written), ["counted"])
-    })
-  )
+    }))
 
-  simulated(`[WF12] ${name} waits for a release that can read the result of its block`, () =>
+  long(simulated)(`[WF12] ${name} waits for a release that can read the result of its block`, () =>
     Effect.gen(function* () {
       const { crash, deploy, logs, run } = yield* makeCloud({ language })
       const seen: Array<unknown> = []
@@ -123,7 +125,7 @@ for (const place of places) {
     })
   )
 
-  simulated(`[WF30] a block of ${name} writes once if its reply is lost, or its commit late`, () =>
+  test(`[WF30] a block of ${name} writes once if its reply is lost, or its commit late`, () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ language })
       const held = new Map<string, Commit>()
@@ -140,10 +142,9 @@ for (const place of places) {
       const notes = yield* eventually(run(written), (all) => all.includes("over"))
       assert.deepEqual([...held.keys()], ["lost", "late"])
       assert.deepEqual(notes, ["late", "lost", "over"])
-    })
-  )
+    }))
 
-  simulated(`[WF30] a block's commit is refused once another runner has ${name}`, () =>
+  test(`[WF30] a block's commit is refused once another runner has ${name}`, () =>
     Effect.gen(function* () {
       const { crash, deploy, run } = yield* makeCloud({ language })
       const [hasMoved, mayGoOn] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
@@ -168,12 +169,11 @@ for (const place of places) {
       yield* deploy(place.layer(work))
       yield* Effect.all([hasMoved.await, Effect.ignore(held!), mayGoOn.open])
       assert.deepEqual(yield* eventually(run(written), (all) => all.length > 0), ["second runner"])
-    })
-  )
+    }))
 }
 
 for (const place of [inJob, inSlowCronRun])
-  simulated(
+  tagged(place.tags ?? [], simulated)(
     `[WF30] a retry of ${place.name} repeats a failed block, unless another has followed`,
     () =>
       Effect.gen(function* () {
@@ -225,8 +225,9 @@ simulated("[WF31] in a workflow, a block's writes, offers and result are one com
 
 for (const place of [inWorkflow, inOldWorkflow]) {
   const { language, name } = place
+  const test = tagged(place.tags ?? [], simulated)
 
-  simulated(`[WF31] a block compensates ${name} that is cancelled`, () =>
+  test(`[WF31] a block compensates ${name} that is cancelled`, () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ language })
       const pay = Flow.withCompensation(note("paid"), () => note("refunded"))
@@ -237,10 +238,9 @@ for (const place of [inWorkflow, inOldWorkflow]) {
       )
       yield* run(untilState("a", "cancelled"))
       assert.deepEqual(yield* run(written), ["paid", "refunded"])
-    })
-  )
+    }))
 
-  simulated(`[WF31] an operator's retry of ${name} repeats only the block that has failed`, () =>
+  test(`[WF31] an operator's retry of ${name} repeats only the block that has failed`, () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ language })
       let isMended = false
@@ -260,10 +260,9 @@ for (const place of [inWorkflow, inOldWorkflow]) {
       )
       yield* run(Flow.execute({ id: "a" }))
       assert.deepEqual(yield* run(written), ["paid", "shipped"])
-    })
-  )
+    }))
 
-  simulated(`[WF33] in ${name}, a slip with a block names its cure`, () =>
+  test(`[WF33] in ${name}, a slip with a block names its cure`, () =>
     Effect.gen(function* () {
       const unnamed = transact(() => Effect.void)
       const slips = [
@@ -282,8 +281,7 @@ for (const place of [inWorkflow, inOldWorkflow]) {
       assert.match(result[2]!, /refused inside an activity.*call it next/)
       for (const text of result.slice(3)) assert.match(text, /has no step, sleep.*before or after/)
       assert.deepEqual(notes, ["twice"])
-    })
-  )
+    }))
 }
 
 simulated("[WF32] receipts go with their job, and blocks in a row share one key", () =>
@@ -340,7 +338,7 @@ simulated("[WF33] transact is refused outside background work, and with wrong ar
   })
 )
 
-simulated("[WF34] blocks that conflict on three nodes lose no update @long", () =>
+long(simulated)("[WF34] blocks that conflict on three nodes lose no update", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ nodes: 3 })
     const increment = transact(function* () {
@@ -357,7 +355,7 @@ simulated("[WF34] blocks that conflict on three nodes lose no update @long", () 
   })
 )
 
-simulated("[WF34] a block waits while the database is full, and says so @long", () =>
+long(simulated)("[WF34] a block waits while the database is full, and says so", () =>
   Effect.gen(function* () {
     const { deploy, logs, run } = yield* makeCloud({ maxBytes: 100_000 })
     const notes = (yield* run(Client)).collection(Notes)

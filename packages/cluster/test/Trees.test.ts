@@ -1,4 +1,5 @@
 /** Drawn bodies on one node without faults, where even an activity without a result has had its effect. */
+// @module-tag long
 import { Random } from "@distri/simulation"
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
@@ -68,6 +69,6 @@ const [quick, more] = [12, 60]
 
 simulated("[WF77] in drawn bodies, the compensations balance the effects", () => check(0, quick))
 for (let round = 0; round < Number(process.env["RUNS"] ?? 1); round++)
-  simulated(`[WF77] further drawn bodies balance @long (${round})`, () =>
+  simulated(`[WF77] further drawn bodies balance (${round})`, () =>
     check(quick + round * more, more)
   )

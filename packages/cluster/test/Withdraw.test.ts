@@ -1,3 +1,4 @@
+// @module-tag long
 import { db } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"

@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
+import { tagged } from "../../harness/tags.ts"
 import { ClusterDistri } from "../src/index.ts"
 import { eventually, Platform } from "./cloud.ts"
 import { inJob, type Place, places } from "./places.ts"
@@ -37,13 +38,15 @@ const callIn = Effect.fnUntraced(function* <E, R>(place: Place, own: Layer.Layer
 const onPlatform = Effect.provide([Platform, Logger.layer([])])
 
 for (const place of places)
-  simulated(`[WF35] ${place.name} calls a service for nodes with the Client`, () =>
-    Effect.gen(function* () {
-      const { node, outcome } = yield* callIn(place, Layer.empty)
-      assert.equal(outcome, "called")
-      // A gateway asks this, and must not get a client with the rights of the node.
-      assert.isUndefined(yield* Effect.provideContext(OwnClient.provided, node))
-    }).pipe(Effect.scoped, onPlatform)
+  tagged(place.tags ?? [], simulated)(
+    `[WF35] ${place.name} calls a service for nodes with the Client`,
+    () =>
+      Effect.gen(function* () {
+        const { node, outcome } = yield* callIn(place, Layer.empty)
+        assert.equal(outcome, "called")
+        // A gateway asks this, and must not get a client with the rights of the node.
+        assert.isUndefined(yield* Effect.provideContext(OwnClient.provided, node))
+      }).pipe(Effect.scoped, onPlatform)
   )
 
 simulated("[WF35] a program's own client calls as the node only in background work", () =>

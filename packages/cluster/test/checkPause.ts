@@ -1,4 +1,4 @@
-/** `pnpm check-pause`: the scenario of `Pause.test.ts` on real processes. */
+/** `pnpm check pause`: the scenario of `Pause.test.ts` on real processes. */
 import { DistriNode } from "@distri/node"
 import { Console, Effect, Fiber, Layer, Queue } from "effect"
 import assert from "node:assert/strict"
@@ -10,7 +10,7 @@ import * as Witness from "./witness.ts"
 const help = `Stops a runner with SIGSTOP during a request, until another runner has taken the request over. Then
 lets the first one finish, and checks that it stored nothing. Takes about 30 s, and has no options.
 
-  pnpm check-pause`
+  pnpm check pause`
 
 const report = (message: string) => Effect.sync(() => process.send!(message))
 

@@ -1,4 +1,4 @@
-/** `pnpm check-retention`: see `--help`. It needs `node --expose-gc`. */
+/** `pnpm check retention`: see `--help`. It needs `node --expose-gc`. */
 import { Client, CloudNode, SummarizeWork } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Array, Clock, Console, Context, Cron, Effect, Layer, References, Schema } from "effect"
@@ -150,7 +150,7 @@ const check = Effect.fnUntraced(function* (options: Record<keyof typeof flags, n
 })
 
 run(
-  Command.make("check-retention", flags, (options) =>
+  Command.make("pnpm check retention", flags, (options) =>
     check(options).pipe(
       Effect.scoped,
       Effect.provide(DistriNode.layer),

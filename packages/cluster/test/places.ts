@@ -4,11 +4,13 @@ import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"
 import { CronJob, Queue } from "../src/index.ts"
 import { Flow } from "./runners.ts"
+import type { Tag } from "../../harness/tags.ts"
 
 export type Work = Effect.Effect<unknown, unknown, any>
 
 export interface Place {
   readonly name: string
+  readonly tags?: ReadonlyArray<Tag>
   /** The option of the nodes. */
   readonly language?: 3
   readonly layer: (work: Work) => Layer.Layer<never>
@@ -31,7 +33,8 @@ export const inWorkflow = {
 
 export const inOldWorkflow: Place = {
   ...inWorkflow,
-  name: "a workflow of language 3 (@long)",
+  name: "a workflow of language 3",
+  tags: ["long"],
   language: 3
 }
 
@@ -42,7 +45,8 @@ export const inJob = {
 } as unknown as Place
 
 export const inMessage = {
-  name: "a message (@long)",
+  name: "a message",
+  tags: ["long"],
   layer: (work: Work) => Desk.toLayer({ Work: handlerOf(work) }),
   start: Effect.flatMap(Desk.client, (desk) => desk("a").Work(undefined, { discard: true }))
 } as unknown as Place

@@ -6,42 +6,46 @@ import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { makeTemplate } from "../makeTemplate.ts"
 
-it("[DA8] writes a project that declares all its imports, and never overwrites one", (context) => {
-  const { create, cwd } = packed(context)
-  const project = join(cwd, "My Café")
-  const read = (file: string) => fs.readFileSync(join(project, file), "utf8")
+it(
+  "[DA8] writes a project that declares all its imports, and never overwrites one",
+  { tags: "long" },
+  (context) => {
+    const { create, cwd } = packed(context)
+    const project = join(cwd, "My Café")
+    const read = (file: string) => fs.readFileSync(join(project, file), "utf8")
 
-  assert.include(create("My Café").stdout, "cd 'My Café'\n  npm install\n")
-  assert.includeMembers(fs.readdirSync(project), [
-    ".gitignore",
-    "Dockerfile",
-    "compose.yaml",
-    "app.test.ts"
-  ])
-  const { dependencies, devDependencies, name } = JSON.parse(read("package.json"))
-  assert.strictEqual(name, "my-cafe")
-  assert.include(read("page/index.html"), "<title>my-cafe</title>")
-  assert.sameMembers(fs.readdirSync(join(project, "page")), [
-    "index.html",
-    "Login.tsx",
-    "main.tsx",
-    "vite.config.js"
-  ])
-  assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
-  assert.notMatch(read("package.json"), /workspace:|catalog:/)
-  for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
-    for (const [, imported] of read(file).matchAll(/from "([^./"]+)/g))
-      assert.property({ ...dependencies, ...devDependencies }, imported!)
+    assert.include(create("My Café").stdout, "cd 'My Café'\n  npm install\n")
+    assert.includeMembers(fs.readdirSync(project), [
+      ".gitignore",
+      "Dockerfile",
+      "compose.yaml",
+      "app.test.ts"
+    ])
+    const { dependencies, devDependencies, name } = JSON.parse(read("package.json"))
+    assert.strictEqual(name, "my-cafe")
+    assert.include(read("page/index.html"), "<title>my-cafe</title>")
+    assert.sameMembers(fs.readdirSync(join(project, "page")), [
+      "index.html",
+      "Login.tsx",
+      "main.tsx",
+      "vite.config.js"
+    ])
+    assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
+    assert.notMatch(read("package.json"), /workspace:|catalog:/)
+    for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
+      for (const [, imported] of read(file).matchAll(/from "([^./"]+)/g))
+        assert.property({ ...dependencies, ...devDependencies }, imported!)
 
-  fs.writeFileSync(join(project, "app.ts"), "mine")
-  for (const folder of ["My Café", "missing/../My Café"]) {
-    const { status, stderr } = create(folder)
-    assert.deepStrictEqual([status, read("app.ts")], [1, "mine"])
-    assert.include(stderr, "is not empty")
+    fs.writeFileSync(join(project, "app.ts"), "mine")
+    for (const folder of ["My Café", "missing/../My Café"]) {
+      const { status, stderr } = create(folder)
+      assert.deepStrictEqual([status, read("app.ts")], [1, "mine"])
+      assert.include(stderr, "is not empty")
+    }
   }
-})
+)
 
-it("[DA18] builds the page without a warning @long", { timeout: 60_000 }, (context) => {
+it("[DA18] builds the page without a warning", { tags: "long", timeout: 60_000 }, (context) => {
   const build = ["build", "page", "--emptyOutDir", "--outDir", packed(context).cwd]
   const { status, stderr } = spawnSync(
     process.execPath,

@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Duration, Effect, Layer, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import { long } from "../../harness/tags.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { usageOf } from "../src/internal/overview/usage.ts"
 import { accessibilityViolations } from "./accessibility.ts"
@@ -94,8 +95,8 @@ const withUpkeep = (client: Client["Service"]): Client["Service"] => {
   return { ...client, call, nodes }
 }
 
-it.live(
-  "[DA5][DA28][DA29] calls as a user from a form, and shows users, migrations and cascades as text @long",
+long(it.live)(
+  "[DA5][DA28][DA29] calls as a user from a form, and shows users, migrations and cascades as text",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

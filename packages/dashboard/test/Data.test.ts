@@ -1,6 +1,7 @@
 /** The routes of the page Data. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
+import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { isSecret } from "../src/internal/secrets.ts"
 import { hash, startData } from "./dataSupport.ts"
@@ -28,39 +29,42 @@ const updateOf = (rev: number, set: object) => ({
   unset: []
 })
 
-test("[DA44] [DA45] an edit is checked, meets a newer revision, and is logged without its values", function* () {
-  const { logged, tickets, url } = yield* startData({ allowEdits: true })
-  const { rev } = yield* get(url, "document?collection=tickets&id=t1")
-  const wrong = yield* post(url, updateOf(rev, { status: "canceled", votes: -1 }))
-  assert.strictEqual(wrong.status, 422)
-  assert.deepStrictEqual(
-    wrong.issues.map(({ path }: any) => path),
-    [["status"], ["votes"]]
-  )
-  const at = { $date: "2026-01-31T12:00:00.000Z" }
-  assert.strictEqual((yield* post(url, updateOf(rev, { subject: "private", at }))).status, 200)
-  assert.include(yield* post(url, updateOf(rev, { votes: 1 })), { code: "RevisionMismatch" })
-  const stored = Option.getOrThrow<any>(yield* tickets.get("t1")).document
-  assert.deepStrictEqual(
-    [stored.subject, stored.votes, stored.at],
-    ["private", 0, new Date(at.$date)]
-  )
+long(test)(
+  "[DA44] [DA45] an edit is checked, meets a newer revision, and is logged without its values",
+  function* () {
+    const { logged, tickets, url } = yield* startData({ allowEdits: true })
+    const { rev } = yield* get(url, "document?collection=tickets&id=t1")
+    const wrong = yield* post(url, updateOf(rev, { status: "canceled", votes: -1 }))
+    assert.strictEqual(wrong.status, 422)
+    assert.deepStrictEqual(
+      wrong.issues.map(({ path }: any) => path),
+      [["status"], ["votes"]]
+    )
+    const at = { $date: "2026-01-31T12:00:00.000Z" }
+    assert.strictEqual((yield* post(url, updateOf(rev, { subject: "private", at }))).status, 200)
+    assert.include(yield* post(url, updateOf(rev, { votes: 1 })), { code: "RevisionMismatch" })
+    const stored = Option.getOrThrow<any>(yield* tickets.get("t1")).document
+    assert.deepStrictEqual(
+      [stored.subject, stored.votes, stored.at],
+      ["private", 0, new Date(at.$date)]
+    )
 
-  const org = yield* get(url, "document?collection=orgs&id=acme")
-  yield* post(url, { _tag: "delete", collection: "orgs", id: "acme", rev: org.rev })
-  assert.strictEqual(yield* tickets.count({}), 0)
-  yield* post(url, { _tag: "add", collection: "auth-account", document: { _id: "a2" } })
-  assert.deepStrictEqual(
-    logged.filter((line: string) => line.startsWith("an operator")),
-    [
-      'an operator changes "at","subject" in "t1" of "tickets"',
-      'an operator deletes "acme" of "orgs"',
-      'an operator adds "a2" of "auth-account", unchecked'
-    ]
-  )
-})
+    const org = yield* get(url, "document?collection=orgs&id=acme")
+    yield* post(url, { _tag: "delete", collection: "orgs", id: "acme", rev: org.rev })
+    assert.strictEqual(yield* tickets.count({}), 0)
+    yield* post(url, { _tag: "add", collection: "auth-account", document: { _id: "a2" } })
+    assert.deepStrictEqual(
+      logged.filter((line: string) => line.startsWith("an operator")),
+      [
+        'an operator changes "at","subject" in "t1" of "tickets"',
+        'an operator deletes "acme" of "orgs"',
+        'an operator adds "a2" of "auth-account", unchecked'
+      ]
+    )
+  }
+)
 
-test("[DA4] allowCalls permits no edit, and no other site can make one", function* () {
+long(test)("[DA4] allowCalls permits no edit, and no other site can make one", function* () {
   const add = { _tag: "add", collection: "orgs", document: { _id: "new" } }
   const calling = yield* startData({ allowCalls: true })
   assert.match((yield* post(calling.url, add)).detail, /read-only.*allowEdits/)
@@ -70,35 +74,42 @@ test("[DA4] allowCalls permits no edit, and no other site can make one", functio
   assert.strictEqual(yield* client.documents.count("orgs"), 1)
 })
 
-test("[DA46] a secret of the accounts is masked, and cannot be searched, sorted or set", function* () {
-  const { client, url } = yield* startData({ allowEdits: true })
-  const accounts = "collection=auth-account"
-  for (const path of [`documents?${accounts}`, `document?${accounts}&id=a1`]) {
-    const reply = yield* send(url, `GET ${path}`)
-    assert.include(reply, '"userId":"ada"')
-    assert.notInclude(reply, hash)
-  }
-  const filters = [
-    { $or: [{ password: { $prefix: "s" } }] },
-    { $search: { text: "scrypt", fields: ["password"] } }
-  ].map((filter) => `filter=${encodeURIComponent(JSON.stringify(filter))}`)
-  for (const query of [...filters, "sort=-password"])
-    for (const route of ["documents", "explain", "changes"])
-      assert.match(yield* send(url, `GET ${route}?${accounts}&${query}`), /^403 .*is a secret/)
-  const edit = { ...updateOf(1, { password: "mine" }), collection: "auth-account", id: "a1" }
-  assert.strictEqual((yield* post(url, edit)).status, 403)
+long(test)(
+  "[DA46] a secret of the accounts is masked, and cannot be searched, sorted or set",
+  function* () {
+    const { client, url } = yield* startData({ allowEdits: true })
+    const accounts = "collection=auth-account"
+    for (const path of [`documents?${accounts}`, `document?${accounts}&id=a1`]) {
+      const reply = yield* send(url, `GET ${path}`)
+      assert.include(reply, '"userId":"ada"')
+      assert.notInclude(reply, hash)
+    }
+    const filters = [
+      { $or: [{ password: { $prefix: "s" } }] },
+      { $search: { text: "scrypt", fields: ["password"] } }
+    ].map((filter) => `filter=${encodeURIComponent(JSON.stringify(filter))}`)
+    for (const query of [...filters, "sort=-password"])
+      for (const route of ["documents", "explain", "changes"])
+        assert.match(yield* send(url, `GET ${route}?${accounts}&${query}`), /^403 .*is a secret/)
+    const edit = { ...updateOf(1, { password: "mine" }), collection: "auth-account", id: "a1" }
+    assert.strictEqual((yield* post(url, edit)).status, 403)
 
-  const changes = yield* Effect.promise(() => fetch(`${url}/api/changes?${accounts}`))
-  yield* client.documents.execute({ _tag: "DeleteDocument", collection: "auth-account", id: "a1" })
-  const events = yield* Effect.promise(async () => {
-    let text = ""
-    for await (const chunk of changes.body!.pipeThrough(new TextDecoderStream()))
-      if ((text += chunk).includes("deleted")) break
-    return text
-  })
-  assert.include(events, "password")
-  assert.notInclude(events, hash)
-})
+    const changes = yield* Effect.promise(() => fetch(`${url}/api/changes?${accounts}`))
+    yield* client.documents.execute({
+      _tag: "DeleteDocument",
+      collection: "auth-account",
+      id: "a1"
+    })
+    const events = yield* Effect.promise(async () => {
+      let text = ""
+      for await (const chunk of changes.body!.pipeThrough(new TextDecoderStream()))
+        if ((text += chunk).includes("deleted")) break
+      return text
+    })
+    assert.include(events, "password")
+    assert.notInclude(events, hash)
+  }
+)
 
 it.each([
   ["auth-session", "token", true],
@@ -117,7 +128,7 @@ it.each([
   assert.strictEqual(isSecret(collection, field), expected)
 )
 
-test("the shapes name the kind of each field and payload", function* () {
+long(test)("the shapes name the kind of each field and payload", function* () {
   const { url } = yield* startData()
   const { collections, references, services } = yield* get(url, "shapes")
   const { fields } = collections.find(({ name }: any) => name === "tickets").document

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { Platform } from "../../gateway/test/support.ts"
@@ -21,7 +22,7 @@ const helpersOf = (page: Page) => ({
 
 const test = (name: string, body: (page: Page, data: Data) => Promise<void>) =>
   it.live(
-    `${name} @long`,
+    `${name}`,
     (context) => {
       skipIfMissing(context)
       return Effect.gen(function* () {

@@ -4,6 +4,7 @@ import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { Platform } from "../../gateway/test/support.ts"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import { long } from "../../harness/tags.ts"
 import { accessibilityViolations } from "./accessibility.ts"
 import { markup, send, startDashboard, token } from "./support.ts"
 
@@ -40,8 +41,8 @@ it.live("[DA36] lists failures only after a login, and refuses a bad cursor", ()
   }).pipe(Effect.provide(Platform))
 )
 
-it.live(
-  "[DA36] follows failures, finds one by its message, and shows markup as text @long",
+long(it.live)(
+  "[DA36] follows failures, finds one by its message, and shows markup as text",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
 import { Notes } from "./support.ts"
@@ -31,7 +32,7 @@ const rowsBy = (sampled: Client["Service"]) =>
     slowQueries.map(({ examined, nodes, shape, times }) => [shape, times, examined, ...nodes])
   )
 
-simulated("[DA10] adds up the slow queries of the nodes that report them", () =>
+long(simulated)("[DA10] adds up the slow queries of the nodes that report them", () =>
   Effect.gen(function* () {
     const { a, b, client, notes } = yield* start
     yield* notes.deleteAll({ text: "none" })
@@ -76,7 +77,7 @@ simulated("[DA17] the verdict names an index that a client misses, until it is t
   }).pipe(Effect.provide(Platform))
 )
 
-simulated("[DA11] lists a build with its progress, and then why it has failed", () =>
+long(simulated)("[DA11] lists a build with its progress, and then why it has failed", () =>
   Effect.gen(function* () {
     const { a, client } = yield* start
     const sample = Effect.map(yield* makeSampler(client, 0), ({ builds }) => builds)

@@ -1,3 +1,4 @@
+// @module-tag long
 import { type Client, release } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -7,7 +8,7 @@ import { accessibilityViolations } from "./accessibility.ts"
 import { markup, Notes, startDashboard, startNode, token } from "./support.ts"
 
 it.live(
-  "[DA5] logs in and calls by keyboard, and shows markup as text @long",
+  "[DA5] logs in and calls by keyboard, and shows markup as text",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {

@@ -2,28 +2,32 @@ import { type Client, DetailedStats, Transport } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch, Scope, Stream } from "effect"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
 import { Die, Echo, Notes, Reject, send, startDashboard, startNode, token } from "./support.ts"
 
-test("[DA4] no route gives data without the token, and none changes anything by default @long", function* () {
-  const client = yield* startNode
-  const url = yield* startDashboard(client, { token })
-  for (const line of ["GET status", "GET documents", "GET explain", "GET changes", "POST call"]) {
-    assert.match(yield* send(url, line), /^401/)
-    assert.match(yield* send(url, line, { authorization: "Bearer wrong" }), /^401/)
+long(test)(
+  "[DA4] no route gives data without the token, and none changes anything by default",
+  function* () {
+    const client = yield* startNode
+    const url = yield* startDashboard(client, { token })
+    for (const line of ["GET status", "GET documents", "GET explain", "GET changes", "POST call"]) {
+      assert.match(yield* send(url, line), /^401/)
+      assert.match(yield* send(url, line, { authorization: "Bearer wrong" }), /^401/)
+    }
+    const login = { authorization: `Bearer ${token}` }
+    assert.match(yield* send(url, "GET status", login), /^200/)
+    assert.match(yield* send(url, "GET status", { ...login, origin: "http://other.test" }), /^403/)
+    assert.match(yield* send(url, "POST call?service=Echo", login), /^403.*allowCalls/)
+    assert.match(yield* send(url, "POST fault", login), /^404/)
+    const writable = yield* startDashboard(client, { allowCalls: true })
+    assert.match(
+      yield* send(writable, "POST call?service=DeleteDocument"),
+      /^400.*of the application/
+    )
   }
-  const login = { authorization: `Bearer ${token}` }
-  assert.match(yield* send(url, "GET status", login), /^200/)
-  assert.match(yield* send(url, "GET status", { ...login, origin: "http://other.test" }), /^403/)
-  assert.match(yield* send(url, "POST call?service=Echo", login), /^403.*allowCalls/)
-  assert.match(yield* send(url, "POST fault", login), /^404/)
-  const writable = yield* startDashboard(client, { allowCalls: true })
-  assert.match(
-    yield* send(writable, "POST call?service=DeleteDocument"),
-    /^400.*of the application/
-  )
-})
+)
 
 test("[DA4] a dashboard that needs a token does not start without a good one", function* () {
   const client = yield* startNode

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
@@ -12,7 +13,7 @@ const runAddress = href(["work", `Order ${markup}`, "r1"])
 /** Runs `body` with a browser and the URL of a dashboard that needs a token. */
 const browserTest = (name: string, body: (page: Page, url: string) => Promise<void>) =>
   it.live(
-    `${name} @long`,
+    `${name}`,
     (context) => {
       skipIfMissing(context)
       return Effect.gen(function* () {

@@ -2,14 +2,15 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { openPage, skipIfMissing } from "../../harness/chromium.ts"
+import { long } from "../../harness/tags.ts"
 import { Platform, test } from "../../gateway/test/support.ts"
 import { makeSampler } from "../src/internal/sampler.ts"
 import { accessibilityViolations } from "./accessibility.ts"
 import { startRunner, summaryOf } from "./runner.ts"
 import { markup, send, startDashboard, startNodeWith, token } from "./support.ts"
 
-it.live(
-  "[DA5][DA9] shows runs, steps, jobs and held messages as text, and deletes only after a confirmation @long",
+long(it.live)(
+  "[DA5][DA9] shows runs, steps, jobs and held messages as text, and deletes only after a confirmation",
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
@@ -72,28 +73,31 @@ it.live(
 const deleteJob = (field: string) =>
   `distri/SteerJobs?payload={"queue":"q","action":"delete","${field}":"j1"}`
 
-test("[DA4] work is read only with the token, and steered only with allowCalls @long", function* () {
-  const { actions, client } = yield* startRunner()
-  const readOnly = yield* startDashboard(client, { token })
-  const login = { authorization: `Bearer ${token}` }
-  for (const name of ["ListRuns", "DescribeRun", "ListJobs"])
-    assert.match(yield* send(readOnly, `GET distri/${name}`), /^401/)
-  assert.match(yield* send(readOnly, "GET distri/ListRuns", login), /^200.*"r1"/)
-  for (const name of ["SteerRun", "SteerMessage", "SteerJobs"])
-    assert.match(yield* send(readOnly, `POST distri/${name}`, login), /^403.*allowCalls/)
+long(test)(
+  "[DA4] work is read only with the token, and steered only with allowCalls",
+  function* () {
+    const { actions, client } = yield* startRunner()
+    const readOnly = yield* startDashboard(client, { token })
+    const login = { authorization: `Bearer ${token}` }
+    for (const name of ["ListRuns", "DescribeRun", "ListJobs"])
+      assert.match(yield* send(readOnly, `GET distri/${name}`), /^401/)
+    assert.match(yield* send(readOnly, "GET distri/ListRuns", login), /^200.*"r1"/)
+    for (const name of ["SteerRun", "SteerMessage", "SteerJobs"])
+      assert.match(yield* send(readOnly, `POST distri/${name}`, login), /^403.*allowCalls/)
 
-  const url = yield* startDashboard(client, { allowCalls: true })
-  assert.match(yield* send(url, `GET ${deleteJob("id")}`), /^405/)
-  assert.match(yield* send(url, `POST ${deleteJob("Id")}`), /^400/)
-  assert.isEmpty(actions)
-  assert.strictEqual(yield* send(url, `POST ${deleteJob("id")}`), "200 1")
-})
+    const url = yield* startDashboard(client, { allowCalls: true })
+    assert.match(yield* send(url, `GET ${deleteJob("id")}`), /^405/)
+    assert.match(yield* send(url, `POST ${deleteJob("Id")}`), /^400/)
+    assert.isEmpty(actions)
+    assert.strictEqual(yield* send(url, `POST ${deleteJob("id")}`), "200 1")
+  }
+)
 
 for (const [takesMs, expected] of [
   [0, 5],
   [3000, 3]
 ] as const)
-  simulated(
+  long(simulated)(
     `[DA9] in 8.5 s asks for ${expected} summaries that take ${takesMs} ms, and for none without a page`,
     () =>
       Effect.gen(function* () {

@@ -5,6 +5,7 @@ import { checkSeed } from "@distri/simulation/app/check"
 import { Effect, Layer } from "effect"
 import { EntityId, Sharding } from "effect/cluster"
 import { RpcGroup } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 
 /** Among how many shards a node of the check divides its entities. */
 const countShards = Effect.fnUntraced(function* (
@@ -31,8 +32,8 @@ it.effect("[SIM68] a check has 12 shards, unless the program sets their number",
   })
 )
 
-it.effect(
-  "[SIM68] a rehearsal has the usual number of shards @long",
+long(it.effect)(
+  "[SIM68] a rehearsal has the usual number of shards",
   () => Effect.map(countShards({}, true), (count) => assert.equal(count, 300)),
   120_000
 )

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { measureDownload } from "../../benchmarks/src/download.ts"
 

@@ -18,6 +18,7 @@ import { Effect, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { checkSeed } from "@distri/simulation/app/check"
 import { Sim } from "@distri/simulation"
+import { long } from "../../harness/tags.ts"
 
 const { String: Text, Struct } = Schema
 
@@ -214,18 +215,20 @@ const steps = [
 ]
 const replay = { seed: 1, nodes: 1, steps }
 
-it.live.each([
-  ["none", []],
-  ["result", ["Read shows notes.text"]],
-  ["error", ["Read shows notes.text"]],
-  ["count", ["Count shows notes.(totals)"]],
-  ["copy", ["Copy shows notes.text"]],
-  ["write", ["Clear changes notes.text"]],
-  ["job", ["Later deletes notes"]],
-  ["mail", ["Mail admits notes"]],
-  ["join", ["Join adds seats"]],
-  ["rule", ["rules shows notes", "Later deletes notes"]]
-] as const)("[SIM56] [SIM57] [SIM58] the slip %j", ([slip, expected]) =>
+long(
+  it.live.each([
+    ["none", []],
+    ["result", ["Read shows notes.text"]],
+    ["error", ["Read shows notes.text"]],
+    ["count", ["Count shows notes.(totals)"]],
+    ["copy", ["Copy shows notes.text"]],
+    ["write", ["Clear changes notes.text"]],
+    ["job", ["Later deletes notes"]],
+    ["mail", ["Mail admits notes"]],
+    ["join", ["Join adds seats"]],
+    ["rule", ["rules shows notes", "Later deletes notes"]]
+  ] as const)
+)("[SIM56] [SIM57] [SIM58] the slip %j", ([slip, expected]) =>
   Effect.map(checkSeed(appWith(slip), { replay }, 1), ({ exposed = [], finding }) => {
     assert.isUndefined(finding?.detail)
     assert.deepStrictEqual(
@@ -237,13 +240,15 @@ it.live.each([
 
 const file = { $result: 3, path: [] }
 
-it.live.each([
-  ["ListScans", orgId, ["ListScans shows scans.file"]],
-  ["Prices", undefined, []],
-  ["Preview", file, ["Preview shows scans.file"]],
-  ["Print", file, ["Print admits scans.file"]],
-  ["MailAll", { noteIds: [noteId] }, ["MailAll admits notes"]]
-] as const)(
+long(
+  it.live.each([
+    ["ListScans", orgId, ["ListScans shows scans.file"]],
+    ["Prices", undefined, []],
+    ["Preview", file, ["Preview shows scans.file"]],
+    ["Print", file, ["Print admits scans.file"]],
+    ["MailAll", { noteIds: [noteId] }, ["MailAll admits notes"]]
+  ] as const)
+)(
   "[SIM70] %s asks no rule, and is blamed only for what is another tenant's",
   ([call, payload, expected]) =>
     Effect.gen(function* () {
@@ -275,7 +280,7 @@ it.live.each([
 
 const check = (exposures: object) => Sim.check(appWith("result"), { replay, exposures } as never)
 
-it.live("[SIM59] an exposure fails the check until it is accepted by name", () =>
+long(it.live)("[SIM59] an exposure fails the check until it is accepted by name", () =>
   Effect.gen(function* () {
     const { message } = yield* Effect.flip(check({ Read: { shows: ["notes.orgId"] } }))
     assert.match(message, /Read +shows +notes.text +to a stranger\n/)
@@ -314,16 +319,18 @@ const withRequest = (slip: string, gateway = {}) => {
   )
 }
 
-it.live("[SIM69] a route is blamed for a status 500, and for what it lets anybody write", () =>
-  Effect.gen(function* () {
-    assert.deepInclude(yield* withRequest("none"), { exposed: [], unmade: undefined })
-    assert.match(
-      (yield* withRequest("body")).finding!.detail,
-      /POST .hook.:noteId answers with status 500/
-    )
-    const { exposed } = yield* withRequest("signature")
-    assert.strictEqual(exposed![0]!.subject, "POST /hook/:noteId deletes notes")
-  })
+long(it.live)(
+  "[SIM69] a route is blamed for a status 500, and for what it lets anybody write",
+  () =>
+    Effect.gen(function* () {
+      assert.deepInclude(yield* withRequest("none"), { exposed: [], unmade: undefined })
+      assert.match(
+        (yield* withRequest("body")).finding!.detail,
+        /POST .hook.:noteId answers with status 500/
+      )
+      const { exposed } = yield* withRequest("signature")
+      assert.strictEqual(exposed![0]!.subject, "POST /hook/:noteId deletes notes")
+    })
 )
 
 it.live.each([

@@ -61,7 +61,7 @@ it("[SIM30] a defect after a long sleep is reported with its step", () => {
   assert.match(detail, /Order, id \w+, ended in a defect of the activity "bill": .*no bank/)
 })
 
-it("[SIM30] a run that waits for ever is reported with what it waits for", () => {
+it("[SIM30] a run that waits for ever is reported with what it waits for", { tags: "long" }, () => {
   const { detail, rule } = verdictOf(["never"])!
   assert.equal(rule, "WorkflowStuck")
   assert.match(detail, /is at the signal "approval"[^]*mayWait/)

@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { afterAll, assert, beforeAll, it } from "@effect/vitest"
 import { checkSeed } from "@distri/simulation/app/check"
 import { Effect } from "effect"
+import { long } from "../../harness/tags.ts"
 import { makeBackup } from "./rehearsal/backup.ts"
 import { type Release, shop } from "./rehearsal/shop.ts"
 
@@ -19,8 +20,8 @@ const thereAndBack = (next: Release) =>
 const deploy = (previous: Release, next: Release) =>
   checkSeed(shop(next), { from, previous: shop(previous), rollback: false }, 1)
 
-it.live(
-  "[SIM31] [SIM33] a changed result of an activity is reported, without the result @long",
+long(it.live)(
+  "[SIM31] [SIM33] a changed result of an activity is reported, without the result",
   () =>
     Effect.map(deploy("previous", "activity"), ({ finding }) => {
       assert.match(finding!.detail, /^after the deploy: the workflow Remind cannot be read.*charge/)
@@ -29,11 +30,13 @@ it.live(
   timeoutMs
 )
 
-it.live.each([
-  ["required", /^after the deploy: documents of orders do not fit the schema at currency/m],
-  ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
-] as const)(
-  "[SIM31] the deploy %s is reported @long",
+long(
+  it.live.each([
+    ["required", /^after the deploy: documents of orders do not fit the schema at currency/m],
+    ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
+  ] as const)
+)(
+  "[SIM31] the deploy %s is reported",
   ([release, expected]) =>
     Effect.map(deploy("previous", release), ({ finding }) =>
       assert.match(finding!.detail, expected)
@@ -41,8 +44,8 @@ it.live.each([
   timeoutMs
 )
 
-it.live(
-  "[DB66] an index that only the handlers declare is reported with its command @long",
+long(it.live)(
+  "[DB66] an index that only the handlers declare is reported with its command",
   () =>
     Effect.map(deploy("previous", "unlisted"), ({ finding }) =>
       assert.match(
@@ -53,8 +56,8 @@ it.live(
   timeoutMs
 )
 
-it.live(
-  "[DB73] a read that has had to upgrade documents is named @long",
+long(it.live)(
+  "[DB73] a read that has had to upgrade documents is named",
   () =>
     Effect.map(deploy("previous", "by currency"), ({ finding, notes }) => {
       assert.isUndefined(finding)
@@ -66,14 +69,14 @@ it.live(
   timeoutMs
 )
 
-it.live(
-  "[SIM31] a compatible deploy passes, and so does its rollback @long",
+long(it.live)(
+  "[SIM31] a compatible deploy passes, and so does its rollback",
   () => Effect.map(thereAndBack("good"), ({ finding }) => assert.isUndefined(finding)),
   timeoutMs
 )
 
-it.live(
-  "[SIM31] a deploy that the old release cannot follow fails its rollback @long",
+long(it.live)(
+  "[SIM31] a deploy that the old release cannot follow fails its rollback",
   () =>
     Effect.map(thereAndBack("one-way"), ({ finding }) =>
       assert.match(finding!.detail, /^after the rollback: the workflow Remind/)
@@ -81,8 +84,8 @@ it.live(
   timeoutMs
 )
 
-it.live(
-  "[SIM32] an index that the previous release lacks too is only mentioned @long",
+long(it.live)(
+  "[SIM32] an index that the previous release lacks too is only mentioned",
   () =>
     Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
       assert.isUndefined(finding)

@@ -8,6 +8,7 @@ import type { Step } from "@distri/simulation/app/Script"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 import { type Bug, Essays, login, press, Read } from "./press.ts"
 
 const failureOf = (bug: Bug | undefined, options: Sim.CheckOptions) =>
@@ -43,13 +44,13 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     })
   )
 
-  it.effect(
-    "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address @long",
+  long(it.effect)(
+    "[SIM48] [SIM49] one seed reaches the end of a chain, and an offer to another's address",
     () => Sim.check(press(), { ...options, seeds: [2], coverageMin: 1 })
   )
 
-  it.effect(
-    "[SIM48] [SIM53] tries what belongs to another, and prints a test that repeats it @long",
+  long(it.effect)(
+    "[SIM48] [SIM53] tries what belongs to another, and prints a test that repeats it",
     () =>
       Effect.gen(function* () {
         const text = yield* failureOf("leak", { ...options, seeds: [2, 4] })
@@ -63,8 +64,8 @@ describe("Sim.check", { timeout: 120_000 }, () => {
       })
   )
 
-  it.effect(
-    "[SIM49] a seed passes under faults, and does not depend on those before it @long",
+  long(it.effect)(
+    "[SIM49] a seed passes under faults, and does not depend on those before it",
     () =>
       Effect.gen(function* () {
         const first = yield* checkSeed(press(), options, 1)
@@ -73,16 +74,18 @@ describe("Sim.check", { timeout: 120_000 }, () => {
       })
   )
 
-  it.effect.each([
-    ["no lookup", "SessionOutlived"],
-    ["late job", "JobFailed"]
-  ] as const)("[SIM50] [SIM51] draws the steps that show %s @long", ([bug, rule]) =>
+  long(
+    it.effect.each([
+      ["no lookup", "SessionOutlived"],
+      ["late job", "JobFailed"]
+    ] as const)
+  )("[SIM50] [SIM51] draws the steps that show %s", ([bug, rule]) =>
     Effect.map(checkSeed(press(bug), login, 2), ({ finding }) =>
       assert.strictEqual(finding?.rule, rule)
     )
   )
 
-  it.effect("[SIM48] draws a text that is longer than a line @long", () => {
+  long(it.effect)("[SIM48] draws a text that is longer than a line", () => {
     const Echo = Query.make("Echo", {
       user: User.make("Me", Schema.Struct({ id: Schema.String })),
       payload: Schema.String,
@@ -99,7 +102,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     )
   })
 
-  it.effect("[SIM47] the users of a rehearsal sign up too @long", () =>
+  long(it.effect)("[SIM47] the users of a rehearsal sign up too", () =>
     Effect.map(
       Sim.check(press(), { ...login, seeds: 1, previous: press(), rollback: false }),
       ({ neverSucceeded }) => assert.notInclude(neverSucceeded, "Begin")
@@ -181,7 +184,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     Effect.map(failureOf(bug, given), (text) => assert.include(text, words))
   )
 
-  it.effect("[SIM54] fails below a share of the services that it can call", () =>
+  long(it.effect)("[SIM54] fails below a share of the services that it can call", () =>
     Effect.gen(function* () {
       assert.match(
         yield* failureOf(undefined, { seeds: [2], coverageMin: 0.9 }),

@@ -22,6 +22,7 @@ import { Workflow } from "effect/workflow"
 import { readFileSync } from "node:fs"
 import { Base, startClient } from "../../harness/cloud.ts"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Environment } from "../../node/src/internal/machine.ts"
 
 const Notes = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) })
@@ -86,7 +87,7 @@ const makeLog = () => {
 
 const listen = "127.0.0.1:7401"
 
-simulated("[FN48] warns once of each write that lacks its yield*, and of no other @long", () =>
+long(simulated)("[FN48] warns once of each write that lacks its yield*, and of no other", () =>
   Effect.gen(function* () {
     const log = makeLog()
     yield* workers.pipe(

@@ -1,4 +1,5 @@
 /** What the compiler says about the handlers in `typeSlips.txt`. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
@@ -8,7 +9,7 @@ import { onTestFinished } from "vitest"
 
 const source = fs.readFileSync(`${import.meta.dirname}/typeSlips.txt`, "utf8")
 
-it("[FN46] a slip is a short error at its handler, and right handlers compile @long", () => {
+it("[FN46] a slip is a short error at its handler, and right handlers compile", () => {
   const expected = source
     .split("\n")
     .flatMap((line, at) => (line.startsWith("//! ") ? [{ line: at + 2, text: line.slice(4) }] : []))

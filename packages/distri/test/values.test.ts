@@ -1,5 +1,6 @@
 /** Sends drawn values down every path, and compares each with a call. `SEED` draws others, `RUNS` more schemas. */
 /* eslint-disable no-restricted-globals -- dates are among the values under test, and HTTP among the paths */
+// @module-tag long
 import { ClusterDistri } from "@distri/cluster"
 import {
   Client,
@@ -18,7 +19,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Result, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { SeededRandom } from "../../harness/seededRandom.ts"
-import { markOfSeed } from "../../harness/repeats.ts"
+import { tagged, tagsOfSeed } from "../../harness/tags.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { type Case, type Codec, day, drawCases, show } from "./values/draw.ts"
 import * as Paths from "./values/paths.ts"
@@ -193,24 +194,24 @@ it("[FN30] [FN31] the JSON of a value is read as a call reads it, and by release
   }
 })
 
-simulated("[FN30] each path in a cloud gives the value that a call gives @long", () =>
+simulated("[FN30] each path in a cloud gives the value that a call gives", () =>
   inCloud([allAtOnce])
 )
 
-it.live("[FN30] [FN33] each path through a gateway gives the value that a call gives @long", () =>
+it.live("[FN30] [FN33] each path through a gateway gives the value that a call gives", () =>
   throughGateway([allAtOnce, ...drawCases(seed, 2)])
 )
 
 const batches = [
-  { batch: "known @long", cases: () => knownCases },
+  { batch: "known", tags: [], cases: () => knownCases },
   ...Array.from({ length: Math.ceil(runs / 10) }, (_, at) => ({
-    batch: `seed ${seed + 1 + at} ${markOfSeed(at)}`,
+    batch: `seed ${seed + 1 + at}`,
+    tags: tagsOfSeed(at),
     cases: () => drawCases(seed + 1 + at, 10)
   }))
 ]
 
-simulated.each(batches)("[FN30] in a cloud: $batch", ({ cases }) => inCloud(cases()))
-
-it.live.each(batches)("[FN30] [FN33] through a gateway: $batch", ({ cases }) =>
-  throughGateway(cases())
-)
+for (const { batch, cases, tags } of batches) {
+  tagged(tags, simulated)(`[FN30] in a cloud: ${batch}`, () => inCloud(cases()))
+  tagged(tags, it.live)(`[FN30] [FN33] through a gateway: ${batch}`, () => throughGateway(cases()))
+}

@@ -3,6 +3,7 @@ import { Reserve } from "@distri/core/database/node/DatabaseServicesV2"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Option, Result, Stream } from "effect"
 import { constTrue } from "effect/Function"
+import { long } from "../../harness/tags.ts"
 import {
   bearer,
   byToken,
@@ -19,7 +20,7 @@ import {
 const notes = "/collections/notes"
 const upgrade = { connection: "upgrade", upgrade: "websocket" }
 
-testBoth("[GW1] a request needs an exposed name, a login and a permission", function* (how) {
+long(testBoth)("[GW1] a request needs an exposed name, a login and a permission", function* (how) {
   const { refuses, send } = yield* start({
     ...how,
     ...byToken,
@@ -75,7 +76,7 @@ test("[GW1] [SE17] a callback that fails, or returns no plain yes, grants nothin
   yield* isBroken
 })
 
-test("[GW1] an open stream and a WebSocket end when their user is logged out", function* () {
+long(test)("[GW1] an open stream and a WebSocket end when their user is logged out", function* () {
   let user: { readonly id: string } | undefined = { id: "reader" }
   const { connect, events } = yield* start({
     authenticate: () => Effect.succeed(user),
@@ -115,19 +116,22 @@ for (const [change, next, words] of [
     for (const { message } of errors) assert.include(message, words)
   })
 
-test("[GW1] a user that can only add documents cannot reserve them against other writers", function* () {
-  const { client } = yield* startNode
-  const reserved: Array<unknown> = []
-  const call = (_: unknown, { keys }: { readonly keys: unknown }) =>
-    Effect.sync(() => void reserved.push(keys))
-  const { connect } = yield* startGateway(
-    { ...client, call: call as never },
-    { ...byToken, authorize: ({ id }, { action }) => id.includes(action) }
-  )
-  for (const user of ["write", "read+write"])
-    yield* (yield* connect(user)).call(Reserve, { keys: ["notes/", "secrets/"], leaseMs: 0 })
-  assert.deepStrictEqual(reserved, [[], ["notes/"]])
-})
+long(test)(
+  "[GW1] a user that can only add documents cannot reserve them against other writers",
+  function* () {
+    const { client } = yield* startNode
+    const reserved: Array<unknown> = []
+    const call = (_: unknown, { keys }: { readonly keys: unknown }) =>
+      Effect.sync(() => void reserved.push(keys))
+    const { connect } = yield* startGateway(
+      { ...client, call: call as never },
+      { ...byToken, authorize: ({ id }, { action }) => id.includes(action) }
+    )
+    for (const user of ["write", "read+write"])
+      yield* (yield* connect(user)).call(Reserve, { keys: ["notes/", "secrets/"], leaseMs: 0 })
+    assert.deepStrictEqual(reserved, [[], ["notes/"]])
+  }
+)
 
 testBoth("[GW4] other hosts and origins are refused unless they are listed", function* (how) {
   const app = "https://app.example"

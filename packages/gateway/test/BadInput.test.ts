@@ -2,6 +2,7 @@ import { Overloaded } from "@distri/core/rpc/RpcError"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { once } from "node:events"
+import { long } from "../../harness/tags.ts"
 import { toProblem } from "../src/internal/http/problem.ts"
 import { UnsentResponses } from "../src/internal/http/resources.ts"
 import { bearer, byToken, eventually, Notes, poll, start, test, testBoth } from "./support.ts"
@@ -98,7 +99,7 @@ it("Retry-After has the wait that an overloaded node asks for", () => {
   assert.deepStrictEqual([status, headers["retry-after"]], [503, "5"])
 })
 
-testBoth(
+long(testBoth)(
   "[GW7] streams over the limit are refused, the others get each change, and closed ones make room",
   function* (how) {
     const { client, events, open, refuses, send } = yield* start({

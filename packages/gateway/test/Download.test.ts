@@ -5,13 +5,14 @@ import { StandIn, Storage } from "@distri/core/storage/Storage"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Api, handlers } from "../../harness/albums.ts"
+import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
 import { isDownload } from "../src/internal/routes/storedFile.ts"
 import { byToken, startGateway, test, testBoth } from "./support.ts"
 
 const ada = { cookie: "user=ada" }
 
-testBoth("[FI7] a download answers ranges, conditions and HEAD", function* (how) {
+long(testBoth)("[FI7] a download answers ranges, conditions and HEAD", function* (how) {
   const { refuses, send, store } = yield* start(how)
   yield* store("0123456789", "video/mp4")
   const { headers } = yield* send("HEAD /covers/a", "", { ...ada, range: "bytes=1-2" })
@@ -103,7 +104,7 @@ test("[FI8] with the storage down, files fail clearly, and all else goes on", fu
   assert.strictEqual((yield* send("GET /covers/b", "", ada)).text, "x")
 })
 
-test("[FI7] the gateway in a node's process reads the storage itself", function* () {
+long(test)("[FI7] the gateway in a node's process reads the storage itself", function* () {
   const gateway = Gateway.layer({ listen: "127.0.0.1:0", services: Api, stopDelay: 0, ...byToken })
   const node = CloudNode.layer(Api, { listen: "127.0.0.1:0", storage: Storage.layerMemory })
   const built = yield* Layer.build(Layer.provideMerge(gateway, Layer.provide(node, handlers)))

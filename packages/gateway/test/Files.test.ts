@@ -5,6 +5,7 @@ import { Effect } from "effect"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
+import { long } from "../../harness/tags.ts"
 import { start, testBoth } from "./support.ts"
 
 const page = "0123456789".repeat(200)
@@ -61,7 +62,7 @@ testBoth("[GW75] conditions and ranges go by the content of a file", function* (
   assert.deepStrictEqual(yield* statuses, [200, 412, 200, 200, 416])
 })
 
-testBoth("[GW75] odd names, other methods, and folders without their slash", function* (how) {
+long(testBoth)("[GW75] odd names, other methods, and folders without their slash", function* (how) {
   const { refuses, send } = yield* serve(how)
   assert.strictEqual((yield* send(`GET /shop/${encodeURIComponent("ä #?%+;.txt")}`)).text, page)
   for (const path of [
@@ -95,7 +96,7 @@ testBoth("[GW75] odd names, other methods, and folders without their slash", fun
   }
 })
 
-testBoth("[GW77] a browser gets the page, except for an asset", function* (how) {
+long(testBoth)("[GW77] a browser gets the page, except for an asset", function* (how) {
   const { send, write } = yield* serve(how)
   for (const [path, ...expected] of [
     ["reset/aa.bb.c-d_e", page, 404],

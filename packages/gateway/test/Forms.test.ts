@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Cause, Context, Effect, Layer, Option, Schema, Stream, Struct } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcGroup, RpcMiddleware } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 import { byToken, startGateway, test, testBoth } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -218,7 +219,7 @@ testBoth(
   }
 )
 
-test("[GW74] a gateway does not start with a path for forms that cannot work", function* () {
+long(test)("[GW74] a gateway does not start with a path for forms that cannot work", function* () {
   const { client } = yield* start()
   for (const [path, words] of [
     ["https://provider.test", "is no path"],

@@ -3,6 +3,7 @@ import { Clock, Effect, Fiber, Logger, Queue, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { generateKeyPairSync, type KeyPairKeyObjectResult, sign } from "node:crypto"
+import { long } from "../../harness/tags.ts"
 import { LoginUnavailable } from "../src/internal/auth.ts"
 import * as Jwt from "../src/Jwt.ts"
 import { bearer, eventually, Notes, start, test } from "./support.ts"
@@ -241,30 +242,33 @@ test("[GW55] the status is 503 also if a promise wraps the check", function* () 
 })
 
 for (const status of [500, 503])
-  test(`[GW55] an outage is status ${status}, and a page's live query outlasts it @long`, function* () {
-    const { authenticate, provider } = mock([first.jwk])
-    const clock = yield* TestClock.make()
-    let [token, checks] = [first.token({ exp: 30 }), 0]
-    const { connect, send } = yield* start({
-      shorten: "1 minute",
-      authenticate: (credentials) => {
-        if (provider.fault && credentials.token === token) checks++
-        return Effect.provideService(authenticate(credentials), Clock.Clock, clock)
-      }
-    })
-    // 500: the keys were never fetched. 503: the WebSocket is open, and its next token has a new key.
-    if (status === 500) provider.fault = down
-    const notes = (yield* connect(() => token)).collection(Notes)
-    const results = yield* Stream.toQueue(notes.live(), { capacity: 1 })
-    if (status === 503) yield* Queue.take(results)
-    Object.assign(provider, { fault: down, keys: [second.jwk] })
-    token = second.token()
-    yield* clock.adjust("1 minute")
-    yield* eventually(() => checks >= 2)
-    const add = send("POST /collections/notes", { _id: "a", text: "back" }, bearer(token))
-    assert.strictEqual((yield* add).status, status)
-    provider.fault = undefined
-    yield* clock.adjust("1 second")
-    assert.strictEqual((yield* add).status, 201)
-    yield* Effect.repeat(Queue.take(results), { until: ({ found }) => found.length === 1 })
-  })
+  long(test)(
+    `[GW55] an outage is status ${status}, and a page's live query outlasts it`,
+    function* () {
+      const { authenticate, provider } = mock([first.jwk])
+      const clock = yield* TestClock.make()
+      let [token, checks] = [first.token({ exp: 30 }), 0]
+      const { connect, send } = yield* start({
+        shorten: "1 minute",
+        authenticate: (credentials) => {
+          if (provider.fault && credentials.token === token) checks++
+          return Effect.provideService(authenticate(credentials), Clock.Clock, clock)
+        }
+      })
+      // 500: the keys were never fetched. 503: the WebSocket is open, and its next token has a new key.
+      if (status === 500) provider.fault = down
+      const notes = (yield* connect(() => token)).collection(Notes)
+      const results = yield* Stream.toQueue(notes.live(), { capacity: 1 })
+      if (status === 503) yield* Queue.take(results)
+      Object.assign(provider, { fault: down, keys: [second.jwk] })
+      token = second.token()
+      yield* clock.adjust("1 minute")
+      yield* eventually(() => checks >= 2)
+      const add = send("POST /collections/notes", { _id: "a", text: "back" }, bearer(token))
+      assert.strictEqual((yield* add).status, status)
+      provider.fault = undefined
+      yield* clock.adjust("1 second")
+      assert.strictEqual((yield* add).status, 201)
+      yield* Effect.repeat(Queue.take(results), { until: ({ found }) => found.length === 1 })
+    }
+  )

@@ -15,6 +15,7 @@ import { LiveService } from "@distri/core/functions/LiveService"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Latch, Layer, Option, Result, Schema, Stream } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { long } from "../../harness/tags.ts"
 import * as GatewayClient from "../src/GatewayClient.ts"
 import { bearer, eventually, poll, startGateway, test } from "./support.ts"
 
@@ -124,30 +125,33 @@ test("[FN11] without a login there is no user", function* () {
   yield* refuses(403, "user", "GET /live/Who")
 })
 
-test("[FN9] pages share one stream and one run, and each gets only its own results", function* () {
-  const { eventsOf, pageOf, set } = yield* start()
-  yield* set("ada", 0)
-  const [ada, bob] = yield* Effect.all([pageOf("ada"), pageOf("bob")])
-  const seen = yield* Effect.forEach([ada, bob], (page) =>
-    Effect.all([follow(page, Room, undefined), follow(page, Who, undefined)])
-  )
-  yield* Effect.scoped(
-    Effect.gen(function* () {
-      assert.equal((yield* yield* eventsOf("Room", "ada")).data.value, 0)
-      assert.equal((yield* yield* eventsOf("Who", "bob")).data.value, "bob the guest")
-      yield* Effect.all([ada.synced, bob.synced])
-      assert.deepEqual(
-        yield* Effect.forEach(["streams", "subscriptions", "views"], gauge),
-        [1, 6, 5]
-      )
-    })
-  )
-  assert.deepEqual(seen, [
-    [[0], ["ada the admin"]],
-    [["NoSeat"], ["bob the guest"]]
-  ])
-  yield* poll(gauge("subscriptions"), (count) => count === 4)
-})
+long(test)(
+  "[FN9] pages share one stream and one run, and each gets only its own results",
+  function* () {
+    const { eventsOf, pageOf, set } = yield* start()
+    yield* set("ada", 0)
+    const [ada, bob] = yield* Effect.all([pageOf("ada"), pageOf("bob")])
+    const seen = yield* Effect.forEach([ada, bob], (page) =>
+      Effect.all([follow(page, Room, undefined), follow(page, Who, undefined)])
+    )
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        assert.equal((yield* yield* eventsOf("Room", "ada")).data.value, 0)
+        assert.equal((yield* yield* eventsOf("Who", "bob")).data.value, "bob the guest")
+        yield* Effect.all([ada.synced, bob.synced])
+        assert.deepEqual(
+          yield* Effect.forEach(["streams", "subscriptions", "views"], gauge),
+          [1, 6, 5]
+        )
+      })
+    )
+    assert.deepEqual(seen, [
+      [[0], ["ada the admin"]],
+      [["NoSeat"], ["bob the guest"]]
+    ])
+    yield* poll(gauge("subscriptions"), (count) => count === 4)
+  }
+)
 
 test("[FN11] a page sets neither its user nor its group, also beyond its limit", function* () {
   const { pageOf } = yield* start()
@@ -215,7 +219,7 @@ test("[FN14][FN15] one page's slow query delays no other page, and its own synce
   ])
 })
 
-test("[GW1] a new role, a ban and a logout reach event streams and WebSockets", function* () {
+long(test)("[GW1] a new role, a ban and a logout reach event streams and WebSockets", function* () {
   const { eventsOf, pageOf, roles } = yield* start({ shorten: "1 minute" })
   const [ada, bob] = yield* Effect.all([eventsOf("Who", "ada"), eventsOf("Who", "bob")])
   const seen = yield* follow(yield* pageOf("ada"), Who, undefined)

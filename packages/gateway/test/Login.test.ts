@@ -2,6 +2,7 @@ import { Client } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Cause, Effect, Fiber, Layer, Logger, Queue, Stream } from "effect"
 import { once } from "node:events"
+import { long } from "../../harness/tags.ts"
 import * as GatewayClient from "../src/GatewayClient.ts"
 import {
   bearer,
@@ -42,21 +43,24 @@ test("[GW15] a page renews its token, and its upload goes on", function* () {
   assert.strictEqual(yield* upload(Sum, numbers), 3)
 })
 
-test("[GW15] when a login ends, its running call is answered, and the first call after the next login works", function* () {
-  const { connect, handlers, session } = yield* startWithSession
-  let token = "first"
-  const { call, upload } = yield* connect(Effect.sync(() => token))
-  const held = yield* Effect.forkChild(call(Hold, undefined))
-  yield* eventually(() => handlers.running === 1)
-  const logOut = Effect.sync(() => (session.token = "second"))
-  const numbers = Stream.concat(Stream.fromEffectDrain(logOut), Stream.never)
-  assert.strictEqual((yield* Effect.flip(upload(Sum, numbers)))._tag, "StreamBroken")
-  assert.strictEqual((yield* Effect.flip(call(Inspect, undefined)))._tag, "NotAuthorized")
-  token = "second"
-  yield* call(Inspect, undefined)
-  yield* handlers.gate.open
-  yield* Fiber.join(held)
-})
+long(test)(
+  "[GW15] when a login ends, its running call is answered, and the first call after the next login works",
+  function* () {
+    const { connect, handlers, session } = yield* startWithSession
+    let token = "first"
+    const { call, upload } = yield* connect(Effect.sync(() => token))
+    const held = yield* Effect.forkChild(call(Hold, undefined))
+    yield* eventually(() => handlers.running === 1)
+    const logOut = Effect.sync(() => (session.token = "second"))
+    const numbers = Stream.concat(Stream.fromEffectDrain(logOut), Stream.never)
+    assert.strictEqual((yield* Effect.flip(upload(Sum, numbers)))._tag, "StreamBroken")
+    assert.strictEqual((yield* Effect.flip(call(Inspect, undefined)))._tag, "NotAuthorized")
+    token = "second"
+    yield* call(Inspect, undefined)
+    yield* handlers.gate.open
+    yield* Fiber.join(held)
+  }
+)
 
 test("[GW15] checks that hang for minutes end the stream, and one gives a request status 503", function* () {
   let hangs = false

@@ -5,57 +5,60 @@ import { Clock, Effect, Exit, Latch, Layer, Option, Scope, Tracer } from "effect
 import { RpcGroup } from "effect/rpc"
 import { SeededRandom } from "../../harness/seededRandom.ts"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 import { healthChecks } from "../src/internal/routes/health.ts"
 import { byToken, Platform, poll, start, startGateway, test } from "./support.ts"
 
-simulated("[GW8] when writes stand still, every node says so within 2 s, and stays ready", () =>
-  Effect.gen(function* () {
-    const seeds = [1, 2, 3].map((port) => `127.0.0.1:${port}`)
-    const disksWork = Latch.makeUnsafe(true)
-    const delay = (operation: string) => (operation === "sync" ? disksWork.await : Effect.void)
-    const nodes = seeds.map((listen) =>
-      CloudNode.layer(RpcGroup.make(), {
-        listen,
-        seeds,
-        data: "data",
-        log: { segmentBytes: 16_384 }
-      }).pipe(Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage(), { delay }))))
-    )
-    // The last gateway has no node of its own.
-    const gateways = yield* Effect.forEach(
-      [...nodes, Layer.empty],
-      (node) =>
-        Effect.flatMap(
-          Layer.build(Layer.merge(node as Layer.Layer<never>, Client.layer({ seeds }))),
-          (context) => Effect.provide(healthChecks, context)
-        ),
-      { concurrency: 4 }
-    )
-    const all = (check: "ready" | "writes", expected: boolean) =>
-      Effect.forEach(
-        gateways,
-        (checks) =>
-          Effect.repeat(Effect.delay(Effect.isSuccess(checks[check]), 100), {
-            until: (isOk) => isOk === expected
-          }),
+long(simulated)(
+  "[GW8] when writes stand still, every node says so within 2 s, and stays ready",
+  () =>
+    Effect.gen(function* () {
+      const seeds = [1, 2, 3].map((port) => `127.0.0.1:${port}`)
+      const disksWork = Latch.makeUnsafe(true)
+      const delay = (operation: string) => (operation === "sync" ? disksWork.await : Effect.void)
+      const nodes = seeds.map((listen) =>
+        CloudNode.layer(RpcGroup.make(), {
+          listen,
+          seeds,
+          data: "data",
+          log: { segmentBytes: 16_384 }
+        }).pipe(Layer.provide(Layer.sync(Disk, () => SimDisk.make(new DiskImage(), { delay }))))
+      )
+      // The last gateway has no node of its own.
+      const gateways = yield* Effect.forEach(
+        [...nodes, Layer.empty],
+        (node) =>
+          Effect.flatMap(
+            Layer.build(Layer.merge(node as Layer.Layer<never>, Client.layer({ seeds }))),
+            (context) => Effect.provide(healthChecks, context)
+          ),
         { concurrency: 4 }
       )
-    yield* Effect.sleep("1 second")
-    yield* all("writes", true)
-    yield* disksWork.close
-    const hungAt = yield* Clock.currentTimeMillis
-    yield* all("writes", false)
-    assert.isBelow((yield* Clock.currentTimeMillis) - hungAt, 2000)
-    yield* Effect.sleep("3 seconds")
-    for (const { ready } of gateways) yield* ready
-    yield* disksWork.open
-    yield* all("writes", true)
-  }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
+      const all = (check: "ready" | "writes", expected: boolean) =>
+        Effect.forEach(
+          gateways,
+          (checks) =>
+            Effect.repeat(Effect.delay(Effect.isSuccess(checks[check]), 100), {
+              until: (isOk) => isOk === expected
+            }),
+          { concurrency: 4 }
+        )
+      yield* Effect.sleep("1 second")
+      yield* all("writes", true)
+      yield* disksWork.close
+      const hungAt = yield* Clock.currentTimeMillis
+      yield* all("writes", false)
+      assert.isBelow((yield* Clock.currentTimeMillis) - hungAt, 2000)
+      yield* Effect.sleep("3 seconds")
+      for (const { ready } of gateways) yield* ready
+      yield* disksWork.open
+      yield* all("writes", true)
+    }).pipe(Effect.scoped, Effect.provide(SeededRandom), Effect.provide(Platform))
 )
 
-simulated(
+long(simulated)(
   "[GW8] a gateway that may not use the database tells whether the log has a majority",
   () =>
     Effect.gen(function* () {

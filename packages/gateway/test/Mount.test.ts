@@ -7,6 +7,7 @@ import { RpcGroup } from "effect/rpc"
 import { once } from "node:events"
 import { Readable } from "node:stream"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
 import { Buy, Echo, eventually, Flood, Hold, Platform, start, startNode, test } from "./support.ts"
 
@@ -114,7 +115,7 @@ test("a page of http may not use a gateway that is reached by https", function* 
   )
 })
 
-simulated("[GW30] in simulated time, a client that stops reading or sending is cut off", () =>
+long(simulated)("[GW30] in simulated time, a client that stops reading or sending is cut off", () =>
   Effect.gen(function* () {
     const { handlers, send } = yield* startHandler()
     const flood = yield* send(post("/call/Flood"))

@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Fiber, Latch, Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { WebSocket } from "ws"
+import { long } from "../../harness/tags.ts"
 import { connect as connectWithPromises } from "../../promises/src/index.ts"
 import * as GatewayClient from "../src/GatewayClient.ts"
 import { eventually, poll, startGateway, test } from "./support.ts"
@@ -112,30 +113,33 @@ test("[UI5] a write of several requests does not go on as the next user", functi
   assert.equal(yield* replaced, "NotAuthorized")
 })
 
-test("[UI5] the writes of two users share no batch, and each follows its token at once", function* () {
-  const { browser, connect, lines, readers, writers } = yield* start
-  browser.token = "ada"
-  const collection = (yield* connect({ token: () => browser.token })).client.collection(Lines)
-  yield* collection.add(line(0))
-  yield* browser.goOffline
-  const ofAda = yield* begin(collection.add(line(1)))
-  browser.token = "bob"
-  const ofBob = yield* begin(collection.add(line(2)))
-  browser.isOnline = true
-  assert.deepEqual([yield* ofAda, yield* ofBob], ["NotAuthorized", "done"])
-  browser.token = "cy"
-  yield* collection.add(line(3))
-  assert.deepEqual(
-    [yield* lines, [...new Set(writers)]],
-    [
-      ["0", "2", "3"],
-      ["ada", "bob", "cy"]
-    ]
-  )
-  browser.token = "ada"
-  yield* collection.count()
-  assert.equal(readers.at(-1), "ada")
-})
+long(test)(
+  "[UI5] the writes of two users share no batch, and each follows its token at once",
+  function* () {
+    const { browser, connect, lines, readers, writers } = yield* start
+    browser.token = "ada"
+    const collection = (yield* connect({ token: () => browser.token })).client.collection(Lines)
+    yield* collection.add(line(0))
+    yield* browser.goOffline
+    const ofAda = yield* begin(collection.add(line(1)))
+    browser.token = "bob"
+    const ofBob = yield* begin(collection.add(line(2)))
+    browser.isOnline = true
+    assert.deepEqual([yield* ofAda, yield* ofBob], ["NotAuthorized", "done"])
+    browser.token = "cy"
+    yield* collection.add(line(3))
+    assert.deepEqual(
+      [yield* lines, [...new Set(writers)]],
+      [
+        ["0", "2", "3"],
+        ["ada", "bob", "cy"]
+      ]
+    )
+    browser.token = "ada"
+    yield* collection.count()
+    assert.equal(readers.at(-1), "ada")
+  }
+)
 
 test("[UI5] a write before the first connection, and before its code has loaded, keeps its user", function* () {
   const { browser, url, writers } = yield* start
@@ -153,14 +157,17 @@ test("[UI5] a write before the first connection, and before its code has loaded,
   assert.deepEqual([tags, writers], [["NotAuthorized", "NotAuthorized"], []])
 })
 
-test("[UI5] on an open connection, a call is that of whoever the token function names @long", function* () {
-  const { browser, connect } = yield* start
-  const { who } = yield* connect({ token: () => browser.token })
-  for (const user of ["ada", "bob", undefined, "ada"]) {
-    browser.token = user
-    assert.equal(yield* who, user ?? "guest")
+long(test)(
+  "[UI5] on an open connection, a call is that of whoever the token function names",
+  function* () {
+    const { browser, connect } = yield* start
+    const { who } = yield* connect({ token: () => browser.token })
+    for (const user of ["ada", "bob", undefined, "ada"]) {
+      browser.token = user
+      assert.equal(yield* who, user ?? "guest")
+    }
   }
-})
+)
 
 test("[UI5] a function that makes a new token each time keeps its connection, until its user changes", function* () {
   const { browser, connect, lines } = yield* start
@@ -214,7 +221,7 @@ test("[UI8] a token that is missing once, or offline, loses no call", function* 
   assert.deepEqual(yield* lines, ["ada 0", "ada 1"])
 })
 
-test("[UI8] a guest's page keeps asking for a token @long", function* () {
+long(test)("[UI8] a guest's page keeps asking for a token", function* () {
   const { browser, connect, tokens } = yield* start
   yield* connect({ token: () => browser.token })
   browser.token = "ada"

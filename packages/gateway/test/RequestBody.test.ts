@@ -4,6 +4,7 @@ import { Context, Effect, Fiber, Latch, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { text } from "node:stream/consumers"
 import { json, mutate, utf8 } from "../../harness/badInput.ts"
+import { long } from "../../harness/tags.ts"
 import { Random } from "../../simulation/src/random/Random.ts"
 import { byToken, eventually, start, startGateway, test } from "./support.ts"
 
@@ -36,31 +37,34 @@ test("[LI31] HTTP and the WebSocket share a budget for decoded bodies, which fol
     assert.strictEqual((yield* send("POST /call/Keep", rows(8000))).status, 204)
 })
 
-test("[LI33] a client that writes its whole body before it reads gets the refusal", function* () {
-  const { raw } = yield* start(byToken)
-  const body = Buffer.alloc(20_000_000)
-  const chunked = [
-    `Transfer-Encoding: chunked\r\n\r\n${body.length.toString(16)}\r\n`,
-    "\r\n0\r\n\r\n"
-  ]
-  const sized = [`Content-Length: ${body.length}\r\n\r\n`, ""]
-  for (const [status, user, [before, after]] of [
-    [413, "ada", sized],
-    [413, "ada", chunked],
-    [401, "", sized]
-  ] as const) {
-    const socket = yield* raw(
-      `POST /call/Echo HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nCookie: user=${user}\r\n${before}`
-    )
-    const error = yield* Effect.callback<unknown>((resume) => {
-      socket.write(Buffer.concat([body, utf8(after!)]), (error) => resume(Effect.succeed(error)))
-    })
-    assert.notExists(error)
-    assert.include(yield* Effect.promise(() => text(socket)), `HTTP/1.1 ${status}`)
+long(test)(
+  "[LI33] a client that writes its whole body before it reads gets the refusal",
+  function* () {
+    const { raw } = yield* start(byToken)
+    const body = Buffer.alloc(20_000_000)
+    const chunked = [
+      `Transfer-Encoding: chunked\r\n\r\n${body.length.toString(16)}\r\n`,
+      "\r\n0\r\n\r\n"
+    ]
+    const sized = [`Content-Length: ${body.length}\r\n\r\n`, ""]
+    for (const [status, user, [before, after]] of [
+      [413, "ada", sized],
+      [413, "ada", chunked],
+      [401, "", sized]
+    ] as const) {
+      const socket = yield* raw(
+        `POST /call/Echo HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nCookie: user=${user}\r\n${before}`
+      )
+      const error = yield* Effect.callback<unknown>((resume) => {
+        socket.write(Buffer.concat([body, utf8(after!)]), (error) => resume(Effect.succeed(error)))
+      })
+      assert.notExists(error)
+      assert.include(yield* Effect.promise(() => text(socket)), `HTTP/1.1 ${status}`)
+    }
   }
-})
+)
 
-test("[LI32] changed query parameters and bodies get an answer or a refusal", function* () {
+long(test)("[LI32] changed query parameters and bodies get an answer or a refusal", function* () {
   const { send } = yield* start()
   const random = new Random(Number(process.env["SEED"] ?? 1), "gateway")
   const changed = (valid: string) =>

@@ -8,6 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { gunzipSync } from "node:zlib"
+import { long } from "../../harness/tags.ts"
 import type { GatewayOptions } from "../src/index.ts"
 import { bearer, startGateway, test } from "./support.ts"
 
@@ -206,7 +207,7 @@ test("[GW11] OpenAPI describes the routes, their parameters, logins and errors",
 const at = (http: string, payload: Schema.Top = Book, name = "Bad") =>
   Service.make(name, { http: http as "GET /", payload })
 
-test("[GW20] a gateway does not start with a route that cannot work", function* () {
+long(test)("[GW20] a gateway does not start with a route that cannot work", function* () {
   for (const [words, options] of [
     [":key, which is no field of its payload (id,", { services: [at("GET /a/:key")] }],
     ["make the payload a Schema.Struct", { services: [at("GET /a", Schema.String)] }],

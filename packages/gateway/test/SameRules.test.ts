@@ -5,6 +5,7 @@ import { LiveQuery } from "@distri/core/database/node/QueryServices"
 import { Watch } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"
+import { long } from "../../harness/tags.ts"
 import { bearer, byToken, startGateway, startNode, test } from "./support.ts"
 
 const { optionalKey: optional, String: Text, Struct } = Schema
@@ -57,62 +58,65 @@ const start = Effect.gen(function* () {
 const outcomeOf = (request: Effect.Effect<unknown, { readonly _tag: string }>) =>
   Effect.match(request, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
 
-test("[GW14] the same queries and updates have the same outcome over HTTP and WebSocket", function* () {
-  const { page, send, storedNow } = yield* start
-  const overHttp = (line: string, body?: object) =>
-    Effect.map(send(line, body, bearer("admin")), ({ json }) => json.code ?? "ok")
-  for (const [expected, filter, sortBy = "name"] of [
-    ["ok", { "home.city": "Rome", pets: { $elemMatch: { kind: "cat" } } }],
-    ["FilterError", { nmae: { $ne: "" } }],
-    ["FilterError", { $or: [{ "home.code": "secret" }] }],
-    ["FilterError", { pets: { $elemMatch: { chip: "secret" } } }],
-    ["FilterError", { born: { $ne: "soon" } }],
-    ["InvalidQuery", {}, "role"]
-  ] as const) {
-    const outcomes = yield* Effect.all([
-      overHttp(`GET /collections/users?filter=${JSON.stringify(filter)}&sort=${sortBy}`),
-      outcomeOf(page.documents.read({ collection, filter, sort: [[sortBy, 1]] }))
-    ])
-    assert.deepEqual(outcomes, [expected, expected], JSON.stringify(filter))
+long(test)(
+  "[GW14] the same queries and updates have the same outcome over HTTP and WebSocket",
+  function* () {
+    const { page, send, storedNow } = yield* start
+    const overHttp = (line: string, body?: object) =>
+      Effect.map(send(line, body, bearer("admin")), ({ json }) => json.code ?? "ok")
+    for (const [expected, filter, sortBy = "name"] of [
+      ["ok", { "home.city": "Rome", pets: { $elemMatch: { kind: "cat" } } }],
+      ["FilterError", { nmae: { $ne: "" } }],
+      ["FilterError", { $or: [{ "home.code": "secret" }] }],
+      ["FilterError", { pets: { $elemMatch: { chip: "secret" } } }],
+      ["FilterError", { born: { $ne: "soon" } }],
+      ["InvalidQuery", {}, "role"]
+    ] as const) {
+      const outcomes = yield* Effect.all([
+        overHttp(`GET /collections/users?filter=${JSON.stringify(filter)}&sort=${sortBy}`),
+        outcomeOf(page.documents.read({ collection, filter, sort: [[sortBy, 1]] }))
+      ])
+      assert.deepEqual(outcomes, [expected, expected], JSON.stringify(filter))
+    }
+    for (const [expected, changes] of [
+      ["ok", { set: { name: "ada" }, unset: ["nick"], if: { name: "ada" } }],
+      ["FilterError", { set: { name: "eve" }, if: { role: "secret" } }],
+      ["InvalidDocument", { set: { "home.code": "" } }],
+      ["InvalidDocument", { setOnInsert: { role: "" }, upsert: true }],
+      ["InvalidDocument", { set: { seen: "room 7" } }],
+      ["InvalidDocument", { unset: ["role"] }],
+      ["InvalidDocument", { rename: { role: "nick" } }],
+      ["InvalidDocument", { rename: { name: "role" } }],
+      ["InvalidDocument", { currentDate: { role: true } }],
+      ["InvalidDocument", { pull: { pets: { chip: "secret" } } }],
+      ["InvalidDocument", { pull: { trips: { $ne: "2026-02-30" } } }],
+      ["InvalidDocument", { push: { pets: { $each: [], $sort: [["chip", 1]] } } }]
+    ] as const) {
+      const update = { _tag: "UpdateDocument", collection, id, ...changes } as const
+      const outcomes = yield* Effect.all([
+        overHttp(`PATCH /collections/users/${id}`, changes),
+        outcomeOf(page.documents.execute(update)),
+        outcomeOf(page.documents.execute({ _tag: "Batch", operations: [update], reads: [] })),
+        outcomeOf(page.call(Preview, { write: update }))
+      ])
+      assert.deepEqual(outcomes, Array(4).fill(expected), JSON.stringify(changes))
+    }
+    const upsert = { filter: { seen: "room 7" }, set: { name: "eve" }, upsert: true }
+    assert.strictEqual(
+      yield* outcomeOf(page.documents.execute({ _tag: "UpdateDocuments", collection, ...upsert })),
+      "FilterError"
+    )
+    const document = { _id: "..", name: "dots" }
+    assert.deepEqual(
+      yield* Effect.all([
+        overHttp("POST /collections/users", document),
+        outcomeOf(page.documents.execute({ _tag: "AddDocument", collection, document }))
+      ]),
+      ["InvalidDocument", "InvalidDocument"]
+    )
+    assert.deepEqual(yield* storedNow(), stored)
   }
-  for (const [expected, changes] of [
-    ["ok", { set: { name: "ada" }, unset: ["nick"], if: { name: "ada" } }],
-    ["FilterError", { set: { name: "eve" }, if: { role: "secret" } }],
-    ["InvalidDocument", { set: { "home.code": "" } }],
-    ["InvalidDocument", { setOnInsert: { role: "" }, upsert: true }],
-    ["InvalidDocument", { set: { seen: "room 7" } }],
-    ["InvalidDocument", { unset: ["role"] }],
-    ["InvalidDocument", { rename: { role: "nick" } }],
-    ["InvalidDocument", { rename: { name: "role" } }],
-    ["InvalidDocument", { currentDate: { role: true } }],
-    ["InvalidDocument", { pull: { pets: { chip: "secret" } } }],
-    ["InvalidDocument", { pull: { trips: { $ne: "2026-02-30" } } }],
-    ["InvalidDocument", { push: { pets: { $each: [], $sort: [["chip", 1]] } } }]
-  ] as const) {
-    const update = { _tag: "UpdateDocument", collection, id, ...changes } as const
-    const outcomes = yield* Effect.all([
-      overHttp(`PATCH /collections/users/${id}`, changes),
-      outcomeOf(page.documents.execute(update)),
-      outcomeOf(page.documents.execute({ _tag: "Batch", operations: [update], reads: [] })),
-      outcomeOf(page.call(Preview, { write: update }))
-    ])
-    assert.deepEqual(outcomes, Array(4).fill(expected), JSON.stringify(changes))
-  }
-  const upsert = { filter: { seen: "room 7" }, set: { name: "eve" }, upsert: true }
-  assert.strictEqual(
-    yield* outcomeOf(page.documents.execute({ _tag: "UpdateDocuments", collection, ...upsert })),
-    "FilterError"
-  )
-  const document = { _id: "..", name: "dots" }
-  assert.deepEqual(
-    yield* Effect.all([
-      overHttp("POST /collections/users", document),
-      outcomeOf(page.documents.execute({ _tag: "AddDocument", collection, document }))
-    ]),
-    ["InvalidDocument", "InvalidDocument"]
-  )
-  assert.deepEqual(yield* storedNow(), stored)
-})
+)
 
 const searchIn = (field: string) => ({ $search: { text: "a", fields: [field] } })
 

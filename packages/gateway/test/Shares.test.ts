@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Clock, Context, Effect, Layer, Schema, type Scope, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Gateway, type GatewayOptions } from "../src/index.ts"
 import * as Auth from "../src/internal/auth.ts"
 import { Login } from "../src/internal/websocket/login.ts"
@@ -90,7 +91,7 @@ test("[FA20] one user's slow calls leave places on the connection, and all are s
   assert.deepEqual(statuses(eves), Array(20).fill(204))
 })
 
-test("[FA20] so do those of an address without a login, and large bodies", function* () {
+long(test)("[FA20] so do those of an address without a login, and large bodies", function* () {
   const { flood, isServed } = yield* start(
     { connectionBytesMax: 10_000 },
     { authenticate: "anyone" }
@@ -99,15 +100,18 @@ test("[FA20] so do those of an address without a login, and large bodies", funct
   assert.isTrue(yield* isServed("192.0.2.2", "Keep", new Uint8Array(100)))
 })
 
-test("[FA21] one user leaves some of a service's concurrency, and of its queue", function* () {
-  const { flood, isServed, send } = yield* start({ queueMax: 8 })
-  yield* flood(20, "eve", "Few", 5000)
-  assert.isTrue(yield* isServed("bob", "Few", 0))
-  yield* flood(20, "eve", "Narrow", 1000)
-  const startMs = yield* Clock.currentTimeMillis
-  yield* send("bob", "Narrow", 0)
-  assert.isBelow((yield* Clock.currentTimeMillis) - startMs, 2000)
-})
+long(test)(
+  "[FA21] one user leaves some of a service's concurrency, and of its queue",
+  function* () {
+    const { flood, isServed, send } = yield* start({ queueMax: 8 })
+    yield* flood(20, "eve", "Few", 5000)
+    assert.isTrue(yield* isServed("bob", "Few", 0))
+    yield* flood(20, "eve", "Narrow", 1000)
+    const startMs = yield* Clock.currentTimeMillis
+    yield* send("bob", "Narrow", 0)
+    assert.isBelow((yield* Clock.currentTimeMillis) - startMs, 2000)
+  }
+)
 
 test("[FA21] users take turns in the queue of a service", function* () {
   const { flood, isServed } = yield* start()
@@ -197,7 +201,7 @@ for (const [what, open] of [
     assert.isTrue(hasEnded())
   })
 
-  test(`[FA26] a ${what} ends five minutes after its last check has passed${what === "stream" ? " @long" : ""}`, function* () {
+  long(test)(`[FA26] a ${what} ends five minutes after its last check has passed`, function* () {
     const { hasEnded, state } = yield* open
     state.answer = "none"
     yield* Effect.sleep("299 seconds")

@@ -3,6 +3,7 @@ import { Client, CloudNode, Collection, db, Mutation, Query, Service } from "@di
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 import { startGateway, test } from "./support.ts"
 
 const Note = Schema.Struct({ _id: Schema.String, tag: Schema.String, text: Schema.String })
@@ -38,26 +39,29 @@ const start = Effect.gen(function* () {
 
 const note = { _id: "a", tag: "", text: "" }
 
-test("[GW70] a value that cannot be written has its status, also in a retry or a nested call", function* () {
-  const { client, refuses, send } = yield* start
-  let keys = 0
-  for (const [status, code, changes] of [
-    [400, "InvalidCommand", { _id: "x".repeat(200) }],
-    [400, "InvalidCommand", { _id: "" }],
-    [400, "InvalidDocument", { tag: "x".repeat(5000) }],
-    [413, "DocumentTooLarge", { text: "x".repeat(600_000) }],
-    [413, "TooLarge", { text: "\u0001".repeat(20_000) }],
-    [500, "its log has the cause", { text: "bug" }]
-  ] as const) {
-    const key = { "idempotency-key": String(keys++) }
-    for (const name of ["Put", "Put", "Relay"])
-      yield* refuses(status, code, `POST /call/${name}`, { ...note, ...changes }, key)
+long(test)(
+  "[GW70] a value that cannot be written has its status, also in a retry or a nested call",
+  function* () {
+    const { client, refuses, send } = yield* start
+    let keys = 0
+    for (const [status, code, changes] of [
+      [400, "InvalidCommand", { _id: "x".repeat(200) }],
+      [400, "InvalidCommand", { _id: "" }],
+      [400, "InvalidDocument", { tag: "x".repeat(5000) }],
+      [413, "DocumentTooLarge", { text: "x".repeat(600_000) }],
+      [413, "TooLarge", { text: "\u0001".repeat(20_000) }],
+      [500, "its log has the cause", { text: "bug" }]
+    ] as const) {
+      const key = { "idempotency-key": String(keys++) }
+      for (const name of ["Put", "Put", "Relay"])
+        yield* refuses(status, code, `POST /call/${name}`, { ...note, ...changes }, key)
+    }
+    assert.strictEqual(yield* client.collection(Notes).count(), 0)
+    const key = { "idempotency-key": "used" }
+    yield* send("POST /call/Put", note, key)
+    yield* refuses(422, "IdempotencyKeyReused", "POST /call/Put", { ...note, text: "other" }, key)
   }
-  assert.strictEqual(yield* client.collection(Notes).count(), 0)
-  const key = { "idempotency-key": "used" }
-  yield* send("POST /call/Put", note, key)
-  yield* refuses(422, "IdempotencyKeyReused", "POST /call/Put", { ...note, text: "other" }, key)
-})
+)
 
 test("[GW70] a value that cannot be searched has its status, and a mistake in the code 500", function* () {
   const { refuses } = yield* start

@@ -4,6 +4,7 @@ import { Validator } from "@seriousme/openapi-schema-validator"
 import { Context, Effect, Exit, Latch, Layer, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { once } from "node:events"
+import { long } from "../../harness/tags.ts"
 import { Gateway } from "../src/index.ts"
 import { Form } from "../src/internal/http/form.ts"
 import { headersOf } from "../src/internal/routes/download.ts"
@@ -73,50 +74,53 @@ const file = (value = "abc", filename = "a.png", name = "picture") =>
 const named = (value: string) => ({ "content-disposition": `attachment; ${value}` })
 const form = (...parts: Array<string>) => [`${parts.join("")}--B--\r\n`, formType] as const
 
-testBoth("[GW32] a form or a raw body reaches the handler with its name and type", function* (how) {
-  const { send, url } = yield* start(how)
-  const data = new FormData()
-  data.append("album", "7")
-  data.append("caption", "thé")
-  data.append("place", '{"town":"Oslo"}')
-  data.append(
-    "picture",
-    new File([new Uint8Array(bytesMax)], '写真 "1".png', { type: "image/png" })
-  )
-  data.append("submit", "Send")
-  const response = yield* Effect.promise(() =>
-    fetch(`${url}/call/Store`, { method: "POST", body: data })
-  )
-  assert.deepStrictEqual(yield* Effect.promise(() => response.json()), {
-    album: 7,
-    caption: "thé",
-    place: { town: "Oslo" },
-    name: '写真 "1".png',
-    type: "image/png",
-    size: bytesMax
-  })
-  const bytes = "application/octet-stream"
-  for (const [[body, headers], name, type, size] of [
-    [form(file("")), "a.png", "image/png", 0],
-    [form(file("abc", "../../etc/passwd"), file("", "", "other")), "passwd", "image/png", 3],
-    [form(file("abc", "C:\\photos\\a\u202e.png")), "a.png", "image/png", 3],
-    [form(file("abc", "..")), "", "image/png", 3],
-    [["abc", { "content-type": "Text/CSV; charset=utf-8" }], "", "text/csv;charset=utf-8", 3],
-    [["abc", { "content-type": "application/x-www-form-urlencoded" }], "", bytes, 3],
-    [["abc", {}], "", bytes, 3],
-    [["", named("filename*=UTF-8''a%2F%C3%BC.txt")], "ü.txt", bytes, 0],
-    [[utf8("abc"), named('filename="\xc3\xbc b.txt"')], "ü b.txt", bytes, 3]
-  ] as const)
-    assert.deepStrictEqual((yield* send("PUT /albums/1?caption=hi", body, headers)).json, {
-      album: 1,
-      caption: "hi",
-      name,
-      type,
-      size
+long(testBoth)(
+  "[GW32] a form or a raw body reaches the handler with its name and type",
+  function* (how) {
+    const { send, url } = yield* start(how)
+    const data = new FormData()
+    data.append("album", "7")
+    data.append("caption", "thé")
+    data.append("place", '{"town":"Oslo"}')
+    data.append(
+      "picture",
+      new File([new Uint8Array(bytesMax)], '写真 "1".png', { type: "image/png" })
+    )
+    data.append("submit", "Send")
+    const response = yield* Effect.promise(() =>
+      fetch(`${url}/call/Store`, { method: "POST", body: data })
+    )
+    assert.deepStrictEqual(yield* Effect.promise(() => response.json()), {
+      album: 7,
+      caption: "thé",
+      place: { town: "Oslo" },
+      name: '写真 "1".png',
+      type: "image/png",
+      size: bytesMax
     })
-})
+    const bytes = "application/octet-stream"
+    for (const [[body, headers], name, type, size] of [
+      [form(file("")), "a.png", "image/png", 0],
+      [form(file("abc", "../../etc/passwd"), file("", "", "other")), "passwd", "image/png", 3],
+      [form(file("abc", "C:\\photos\\a\u202e.png")), "a.png", "image/png", 3],
+      [form(file("abc", "..")), "", "image/png", 3],
+      [["abc", { "content-type": "Text/CSV; charset=utf-8" }], "", "text/csv;charset=utf-8", 3],
+      [["abc", { "content-type": "application/x-www-form-urlencoded" }], "", bytes, 3],
+      [["abc", {}], "", bytes, 3],
+      [["", named("filename*=UTF-8''a%2F%C3%BC.txt")], "ü.txt", bytes, 0],
+      [[utf8("abc"), named('filename="\xc3\xbc b.txt"')], "ü b.txt", bytes, 3]
+    ] as const)
+      assert.deepStrictEqual((yield* send("PUT /albums/1?caption=hi", body, headers)).json, {
+        album: 1,
+        caption: "hi",
+        name,
+        type,
+        size
+      })
+  }
+)
 
-testBoth(
+long(testBoth)(
   "[GW33] a wrong upload is refused with its cause, and never looks complete",
   function* (how) {
     const { refuses, state } = yield* start({ ...how, limits: { bodyBytesMax: 1000 } })
@@ -196,7 +200,7 @@ const untilStill = (progress: () => number) =>
       quiet = last === progress() && last > 0 ? quiet + 1 : 0
   })
 
-test("[GW32] a handler that does not read holds back the client", function* () {
+long(test)("[GW32] a handler that does not read holds back the client", function* () {
   const { client, raw, state } = yield* start()
   yield* state.gate.close
   const chunk = new Uint8Array(65_536)
@@ -227,31 +231,34 @@ test("[GW32] a handler that does not read holds back the client", function* () {
   assert.strictEqual(yield* Effect.promise(async () => (await response).json()), 200 * chunk.length)
 })
 
-test("[GW32] a typed client and a page upload a File or a stream, within the same limit", function* () {
-  const { client, connect, state } = yield* start()
-  for (const { upload } of [client, yield* connect()]) {
-    const picture = new File([new Uint8Array(bytesMax)], "dir/a.png", { type: "image/png" })
-    assert.deepStrictEqual(yield* upload(Store, { album: 1, picture }), {
-      album: 1,
-      name: "a.png",
-      type: "image/png",
-      size: bytesMax
-    })
-    assert.strictEqual(yield* upload(Slow, new Blob([])), 0)
-    const bytes = Stream.make(new Uint8Array(bytesMax + 1))
-    const excess = upload(Store, { album: 1, picture: { name: "", type: "", bytes } })
-    assert.strictEqual((yield* Effect.flip(excess))._tag, "BodyTooLarge")
-    const failing = upload(Slow, {
-      name: "",
-      type: "",
-      bytes: Stream.concat(bytes, Stream.fail(7))
-    })
-    assert.strictEqual(yield* Effect.flip(failing), 7)
-    const text = upload(Store, { album: 1, picture: "a.png" as never })
-    assert.include(String(yield* Effect.flip(text)), "picture has to be a File")
+long(test)(
+  "[GW32] a typed client and a page upload a File or a stream, within the same limit",
+  function* () {
+    const { client, connect, state } = yield* start()
+    for (const { upload } of [client, yield* connect()]) {
+      const picture = new File([new Uint8Array(bytesMax)], "dir/a.png", { type: "image/png" })
+      assert.deepStrictEqual(yield* upload(Store, { album: 1, picture }), {
+        album: 1,
+        name: "a.png",
+        type: "image/png",
+        size: bytesMax
+      })
+      assert.strictEqual(yield* upload(Slow, new Blob([])), 0)
+      const bytes = Stream.make(new Uint8Array(bytesMax + 1))
+      const excess = upload(Store, { album: 1, picture: { name: "", type: "", bytes } })
+      assert.strictEqual((yield* Effect.flip(excess))._tag, "BodyTooLarge")
+      const failing = upload(Slow, {
+        name: "",
+        type: "",
+        bytes: Stream.concat(bytes, Stream.fail(7))
+      })
+      assert.strictEqual(yield* Effect.flip(failing), 7)
+      const text = upload(Store, { album: 1, picture: "a.png" as never })
+      assert.include(String(yield* Effect.flip(text)), "picture has to be a File")
+    }
+    assert.strictEqual(state.completed, 4)
   }
-  assert.strictEqual(state.completed, 4)
-})
+)
 
 it("[GW32] a form is read alike, wherever its chunks end", () => {
   const content = "a\r\n--\r\n-B\r\r\n"

@@ -3,6 +3,7 @@ import { Client, CloudNode, Collection, db, Query, Service, User } from "@distri
 import { assert } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Layer, Schema, Stream } from "effect"
 import { RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 import { bearer, byToken, startGateway, test } from "./support.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -117,26 +118,35 @@ test("[FN11] a page cannot replace a header of its connection", function* () {
   assert.deepEqual(seen, thrice({ host: new URL(gateway.url).host }))
 })
 
-test("[FN12] middleware runs on the node, and its error has its status and is in OpenAPI", function* () {
-  const { client } = yield* startNode
-  const gateway = yield* startGateway(client, {
-    ...byToken,
-    services: Api,
-    forwardHeaders: ["x-tenant"]
-  })
-  for (const route of routes) yield* gateway.refuses(451, "Banned", route, undefined, bearer("eve"))
-  assert.deepEqual(yield* overSocket(gateway, "eve"), thrice("Banned"))
-  const { paths } = (yield* gateway.send("GET /openapi.json")).json
-  for (const { parameters, responses } of [paths["/call/Who"].post, paths["/live/Mine"].get]) {
-    assert.deepEqual(Object.keys(responses).slice(-4), ["401", "403", "451", "default"])
-    assert.deepEqual(responses[403].content, responses.default.content)
-    assert.equal(parameters.at(-1).name, "x-tenant")
-  }
+long(test)(
+  "[FN12] middleware runs on the node, and its error has its status and is in OpenAPI",
+  function* () {
+    const { client } = yield* startNode
+    const gateway = yield* startGateway(client, {
+      ...byToken,
+      services: Api,
+      forwardHeaders: ["x-tenant"]
+    })
+    for (const route of routes)
+      yield* gateway.refuses(451, "Banned", route, undefined, bearer("eve"))
+    assert.deepEqual(yield* overSocket(gateway, "eve"), thrice("Banned"))
+    const { paths } = (yield* gateway.send("GET /openapi.json")).json
+    for (const { parameters, responses } of [paths["/call/Who"].post, paths["/live/Mine"].get]) {
+      assert.deepEqual(Object.keys(responses).slice(-4), ["401", "403", "451", "default"])
+      assert.deepEqual(responses[403].content, responses.default.content)
+      assert.equal(parameters.at(-1).name, "x-tenant")
+    }
 
-  const unaware = yield* startGateway(client, { ...byToken, services: Plain })
-  for (const route of routes) yield* unaware.refuses(422, "Banned", route, undefined, bearer("eve"))
-  assert.deepEqual(yield* overSocket(unaware, "eve"), ["NotAuthorized", "NotAuthorized", "Banned"])
-})
+    const unaware = yield* startGateway(client, { ...byToken, services: Plain })
+    for (const route of routes)
+      yield* unaware.refuses(422, "Banned", route, undefined, bearer("eve"))
+    assert.deepEqual(yield* overSocket(unaware, "eve"), [
+      "NotAuthorized",
+      "NotAuthorized",
+      "Banned"
+    ])
+  }
+)
 
 test("[AC1] [AC8] an ended session is 401, a rule's no is 403, and no route skips the rules", function* () {
   class Member extends User.make("Member", Me.schema) {}

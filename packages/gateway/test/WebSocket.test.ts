@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Fiber, Option, Queue, Stream } from "effect"
 import { once } from "node:events"
 import { WebSocket } from "ws"
+import { long } from "../../harness/tags.ts"
 import {
   Absent,
   Buy,
@@ -52,22 +53,25 @@ test("a text search is paged and followed through the WebSocket", function* () {
   assert.isEmpty((yield* Queue.take(results)).found)
 })
 
-test("[QA14] [QA15] a total and a list of 10,000 ids pass through the WebSocket", function* () {
-  const notes = (yield* (yield* start()).connect()).collection(Notes)
-  yield* notes.addAll(["0", "1", "x"].map((_id) => ({ _id, text: "" })))
-  const filter = { _id: { $in: Array.from({ length: 10_000 }, (_, n) => `${n}`) } }
-  const first = yield* notes.read({ filter }, { limit: 1, total: true })
-  const second = yield* notes.read({ filter }, { cursor: first.next, total: true })
-  assert.deepStrictEqual([first.total, second.total], [2, 2])
-  const byCount = { fields: { n: { $count: {} } }, sort: [["n", 1]] } as const
-  assert.deepStrictEqual((yield* notes.aggregate({ filter, ...byCount })).groups, [
-    { _id: null, n: 2 }
-  ])
-  const results = yield* Stream.toQueue(notes.live({ filter }), { capacity: 1 })
-  assert.lengthOf((yield* Queue.take(results)).found, 2)
-  yield* notes.delete("0")
-  assert.lengthOf((yield* Queue.take(results)).found, 1)
-})
+long(test)(
+  "[QA14] [QA15] a total and a list of 10,000 ids pass through the WebSocket",
+  function* () {
+    const notes = (yield* (yield* start()).connect()).collection(Notes)
+    yield* notes.addAll(["0", "1", "x"].map((_id) => ({ _id, text: "" })))
+    const filter = { _id: { $in: Array.from({ length: 10_000 }, (_, n) => `${n}`) } }
+    const first = yield* notes.read({ filter }, { limit: 1, total: true })
+    const second = yield* notes.read({ filter }, { cursor: first.next, total: true })
+    assert.deepStrictEqual([first.total, second.total], [2, 2])
+    const byCount = { fields: { n: { $count: {} } }, sort: [["n", 1]] } as const
+    assert.deepStrictEqual((yield* notes.aggregate({ filter, ...byCount })).groups, [
+      { _id: null, n: 2 }
+    ])
+    const results = yield* Stream.toQueue(notes.live({ filter }), { capacity: 1 })
+    assert.lengthOf((yield* Queue.take(results)).found, 2)
+    yield* notes.delete("0")
+    assert.lengthOf((yield* Queue.take(results)).found, 1)
+  }
+)
 
 test("the ordinary Client writes, reads and watches a collection through the WebSocket", function* () {
   const notes = (yield* (yield* start()).connect()).collection(Notes)
@@ -124,7 +128,7 @@ test("guards, writes by filter and transactions work through the WebSocket", fun
   assert.strictEqual(Option.getOrThrow(yield* notes.get(id)).document.stars, 4)
 })
 
-test("[GW1] each WebSocket has the rights of its own user", function* () {
+long(test)("[GW1] each WebSocket has the rights of its own user", function* () {
   const { client, connect } = yield* start({
     ...byToken,
     authorize: ({ id }, { action }) => id === "ädmin =" || id === action
@@ -188,7 +192,7 @@ test("[GW1] each WebSocket has the rights of its own user", function* () {
   assert.strictEqual(yield* client.collection(Notes).count(), 0)
 })
 
-test("[GW3] an untyped write through the WebSocket has to fit the schema", function* () {
+long(test)("[GW3] an untyped write through the WebSocket has to fit the schema", function* () {
   const { documents } = yield* (yield* start()).connect()
   const add = { _tag: "AddDocument", collection: "notes" } as const
   const update = { _tag: "UpdateDocument", collection: "notes", id: "a" } as const
@@ -204,7 +208,7 @@ test("[GW3] an untyped write through the WebSocket has to fit the schema", funct
     assert.include(yield* failureOf(documents.execute(operation)), "InvalidDocument")
 })
 
-test("[GW5] a write of a session takes effect once, and only for its own user", function* () {
+long(test)("[GW5] a write of a session takes effect once, and only for its own user", function* () {
   const { connect } = yield* start(byToken)
   const add = (user: string) =>
     Effect.flatMap(connect(user), ({ collection }) =>
@@ -215,7 +219,7 @@ test("[GW5] a write of a session takes effect once, and only for its own user", 
   assert.notStrictEqual((yield* add("two")).id, id)
 })
 
-test("[GW9] a gateway that stops answers the running calls of a WebSocket", function* () {
+long(test)("[GW9] a gateway that stops answers the running calls of a WebSocket", function* () {
   const { connect, handlers, stop } = yield* start()
   const { call, nodes } = yield* connect()
   const held = yield* Effect.forkChild(call(Hold, undefined))

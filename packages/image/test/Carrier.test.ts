@@ -3,6 +3,7 @@ import * as Envelope from "@distri/core/peer/Envelope"
 import * as Effect from "effect/Effect"
 import { decode } from "fast-png"
 import { readFileSync } from "node:fs"
+import { long } from "../../harness/tags.ts"
 import { Carrier } from "../src/Carrier.ts"
 import type { HideOptions } from "../src/HideOptions.ts"
 import { openImage } from "../src/openImage.ts"
@@ -21,7 +22,7 @@ const roundTrip = Effect.fnUntraced(function* (content: Uint8Array, options?: Hi
 })
 
 layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
-  it.effect("[IM1] opens through every carrier, bits, policy and compression", () =>
+  long(it.effect)("[IM1] opens through every carrier, bits, policy and compression", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.cover(301, 97)
       yield* roundTrip(noise(5000), { carrier: "none" })
@@ -37,7 +38,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM1] opens for contents from 1 byte to 16 MiB @long", () =>
+  long(it.effect)("[IM1] opens for contents from 1 byte to 16 MiB", () =>
     Effect.gen(function* () {
       for (const size of [1, 2, 3, 100, 4095, 80_000, 460_000, 470_000]) {
         const file = yield* roundTrip(noise(size, size))
@@ -61,7 +62,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM1] takes covers of every shape and kind", () =>
+  long(it.effect)("[IM1] takes covers of every shape and kind", () =>
     Effect.gen(function* () {
       const { pixels, vips } = Support
       const covers = yield* Effect.all([
@@ -134,7 +135,7 @@ layer(Support.carrierLayer({ memory: "1 GiB" }))("hiding", (it) => {
     })
   )
 
-  it.effect("[IM6] changes the cover in its low bits only, and not past the body @long", () =>
+  long(it.effect)("[IM6] changes the cover in its low bits only, and not past the body", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.cover(200, 90)
       const original = (yield* Support.samplesOf(bytes)).data
@@ -201,7 +202,7 @@ layer(Support.carrierLayer())("photographs", (it) => {
 })
 
 layer(Support.carrierLayer({ fileMax: "1 MiB" }))("a limit for the file", (it) => {
-  it.effect(
+  long(it.effect)(
     "[IM12] compresses a file that would not fit uncompressed, unless compression is store",
     () =>
       Effect.gen(function* () {
@@ -213,7 +214,7 @@ layer(Support.carrierLayer({ fileMax: "1 MiB" }))("a limit for the file", (it) =
       })
   )
 
-  it.effect("[IM12] says that the kept cover is too large, when the content is not", () =>
+  long(it.effect)("[IM12] says that the kept cover is too large, when the content is not", () =>
     Effect.gen(function* () {
       const bytes = yield* Support.cover(700, 700)
       for (const options of [{}, { compression: "store" }, { compression: "small" }] as const) {

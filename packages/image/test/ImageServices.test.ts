@@ -12,6 +12,7 @@ import * as Schema from "effect/Schema"
 import * as Tracer from "effect/Tracer"
 import * as path from "node:path"
 import { inspect } from "node:util"
+import { long } from "../../harness/tags.ts"
 import { ImageError } from "../src/ImageError.ts"
 import { contentMaxBytes, Encrypt, Hide, ImageServices } from "../src/ImageServices.ts"
 import { openImage } from "../src/openImage.ts"
@@ -77,7 +78,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
     })
   )
 
-  it.effect("[IM1] takes 1 byte to 4 MiB, and every answer fits 16 MiB @long", () =>
+  long(it.effect)("[IM1] takes 1 byte to 4 MiB, and every answer fits 16 MiB", () =>
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
       const encrypt = (size: number, options = {}) => client.Encrypt({ data: noise(size), options })
@@ -95,7 +96,7 @@ layer(Layer.merge(ImageServices.layer(), carrierLayer()))("the services", (it) =
     })
   )
 
-  it.effect("takes more content when more of it fits an answer @long", () =>
+  long(it.effect)("takes more content when more of it fits an answer", () =>
     Effect.gen(function* () {
       const client = yield* RpcTest.makeClient(ImageServices)
       const encrypt = (size: number, options = {}) => client.Encrypt({ data: noise(size), options })

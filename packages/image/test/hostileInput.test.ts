@@ -3,6 +3,7 @@ import * as Envelope from "@distri/core/peer/Envelope"
 import { crc32 } from "@distri/core/crc32"
 import * as EnvelopeHeader from "@distri/core/peer/pure/EnvelopeHeader"
 import * as Effect from "effect/Effect"
+import { long } from "../../harness/tags.ts"
 import { Carrier } from "../src/Carrier.ts"
 import { writeStoredPng } from "../src/internal/pngWriter.ts"
 import * as Sliced from "../src/internal/sliced.ts"
@@ -159,8 +160,8 @@ layer(carrierLayer())("a hostile file to open", (it) => {
     })
   )
 
-  it.effect(
-    "[IM2] with one bit changed anywhere that counts never opens to other bytes @long",
+  long(it.effect)(
+    "[IM2] with one bit changed anywhere that counts never opens to other bytes",
     () =>
       Effect.gen(function* () {
         const carrier = yield* Carrier
@@ -179,7 +180,7 @@ layer(carrierLayer())("a hostile file to open", (it) => {
       })
   )
 
-  it.effect("[IM2] mutated 500 times opens to the content or to a typed error @long", () =>
+  long(it.effect)("[IM2] mutated 500 times opens to the content or to a typed error", () =>
     Effect.gen(function* () {
       const carrier = yield* Carrier
       const content = noise(300)

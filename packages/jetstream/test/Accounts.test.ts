@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Stream from "effect/Stream"
 import { streamApi } from "../../harness/nats/NatsCluster.ts"
+import { long } from "../../harness/tags.ts"
 import { openEngine, until } from "./support.ts"
 
 const account = (jetstream: string, ...users: ReadonlyArray<string>) =>
@@ -21,8 +22,8 @@ const command = (_tag: "CreateCollection" | "DeleteCollection") =>
     operation: { _tag, collection: "a" }
   })
 
-withServer(
-  "[JS9] a snapshot that does not fit leaves nothing behind, and room for barriers and deletes @long",
+long(withServer)(
+  "[JS9] a snapshot that does not fit leaves nothing behind, and room for barriers and deletes",
   function* (options) {
     const servers = `u:p@${options.servers}`
     const { log } = yield* openEngine({ ...options, servers, maxBytes: 100_000 })

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import { address, Base, startClient, startNode } from "../../harness/cloud.ts"
 import { damages, Tasks, victim } from "../../harness/damage.ts"
 import { withServer } from "../../harness/nats/withServer.ts"
+import { long } from "../../harness/tags.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 import { until } from "./support.ts"
 
@@ -24,7 +25,7 @@ const on = (options: JetStreamOptions) => ({
 const refusal = (...args: Parameters<typeof startNode>) =>
   startNode(...args).pipe(Effect.sandbox, Effect.flip, Effect.map(Cause.pretty))
 
-withServer(
+long(withServer)(
   "[JS4] nodes need no seeds, compact a full stream, and may all stop",
   function* (options) {
     const engine = on({ ...options, maxBytes: 32_768 })
@@ -47,8 +48,8 @@ withServer(
   }
 )
 
-withServer(
-  "[DB52] [DB54] a leader that differs is repaired, and its shared snapshot replaced @long",
+long(withServer)(
+  "[DB52] [DB54] a leader that differs is repaired, and its shared snapshot replaced",
   function* (options) {
     const start = (port: number) =>
       CloudNode.layer(RpcGroup.make(), {

@@ -15,6 +15,7 @@ import * as Snapshots from "../src/internal/snapshots.ts"
 import * as Streams from "../src/internal/streams.ts"
 import { coalesce, make as makeWriter } from "../src/internal/writer.ts"
 import { connect, startRestorable, streamApi } from "../../harness/nats/NatsCluster.ts"
+import { long } from "../../harness/tags.ts"
 import { openEngine, until } from "./support.ts"
 
 const entry = (index: number, time: number) => ({ index, time }) as LogEntry
@@ -71,8 +72,8 @@ withServer("[JS2] a reader continues from the time in the snapshot", function* (
   assert.deepInclude(yield* Effect.flip(Stream.runDrain(oldest)), { reason: "SnapshotGone" })
 })
 
-withServer(
-  "[JS2] a stalled reader fetches the entries that it had to drop @long",
+long(withServer)(
+  "[JS2] a stalled reader fetches the entries that it had to drop",
   function* (options) {
     const { log } = yield* openEngine(options)
     const pull = yield* Stream.toPull(log.entries(yield* append(log, "a")))
@@ -147,8 +148,8 @@ withServer("[JS5] a reader stops if entries that it has read were replaced", fun
   assert.deepInclude(yield* Effect.flip(log.barrier), { reason: "LogRegressed" })
 })
 
-withServer(
-  "[JS5] a reader that lags delivers no entries that were lost @long",
+long(withServer)(
+  "[JS5] a reader that lags delivers no entries that were lost",
   function* (options) {
     const nats = yield* startRestorable
     const open = (node: string) => openEngine({ ...options, servers: nats.address }, node)
@@ -186,8 +187,8 @@ withServer(
   }
 )
 
-withServer(
-  "[JS8] appends fail when the connection is lost, not at a timeout @long",
+long(withServer)(
+  "[JS8] appends fail when the connection is lost, not at a timeout",
   function* (options) {
     const nats = yield* startRestorable
     const { log } = yield* openEngine({ ...options, servers: nats.address })

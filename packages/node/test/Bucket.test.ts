@@ -10,6 +10,7 @@ import type { AddressInfo } from "node:net"
 import { buffer } from "node:stream/consumers"
 import { credentials, missingMinio, startMinio } from "../../harness/minio.ts"
 import { skipOrFail } from "../../harness/missingProgram.ts"
+import { long } from "../../harness/tags.ts"
 import * as S3 from "../src/S3.ts"
 
 beforeAll(() => void vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true"))
@@ -141,8 +142,8 @@ it.live.each([
   })
 )
 
-it.live(
-  "[SO3] [FI12] a real bucket with Object Lock stores, replaces and deletes @long",
+long(it.live)(
+  "[SO3] [FI12] a real bucket with Object Lock stores, replaces and deletes",
   (context) => {
     skipOrFail(context, missingMinio)
     return Effect.gen(function* () {

@@ -14,6 +14,7 @@ import * as Queue from "effect/Queue"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
+import { long } from "../../harness/tags.ts"
 import * as KeyFile from "../src/KeyFile.ts"
 import * as TlsTransport from "../src/TlsTransport.ts"
 
@@ -82,7 +83,7 @@ const changeKey = Effect.fnUntraced(function* (from: string, to: string, signerO
   assert.strictEqual(yield* documents.count("notes"), written)
 }, Effect.scoped)
 
-it.live("[SE13] no write fails in any step of replacing the cloud key @long", () => {
+long(it.live)("[SE13] no write fails in any step of replacing the cloud key", () => {
   const [added, swapped] = [`${old}\n${next}`, `${next}\n${old}`]
   // Each step has a cloud of its own, so that the steps run side by side.
   const steps = [

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, layer } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -17,7 +18,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
   "three processes of one cloud",
   (it) => {
     it.effect(
-      "[CL17] the leader stops on SIGTERM under load, and no call fails @long",
+      "[CL17] the leader stops on SIGTERM under load, and no call fails",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -36,7 +37,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL2] the leader is killed, writes go on, and nothing that was acknowledged is lost @long",
+      "[RL2] the leader is killed, writes go on, and nothing that was acknowledged is lost",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -53,7 +54,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL2] [RL12] all are killed at once under load, and come back with what was acknowledged @long",
+      "[RL2] [RL12] all are killed at once under load, and come back with what was acknowledged",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes
@@ -72,7 +73,7 @@ layer(ThreeNodes.layer, { excludeTestServices: true, timeout: hangs })(
     )
 
     it.effect(
-      "[RL5] a paused and deposed leader serves no stale read @long",
+      "[RL5] a paused and deposed leader serves no stale read",
       () =>
         Effect.gen(function* () {
           const nodes = yield* ThreeNodes

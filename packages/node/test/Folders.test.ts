@@ -1,4 +1,5 @@
 /** Opens data folders written by the December 2026 release, on nodes with new addresses. */
+// @module-tag long
 import * as childProcess from "node:child_process"
 import * as fs from "node:fs"
 import * as path from "node:path"
@@ -89,7 +90,7 @@ const { collections } = JSON.parse(
 const people = collections.people.length
 
 simulated(
-  "[SE12] folders of the first release open at other addresses, and with their addresses swapped @long",
+  "[SE12] folders of the first release open at other addresses, and with their addresses swapped",
   () =>
     Effect.gen(function* () {
       yield* copyAll(yield* unpacked)

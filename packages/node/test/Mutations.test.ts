@@ -1,4 +1,5 @@
 /** Mutations on three processes with a key and data folders, whose leader is killed again and again. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -13,7 +14,7 @@ const callers = { concurrency: 64 }
 const rest = "160 millis"
 
 it.live(
-  "[FN1] [FN5] 10,000 mutations apply once, and retries get the first result, while the leader is killed every 5 s @long",
+  "[FN1] [FN5] 10,000 mutations apply once, and retries get the first result, while the leader is killed every 5 s",
   () =>
     ProgramCloud.run(
       program,

@@ -13,6 +13,7 @@ import { entry } from "../../harness/log/batches.ts"
 import { diskStorageContract, life, opener } from "../../harness/log/DiskStorageContract.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
+import { long } from "../../harness/tags.ts"
 import * as NodeDisk from "../src/NodeDisk.ts"
 
 const machine = Effect.gen(function* () {
@@ -21,8 +22,8 @@ const machine = Effect.gen(function* () {
 
 diskStorageContract("DiskStorage on this machine's disk", machine)
 
-it.live(
-  "[WA1] [WA10] acknowledged entries survive kill -9, and the folder lock is released @long",
+long(it.live)(
+  "[WA1] [WA10] acknowledged entries survive kill -9, and the folder lock is released",
   () =>
     Effect.gen(function* () {
       const place = yield* machine
@@ -132,7 +133,7 @@ it.effect("[LI2] resolves a path with a symbolic link and .. as the operating sy
   })
 )
 
-it.effect("[LI2] a read may ask for 2 GiB and more", () =>
+long(it.effect)("[LI2] a read may ask for 2 GiB and more", () =>
   Effect.gen(function* () {
     const { disk, directory } = yield* machine
     const file = yield* disk.open(`${directory}/f`, "create")

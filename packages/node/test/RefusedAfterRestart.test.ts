@@ -1,4 +1,5 @@
 /** Refused names stay refused after nodes restart from disk. */
+// @module-tag long
 import { Disk } from "@distri/core/log/storage/Disk"
 import { Allow, Refuse } from "@distri/core/cloud/AccessServices"
 import * as MemoryTransport from "@distri/core/transport/MemoryTransport"

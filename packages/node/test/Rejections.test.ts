@@ -1,10 +1,11 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { fileURLToPath } from "node:url"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
 
 it.live(
-  "[CL29] an unhandled rejection fails only the request that caused it @long",
+  "[CL29] an unhandled rejection fails only the request that caused it",
   () =>
     Effect.gen(function* () {
       const messages: Array<unknown> = []

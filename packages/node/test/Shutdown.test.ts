@@ -1,10 +1,11 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { on } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { launch } from "../../harness/launch.ts"
 
-it("a process with closed output shuts down gracefully, and immediately on a second signal @long", async () => {
+it("a process with closed output shuts down gracefully, and immediately on a second signal", async () => {
   const file = fileURLToPath(new URL("endsSlowly.ts", import.meta.url))
   const { child, ended, nextMessage, stop } = launch(process.execPath, [file], {
     stdio: ["ignore", "pipe", "ignore", "ipc"]

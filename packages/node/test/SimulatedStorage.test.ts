@@ -1,3 +1,4 @@
+// @module-tag long
 import { Backup, CloudNode } from "@distri/core"
 import { StandIn } from "@distri/core/storage/Storage"
 import { assert, it } from "@effect/vitest"
@@ -10,7 +11,7 @@ import * as Sim from "../../simulation/src/program/Sim.ts"
 import * as FolderStorage from "../src/FolderStorage.ts"
 
 it.live(
-  "[SO4] [BK12] a good backup stays while nodes crash and the storage fails @long",
+  "[SO4] [BK12] a good backup stays while nodes crash and the storage fails",
   () =>
     Effect.gen(function* () {
       const folder = yield* newFolder

@@ -10,6 +10,7 @@ import type { AddressInfo } from "node:net"
 import { credentials, missingMinio, startMinio } from "../../harness/minio.ts"
 import { skipOrFail } from "../../harness/missingProgram.ts"
 import { newFolder } from "../../harness/newFolder.ts"
+import { long } from "../../harness/tags.ts"
 import { tests } from "../../simulation/src/contract/StorageContract.ts"
 import * as FolderStorage from "../src/FolderStorage.ts"
 import { Environment } from "../src/internal/machine.ts"
@@ -21,13 +22,13 @@ afterAll(() => void vi.unstubAllEnvs())
 
 for (const { name, run } of tests) {
   it.live(`memory: ${name}`, () => Effect.provide(run, Storage.layerMemory))
-  it.live(`folder: ${name} @long`, () =>
+  long(it.live)(`folder: ${name}`, () =>
     Effect.flatMap(newFolder, (folder) => Effect.provide(run, FolderStorage.layer(`${folder}/a`)))
   )
 }
 
-it.live(
-  "[SO1] [SO2] [SO3] [SO9] a bucket of a real server keeps the contract @long",
+long(it.live)(
+  "[SO1] [SO2] [SO3] [SO9] a bucket of a real server keeps the contract",
   (context) => {
     skipOrFail(context, missingMinio)
     return Effect.gen(function* () {
@@ -58,7 +59,7 @@ it.live(
   120_000
 )
 
-it.live("[SO3] a read outlasts a busy server, a silent one, and a reply that stalls @long", () =>
+long(it.live)("[SO3] a read outlasts a busy server, a silent one, and a reply that stalls", () =>
   Effect.gen(function* () {
     const replies: Array<RequestListener> = [
       (_, reply) => reply.writeHead(503).end("<Error><Code>SlowDown</Code></Error>"),

@@ -9,6 +9,7 @@ import { TestClock } from "effect/testing"
 import * as net from "node:net"
 import { bulk, echo, turns } from "../../simulation/src/contract/transport/harness.ts"
 import { transportContract } from "../../harness/TransportContract.ts"
+import { long } from "../../harness/tags.ts"
 import * as TcpTransport from "../src/TcpTransport.ts"
 import { knowing } from "./names.ts"
 import { rawNetworkBy } from "./rawNetwork.ts"
@@ -31,7 +32,7 @@ const withTcp = Effect.provide(TcpTransport.layer)
 const openSockets = () =>
   process.getActiveResourcesInfo().filter((name) => name === "TCPSocketWrap").length
 
-it.effect("[TR8] a hundred connections that come and go leave no socket open", () =>
+long(it.effect)("[TR8] a hundred connections that come and go leave no socket open", () =>
   Effect.gen(function* () {
     const before = openSockets()
     yield* Effect.scoped(

@@ -17,6 +17,7 @@ import { TestClock } from "effect/testing"
 import * as crypto from "node:crypto"
 import * as net from "node:net"
 import * as tls from "node:tls"
+import { long } from "../../harness/tags.ts"
 import { anyPort, echo } from "../../simulation/src/contract/transport/harness.ts"
 import * as Credentials from "../src/internal/credentials.ts"
 import * as KeyFile from "../src/KeyFile.ts"
@@ -180,8 +181,8 @@ it.effect("[SE6] disconnects only the callers that send invalid bytes or nothing
   })
 )
 
-it.effect(
-  "[SE6] handshakes that are never finished delay no other, nor the end of the node @long",
+long(it.effect)(
+  "[SE6] handshakes that are never finished delay no other, nor the end of the node",
   () =>
     Effect.gen(function* () {
       const test = yield* Effect.scope

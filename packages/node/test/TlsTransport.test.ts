@@ -1,4 +1,4 @@
-import { it } from "@effect/vitest"
+import { describe, it } from "@effect/vitest"
 import { Transport } from "@distri/core/transport/Transport"
 import * as Address from "@distri/core/transport/Address"
 import * as Effect from "effect/Effect"
@@ -40,7 +40,9 @@ const connect = (address: Address.Address) =>
 
 const rawNetwork = rawNetworkBy(connect, (socket) => void socket.destroy())
 
-transportContract("TLS", Layer.merge(TlsTransport.layer(key), rawNetwork))
+describe("the contract", { tags: "long" }, () =>
+  transportContract("TLS", Layer.merge(TlsTransport.layer(key), rawNetwork))
+)
 
 it.effect("a name with several addresses leads to the one where a node listens", () =>
   Effect.gen(function* () {

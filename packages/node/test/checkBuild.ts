@@ -1,4 +1,4 @@
-/** Builds a unique index under writes on real processes, and kills the leader halfway: `pnpm check-build`. */
+/** Builds a unique index under writes on real processes, and kills the leader halfway: `pnpm check build`. */
 import { type Address, Collection } from "@distri/core"
 import { ExplainQuery, ReadCollection } from "@distri/core/database/node/DatabaseServices"
 import { Effect, Schedule, Schema } from "effect"
@@ -14,7 +14,7 @@ const documentsMin = 200_000
 
 const help = `Adds a unique index on three nodes with disks while writers add, update and delete, and kills the leader halfway.
 
-  pnpm check-build [options]
+  pnpm check build [options]
 
   --documents N  the size of the collection, from ${documentsMin} (900000)
   --writers N    how many writes are in flight (32)

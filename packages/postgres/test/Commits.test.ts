@@ -12,6 +12,7 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { onTestFinished, vi } from "vitest"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 import * as Appender from "../src/internal/appender.ts"
 import * as Engine from "../src/internal/engine.ts"
 import * as Forwarder from "../src/internal/forwarder.ts"
@@ -76,27 +77,29 @@ const start = Effect.fnUntraced(function* (url: string, options?: Engine.Options
   return { begin, calls, commit, engine, server }
 })
 
-test("[PG80] a node that commits alone reads once and writes once, and finds the result of a retry @long", function* ({
-  url
-}) {
-  const { calls, commit } = yield* start(url)
-  yield* commit([add("a", "a", inSession(1))])
-  assert.deepEqual(calls, ["read", "write"])
-  assert.deepEqual(yield* commit([add("b", "a", inSession(2))]), ["DuplicateKey"])
-  assert.deepEqual(yield* commit([add("b", "a", inSession(2))]), ["DuplicateKey"])
-})
+long(test)(
+  "[PG80] a node that commits alone reads once and writes once, and finds the result of a retry",
+  function* ({ url }) {
+    const { calls, commit } = yield* start(url)
+    yield* commit([add("a", "a", inSession(1))])
+    assert.deepEqual(calls, ["read", "write"])
+    assert.deepEqual(yield* commit([add("b", "a", inSession(2))]), ["DuplicateKey"])
+    assert.deepEqual(yield* commit([add("b", "a", inSession(2))]), ["DuplicateKey"])
+  }
+)
 
-test("[PG80] a group that another node overtakes writes nothing, and nor does the next", function* ({
-  url
-}) {
-  const { begin, calls, commit, server } = yield* start(url)
-  const first = yield* begin(add("a", "taken"))
-  const second = yield* Effect.forkChild(commit([add("b")]))
-  yield* until(() => calls.length > 0)
-  yield* (yield* Engine.make(server)).commit([{ command: add("c", "taken") }])
-  assert.deepEqual([yield* first, yield* Fiber.join(second)], [[], []])
-  assert.deepEqual(yield* commit([add("a", "taken"), add("b")]), ["DuplicateKey", "Written"])
-})
+long(test)(
+  "[PG80] a group that another node overtakes writes nothing, and nor does the next",
+  function* ({ url }) {
+    const { begin, calls, commit, server } = yield* start(url)
+    const first = yield* begin(add("a", "taken"))
+    const second = yield* Effect.forkChild(commit([add("b")]))
+    yield* until(() => calls.length > 0)
+    yield* (yield* Engine.make(server)).commit([{ command: add("c", "taken") }])
+    assert.deepEqual([yield* first, yield* Fiber.join(second)], [[], []])
+    assert.deepEqual(yield* commit([add("a", "taken"), add("b")]), ["DuplicateKey", "Written"])
+  }
+)
 
 test("[PG43] [PG80] a streak writes nothing under a new log id", function* ({ sql, url }) {
   const { begin, server } = yield* start(url)
@@ -129,24 +132,25 @@ test("[PG81] a group is computed while the last is written, unless it needs what
   }
 })
 
-test("[PG81] the queue commits each command once and in order, while another node commits too", function* ({
-  url
-}) {
-  const { engine, server } = yield* start(url)
-  const other = yield* Engine.make(server)
-  const { appendAll, resultAt } = Appender.make(yield* Groups.make(engine.commit), engine.limits)
-  for (const round of Arr.range(1, 12)) {
-    const entries = Arr.makeBy(60, (at) => entryOf(add(`${round} ${at}`, `${round} ${at % 59}`)))
-    const overtake = round % 4 === 0 ? other.commit([{ command: add(`${round}`) }]) : Effect.void
-    const [indexes] = yield* Effect.all([appendAll(entries), overtake], { concurrency: 2 })
-    assert.deepEqual(
-      indexes,
-      indexes.toSorted((a, b) => Number(a) - Number(b))
-    )
-    const tags = indexes.map((index) => resultAt(index as LogIndex)!._tag)
-    assert.deepEqual(tags, [...Arr.replicate("Written", 59), "DuplicateKey"])
+long(test)(
+  "[PG81] the queue commits each command once and in order, while another node commits too",
+  function* ({ url }) {
+    const { engine, server } = yield* start(url)
+    const other = yield* Engine.make(server)
+    const { appendAll, resultAt } = Appender.make(yield* Groups.make(engine.commit), engine.limits)
+    for (const round of Arr.range(1, 12)) {
+      const entries = Arr.makeBy(60, (at) => entryOf(add(`${round} ${at}`, `${round} ${at % 59}`)))
+      const overtake = round % 4 === 0 ? other.commit([{ command: add(`${round}`) }]) : Effect.void
+      const [indexes] = yield* Effect.all([appendAll(entries), overtake], { concurrency: 2 })
+      assert.deepEqual(
+        indexes,
+        indexes.toSorted((a, b) => Number(a) - Number(b))
+      )
+      const tags = indexes.map((index) => resultAt(index as LogIndex)!._tag)
+      assert.deepEqual(tags, [...Arr.replicate("Written", 59), "DuplicateKey"])
+    }
   }
-})
+)
 
 const failed = (started: boolean) => () => Effect.fail(new CallFailed({ started }))
 
@@ -201,30 +205,34 @@ const slow = ({ language, operation, sender }: Command, ms: () => number): Comma
   }
 })
 
-test("[PG83] a commit that computes for longer than a frozen node keeps the lock succeeds @long", function* ({
-  url
-}) {
-  const server = yield* openSchema(url)
-  const [one, other, third] = yield* Effect.replicateEffect(Engine.make(server), 3)
-  yield* other!.commit([{ command: command({ _tag: "CreateCollection", collection }) }])
-  const hasLock = Deferred.makeUnsafe<void>()
-  const pauses = Arr.replicate((lockIdleMs + 200) / 8, 8)
-  const pause = () => (Deferred.doneUnsafe(hasLock, Effect.void), pauses.pop() ?? 0)
-  const steps = pauses.map((_, at) => ({ command: slow(add(`${at}`, "n".repeat(300_000)), pause) }))
-  const waiting = Effect.andThen(
-    Deferred.await(hasLock),
-    Effect.eventually(other!.commit([{ command: add("later") }]))
-  )
-  const [first, second] = yield* Effect.all([one!.commit(steps), waiting], { concurrency: 2 })
-  assert.deepEqual(
-    [...first, ...second].map(({ index }) => Number(index)),
-    Arr.range(2, 10)
-  )
+long(test)(
+  "[PG83] a commit that computes for longer than a frozen node keeps the lock succeeds",
+  function* ({ url }) {
+    const server = yield* openSchema(url)
+    const [one, other, third] = yield* Effect.replicateEffect(Engine.make(server), 3)
+    yield* other!.commit([{ command: command({ _tag: "CreateCollection", collection }) }])
+    const hasLock = Deferred.makeUnsafe<void>()
+    const pauses = Arr.replicate((lockIdleMs + 200) / 8, 8)
+    const pause = () => (Deferred.doneUnsafe(hasLock, Effect.void), pauses.pop() ?? 0)
+    const steps = pauses.map((_, at) => ({
+      command: slow(add(`${at}`, "n".repeat(300_000)), pause)
+    }))
+    const waiting = Effect.andThen(
+      Deferred.await(hasLock),
+      Effect.eventually(other!.commit([{ command: add("later") }]))
+    )
+    const [first, second] = yield* Effect.all([one!.commit(steps), waiting], { concurrency: 2 })
+    assert.deepEqual(
+      [...first, ...second].map(({ index }) => Number(index)),
+      Arr.range(2, 10)
+    )
 
-  pauses.push(lockIdleMs + 200)
-  const [inOneStep] = yield* third!.commit([{ command: slow(add("at once"), pause) }])
-  assert.equal(inOneStep!.result!._tag, "Written")
-}, 60_000)
+    pauses.push(lockIdleMs + 200)
+    const [inOneStep] = yield* third!.commit([{ command: slow(add("at once"), pause) }])
+    assert.equal(inOneStep!.result!._tag, "Written")
+  },
+  60_000
+)
 
 test("[PG84] a node loads and keeps only so many bytes of stored results", function* ({ url }) {
   const { commit, engine } = yield* start(url, { limits: { workBytes: 200_000 } })

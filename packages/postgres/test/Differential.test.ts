@@ -1,4 +1,4 @@
-/** The engine beside the embedded store. `pnpm check-postgres` runs the random rounds for longer. */
+/** The engine beside the embedded store. `pnpm check postgres` runs the random rounds for longer. */
 import { assert } from "@effect/vitest"
 import { dueMs } from "@distri/store/apply/expiry"
 import { preview } from "@distri/store/apply/preview"
@@ -20,6 +20,7 @@ import { openSchema, round } from "./differential/round.ts"
 import { Tally, Twins } from "./differential/Twins.ts"
 import { drawer, index as wordIndex } from "../../harness/drawnTexts.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 
 const test = withSharedServer()
 
@@ -51,47 +52,51 @@ const remove = (filter: Fields): Operation => ({ _tag: "DeleteDocuments", collec
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const indexesOn = (...paths: ReadonlyArray<string>) => paths.map((name) => ({ name, keys: [name] }))
 
-test("[PG1] [PG81] random commands and reads end as in the embedded store @long", function* ({
-  url
-}) {
-  const tally = new Tally()
-  for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
-  assert.includeMembers(
-    [...tally.keys()],
-    ["result: Written", "reads of an old version", "groups that overlapped"]
-  )
-})
+long(test)(
+  "[PG1] [PG81] random commands and reads end as in the embedded store",
+  function* ({ url }) {
+    const tally = new Tally()
+    for (const seed of [2, 3]) yield* round(url, seed, 400, tally)
+    assert.includeMembers(
+      [...tally.keys()],
+      ["result: Written", "reads of an old version", "groups that overlapped"]
+    )
+  }
+)
 
-test("[PG1] mutations and live queries on two nodes end as on the embedded store @long", function* ({
-  url
-}) {
-  yield* roundOfFunctions(url, 0, 3, new Tally())
-})
+long(test)(
+  "[PG1] mutations and live queries on two nodes end as on the embedded store",
+  function* ({ url }) {
+    yield* roundOfFunctions(url, 0, 3, new Tally())
+  }
+)
 
-test("[PG1] the planner chooses as in the embedded store, although it counts few entries at first", function* ({
-  url
-}) {
-  const { read, write } = yield* start(url)
+long(test)(
+  "[PG1] the planner chooses as in the embedded store, although it counts few entries at first",
+  function* ({ url }) {
+    const { read, write } = yield* start(url)
 
-  yield* write(
-    create({ indexes: indexesOn("a", "b", "c") }),
-    ...range(320).map((n) => add(n, { a: 1, b: +(n < 150), c: +(n < 90) }))
-  )
-  yield* read(explanationOf({ collection, filter: { a: 1, b: 1, c: 1 } }))
-})
+    yield* write(
+      create({ indexes: indexesOn("a", "b", "c") }),
+      ...range(320).map((n) => add(n, { a: 1, b: +(n < 150), c: +(n < 90) }))
+    )
+    yield* read(explanationOf({ collection, filter: { a: 1, b: 1, c: 1 } }))
+  }
+)
 
-test("[PG1] a document in several ranges of a merge is scanned in each, and returned once", function* ({
-  url
-}) {
-  const { read, write } = yield* start(url, { limits: { cacheBytes: 0 } })
-  yield* write(
-    create({ indexes: indexesOn("tags") }),
-    ...range(9).map((n) => add(n, { tags: range(7) }))
-  )
-  const query = { collection, filter: { tags: { $in: range(7) } } }
-  yield* read(explanationOf(query))
-  yield* read(pageOf(query, { limit: 4 }))
-})
+long(test)(
+  "[PG1] a document in several ranges of a merge is scanned in each, and returned once",
+  function* ({ url }) {
+    const { read, write } = yield* start(url, { limits: { cacheBytes: 0 } })
+    yield* write(
+      create({ indexes: indexesOn("tags") }),
+      ...range(9).map((n) => add(n, { tags: range(7) }))
+    )
+    const query = { collection, filter: { tags: { $in: range(7) } } }
+    yield* read(explanationOf(query))
+    yield* read(pageOf(query, { limit: 4 }))
+  }
+)
 
 test("[PG1] a session is refused while it has too many unacknowledged results", function* ({
   url
@@ -119,15 +124,16 @@ test("[PG1] a session is refused while it has too many unacknowledged results", 
   )
 })
 
-test("[PG2] an old version finds its next expiry behind documents that were added later", function* ({
-  url
-}) {
-  const { node, read, write } = yield* start(url)
-  yield* write(create({ expires: "until" }), add("old", { until: new Date(9) }))
-  const old = node.states.at(-1)!
-  yield* write(...[1, 2, 3, 4, 5, 6].map((ms) => add(ms, { until: new Date(ms) })))
-  yield* read({ kind: "next expiry", asked: collection, begin: dueMs }, old)
-})
+long(test)(
+  "[PG2] an old version finds its next expiry behind documents that were added later",
+  function* ({ url }) {
+    const { node, read, write } = yield* start(url)
+    yield* write(create({ expires: "until" }), add("old", { until: new Date(9) }))
+    const old = node.states.at(-1)!
+    yield* write(...[1, 2, 3, 4, 5, 6].map((ms) => add(ms, { until: new Date(ms) })))
+    yield* read({ kind: "next expiry", asked: collection, begin: dueMs }, old)
+  }
+)
 
 test("[PG3] a write that examines too many documents is refused, and the rest of its group is not", function* ({
   url
@@ -235,30 +241,31 @@ test("[PG4] a page ends by the size of its text, in which a number may have 309 
   assert.lengthOf(page!, 1)
 })
 
-test("[TX1] [TX6] [TX7] [TX10] searches, folded sorts and sparse keys end as in the embedded store @long", function* ({
-  url
-}) {
-  const { node, read, write } = yield* start(url)
-  const draw = drawer(3)
-  const sorted = { name: "sorted", keys: ["org", "subject.$folded.$sparse"], unique: true }
-  const tickets = (from: number) => range(60).map((n) => add(from + n, draw.ticket(from + n)))
-  yield* write({ _tag: "SetLanguage", language: 4 })
-  yield* write(create({ indexes: [wordIndex, sorted] }), ...tickets(0))
-  yield* write(
-    add("long", { org: 0, body: `打印机 ${range(5000).join()}` }),
-    add("bare", { org: 0 }),
-    add("joined", { org: 0, body: "Wi\u2011Fi, hifi 바나나" })
-  )
-  const earlier = node.states.at(-1)!
-  yield* write(...tickets(60), ...range(4).map(() => remove(draw.query().filter)))
-  assert.isAbove(node.states.at(-1)!.documents, 30)
-  const byName = { collection, filter: { org: 0 }, sort: [["subject.$folded", -1]] } as const
-  const variants = ["wifi", "hi-fi ㅂ", "wif 반", "wifi 반"].map((text) => ({
-    collection,
-    filter: { org: 0, $search: { text, fields: ["body"] } }
-  }))
-  for (const query of [byName, ...variants, ...range(25).map(draw.query)]) {
-    yield* read(pageOf(query, { limit: 20 }))
-    yield* read(explanationOf(query), earlier)
+long(test)(
+  "[TX1] [TX6] [TX7] [TX10] searches, folded sorts and sparse keys end as in the embedded store",
+  function* ({ url }) {
+    const { node, read, write } = yield* start(url)
+    const draw = drawer(3)
+    const sorted = { name: "sorted", keys: ["org", "subject.$folded.$sparse"], unique: true }
+    const tickets = (from: number) => range(60).map((n) => add(from + n, draw.ticket(from + n)))
+    yield* write({ _tag: "SetLanguage", language: 4 })
+    yield* write(create({ indexes: [wordIndex, sorted] }), ...tickets(0))
+    yield* write(
+      add("long", { org: 0, body: `打印机 ${range(5000).join()}` }),
+      add("bare", { org: 0 }),
+      add("joined", { org: 0, body: "Wi\u2011Fi, hifi 바나나" })
+    )
+    const earlier = node.states.at(-1)!
+    yield* write(...tickets(60), ...range(4).map(() => remove(draw.query().filter)))
+    assert.isAbove(node.states.at(-1)!.documents, 30)
+    const byName = { collection, filter: { org: 0 }, sort: [["subject.$folded", -1]] } as const
+    const variants = ["wifi", "hi-fi ㅂ", "wif 반", "wifi 반"].map((text) => ({
+      collection,
+      filter: { org: 0, $search: { text, fields: ["body"] } }
+    }))
+    for (const query of [byName, ...variants, ...range(25).map(draw.query)]) {
+      yield* read(pageOf(query, { limit: 20 }))
+      yield* read(explanationOf(query), earlier)
+    }
   }
-})
+)

@@ -21,6 +21,7 @@ import * as Server from "../src/internal/server.ts"
 import * as Postgres from "../../harness/postgres/Postgres.ts"
 import * as Proxy from "../../harness/postgres/Proxy.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 
 const test = withSharedServer()
 
@@ -52,85 +53,100 @@ const open = (url: string, schema: string) =>
 const until = <E>(holds: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(holds, 10), { until: (held) => held })
 
-test("[PG40] a write or mutation whose reply is lost takes effect once @long", function* ({
-  address
-}) {
-  const proxy = yield* Proxy.make(() => address)
-  const { count, increment, mutate } = yield* startCloud(proxy.url, "replies")
-  const withLoss = <A, E>(write: Effect.Effect<A, E>) =>
-    Effect.zipWith(proxy.loseReply("reset"), write, (_, result) => result, { concurrent: true })
-  // Opens the session.
-  yield* increment
-
-  yield* withLoss(increment)
-  assert.strictEqual(yield* count, 2)
-  assert.strictEqual(yield* withLoss(mutate("key")), 3)
-  assert.strictEqual(yield* count, 3)
-})
-
-test("@long a node gives up a commit whose connection is silent", function* ({ address }) {
-  const proxy = yield* Proxy.make(() => address)
-  const { count, increment } = yield* startCloud(proxy.url, "silence")
-  yield* increment
-  yield* Effect.all([proxy.loseReply("silence"), increment], { concurrency: 2 })
-  assert.strictEqual(yield* count, 2)
-}, 60_000)
-
-test("[PG41] [PG60] a crash of the server loses nothing, and a watch continues", function* (postgres) {
-  const { count, counters, increment } = yield* startCloud(postgres.url, "crash")
-  const seen: Array<number | string | undefined> = []
-  yield* Stream.runForEach(counters.watch(), (event) =>
-    Effect.sync(() => seen.push("after" in event ? event.after?.count : event.kind))
-  ).pipe(Effect.forkChild)
-  yield* until(Effect.sync(() => seen.length > 0))
-  yield* increment
-
-  yield* postgres.crash
-  yield* Effect.all([increment, postgres.start], { concurrency: 2 })
-  assert.strictEqual(yield* count, 2)
-  yield* until(Effect.sync(() => seen.includes(2)))
-  assert.deepStrictEqual(seen, ["ready", 1, 2])
-  // The disk might have been restored.
-  assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e9)
-})
-
-test("[PG42] after a failover that loses commits, a node stops and says what to do @long", function* (postgres) {
-  let primary = postgres
-  const proxy = yield* Proxy.make(() => primary.address)
-  const outer = yield* Effect.context<Scope.Scope>()
-  const [standby, token] = yield* Effect.gen(function* () {
-    const { count, counters, increment, logs, mutate, node, problem } = yield* startCloud(
-      proxy.url,
-      "loss"
-    )
-    yield* mutate("kept")
-    const [ready] = yield* Stream.runCollect(Stream.take(counters.watch(), 1))
-    const lagging = yield* Effect.provide(Postgres.startStandby(postgres, "standby"), outer)
-    yield* lagging.sql("select pg_promote()")
+long(test)(
+  "[PG40] a write or mutation whose reply is lost takes effect once",
+  function* ({ address }) {
+    const proxy = yield* Proxy.make(() => address)
+    const { count, increment, mutate } = yield* startCloud(proxy.url, "replies")
+    const withLoss = <A, E>(write: Effect.Effect<A, E>) =>
+      Effect.zipWith(proxy.loseReply("reset"), write, (_, result) => result, { concurrent: true })
+    // Opens the session.
     yield* increment
 
-    primary = lagging
-    yield* proxy.reset
-    yield* until(Effect.sync(() => logs.some((line) => line.includes("has stopped"))))
-    assert.match(logs.join("\n"), /PostgreSQL has lost commits.* Otherwise restart all nodes/)
-    const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [count, increment, mutate("kept")]
-    const served = yield* Effect.forEach(
-      calls,
-      (call) => Effect.isSuccess(Effect.timeout(call, 300)),
-      { concurrency: 3 }
-    )
-    assert.deepStrictEqual(served, [false, false, false])
-    assert.notStrictEqual((yield* node.stats).role, "leader")
-    assert.include(yield* problem, "has stopped (LogRegressed)")
-    assert(ready?.kind === "ready")
-    return [lagging, ready.token] as const
-  }).pipe(Effect.scoped)
+    yield* withLoss(increment)
+    assert.strictEqual(yield* count, 2)
+    assert.strictEqual(yield* withLoss(mutate("key")), 3)
+    assert.strictEqual(yield* count, 3)
+  }
+)
 
-  const { counters, mutate } = yield* startCloud(standby.url, "loss")
-  assert.strictEqual(yield* mutate("new"), 2)
-  const error = yield* Effect.flip(Stream.runHead(counters.watch({ from: token })))
-  assert.strictEqual(error._tag, "ResumeInvalid")
-})
+long(test)(
+  "a node gives up a commit whose connection is silent",
+  function* ({ address }) {
+    const proxy = yield* Proxy.make(() => address)
+    const { count, increment } = yield* startCloud(proxy.url, "silence")
+    yield* increment
+    yield* Effect.all([proxy.loseReply("silence"), increment], { concurrency: 2 })
+    assert.strictEqual(yield* count, 2)
+  },
+  60_000
+)
+
+long(test)(
+  "[PG41] [PG60] a crash of the server loses nothing, and a watch continues",
+  function* (postgres) {
+    const { count, counters, increment } = yield* startCloud(postgres.url, "crash")
+    const seen: Array<number | string | undefined> = []
+    yield* Stream.runForEach(counters.watch(), (event) =>
+      Effect.sync(() => seen.push("after" in event ? event.after?.count : event.kind))
+    ).pipe(Effect.forkChild)
+    yield* until(Effect.sync(() => seen.length > 0))
+    yield* increment
+
+    yield* postgres.crash
+    yield* Effect.all([increment, postgres.start], { concurrency: 2 })
+    assert.strictEqual(yield* count, 2)
+    yield* until(Effect.sync(() => seen.includes(2)))
+    assert.deepStrictEqual(seen, ["ready", 1, 2])
+    // The disk might have been restored.
+    assert.isAbove(Option.getOrThrow(yield* counters.get("a")).rev, 1e9)
+  }
+)
+
+long(test)(
+  "[PG42] after a failover that loses commits, a node stops and says what to do",
+  function* (postgres) {
+    let primary = postgres
+    const proxy = yield* Proxy.make(() => primary.address)
+    const outer = yield* Effect.context<Scope.Scope>()
+    const [standby, token] = yield* Effect.gen(function* () {
+      const { count, counters, increment, logs, mutate, node, problem } = yield* startCloud(
+        proxy.url,
+        "loss"
+      )
+      yield* mutate("kept")
+      const [ready] = yield* Stream.runCollect(Stream.take(counters.watch(), 1))
+      const lagging = yield* Effect.provide(Postgres.startStandby(postgres, "standby"), outer)
+      yield* lagging.sql("select pg_promote()")
+      yield* increment
+
+      primary = lagging
+      yield* proxy.reset
+      yield* until(Effect.sync(() => logs.some((line) => line.includes("has stopped"))))
+      assert.match(logs.join("\n"), /PostgreSQL has lost commits.* Otherwise restart all nodes/)
+      const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+        count,
+        increment,
+        mutate("kept")
+      ]
+      const served = yield* Effect.forEach(
+        calls,
+        (call) => Effect.isSuccess(Effect.timeout(call, 300)),
+        { concurrency: 3 }
+      )
+      assert.deepStrictEqual(served, [false, false, false])
+      assert.notStrictEqual((yield* node.stats).role, "leader")
+      assert.include(yield* problem, "has stopped (LogRegressed)")
+      assert(ready?.kind === "ready")
+      return [lagging, ready.token] as const
+    }).pipe(Effect.scoped)
+
+    const { counters, mutate } = yield* startCloud(standby.url, "loss")
+    assert.strictEqual(yield* mutate("new"), 2)
+    const error = yield* Effect.flip(Stream.runHead(counters.watch({ from: token })))
+    assert.strictEqual(error._tag, "ResumeInvalid")
+  }
+)
 
 test("[PG43] a node that knows no lost commit writes nothing under a new log id", function* (postgres) {
   const server = yield* open(postgres.url, "renewed")
@@ -144,38 +160,41 @@ test("[PG43] a node that knows no lost commit writes nothing under a new log id"
   assert.deepInclude(yield* Effect.flip(write), { reason: "LogRegressed" })
 })
 
-test("[PG44] a mutation is replayed only once the synchronous standby has its outcome", function* (postgres) {
-  const { mutate } = yield* startCloud(postgres.url, "replay")
-  const waitFor = (names: string) =>
-    Effect.andThen(
-      postgres.sql(`alter system set synchronous_standby_names = '${names}'`),
-      postgres.sql("select pg_reload_conf()")
-    )
-  const waiting = (count: number, event = "SyncRep") =>
-    postgres.sql("select from pg_stat_activity where wait_event = $1", event).pipe(
-      Effect.map(({ length }) => length >= count),
-      until
-    )
-  yield* mutate("key")
-  yield* mutate("other")
-  yield* Effect.acquireRelease(waitFor("absent"), () => waitFor(""))
-  // The setting holds when a write waits.
-  const write = postgres.sql("select pg_logical_emit_message(true, '', '')::text")
-  const writing = yield* Effect.forkChild(Effect.forever(write))
-  yield* waiting(1)
+long(test)(
+  "[PG44] a mutation is replayed only once the synchronous standby has its outcome",
+  function* (postgres) {
+    const { mutate } = yield* startCloud(postgres.url, "replay")
+    const waitFor = (names: string) =>
+      Effect.andThen(
+        postgres.sql(`alter system set synchronous_standby_names = '${names}'`),
+        postgres.sql("select pg_reload_conf()")
+      )
+    const waiting = (count: number, event = "SyncRep") =>
+      postgres.sql("select from pg_stat_activity where wait_event = $1", event).pipe(
+        Effect.map(({ length }) => length >= count),
+        until
+      )
+    yield* mutate("key")
+    yield* mutate("other")
+    yield* Effect.acquireRelease(waitFor("absent"), () => waitFor(""))
+    // The setting holds when a write waits.
+    const write = postgres.sql("select pg_logical_emit_message(true, '', '')::text")
+    const writing = yield* Effect.forkChild(Effect.forever(write))
+    yield* waiting(1)
 
-  const replay = yield* Effect.forkChild(mutate("key"))
-  assert.isTrue(yield* Effect.raceFirst(Effect.as(Fiber.join(replay), false), waiting(2)))
-  // Further replays queue behind it, with a timeout, so they do not use up the server's connections.
-  yield* Effect.forkChild(mutate("other"))
-  const queued = Effect.as(waiting(1, "transactionid"), true)
-  assert.isTrue(yield* Effect.raceFirst(queued, Effect.as(waiting(3), false)))
-  yield* Fiber.interrupt(writing)
-  yield* waitFor("")
-  assert.strictEqual(yield* Fiber.join(replay), 1)
-})
+    const replay = yield* Effect.forkChild(mutate("key"))
+    assert.isTrue(yield* Effect.raceFirst(Effect.as(Fiber.join(replay), false), waiting(2)))
+    // Further replays queue behind it, with a timeout, so they do not use up the server's connections.
+    yield* Effect.forkChild(mutate("other"))
+    const queued = Effect.as(waiting(1, "transactionid"), true)
+    assert.isTrue(yield* Effect.raceFirst(queued, Effect.as(waiting(3), false)))
+    yield* Fiber.interrupt(writing)
+    yield* waitFor("")
+    assert.strictEqual(yield* Fiber.join(replay), 1)
+  }
+)
 
-test("[PG45] a standby, to which a pooler may lead, answers no read @long", function* (postgres) {
+long(test)("[PG45] a standby, to which a pooler may lead, answers no read", function* (postgres) {
   const server = yield* open(postgres.url, "behind")
   const head = (yield* Engine.make(server)).follower.head()
   yield* postgres.sql("alter function behind.since_2 set search_path = behind")
@@ -188,7 +207,7 @@ test("[PG45] a standby, to which a pooler may lead, answers no read @long", func
   }
 })
 
-test("a version that the server announces and lacks is asked for once", function* ({ url }) {
+long(test)("a version that the server announces and lacks is asked for once", function* ({ url }) {
   const server = yield* open(url, "announced")
   let asked = 0
   const { loader } = yield* Engine.make({

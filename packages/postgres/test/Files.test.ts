@@ -1,4 +1,5 @@
 /** The sweeper of files, when the documents are in PostgreSQL. */
+// @module-tag long
 import { CloudNode } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -13,7 +14,7 @@ import { PostgresEngine } from "../src/index.ts"
 
 const test = withSharedServer()
 
-test("[FI11] no file is swept whose id a drawn document hides, and any other is @long", function* ({
+test("[FI11] no file is swept whose id a drawn document hides, and any other is", function* ({
   url
 }) {
   const start = CloudNode.layer(Api, {

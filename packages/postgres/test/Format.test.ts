@@ -1,4 +1,5 @@
 /** Every release opens the dump of every format. `format/make.ts` writes that of a new one. */
+// @module-tag long
 import * as State from "@distri/store/state/State"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import { assert } from "@effect/vitest"

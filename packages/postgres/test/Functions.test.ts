@@ -7,6 +7,7 @@ import * as Layer from "effect/Layer"
 import { bodyOf, Items, items, many } from "../../core/test/functions/mutations.ts"
 import { Numbers, range } from "../../core/test/functions/topics.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 import { inShop, type Shop, until } from "./shop.ts"
 
 const test = withSharedServer()
@@ -38,8 +39,8 @@ function* byIndex() {
   return (yield* items.deleteAll({ code: "7" })).modified
 }
 
-test(
-  "[PG30] a query that could not read goes elsewhere, even if it catches the defect @long",
+long(test)(
+  "[PG30] a query that could not read goes elsewhere, even if it catches the defect",
   inShop(
     function* (shop) {
       yield* shop.stored.add(tea)
@@ -50,7 +51,7 @@ test(
   )
 )
 
-test(
+long(test)(
   "[PG30] a query waits for a server that restarts in the middle of its run",
   inShop(function* (shop, server) {
     yield* shop.stored.add(tea)
@@ -76,7 +77,7 @@ test(
   )
 )
 
-test(
+long(test)(
   "[PG31] mutations take effect once when the replies to their commits are lost",
   inShop(function* ({ faults, mutate, stored }) {
     yield* stored.add(tea)
@@ -87,7 +88,7 @@ test(
   })
 )
 
-test(
+long(test)(
   "[PG32] a consumer that could not read does not fail on its event",
   inShop(function* (shop) {
     yield* shop.stored.add(tea)
@@ -125,7 +126,7 @@ test(
   })
 )
 
-test(
+long(test)(
   "[PG34] mutations on one document share commits, although their reads take time",
   inShop(function* ({ faults, mutate, stored }) {
     const { version } = yield* stored.add(tea)
@@ -137,7 +138,7 @@ test(
   })
 )
 
-test(
+long(test)(
   "[PG35] maxScanned holds on PostgreSQL as on the embedded store",
   inShop(
     function* ({ mutate, stored }) {

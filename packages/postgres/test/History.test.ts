@@ -11,6 +11,7 @@ import { PostgresEngine } from "../src/index.ts"
 import { prune } from "../src/internal/pruner.ts"
 import * as Server from "../src/internal/server.ts"
 import * as Postgres from "../../harness/postgres/Postgres.ts"
+import { long } from "../../harness/tags.ts"
 
 const document = Schema.Struct({ _id: Schema.String, n: Schema.Int })
 const indexes = [{ name: "n", keys: ["n"] }] as const
@@ -43,8 +44,8 @@ const withServer = (
           Effect.flatMap(Postgres.start(), (postgres) => Effect.gen(() => test(postgres))) as never
       )
 
-withServer(
-  "[PG5] a resume token outlives all nodes, until its changes are pruned @long",
+long(withServer)(
+  "[PG5] a resume token outlives all nodes, until its changes are pruned",
   function* ({ url }) {
     const token = yield* withCloud(
       url,
@@ -80,8 +81,8 @@ withServer(
   }
 )
 
-withServer(
-  "[PG6] the leader deletes what is old or dropped, and nothing else @long",
+long(withServer)(
+  "[PG6] the leader deletes what is old or dropped, and nothing else",
   function* ({ sql, url }) {
     const server = yield* Server.open({ url }, "distri")
     const tables = [
@@ -134,7 +135,7 @@ withServer(
   }
 )
 
-withServer("[PG7] builds an index beyond the budget of the heap @long", function* ({ url }) {
+long(withServer)("[PG7] builds an index beyond the budget of the heap", function* ({ url }) {
   const spare = { bytes: Infinity }
   const memory = { heapBytes: 16 * 1024 ** 2, spare: () => spare, collect: () => {} }
   const load = Effect.map(Load, (idle) => ({ ...idle, memory }))

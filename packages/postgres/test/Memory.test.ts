@@ -1,4 +1,4 @@
-/** Many reads share the memory of a node. `pnpm check-crowd` tries that on a real heap. */
+/** Many reads share the memory of a node. `pnpm check crowd` tries that on a real heap. */
 import { CurrentRequest } from "@distri/core/rpc/RequestContext"
 import { Overloaded } from "@distri/core/rpc/RpcError"
 import * as Work from "@distri/store/Work"
@@ -8,6 +8,7 @@ import * as Fiber from "effect/Fiber"
 import { bodyOf, items } from "../../core/test/functions/mutations.ts"
 import { range } from "../../core/test/functions/topics.ts"
 import { withSharedServer } from "../../harness/postgres/sharedServer.ts"
+import { long } from "../../harness/tags.ts"
 import { Budget, Share, smallBytes } from "../src/internal/budget.ts"
 import { running } from "../src/internal/run.ts"
 import { bySystem } from "./differential/Commands.ts"
@@ -55,30 +56,32 @@ const startEngine = Effect.fnUntraced(function* (url: string, turnWaitMs: number
   return { runner, sort }
 })
 
-test("[PG70] reads that find no room wait for their turn, and have the same results @long", function* ({
-  url
-}) {
-  const { runner, sort } = yield* startEngine(url, 60_000)
-  const skips = [40, 41, 42, 43]
-  const alone = yield* Effect.forEach(skips, sort)
-  const holder = yield* Effect.forkChild(runner.run(hog))
-  const impatient = yield* Effect.forkChild(sort(40))
-  yield* until(runner.memory.isShort)
-  yield* Fiber.interrupt(impatient)
-  const together = yield* Effect.forkChild(Effect.forEach(skips, sort, { concurrency: 4 }))
-  yield* until(runner.memory.isShort)
-  yield* Fiber.interrupt(holder)
-  assert.deepEqual(yield* Fiber.join(together), alone)
-})
+long(test)(
+  "[PG70] reads that find no room wait for their turn, and have the same results",
+  function* ({ url }) {
+    const { runner, sort } = yield* startEngine(url, 60_000)
+    const skips = [40, 41, 42, 43]
+    const alone = yield* Effect.forEach(skips, sort)
+    const holder = yield* Effect.forkChild(runner.run(hog))
+    const impatient = yield* Effect.forkChild(sort(40))
+    yield* until(runner.memory.isShort)
+    yield* Fiber.interrupt(impatient)
+    const together = yield* Effect.forkChild(Effect.forEach(skips, sort, { concurrency: 4 }))
+    yield* until(runner.memory.isShort)
+    yield* Fiber.interrupt(holder)
+    assert.deepEqual(yield* Fiber.join(together), alone)
+  }
+)
 
-test("[PG70] a read whose turn does not come is Overloaded, and a scan that holds little passes", function* ({
-  url
-}) {
-  const { runner, sort } = yield* startEngine(url, 1)
-  yield* Effect.forkChild(runner.run(hog))
-  assert.deepInclude(yield* Effect.flip(sort(40)), { _tag: "Overloaded", reason: "memory" })
-  assert.deepInclude(yield* sort(0), { _tag: "Page" })
-})
+long(test)(
+  "[PG70] a read whose turn does not come is Overloaded, and a scan that holds little passes",
+  function* ({ url }) {
+    const { runner, sort } = yield* startEngine(url, 1)
+    yield* Effect.forkChild(runner.run(hog))
+    assert.deepInclude(yield* Effect.flip(sort(40)), { _tag: "Overloaded", reason: "memory" })
+    assert.deepInclude(yield* sort(0), { _tag: "Page" })
+  }
+)
 
 const careless = (read: Effect.Effect<unknown, unknown, unknown>) =>
   bodyOf(Effect.catchCause(Effect.as(read, "read"), () => Effect.succeed("caught")))
@@ -108,7 +111,7 @@ const refusesUntil = Effect.fnUntraced(function* (
   assert.notInclude(refused, "caught")
 })
 
-test(
+long(test)(
   "[PG71] a handler whose read is Overloaded has no result and no outcome",
   inShop(function* (shop) {
     yield* shop.stored.add({ _id: "tea", count: 1 })
@@ -124,7 +127,7 @@ test(
   })
 )
 
-test(
+long(test)(
   "[PG71] what a handler has read counts until it ends",
   inShop(function* (shop) {
     yield* shop.stored.add({ _id: "tea", count: 1, text: "x".repeat(2 * smallBytes - 1000) })
@@ -153,7 +156,7 @@ test(
   })
 )
 
-test(
+long(test)(
   "[PG71] the wait for memory does not count towards the second of a live query",
   inShop(function* ({ database, faults, follow, stored }) {
     yield* stored.add({ _id: "tea", count: 1 })

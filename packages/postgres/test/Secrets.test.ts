@@ -1,4 +1,5 @@
 /** What `pg_dump` shows of a login, with real sockets and real encryption. */
+// @module-tag long
 import { Client, CloudNode, Mutation } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert } from "@effect/vitest"
@@ -13,7 +14,7 @@ import { PostgresEngine } from "../src/index.ts"
 
 const test = withSharedServer()
 
-test("[SE20] [SE21] a dump has neither token nor fingerprint, and another node replays @long", function* ({
+test("[SE20] [SE21] a dump has neither token nor fingerprint, and another node replays", function* ({
   sql,
   url
 }) {

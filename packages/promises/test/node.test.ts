@@ -1,3 +1,4 @@
+// @module-tag long
 import { CloudNode } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { DistriNode } from "@distri/node"
@@ -33,20 +34,18 @@ const Servers = Gateway.layer({
   Layer.provide([makeHandlers().layer, DistriNode.layer])
 )
 
-it.live(
-  "[PR3] a script finds the nodes in its environment, and exits; a gateway works too @long",
-  () =>
-    Effect.gen(function* () {
-      const [{ address }, { url }] = [yield* CloudNode, yield* Gateway]
-      yield* Effect.promise(async () => {
-        await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", script], {
-          cwd: import.meta.dirname,
-          env: { ...process.env, DISTRI_NODES: address }
-        })
-        await using cloud = await connect({ url, token: async () => "ada" })
-        assert.strictEqual(await cloud.call(Mine), 7)
-        assert.strictEqual(await cloud.collection(Counters).count(), 1)
-        assert.throws(() => cloud.as(Me, { id: "bob" }), "takes the user from the login")
+it.live("[PR3] a script finds the nodes in its environment, and exits; a gateway works too", () =>
+  Effect.gen(function* () {
+    const [{ address }, { url }] = [yield* CloudNode, yield* Gateway]
+    yield* Effect.promise(async () => {
+      await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", script], {
+        cwd: import.meta.dirname,
+        env: { ...process.env, DISTRI_NODES: address }
       })
-    }).pipe(Effect.provide(Servers))
+      await using cloud = await connect({ url, token: async () => "ada" })
+      assert.strictEqual(await cloud.call(Mine), 7)
+      assert.strictEqual(await cloud.collection(Counters).count(), 1)
+      assert.throws(() => cloud.as(Me, { id: "bob" }), "takes the user from the login")
+    })
+  }).pipe(Effect.provide(Servers))
 )

@@ -2,6 +2,7 @@ import { CloudNode } from "@distri/core"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import { long } from "../../harness/tags.ts"
 import { connect } from "../src/node.ts"
 import { Add, Api, Counters, makeHandlers, Me, Mine } from "./support.ts"
 
@@ -17,7 +18,7 @@ const options = (client: (nodes: ReadonlyArray<string>) => Promise<unknown>) => 
   client: ({ nodes }: Sim.Client<never, never>) => Effect.promise(() => client(nodes))
 })
 
-it.effect("[SIM23] a client with promises runs under faults, the same way each time", () =>
+long(it.effect)("[SIM23] a client with promises runs under faults, the same way each time", () =>
   Effect.gen(function* () {
     const counts: Array<number> = []
     const count = async (seeds: ReadonlyArray<string>) => {

@@ -6,6 +6,7 @@ import { Effect, Layer, Queue } from "effect"
 import { createElement as h, useEffect } from "react"
 import { flushSync } from "react-dom"
 import { renderToString } from "react-dom/server"
+import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { Add, Api, makeHandlers, Mine } from "../../promises/test/support.ts"
 import { AccountProvider, useLive, useMutation } from "../src/index.ts"
@@ -31,8 +32,8 @@ const Calls = () => {
   return void useEffect(() => void mutate({ by: 1 }), [])
 }
 
-it.live(
-  "[AC41] asks for the session after a refused query or call, and after a failure @long",
+long(it.live)(
+  "[AC41] asks for the session after a refused query or call, and after a failure",
   () =>
     Effect.gen(function* () {
       const { asked, render } = yield* start
@@ -46,7 +47,7 @@ it.live(
   30_000
 )
 
-it.live("[AC40] renews the session of a page that stays open", () =>
+long(it.live)("[AC40] renews the session of a page that stays open", () =>
   Effect.gen(function* () {
     const { asked, render } = yield* start
     render({ data: { session: { id: "a", updatedAt: new Date(0), expiresAt: new Date(20) } } }, {})

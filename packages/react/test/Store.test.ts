@@ -5,6 +5,7 @@ import { assert } from "@effect/vitest"
 import { Context, Deferred, Effect, Exit, Layer, Logger, Schedule, Scope } from "effect"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
 import { Add, Api, Hold, makeHandlers, Me, Mine, TooMuch } from "../../promises/test/support.ts"
 import { errorOf, keyOf, Store } from "../src/internal/Store.ts"
 
@@ -67,23 +68,22 @@ const start = Effect.gen(function* () {
 const until = (holds: () => boolean) =>
   Effect.repeat(Effect.void, { until: holds, schedule: Schedule.spaced("10 millis") })
 
-test("[UI1] counts each write once, also while a node stops @long", function* ({
-  add,
-  shown,
-  stops
-}) {
-  const stopping = yield* Effect.forkChild(Effect.delay(stops[0]!, "200 millis"))
-  const calls = []
-  for (let count = 1; count <= 40; count++) {
-    calls.push(add(1))
-    assert.strictEqual(shown.at(-1), count)
-    yield* Effect.sleep(count % 7 === 0 ? 150 : 9)
+long(test)(
+  "[UI1] counts each write once, also while a node stops",
+  function* ({ add, shown, stops }) {
+    const stopping = yield* Effect.forkChild(Effect.delay(stops[0]!, "200 millis"))
+    const calls = []
+    for (let count = 1; count <= 40; count++) {
+      calls.push(add(1))
+      assert.strictEqual(shown.at(-1), count)
+      yield* Effect.sleep(count % 7 === 0 ? 150 : 9)
+    }
+    for (const error of yield* Effect.all(calls)) assert.isUndefined(error)
+    yield* Effect.sleep("5 seconds")
+    assert.isDefined(stopping.pollUnsafe())
+    assert.deepStrictEqual(shown, [...Array(41).keys()])
   }
-  for (const error of yield* Effect.all(calls)) assert.isUndefined(error)
-  yield* Effect.sleep("5 seconds")
-  assert.isDefined(stopping.pollUnsafe())
-  assert.deepStrictEqual(shown, [...Array(41).keys()])
-})
+)
 
 test("[UI1] undoes a refused write, and keeps the others", function* ({ add, shown }) {
   const [, refused] = yield* Effect.all([add(1), add(10), add(2)])
@@ -92,19 +92,22 @@ test("[UI1] undoes a refused write, and keeps the others", function* ({ add, sho
   assert.deepStrictEqual(shown, [0, 1, 11, 13, 3])
 })
 
-test("[UI4] says when the cloud does not answer, and gives up a write that waits too long", function* (page) {
-  const { add, shown, stops, store } = page
-  const states = [store.connection]
-  const leave = store.watchConnection(() => states.push(store.connection))
-  yield* Effect.sleep("20 seconds")
-  yield* Effect.all(stops.slice(1), { concurrency: "unbounded" })
-  yield* Effect.sleep("9 seconds")
-  assert.deepStrictEqual(states, ["connecting", "connected", "stalled"])
-  const [first, second] = [add(1, 5000), add(2, 1000, Hold)]
-  assert.deepStrictEqual(yield* second, new DeadlineExceeded({ service: "Hold", started: false }))
-  assert.deepStrictEqual(shown, [0, 1, 3, 1])
-  yield* first
-  yield* stops[0]!
-  yield* until(() => store.connection === "connecting")
-  leave()
-})
+long(test)(
+  "[UI4] says when the cloud does not answer, and gives up a write that waits too long",
+  function* (page) {
+    const { add, shown, stops, store } = page
+    const states = [store.connection]
+    const leave = store.watchConnection(() => states.push(store.connection))
+    yield* Effect.sleep("20 seconds")
+    yield* Effect.all(stops.slice(1), { concurrency: "unbounded" })
+    yield* Effect.sleep("9 seconds")
+    assert.deepStrictEqual(states, ["connecting", "connected", "stalled"])
+    const [first, second] = [add(1, 5000), add(2, 1000, Hold)]
+    assert.deepStrictEqual(yield* second, new DeadlineExceeded({ service: "Hold", started: false }))
+    assert.deepStrictEqual(shown, [0, 1, 3, 1])
+    yield* first
+    yield* stops[0]!
+    yield* until(() => store.connection === "connecting")
+    leave()
+  }
+)

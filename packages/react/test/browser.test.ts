@@ -1,4 +1,5 @@
 /** The page of `board/` in Chromium, behind a proxy that cuts and delays. `SCREENSHOTS=FOLDER` saves pictures. */
+// @module-tag long
 import { Client, CloudNode, type Service } from "@distri/core"
 import type { Address } from "@distri/core/transport/Address"
 import { Gateway } from "@distri/gateway"
@@ -16,7 +17,7 @@ import type { Render } from "./board/page.ts"
 
 const test = (name: string, body: (tab: Effect.Success<typeof start>) => Promise<void>) =>
   it.live(
-    `${name} @long`,
+    `${name}`,
     (context) => {
       Chromium.skipIfMissing(context)
       return Effect.flatMap(start, (tab) =>

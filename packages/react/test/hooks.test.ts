@@ -5,6 +5,7 @@ import { assert, it, vi } from "@effect/vitest"
 import { Effect, Latch, Layer, Schema } from "effect"
 import { createElement as h, StrictMode, useEffect } from "react"
 import { renderToString } from "react-dom/server"
+import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { Add, Api, makeHandlers, Me, Mine, TooMuch } from "../../promises/test/support.ts"
 import {
@@ -43,7 +44,7 @@ const test = (name: string, body: (page: Page) => Promise<void>) =>
     )
   )
 
-test("[UI1] shows a write at once, and undoes a refused one", async ({ render }) => {
+long(test)("[UI1] shows a write at once, and undoes a refused one", async ({ render }) => {
   const { renders, until } = render("ada", useCounter)
   const { mutate } = await until(({ live }) => live.value === 0)
   assert.strictEqual(await mutate({ by: 1 }), "ada")
@@ -55,7 +56,7 @@ test("[UI1] shows a write at once, and undoes a refused one", async ({ render })
   assert.deepStrictEqual(changes(renders.map(({ live }) => live.value)), [undefined, 0, 1, 11, 1])
 })
 
-test("[UI3] shows nothing of the former login", async ({ render }) => {
+long(test)("[UI3] shows nothing of the former login", async ({ render }) => {
   const { mutate } = await render("ada", useCounter).until(({ live }) => live.value === 0)
   const calls = Promise.allSettled([mutate({ by: 2 }), mutate({ by: 3 }), mutate({ by: 10 })])
   const bob = render("bob", useCounter)
@@ -70,18 +71,19 @@ test("[UI3] shows nothing of the former login", async ({ render }) => {
   await render("ada", useCounter).until(({ live }) => live.value === 5)
 })
 
-test("[UI5] with one token function, the next user can call once the page has followed", async ({
-  render
-}) => {
-  let user = "ada"
-  const { until } = render(() => user, useCounter)
-  await until(({ live }) => live.value === 0).then(({ mutate }) => mutate({ by: 1 }))
-  const ada = await until(({ live }) => live.value === 1)
-  user = "bob"
-  assert.instanceOf(await ada.mutate({ by: 1 }).catch((error) => error), NotAuthorized)
-  const bob = await until(({ live }) => live.value === 0)
-  assert.strictEqual(await bob.mutate({ by: 1 }), "bob")
-})
+long(test)(
+  "[UI5] with one token function, the next user can call once the page has followed",
+  async ({ render }) => {
+    let user = "ada"
+    const { until } = render(() => user, useCounter)
+    await until(({ live }) => live.value === 0).then(({ mutate }) => mutate({ by: 1 }))
+    const ada = await until(({ live }) => live.value === 1)
+    user = "bob"
+    assert.instanceOf(await ada.mutate({ by: 1 }).catch((error) => error), NotAuthorized)
+    const bob = await until(({ live }) => live.value === 0)
+    assert.strictEqual(await bob.mutate({ by: 1 }), "bob")
+  }
+)
 
 test("warns once of a token function that is new at each render", async ({ render }) => {
   using log = vi.spyOn(console, "log").mockImplementation(() => {})
@@ -114,60 +116,63 @@ const usePosts = () => ({
   })
 })
 
-test("[UI20] [UI21] a list loads more, shows an optimistic row once, and starts anew", async ({
-  render
-}) => {
-  const { renders, until } = render("ada", usePosts)
-  const { mutate } = await until(({ list }) => list.status === "success")
-  await Promise.all([1, 2, 3, 4, 5, 6, 7].map((n) => mutate(n)))
-  const { loadMore } = (await until(({ list }) => `${list.value?.documents}` === "7,6,5")).list
-  renders.length = 0
-  loadMore()
-  await until(({ list }) => list.loadingMore)
-  await until(({ list }) => !list.loadingMore)
-  await mutate(8)
-  await until(({ list }) => list.value!.documents[0] === 8 && list.value!.next !== undefined)
-  const shown = renders.map(({ list }) => `${list.value!.documents.join("")} ${list.hasMore}`)
-  assert.deepStrictEqual(changes(shown), ["765 true", "765432 true", "8765432 true"])
-  const { list } = await render("bob", usePosts).until(({ list }) => list.status === "success")
-  assert.deepStrictEqual(list.value!.documents, [8, 7, 6])
-})
+long(test)(
+  "[UI20] [UI21] a list loads more, shows an optimistic row once, and starts anew",
+  async ({ render }) => {
+    const { renders, until } = render("ada", usePosts)
+    const { mutate } = await until(({ list }) => list.status === "success")
+    await Promise.all([1, 2, 3, 4, 5, 6, 7].map((n) => mutate(n)))
+    const { loadMore } = (await until(({ list }) => `${list.value?.documents}` === "7,6,5")).list
+    renders.length = 0
+    loadMore()
+    await until(({ list }) => list.loadingMore)
+    await until(({ list }) => !list.loadingMore)
+    await mutate(8)
+    await until(({ list }) => list.value!.documents[0] === 8 && list.value!.next !== undefined)
+    const shown = renders.map(({ list }) => `${list.value!.documents.join("")} ${list.hasMore}`)
+    assert.deepStrictEqual(changes(shown), ["765 true", "765432 true", "8765432 true"])
+    const { list } = await render("bob", usePosts).until(({ list }) => list.status === "success")
+    assert.deepStrictEqual(list.value!.documents, [8, 7, 6])
+  }
+)
 
-test("[UI22] warns of a payload that changes at each render, and not of typing", async ({
-  render
-}) => {
-  const warnings: Array<string> = []
-  using _ = vi.spyOn(console, "log").mockImplementation((...parts) => warnings.push(parts.join()))
-  for (let n = 1; n <= 40; n++)
-    await render("ada", () => useLive(Double, { n })).until(
-      ({ value }) => n < 35 || value === 2 * n
-    )
-  assert.deepStrictEqual(warnings, [])
-  let n = 100
-  await render("ada", () => useLive(Double, { n: n++ })).until(() => warnings.length > 0)
-  assert.match(warnings.join(), /useLive\(Double\) changes at each render/)
-})
+long(test)(
+  "[UI22] warns of a payload that changes at each render, and not of typing",
+  async ({ render }) => {
+    const warnings: Array<string> = []
+    using _ = vi.spyOn(console, "log").mockImplementation((...parts) => warnings.push(parts.join()))
+    for (let n = 1; n <= 40; n++)
+      await render("ada", () => useLive(Double, { n })).until(
+        ({ value }) => n < 35 || value === 2 * n
+      )
+    assert.deepStrictEqual(warnings, [])
+    let n = 100
+    await render("ada", () => useLive(Double, { n: n++ })).until(() => warnings.length > 0)
+    assert.match(warnings.join(), /useLive\(Double\) changes at each render/)
+  }
+)
 
-test("[FI9] an upload shows its progress and its error, and can be cancelled", async ({
-  render
-}) => {
-  const { renders, until } = render("ada", () => useUpload(Send))
-  const { cancel, upload } = await until(() => true)
-  const file = new File([new Uint8Array(10_000_000)], "a.bin")
-  assert.deepInclude(await upload({ file }), { name: "a.bin", size: file.size })
-  await until(({ progress }) => progress === undefined)
-  const shares = changes(renders.flatMap(({ progress }) => progress ?? []))
-  assert.deepStrictEqual(shares, shares.toSorted())
-  assert.isAbove(shares.length, 2)
+long(test)(
+  "[FI9] an upload shows its progress and its error, and can be cancelled",
+  async ({ render }) => {
+    const { renders, until } = render("ada", () => useUpload(Send))
+    const { cancel, upload } = await until(() => true)
+    const file = new File([new Uint8Array(10_000_000)], "a.bin")
+    assert.deepInclude(await upload({ file }), { name: "a.bin", size: file.size })
+    await until(({ progress }) => progress === undefined)
+    const shares = changes(renders.flatMap(({ progress }) => progress ?? []))
+    assert.deepStrictEqual(shares, shares.toSorted())
+    assert.isAbove(shares.length, 2)
 
-  void upload({ file: new File([file, file], "large") })
-  assert.propertyVal((await until(({ error }) => !!error)).error, "_tag", "BodyTooLarge")
-  const cancelled = upload({ file })
-  await until(({ progress = 0 }) => progress > 0)
-  cancel()
-  assert.strictEqual(await cancelled.catch(({ name }) => name), "AbortError")
-  assert.isUndefined((await until(({ progress }) => progress === undefined)).error)
-})
+    void upload({ file: new File([file, file], "large") })
+    assert.propertyVal((await until(({ error }) => !!error)).error, "_tag", "BodyTooLarge")
+    const cancelled = upload({ file })
+    await until(({ progress = 0 }) => progress > 0)
+    cancel()
+    assert.strictEqual(await cancelled.catch(({ name }) => name), "AbortError")
+    assert.isUndefined((await until(({ progress }) => progress === undefined)).error)
+  }
+)
 
 const Counter = () => {
   const { connection, live, pending } = useCounter()

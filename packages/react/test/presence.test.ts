@@ -1,4 +1,5 @@
 /** `usePresence` in StrictMode, with two gateways and the nodes in the simulator. `RUNS=300` tries that many seeds. */
+// @module-tag long
 import { CloudNode, Presence, User } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { Random, Sim } from "@distri/simulation"
@@ -42,7 +43,7 @@ it.live("[RM7] a page has one entry, and another room begins anew", () =>
   })
 )
 
-it.live("[RM2] the guard judges a user whom the gateway finds changed @long", () =>
+it.live("[RM2] the guard judges a user whom the gateway finds changed", () =>
   run({ seed: 1, nodes: 2 }, async (open, banned) => {
     const [ada, bob] = [open("ada", 0), open("bob", 0)]
     await sleep(2000)
@@ -52,28 +53,25 @@ it.live("[RM2] the guard judges a user whom the gateway finds changed @long", ()
   })
 )
 
-it.live.each(seeds(3))(
-  "[RM5] a node is killed, with or without a gateway: seed %i @long",
-  (seed) => {
-    const node = `n${1 + (seed % 3)}`
-    const how = { downMs: 8000, afterTasks: 0, isSilent: false, losesDisk: false }
-    return run(
-      { seed, nodes: 3, faults: [{ kind: "crash", at: 6000, node, ...how }] },
-      async (open) => {
-        const pages = Array.from("abcdefghi", (id, at) => open(id, at % 3))
-        await sleep(6000 - performance.now())
-        for (const page of pages) page.set(1)
-        for (const page of pages.slice(0, 3)) page.enter(skip)
-        // The simulated web closes no socket of a dead gateway, so its pages wait for their timeout.
-        await sleep(node === "n1" ? 2000 : 18_000)
-        assertWhole(pages)
-      }
-    )
-  }
-)
+it.live.each(seeds(3))("[RM5] a node is killed, with or without a gateway: seed %i", (seed) => {
+  const node = `n${1 + (seed % 3)}`
+  const how = { downMs: 8000, afterTasks: 0, isSilent: false, losesDisk: false }
+  return run(
+    { seed, nodes: 3, faults: [{ kind: "crash", at: 6000, node, ...how }] },
+    async (open) => {
+      const pages = Array.from("abcdefghi", (id, at) => open(id, at % 3))
+      await sleep(6000 - performance.now())
+      for (const page of pages) page.set(1)
+      for (const page of pages.slice(0, 3)) page.enter(skip)
+      // The simulated web closes no socket of a dead gateway, so its pages wait for their timeout.
+      await sleep(node === "n1" ? 2000 : 18_000)
+      assertWhole(pages)
+    }
+  )
+})
 
 it.live.each(seeds(3))(
-  "[RM5] after any faults, no room is split and no entry is left over: seed %i @long",
+  "[RM5] after any faults, no room is split and no entry is left over: seed %i",
   (seed) => {
     const nodes = Array.from({ length: seed % 10 === 0 ? 9 : 3 }, (_, at) => `n${at + 1}`)
     const kinds = {

@@ -12,6 +12,7 @@ import {
 import { assert, it } from "@effect/vitest"
 import { Cause, Effect, Layer, Logger, Schema, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { long } from "../../harness/tags.ts"
 import { Sim, TestCloud } from "../src/index.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
@@ -86,8 +87,8 @@ it("names a wrong argument, and requires every handler", () => {
   const _: Layer.Layer<Client, unknown> = TestCloud.layer([Greet, Visit], greet)
 })
 
-it.effect(
-  "in the simulator, a retried call makes its nested mutation once @long",
+long(it.effect)(
+  "in the simulator, a retried call makes its nested mutation once",
   () =>
     Sim.passes({
       seeds: [1, 2],

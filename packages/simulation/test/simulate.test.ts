@@ -1,3 +1,4 @@
+// @module-tag long
 import { spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { assert, describe, it } from "@effect/vitest"
@@ -23,13 +24,13 @@ describe("simulate", () => {
     assert.include(stdout, "voteTwice")
   })
 
-  it("runs seeds in several processes, and succeeds if no rule is violated @long", () => {
+  it("runs seeds in several processes, and succeeds if no rule is violated", () => {
     const { status, stdout } = simulate("raft", "--seeds", "12", "--seconds", "3", "--jobs", "2")
     assert.strictEqual(status, 0, stdout)
     assert.match(stdout, /^12 of 12 seeds, .* simulated hours, /m)
   })
 
-  it("[SIM9] reports the first violation, with a command that reproduces it @long", () => {
+  it("[SIM9] reports the first violation, with a command that reproduces it", () => {
     const found = simulate("raft", "--seeds", "3", "--break", "voteTwice")
     assert.strictEqual(found.status, 1)
     const line = found.stdout

@@ -1,6 +1,6 @@
 /**
  * Runs operations at the database's limits, and prints the longest step (event loop stall) that each causes:
- * `pnpm check-limits [SCENARIO ...]`. Fails if a step takes over 200 ms of CPU time, excluding garbage
+ * `pnpm check limits [SCENARIO ...]`. Fails if a step takes over 200 ms of CPU time, excluding garbage
  * collection.
  */
 import { StatsService } from "@distri/core/cloud/PublicServices"
@@ -66,7 +66,7 @@ const runScenario = async (scenario: Scenario): Promise<number> => {
 const scenarioNames = Object.keys(scenarios)
 const names = process.argv.length > 2 ? process.argv.slice(2) : scenarioNames
 if (!names.every((name) => scenarioNames.includes(name))) {
-  print(`pnpm check-limits [${scenarioNames.join(" | ")}] ...`)
+  print(`pnpm check limits [${scenarioNames.join(" | ")}] ...`)
   print(`Takes a node to the limits of the database. Fails if one step takes over ${stepMaxMs} ms.`)
   process.exit(names.includes("--help") ? 0 : 2)
 }

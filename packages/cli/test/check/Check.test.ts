@@ -1,4 +1,5 @@
 /** `distri check` as a user runs it. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
@@ -22,7 +23,7 @@ const add = Add.toLayer(() => Effect.sync(function adding() { ${handler} }))
 export const app = (options) => CloudNode.layer(RpcGroup.make(Add), options).pipe(Layer.provide(add))
 `
 
-it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON @long", () => {
+it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON", () => {
   const secret = `import { DistriNode } from "distri/node"; DistriNode.secret(); console.log("hello")`
   const folder = projectWith({
     "app.ts": program("", secret),
@@ -33,7 +34,7 @@ it("[SIM26] passes a correct program without a secret, and keeps its output out 
   assert.deepInclude(JSON.parse(stdout), { passed: true, seeds: 2, files: ["check.ts", "app.ts"] })
 }, 120_000)
 
-it("[SIM27] @long the first line of a failure is the command that repeats it", () => {
+it("[SIM27] the first line of a failure is the command that repeats it", () => {
   const folder = projectWith({ "app.ts": program(`throw new Error("no sum")`) })
   const found = distri(folder, "check --first-seed 5 --workers 2")
   assert.match(found.stdout, /^npx distri check --seed 5\n[^]*no sum/)
@@ -41,7 +42,7 @@ it("[SIM27] @long the first line of a failure is the command that repeats it", (
   assert.deepEqual([again.stdout, again.status, found.status], [found.stdout, 1, 1])
 }, 240_000)
 
-it("[SIM54] @long begins with its coverage, and fails below the share of check.ts or the flag", () => {
+it("[SIM54] begins with its coverage, and fails below the share of check.ts or the flag", () => {
   const folder = projectWith({
     "app.ts": program("").replace("Schema.Int", "Schema.Never"),
     "check.ts": "export const options = { seeds: [2], coverageMin: 0.9 }"
@@ -56,7 +57,7 @@ it.each([
   ["process.exit(0)", "1m", /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/],
   ["for (;;);", "5s", /Stuck: the program still ran after 5s.*\n.*adding.*app.ts/]
 ])(
-  "[SIM28] a handler that runs %s fails its seed @long",
+  "[SIM28] a handler that runs %s fails its seed",
   (handler, timeout, says) => {
     const folder = projectWith({ "app.ts": program(handler) })
     const { status, stdout } = distri(folder, `check --seed 1 --seed-timeout ${timeout}`)
@@ -66,7 +67,7 @@ it.each([
   120_000
 )
 
-it("[SIM29] @long the previous release gets this project's Distri and Effect, and the packages it lacks", () => {
+it("[SIM29] the previous release gets this project's Distri and Effect, and the packages it lacks", () => {
   const folder = projectWith({
     "app.ts": program(""),
     "node_modules/lent/index.js": `module.exports = "lent"`,

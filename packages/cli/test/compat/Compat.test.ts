@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
@@ -11,7 +12,7 @@ const compat = (...files: ReadonlyArray<string>) =>
     timeout: 50_000
   })
 
-it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and fails if old clients can @long", () => {
+it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and fails if old clients can", () => {
   const { status, stdout } = compat("before.ts", "after.ts")
   assert.include(
     readFileSync(`${cwd}/../../../../docs/guides/changing-a-service.md`, "utf8"),
@@ -23,7 +24,7 @@ it("[SC3] distri compat prints what docs/guides/changing-a-service.md shows, and
   assert.strictEqual(back.status, 1)
 })
 
-it("[SC3] [SC4] distri compat compares kinds and users @long", () => {
+it("[SC3] [SC4] distri compat compares kinds and users", () => {
   const [{ oldClients, newClients }] = compat("kindsBefore.ts", "kindsAfter.ts", "--json")
     .stdout.split("\n", 1)
     .map((line) => JSON.parse(line))
@@ -44,7 +45,7 @@ it("[SC3] [SC4] distri compat compares kinds and users @long", () => {
   ])
 })
 
-it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good @long", () => {
+it("[CM15] distri compat prints what the docs show for stored work, and fails if it would wait for good", () => {
   const { status, stderr, stdout } = compat("workBefore.ts", "workAfter.ts")
   assert.include(
     readFileSync(`${cwd}/../../../../docs/guides/changing-workflows.md`, "utf8"),
@@ -54,7 +55,7 @@ it("[CM15] distri compat prints what the docs show for stored work, and fails if
   assert.strictEqual(status, 1)
 })
 
-it("[CM15] work that only old nodes cannot read does not fail distri compat @long", () => {
+it("[CM15] work that only old nodes cannot read does not fail distri compat", () => {
   const { status, stdout } = compat("before.ts", "workAdded.ts", "--json")
   const { newWork, oldClients, oldWork } = JSON.parse(stdout)
   assert.deepEqual(
@@ -76,7 +77,7 @@ const release = (job: string) =>
         export const app = App.make({ api: [], handlers: [], workers: [mailer] })`
   })
 
-it("[AP1] distri compat finds the services and queues in the modules of an App @long", () => {
+it("[AP1] distri compat finds the services and queues in the modules of an App", () => {
   const { status, stderr } = compat(`${release("String")}/app.ts`, `${release("Int")}/app.ts`)
   assert.include(stderr, "does not fit the new one, first at queue mails")
   assert.strictEqual(status, 1)

@@ -88,18 +88,24 @@ it("[CM15] no pair of schemas passes if the JSON decoder rejects a stored value"
   )
 })
 
-it("[CM15] a pair that the JSON decoder accepts passes, but for those that types cannot decide", () => {
-  assert.deepEqual(
-    pairsWhere((writer, reader) => !isJudgedReadable(writer, reader) && isReadable(writer, reader)),
-    [
-      // A check would have to be run.
-      ...["literal", "literals", "bigint"].map((writer) => `${writer} -> nonEmptyString`),
-      "bigint -> date",
-      ...["date", "bytes"].map((writer) => `${writer} -> nonEmptyString`),
-      // The default suggests that a still older release has stored values without the field.
-      ...["struct", "class", "renamed", "undefinableField"].map(
-        (reader) => `defaulted -> ${reader}`
-      )
-    ]
-  )
-})
+it(
+  "[CM15] a pair that the JSON decoder accepts passes, but for those that types cannot decide",
+  { tags: "long" },
+  () => {
+    assert.deepEqual(
+      pairsWhere(
+        (writer, reader) => !isJudgedReadable(writer, reader) && isReadable(writer, reader)
+      ),
+      [
+        // A check would have to be run.
+        ...["literal", "literals", "bigint"].map((writer) => `${writer} -> nonEmptyString`),
+        "bigint -> date",
+        ...["date", "bytes"].map((writer) => `${writer} -> nonEmptyString`),
+        // The default suggests that a still older release has stored values without the field.
+        ...["struct", "class", "renamed", "undefinableField"].map(
+          (reader) => `defaulted -> ${reader}`
+        )
+      ]
+    )
+  }
+)

@@ -1,4 +1,5 @@
 /** Seeded properties of the readers and writers. The pieces are those that a reader could mistake. */
+// @module-tag long
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import type { Fields, Value } from "@distri/store/value/Value"

@@ -10,6 +10,7 @@ import { credentials, minioCommand, missingMinio } from "../../../harness/minio.
 import { skipOrFail } from "../../../harness/missingProgram.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { startCommand } from "../../../harness/ProgramProcess.ts"
+import { long } from "../../../harness/tags.ts"
 import * as Deployments from "./deployments.ts"
 import type { Deployment, Machine, Variables } from "./deployments.ts"
 import * as GrownTemplate from "./grownTemplate.ts"
@@ -35,10 +36,12 @@ it("[SO11] the template's deployments give all nodes one storage, and the keys o
 describe("docs/operating/deploying.md", { timeout: 300_000 }, () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
-  it.live.each([
-    ["three machines", Deployments.threeMachines],
-    ["systemd", Deployments.systemd]
-  ] as const)("its settings make a cloud: %s @long", ([, deployment]) =>
+  long(
+    it.live.each([
+      ["three machines", Deployments.threeMachines],
+      ["systemd", Deployments.systemd]
+    ] as const)
+  )("its settings make a cloud: %s", ([, deployment]) =>
     Effect.gen(function* () {
       const cloud = yield* deploy(deployment, { main: "node.mjs", write: writePrograms })
       const called = yield* cloud.run(["client.mjs"], "web.key")
@@ -47,11 +50,11 @@ describe("docs/operating/deploying.md", { timeout: 300_000 }, () => {
     })
   )
 
-  it.live("with compose.yaml, each gateway serves a file that one has taken @long", () =>
+  long(it.live)("with compose.yaml, each gateway serves a file that one has taken", () =>
     servesFiles(Deployments.compose, { hasBucket: false })
   )
 
-  it.live("with kubernetes.yaml and a bucket, too @long", (context) => {
+  long(it.live)("with kubernetes.yaml and a bucket, too", (context) => {
     skipOrFail(context, missingMinio)
     return servesFiles(Deployments.kubernetes, { hasBucket: true })
   })

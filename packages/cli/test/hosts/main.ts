@@ -1,4 +1,4 @@
-/** Injects machine-level faults into a cloud on several machines: `pnpm check-hosts`. See `--help`. */
+/** Injects machine-level faults into a cloud on several machines: `pnpm check hosts`. See `--help`. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { randomBytes } from "node:crypto"
@@ -13,7 +13,7 @@ import type { Outcome } from "./load.ts"
 const help = `Runs a cloud on three machines, each a network namespace, and does to it what happens to machines,
 while a client on a fourth one writes and calls all the time.
 
-  pnpm check-hosts [STEP ...]
+  pnpm check hosts [STEP ...]
 
   move     one machine after the other gets another address, and then all at once
   key      the cloud key is replaced, with a restart of each node after each change

@@ -2,7 +2,7 @@
  * Plants ten ordinary bugs in copies of the examples, one at a time, and runs `distri check` on each. Fails if it
  * misses more than one in five. A bug that takes over two minutes to find and to shrink counts as missed.
  *
- *   pnpm check-planted [NAME...] [--unchanged] [--verbose]
+ *   pnpm check planted [NAME...] [--unchanged] [--verbose]
  *
  *   --unchanged   plants nothing, and fails if an invariant does not hold on 20 seeds
  *   --verbose     prints each report

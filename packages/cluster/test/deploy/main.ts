@@ -1,4 +1,4 @@
-/** `pnpm check-deploy`: see `--help`. */
+/** `pnpm check deploy`: see `--help`. */
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Sim } from "@distri/simulation"
@@ -51,7 +51,7 @@ const flags = {
 }
 
 run(
-  Command.make("check-deploy", flags, ({ from, real, seeds }): Effect.Effect<void, unknown> =>
+  Command.make("pnpm check deploy", flags, ({ from, real, seeds }): Effect.Effect<void, unknown> =>
     real ? onProcesses : inSimulator(Sim.seeds({ fresh: seeds, from }))
   ).pipe(
     Command.withDescription(

@@ -1,4 +1,4 @@
-/** One real process of `pnpm check-deploy --real`. */
+/** One real process of `pnpm check deploy --real`. */
 import { runNode } from "../supervisor.ts"
 import * as Program from "./program.ts"
 

@@ -80,6 +80,6 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     client
   })
   if (report.violations.length === 0) return tally!
-  const text = Sim.describe(report, () => `pnpm check-deploy --from ${seed} --seeds 1`)
+  const text = Sim.describe(report, () => `pnpm check deploy --from ${seed} --seeds 1`)
   return yield* new Sim.SimulationFailed({ text })
 })

@@ -1,4 +1,4 @@
-/** `pnpm check-poison`: see `--help`. */
+/** `pnpm check poison`: see `--help`. */
 import { Command, Flag } from "effect/cli"
 import { run } from "../../../cli/src/Program.ts"
 import { countFlag } from "../flags.ts"
@@ -14,7 +14,7 @@ const flags = {
 }
 
 run(
-  Command.make("check-poison", flags, ({ lease, only }) =>
+  Command.make("pnpm check poison", flags, ({ lease, only }) =>
     Check.run(only === "all" ? Kind.literals : [only], lease * 1000)
   ).pipe(
     Command.withDescription(

@@ -1,4 +1,4 @@
-/** One real process of `pnpm check-poison`. */
+/** One real process of `pnpm check poison`. */
 import { runNode } from "../supervisor.ts"
 import * as Program from "./program.ts"
 

@@ -11,4 +11,4 @@ export const load = (bugs: ReadonlyArray<WorkflowBug> = []) =>
     ({ run }) => run
   )
 
-export const replayOf = (seed: number) => `npx -y pnpm@12 check-workflows --from ${seed} --seeds 1`
+export const replayOf = (seed: number) => `npx -y pnpm@12 check workflows --from ${seed} --seeds 1`

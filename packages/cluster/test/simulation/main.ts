@@ -1,4 +1,4 @@
-/** `pnpm check-workflows`: see `--help`. */
+/** `pnpm check workflows`: see `--help`. */
 import { Sim } from "@distri/simulation"
 import { Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -44,7 +44,7 @@ const flags = {
 }
 
 run(
-  Command.make("check-workflows", flags, ({ bugs, from, seeds }) =>
+  Command.make("pnpm check workflows", flags, ({ bugs, from, seeds }) =>
     search(Sim.seeds({ fresh: seeds, from }), bugs)
   ).pipe(
     Command.withDescription(

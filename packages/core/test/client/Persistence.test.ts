@@ -29,6 +29,7 @@ import {
 } from "../../../harness/cloud.ts"
 import { startNode, tagOf, test } from "../functions/users.ts"
 import { assertRefuses } from "../../../harness/optionTables.ts"
+import { long } from "../../../harness/tags.ts"
 
 const build = <I, S, R>(key: Context.Key<I, S>, layer: Layer.Layer<I, never, R>) =>
   Effect.map(Layer.build(layer), Context.get(key))
@@ -55,51 +56,60 @@ const onNode = Effect.fnUntraced(function* (options?: Partial<CloudNodeOptions>)
   return { database, sizeOf, cloud: Layer.succeed(Database, database) }
 })
 
-test("[RT7] the RateLimiter answers every sequence of operations as Effect's does in memory", function* () {
-  const [{ cloud }, { advance, use }] = [yield* onNode(), yield* manualClock]
-  const inMemory = Layer.provide(RateLimiter.layer, RateLimiter.layerStoreMemory)
-  const limiters = yield* Effect.forEach(
-    [inMemory, Layer.provide(RateLimiterDistri.layer(), cloud)],
-    (layer) => use(build(RateLimiter.RateLimiter, layer))
-  )
-  const [epochs, seen] = [new Map<string, number>(), new Set<unknown>()]
-  for (let step = 0; step < 800; step += 1) {
-    advance(yield* pick(step % 100 === 0 ? [70_000] : [0, 0, 0, 1, 30, 250]))
-    const [key, tokens] = [
-      yield* pick(keys.slice(0, step < 650 ? 1 : 4)),
-      yield* pick([0, 0.5, 1, 1, 2])
-    ]
-    const consume = {
-      algorithm: yield* pick(["fixed-window", "token-bucket"] as const),
-      onExceeded: yield* pick(["fail", "fail", "delay"] as const),
-      key,
-      tokens,
-      window: 1000,
-      limit: yield* pick([3, 3, 3, 4])
-    }
-    const fallback = { fallbackLimit: 3, fallbackWindow: Duration.seconds(1) }
-    const feedback = {
-      key,
-      tokens,
-      epoch: yield* pick([0, epochs.get(key) ?? 0, epochs.get(key) ?? 0]),
-      status: yield* pick([200, 429]),
-      retryAfter: yield* pick([undefined, Duration.zero, Duration.millis(400)])
-    }
-    const operation = yield* pick<(limiter: RateLimiter.RateLimiter) => Effect.Effect<any, any>>([
-      (limiter) => limiter.consume(consume),
-      (limiter) => limiter.consume(consume),
-      (limiter) => limiter.adaptiveConsume({ key, tokens, ...fallback }),
-      (limiter) => limiter.adaptiveFeedback(feedback)
-    ])
-    const [expected, actual] = yield* Effect.forEach(limiters, (limiter) =>
-      use(operation(limiter).pipe(Effect.catch(({ reason }) => Effect.succeed({ ...reason }))))
+long(test)(
+  "[RT7] the RateLimiter answers every sequence of operations as Effect's does in memory",
+  function* () {
+    const [{ cloud }, { advance, use }] = [yield* onNode(), yield* manualClock]
+    const inMemory = Layer.provide(RateLimiter.layer, RateLimiter.layerStoreMemory)
+    const limiters = yield* Effect.forEach(
+      [inMemory, Layer.provide(RateLimiterDistri.layer(), cloud)],
+      (layer) => use(build(RateLimiter.RateLimiter, layer))
     )
-    assert.equal(JSON.stringify(actual), JSON.stringify(expected), `step ${step}`)
-    if (expected?.phase) epochs.set(key, expected.epoch)
-    seen.add(expected?.phase ?? expected?._tag)
+    const [epochs, seen] = [new Map<string, number>(), new Set<unknown>()]
+    for (let step = 0; step < 800; step += 1) {
+      advance(yield* pick(step % 100 === 0 ? [70_000] : [0, 0, 0, 1, 30, 250]))
+      const [key, tokens] = [
+        yield* pick(keys.slice(0, step < 650 ? 1 : 4)),
+        yield* pick([0, 0.5, 1, 1, 2])
+      ]
+      const consume = {
+        algorithm: yield* pick(["fixed-window", "token-bucket"] as const),
+        onExceeded: yield* pick(["fail", "fail", "delay"] as const),
+        key,
+        tokens,
+        window: 1000,
+        limit: yield* pick([3, 3, 3, 4])
+      }
+      const fallback = { fallbackLimit: 3, fallbackWindow: Duration.seconds(1) }
+      const feedback = {
+        key,
+        tokens,
+        epoch: yield* pick([0, epochs.get(key) ?? 0, epochs.get(key) ?? 0]),
+        status: yield* pick([200, 429]),
+        retryAfter: yield* pick([undefined, Duration.zero, Duration.millis(400)])
+      }
+      const operation = yield* pick<(limiter: RateLimiter.RateLimiter) => Effect.Effect<any, any>>([
+        (limiter) => limiter.consume(consume),
+        (limiter) => limiter.consume(consume),
+        (limiter) => limiter.adaptiveConsume({ key, tokens, ...fallback }),
+        (limiter) => limiter.adaptiveFeedback(feedback)
+      ])
+      const [expected, actual] = yield* Effect.forEach(limiters, (limiter) =>
+        use(operation(limiter).pipe(Effect.catch(({ reason }) => Effect.succeed({ ...reason }))))
+      )
+      assert.equal(JSON.stringify(actual), JSON.stringify(expected), `step ${step}`)
+      if (expected?.phase) epochs.set(key, expected.epoch)
+      seen.add(expected?.phase ?? expected?._tag)
+    }
+    assert.containsAllKeys(seen, [
+      "RateLimitExceeded",
+      "inactive",
+      "cooldown",
+      "learning",
+      "learned"
+    ])
   }
-  assert.containsAllKeys(seen, ["RateLimitExceeded", "inactive", "cooldown", "learning", "learned"])
-})
+)
 
 test("[RT8] the cache answers every sequence of operations as Effect's does in memory, through a client", function* () {
   yield* startPlain(7401)
@@ -157,37 +167,43 @@ test("[RT8] a value may exceed a document, leaves nothing behind, and is missing
   assert.equal((yield* sizeOf("distri-cache")).documents, 0)
 })
 
-test("[RT9] a full cache deletes its oldest entries, and stores no value above a quarter of its size", function* () {
-  const { cloud, database, sizeOf } = yield* onNode()
-  const [store, value] = [yield* cacheOn(cloud, { bytesMax: 100_000 }), { text: "x".repeat(1000) }]
-  for (let round = 0; round < 10; round += 1)
-    yield* Effect.forEach(
-      "abcdefghijklmnopqrst",
-      (key) => store.set(key + round, value, undefined),
-      {
-        concurrency: "unbounded"
-      }
-    )
-  assert.closeTo((yield* sizeOf("distri-cache")).bytes, 95_000, 5000)
-  assert.deepEqual(yield* store.getMany(["a0", "t5", "a8", "t9"]), [
-    undefined,
-    undefined,
-    value,
-    value
-  ])
-  yield* store.set("t9", { text: "x".repeat(25_000) }, undefined)
-  assert.isUndefined(yield* store.get("t9"))
+long(test)(
+  "[RT9] a full cache deletes its oldest entries, and stores no value above a quarter of its size",
+  function* () {
+    const { cloud, database, sizeOf } = yield* onNode()
+    const [store, value] = [
+      yield* cacheOn(cloud, { bytesMax: 100_000 }),
+      { text: "x".repeat(1000) }
+    ]
+    for (let round = 0; round < 10; round += 1)
+      yield* Effect.forEach(
+        "abcdefghijklmnopqrst",
+        (key) => store.set(key + round, value, undefined),
+        {
+          concurrency: "unbounded"
+        }
+      )
+    assert.closeTo((yield* sizeOf("distri-cache")).bytes, 95_000, 5000)
+    assert.deepEqual(yield* store.getMany(["a0", "t5", "a8", "t9"]), [
+      undefined,
+      undefined,
+      value,
+      value
+    ])
+    yield* store.set("t9", { text: "x".repeat(25_000) }, undefined)
+    assert.isUndefined(yield* store.get("t9"))
 
-  // A process that names no bound keeps the stored ones, and one that names a bound changes it.
-  yield* (yield* cacheOn(cloud)).get("a")
-  yield* (yield* cacheOn(cloud, { entriesMax: 10 })).set("new", value, undefined)
-  assert.include(yield* database.documents.describe!("distri-cache"), { bytesMax: 100_000 })
-  assert.equal((yield* sizeOf("distri-cache")).documents, 10)
+    // A process that names no bound keeps the stored ones, and one that names a bound changes it.
+    yield* (yield* cacheOn(cloud)).get("a")
+    yield* (yield* cacheOn(cloud, { entriesMax: 10 })).set("new", value, undefined)
+    assert.include(yield* database.documents.describe!("distri-cache"), { bytesMax: 100_000 })
+    assert.equal((yield* sizeOf("distri-cache")).documents, 10)
 
-  yield* database.documents.execute({ _tag: "DeleteCollection", collection: "distri-cache" })
-  yield* store.set("a", value, undefined)
-  assert.deepEqual(yield* store.get("a"), value)
-})
+    yield* database.documents.execute({ _tag: "DeleteCollection", collection: "distri-cache" })
+    yield* store.set("a", value, undefined)
+    assert.deepEqual(yield* store.get("a"), value)
+  }
+)
 
 test("[RT9] in a full database the cache stores nothing, and keeps no outdated value", function* () {
   const store = yield* cacheOn((yield* onNode({ databaseLimits: { maxBytes: 1000 } })).cloud)

@@ -6,6 +6,7 @@ import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as TestClock from "effect/testing/TestClock"
 import * as fc from "fast-check"
+import { long } from "../../../harness/tags.ts"
 import { UnknownOutcome } from "../../src/client/CallError.ts"
 import type { CallOptions } from "../../src/client/Client.ts"
 import type { Call } from "../../src/client/internal/remoteDocuments.ts"
@@ -92,8 +93,8 @@ const settle = Effect.repeat(
 )
 
 describe("a client's watch", () => {
-  it.effect(
-    "[ST16] delivers every change once and in order, whichever calls fail and whichever node replies @long",
+  long(it.effect)(
+    "[ST16] delivers every change once and in order, whichever calls fail and whichever node replies",
     () => {
       const operation = fc.oneof(
         fc.tuple(fc.constantFrom("1", "2", "3"), fc.nat({ max: 9 })).map(([id, n]) => put(id, n)),

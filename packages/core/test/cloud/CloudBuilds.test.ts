@@ -15,6 +15,7 @@ import { Collection, IndexBuilds } from "../../src/index.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const document = Schema.Struct({
   _id: Schema.String,
@@ -84,7 +85,7 @@ test("[IB6] [WR14] only an index that one command refuses enables language 3", f
 })
 
 for (const change of [{ indexes: [index] }, { expires: "at" }])
-  test(`100,001 documents get ${JSON.stringify(change)} @long`, function* ({ documents, fill }) {
+  long(test)(`100,001 documents get ${JSON.stringify(change)}`, function* ({ documents, fill }) {
     yield* fill(100_001)
     const alter = { _tag: "AlterCollection", collection: "notes", ...change } as const
     assert.equal((yield* Effect.flip(documents.execute(alter)))._tag, "LimitReached")
@@ -102,7 +103,7 @@ test(
   { language: 2 }
 )
 
-test(
+long(test)(
   "[IB2] a build goes on under a new leader, while writes do",
   function* ({ builds, documents, enable, fill, indexed, nodes, notes }) {
     yield* Effect.all([enable, fill(600)])
@@ -182,7 +183,7 @@ test(
   room
 )
 
-test(
+long(test)(
   "[IB5] `alter` succeeds if a further index has extended its build",
   function* (cloud) {
     const { documents, enable, fill, indexNames } = cloud
@@ -217,7 +218,7 @@ test(
   room
 )
 
-test(
+long(test)(
   "a build does not delay the other collections that a node declares",
   function* ({ documents, enable, fill, network }) {
     yield* Effect.all([enable, fill(100, { text: "x".repeat(400) })])

@@ -11,6 +11,7 @@ import type { ResumeToken } from "../../src/database/protocol/Documents.ts"
 import { AddDocument, DeleteDocument } from "../../src/database/node/DatabaseServices.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 class Users extends Collection.make("users", {
   document: Schema.Struct({
@@ -72,7 +73,7 @@ describe("typed collections of a cloud", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[DB19][LI17] the pages of a snapshot come from the node that keeps it", () =>
+  long(simulated)("[DB19][LI17] the pages of a snapshot come from the node that keeps it", () =>
     Effect.gen(function* () {
       yield* startThree
       const users = (yield* startClient(ports)).collection(Users)

@@ -9,6 +9,7 @@ import {
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const ports = [7401, 7402, 7403]
 
@@ -51,28 +52,30 @@ describe("a cloud of three", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[RL12] every node may start again, one after the other, and nothing is lost", () =>
-    Effect.gen(function* () {
-      const { start, startAll } = yield* makeNetwork
-      const nodes = yield* startAll(ports)
-      const load = yield* countUp(yield* startClient(ports, 3), 8)
-      for (const { port, stop } of nodes) {
+  long(simulated)(
+    "[RL12] every node may start again, one after the other, and nothing is lost",
+    () =>
+      Effect.gen(function* () {
+        const { start, startAll } = yield* makeNetwork
+        const nodes = yield* startAll(ports)
+        const load = yield* countUp(yield* startClient(ports, 3), 8)
+        for (const { port, stop } of nodes) {
+          yield* load.goesOn(30)
+          yield* stop
+          yield* load.goesOn(30)
+          const again = yield* start(
+            port,
+            ports.filter((other) => other !== port)
+          )
+          // The node is ready and votes again, so the next one may stop.
+          const { role, state } = yield* again.node.stats
+          assert.strictEqual(state, "ready")
+          assert.include(["voter", "leader"], role)
+        }
         yield* load.goesOn(30)
-        yield* stop
-        yield* load.goesOn(30)
-        const again = yield* start(
-          port,
-          ports.filter((other) => other !== port)
-        )
-        // The node is ready and votes again, so the next one may stop.
-        const { role, state } = yield* again.node.stats
-        assert.strictEqual(state, "ready")
-        assert.include(["voter", "leader"], role)
-      }
-      yield* load.goesOn(30)
-      const { acknowledged, there } = yield* load.finish
-      assert.deepStrictEqual(there, acknowledged)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        const { acknowledged, there } = yield* load.finish
+        assert.deepStrictEqual(there, acknowledged)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("[LM11] a minority acknowledges nothing, and serves what it has", () =>

@@ -22,6 +22,7 @@ import {
   startClient,
   startNode
 } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 const ports = [7601, 7602, 7603]
 const together = { concurrency: "unbounded" } as const
@@ -84,7 +85,7 @@ for (const languages of [
   [3, 3, 2],
   [2, 2, 2]
 ])
-  inCloud(
+  long(inCloud)(
     "[WR10] language 3 is refused, and language 2 goes on",
     languages,
     function* ({ enabled, execute, writesIn3 }) {

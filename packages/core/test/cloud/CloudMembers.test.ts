@@ -6,6 +6,7 @@ import { AddDocument, GetDocument } from "../../src/database/node/DatabaseServic
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { countUp, leaderOf, makeNetwork, until } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const three = [7401, 7402, 7403]
 const others = (port: number) => three.filter((other) => other !== port)
@@ -53,7 +54,7 @@ describe("a starting cloud", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[LM3] [LM4] ends up with three voters when nodes join one by one @long", () =>
+  long(simulated)("[LM3] [LM4] ends up with three voters when nodes join one by one", () =>
     Effect.gen(function* () {
       const { start } = yield* makeNetwork
       const first = yield* start(7401, [])
@@ -70,8 +71,8 @@ describe("a starting cloud", () => {
 })
 
 describe("a cloud under load", () => {
-  simulated(
-    "[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed @long",
+  long(simulated)(
+    "[LM3] [LM8] grows from three to seven nodes and shrinks to three others unnoticed",
     () =>
       Effect.gen(function* () {
         const { start, startAll } = yield* makeNetwork
@@ -97,8 +98,8 @@ describe("a cloud under load", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
-    "[LM24] of two nodes each can be stopped and started again, one after the other @long",
+  long(simulated)(
+    "[LM24] of two nodes each can be stopped and started again, one after the other",
     () =>
       Effect.gen(function* () {
         const { start, startAll } = yield* makeNetwork
@@ -117,7 +118,7 @@ describe("a cloud under load", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  long(simulated)(
     "[LM8] a node that has left the log keeps serving, and no longer counts for the quorum",
     () =>
       Effect.gen(function* () {
@@ -139,8 +140,8 @@ describe("a cloud under load", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
-    "[RL6] [LM15] a node that was away for long is given a snapshot, while writes go on @long",
+  long(simulated)(
+    "[RL6] [LM15] a node that was away for long is given a snapshot, while writes go on",
     () =>
       Effect.gen(function* () {
         const { block, startAll } = yield* makeNetwork

@@ -22,6 +22,7 @@ import {
   startClient,
   startNode
 } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 const ports = [7401, 7402, 7403]
 const startThree = Effect.forEach(
@@ -56,7 +57,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("carries a body of many frames both ways, unchanged", () =>
+  long(simulated)("carries a body of many frames both ways, unchanged", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const client = yield* startClient([7401])
@@ -163,7 +164,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[CL8] a long queue of quick requests behind a slow one is answered whole @long", () =>
+  long(simulated)("[CL8] a long queue of quick requests behind a slow one is answered whole", () =>
     Effect.gen(function* () {
       yield* startNode(7401, [], { limits: { connectionMax: 2000, queueMax: 2000 } })
       const client = yield* startClient([7401])
@@ -277,7 +278,7 @@ describe("CloudNode", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  long(simulated)(
     "[CL17] [CL18] a draining node finishes running requests and redirects queued ones, without failing a call",
     () =>
       Effect.gen(function* () {

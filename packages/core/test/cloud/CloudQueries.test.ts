@@ -9,6 +9,7 @@ import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const collection = "scores"
 const sort = [["n", -1]] as const
@@ -143,7 +144,7 @@ for (const [what, suffix, filter] of [
   ["[QA15] a total, and each read with 10,000 ids,", 2, { _id: { $in: ["a", "c", ...others] } }],
   ["searches and folded sorts", 3, { $nor: [{ $search: { text: "B", fields: ["_id"] } }] }]
 ] as const)
-  simulated(`[QA10] ${what} go to a node that knows them`, () =>
+  long(simulated)(`[QA10] ${what} go to a node that knows them`, () =>
     Effect.gen(function* () {
       const client = yield* oneNode
       const used = new Set<string>()

@@ -1,4 +1,5 @@
 /** A node that starts where the others cannot be reached. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

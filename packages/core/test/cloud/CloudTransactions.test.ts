@@ -21,6 +21,7 @@ import {
   startClient,
   startNode
 } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 class Products extends Collection.make("products", {
   document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })
@@ -81,7 +82,7 @@ const tagOf = (effect: Effect.Effect<unknown, any>) =>
   Effect.match(effect, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
 
 describe("guarded writes", () => {
-  inShop(
+  long(inShop)(
     "[WR2] [WR3] [WR5] 64 buyers get 10 lamps, in each of the ways",
     function* ({ client, products, stock }) {
       const ways = [
@@ -134,7 +135,7 @@ describe("guarded writes", () => {
     }
   )
 
-  inShop("take a duration of zero in every spelling", function* ({ client }) {
+  long(inShop)("take a duration of zero in every spelling", function* ({ client }) {
     const untyped: any = client.collection(Products)
     for (const at of [0, 0n, "0 seconds", [0, 0], { seconds: 0 }])
       yield* untyped.update("lamp", { currentDate: { at } }) as Effect.Effect<unknown, unknown>
@@ -186,16 +187,19 @@ describe("transactions", () => {
     }
   )
 
-  inShop("[WR8] do not both act on a range that each saw empty", function* ({ client, products }) {
-    const addIfNone = client.transaction(function* (tx) {
-      const empty = yield* tx.collection(Products).find({ filter: { stock: 0 } })
-      if (empty.length === 0) yield* tx.collection(Products).add({ stock: 0 })
-    })
-    yield* Effect.all([addIfNone, addIfNone, addIfNone], together)
-    assert.strictEqual(yield* products.count({ stock: 0 }), 1)
-  })
+  long(inShop)(
+    "[WR8] do not both act on a range that each saw empty",
+    function* ({ client, products }) {
+      const addIfNone = client.transaction(function* (tx) {
+        const empty = yield* tx.collection(Products).find({ filter: { stock: 0 } })
+        if (empty.length === 0) yield* tx.collection(Products).add({ stock: 0 })
+      })
+      yield* Effect.all([addIfNone, addIfNone, addIfNone], together)
+      assert.strictEqual(yield* products.count({ stock: 0 }), 1)
+    }
+  )
 
-  inShop("[WR9] a slow one commits among fast ones", function* ({ client, stock }) {
+  long(inShop)("[WR9] a slow one commits among fast ones", function* ({ client, stock }) {
     const fast = Effect.forever(restock(client, 1))
     yield* Effect.raceAllFirst([
       fast,
@@ -206,7 +210,7 @@ describe("transactions", () => {
     assert.isAbove(yield* stock, 100_010)
   })
 
-  inShop(
+  long(inShop)(
     "[WR9] transactions inside a node that does not lead take turns too",
     function* ({ client, stock }) {
       const node = yield* Layer.build(
@@ -262,7 +266,7 @@ describe("transactions", () => {
     }
   )
 
-  inShop("[WR9] go on when the lease of a lost one ends", function* ({ client, stock }) {
+  long(inShop)("[WR9] go on when the lease of a lost one ends", function* ({ client, stock }) {
     yield* client.call(Reserve, { transaction: "lost", keys: ["products/"], leaseMs: 5000 })
     assert.deepStrictEqual(
       [yield* tagOf(restock(client, 1)), yield* tagOf(restock(client, 1))],
@@ -271,7 +275,7 @@ describe("transactions", () => {
     assert.strictEqual(yield* stock, 11)
   })
 
-  inShop("fail with the cause", function* ({ client, products }) {
+  long(inShop)("fail with the cause", function* ({ client, products }) {
     const interfere = Effect.delay(products.update("lamp", { inc: { stock: 1 } }), "200 millis")
     assert.match(
       String(yield* Effect.flip(restock(client, 1, interfere))),

@@ -13,6 +13,7 @@ import type { Client } from "../../src/client/Client.ts"
 import type { ChangeEvent, WatchSpec } from "../../src/database/protocol/Documents.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 const ports = [7401, 7402, 7403]
 const others = (port: number) => ports.filter((other) => other !== port)
@@ -94,7 +95,7 @@ describe("a client's watch", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  long(simulated)(
     "[CL17] [CL18] goes on at another node when its node stops, misses nothing, and holds up no drain",
     () =>
       Effect.gen(function* () {
@@ -193,7 +194,7 @@ describe("a client's watch", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  long(simulated)(
     "with sendData, returns the changes after a read's version as JSON, and a resume token",
     () =>
       Effect.gen(function* () {

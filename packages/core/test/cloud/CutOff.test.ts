@@ -7,6 +7,7 @@ import { type FullClient, Watch } from "../../src/index.ts"
 import { type Cloud, connect, Count, follow, Items, scrape, test } from "../functions/liveCloud.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf, until } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const x = { id: "x", ms: 0 }
 const three = { ports: [1, 2, 3], tick: 100 }
@@ -40,7 +41,7 @@ const followersOf = Effect.fnUntraced(function* ({ nodes }: Cloud) {
 const cutOff = ({ network }: Cloud, ...ports: ReadonlyArray<number>) =>
   network.block((from, to) => ports.includes(from) || ports.includes(to))
 
-test(
+long(test)(
   "[DB30][FN10] a client with one connection leaves a voter, and a replica, that is cut off",
   function* (cloud) {
     const [voter] = yield* followersOf(cloud)
@@ -57,20 +58,23 @@ test(
   three
 )
 
-test("[DB30][FN10] a client finds another seed if its node has never reached the cloud", function* (cloud) {
-  yield* cutOff(cloud, 4)
-  yield* cloud.network.start(4, [1], { log: { tick: 100 } })
-  const reader = yield* connect([4])
-  yield* Effect.sleep("1 second")
-  yield* reader.registerNode(address(1))
-  yield* cloud.set("x", 1)
-  const results = yield* follow(reader, Count, x)
-  yield* Effect.sleep("7 seconds")
-  assert.deepEqual(results, [1])
-})
+long(test)(
+  "[DB30][FN10] a client finds another seed if its node has never reached the cloud",
+  function* (cloud) {
+    yield* cutOff(cloud, 4)
+    yield* cloud.network.start(4, [1], { log: { tick: 100 } })
+    const reader = yield* connect([4])
+    yield* Effect.sleep("1 second")
+    yield* reader.registerNode(address(1))
+    yield* cloud.set("x", 1)
+    const results = yield* follow(reader, Count, x)
+    yield* Effect.sleep("7 seconds")
+    assert.deepEqual(results, [1])
+  }
+)
 
-test(
-  "[DB31] without a majority, subscriptions warn once and wait, unless they have an outageTimeout @long",
+long(test)(
+  "[DB31] without a majority, subscriptions warn once and wait, unless they have an outageTimeout",
   function* (cloud) {
     const { client, probe, set, stored } = cloud
     yield* followersOf(cloud)

@@ -11,6 +11,7 @@ describe("50 equal nodes at load 0.8", () => {
   )
   it.each(cases)(
     "[CL2] with %d routers and reports every %d service times, waiting times stay short",
+    { tags: "long" },
     (routers, reportEvery) => {
       const { mean, p99 } = measure({ capacities: equal(50), routers, reportEvery, jobs: 8_000 })
       assert.isBelow(mean, 3.5)
@@ -18,11 +19,15 @@ describe("50 equal nodes at load 0.8", () => {
     }
   )
 
-  it("[CL3] old reports that are used as they are, or ignored, cost a third of the speed", () => {
-    const herd = { capacities: equal(50), routers: 250, reportEvery: 33, jobs: 8_000 }
-    const ignored = measure({ ...herd, probes: false })
-    assert.isAbove(ignored.mean, 1.33 * measure(herd).mean)
-  })
+  it(
+    "[CL3] old reports that are used as they are, or ignored, cost a third of the speed",
+    { tags: "long" },
+    () => {
+      const herd = { capacities: equal(50), routers: 250, reportEvery: 33, jobs: 8_000 }
+      const ignored = measure({ ...herd, probes: false })
+      assert.isAbove(ignored.mean, 1.33 * measure(herd).mean)
+    }
+  )
 })
 
 describe("equal nodes", () => {

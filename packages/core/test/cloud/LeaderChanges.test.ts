@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { startClient } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 import { makeMachines, test } from "./observed.ts"
 
 const about = ({ lines }: { readonly lines: ReadonlyArray<string> }) =>
@@ -62,15 +63,18 @@ test("[OB13] a follower that loses the leader for a while reports no change", fu
   assert.strictEqual(about(followers[0]!), "")
 })
 
-test("[OB14] a leader blames its disk if that is slow, and not if its thread is", function* () {
-  const { followers, leader } = yield* (yield* makeMachines).startThree
-  yield* write(leader.port)
-  // Each write spans a stop of the thread, and so takes over a second. The stops are too short for an election.
-  leader.disk.delayMs = (operation) => (operation === "sync" ? 350 : 0)
-  yield* Effect.replicateEffect(Effect.andThen(leader.standStill(700), Effect.sleep(320)), 8)
-  assert.strictEqual(about(leader), "")
-  leader.disk.delayMs = (operation) => (operation === "sync" ? 1200 : 0)
-  yield* Effect.sleep("10 seconds")
-  assert.include(about(leader), "it handed over, because its disk writes take longer")
-  for (const one of followers) assert.match(about(one), /handed over$/)
-})
+long(test)(
+  "[OB14] a leader blames its disk if that is slow, and not if its thread is",
+  function* () {
+    const { followers, leader } = yield* (yield* makeMachines).startThree
+    yield* write(leader.port)
+    // Each write spans a stop of the thread, and so takes over a second. The stops are too short for an election.
+    leader.disk.delayMs = (operation) => (operation === "sync" ? 350 : 0)
+    yield* Effect.replicateEffect(Effect.andThen(leader.standStill(700), Effect.sleep(320)), 8)
+    assert.strictEqual(about(leader), "")
+    leader.disk.delayMs = (operation) => (operation === "sync" ? 1200 : 0)
+    yield* Effect.sleep("10 seconds")
+    assert.include(about(leader), "it handed over, because its disk writes take longer")
+    for (const one of followers) assert.match(about(one), /handed over$/)
+  }
+)

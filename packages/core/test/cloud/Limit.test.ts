@@ -23,6 +23,7 @@ import { ada, Me, startNode, tagOf, test } from "../functions/users.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
 import { address, NodeServices, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const limit = { calls: 5, per: "1 minute" } as const
 const once = { calls: 1, per: "1 minute" } as const
@@ -72,21 +73,24 @@ const startCloud = Effect.fnUntraced(function* (size = 3) {
   return { admitted, client, login, network, nodes, restart, seen }
 })
 
-test("[RT1] admits exactly `calls` through three nodes, in turn or at once, until the first is `per` old", function* () {
-  const { admitted, client, login, seen } = yield* startCloud()
-  const odd = ["", "Ada", "ada ", "x".repeat(100_000)]
-  yield* login("ada", 7401)
-  yield* Effect.sleep("20 seconds")
-  assert.equal(yield* admitted("ada"), 4)
-  for (const email of odd) assert.equal(yield* admitted(email, ports, 9), 5)
+long(test)(
+  "[RT1] admits exactly `calls` through three nodes, in turn or at once, until the first is `per` old",
+  function* () {
+    const { admitted, client, login, seen } = yield* startCloud()
+    const odd = ["", "Ada", "ada ", "x".repeat(100_000)]
+    yield* login("ada", 7401)
+    yield* Effect.sleep("20 seconds")
+    assert.equal(yield* admitted("ada"), 4)
+    for (const email of odd) assert.equal(yield* admitted(email, ports, 9), 5)
 
-  const error = yield* Effect.flip(client.call(Login, { email: "ada" }))
-  assert.instanceOf(error, TooManyCalls)
-  assert.closeTo(error.retryAfterMs, 39_000, 1000)
-  assert.equal(seen.logins, 25)
-  yield* Effect.sleep(error.retryAfterMs)
-  assert.equal(yield* admitted("ada"), 1)
-})
+    const error = yield* Effect.flip(client.call(Login, { email: "ada" }))
+    assert.instanceOf(error, TooManyCalls)
+    assert.closeTo(error.retryAfterMs, 39_000, 1000)
+    assert.equal(seen.logins, 25)
+    yield* Effect.sleep(error.retryAfterMs)
+    assert.equal(yield* admitted("ada"), 1)
+  }
+)
 
 test("[RT1] counts for each user and service, and calls without a user together", function* () {
   const { client } = yield* startCloud(1)
@@ -103,21 +107,24 @@ test("[RT1] counts for each user and service, and calls without a user together"
   assert.equal(yield* tagOf(client.call(Keyless, undefined)), "ServiceFailed")
 })
 
-test("[RT1] a stream and a subscription are one call each, and a refused subscription recovers", function* () {
-  const { client } = yield* startCloud(1)
-  const items = tagOf(Stream.runCollect(client.stream(Items, undefined)))
-  assert.deepEqual([yield* items, yield* items], [[1, 2, 3], refused])
+long(test)(
+  "[RT1] a stream and a subscription are one call each, and a refused subscription recovers",
+  function* () {
+    const { client } = yield* startCloud(1)
+    const items = tagOf(Stream.runCollect(client.stream(Items, undefined)))
+    assert.deepEqual([yield* items, yield* items], [[1, 2, 3], refused])
 
-  const first = ada(Stream.runHead(client.live!(Look, undefined)))
-  yield* first
-  assert.instanceOf(yield* Effect.flip(first), TooManyCalls)
-  assert.equal(yield* tagOf(ada(client.call(Look, undefined))), refused)
-  const { current } = yield* ada(client.subscribe!(Look, undefined, () => {}))
-  yield* Effect.sleep("50 seconds")
-  assert.equal(current()?._tag, "Failure")
-  yield* Effect.sleep("25 seconds")
-  assert.equal(current()?._tag, "Success")
-})
+    const first = ada(Stream.runHead(client.live!(Look, undefined)))
+    yield* first
+    assert.instanceOf(yield* Effect.flip(first), TooManyCalls)
+    assert.equal(yield* tagOf(ada(client.call(Look, undefined))), refused)
+    const { current } = yield* ada(client.subscribe!(Look, undefined, () => {}))
+    yield* Effect.sleep("50 seconds")
+    assert.equal(current()?._tag, "Failure")
+    yield* Effect.sleep("25 seconds")
+    assert.equal(current()?._tag, "Success")
+  }
+)
 
 test("[RT2] without a majority, calls are answered at once, and each side keeps the limit", function* () {
   const { admitted, network } = yield* startCloud()
@@ -130,7 +137,7 @@ test("[RT2] without a majority, calls are answered at once, and each side keeps 
   assert.equal(yield* admitted("b"), 2)
 })
 
-test("[RT4] the counts outlast a restart of each node in turn", function* () {
+long(test)("[RT4] the counts outlast a restart of each node in turn", function* () {
   const { admitted, nodes, restart } = yield* startCloud()
   assert.equal(yield* admitted("ada"), 5)
   for (const { port, stop } of nodes) {
@@ -142,38 +149,41 @@ test("[RT4] the counts outlast a restart of each node in turn", function* () {
   }
 })
 
-test("[RT3] a retry of a mutation gets its outcome: during the first attempt, after it, and on a node that lags", function* () {
-  const { client, network, nodes, seen } = yield* startCloud()
-  const post = (idempotencyKey: string, port: number, text = "hi") =>
-    tagOf(client.call(Post, text, { idempotencyKey, node: address(port) }))
-  yield* seen.mayPost.close
-  const both = yield* Effect.forkChild(
-    Effect.all([post("k", 7401), post("k", 7402)], { concurrency: 2 })
-  )
-  yield* Effect.andThen(Effect.sleep(200), seen.mayPost.open)
-  const [first, second] = yield* Fiber.join(both)
-  assert.isNumber(first)
-  assert.equal(second, first)
-  assert.deepEqual([yield* post("other", 7403), yield* post("k", 7403, "ho")], [refused, refused])
-
-  // The retry is not counted, and nor is it refused once another call has taken the place.
-  yield* Effect.sleep("1 minute")
-  assert.equal(yield* post("k", 7403), first)
-  const leader = yield* leaderOf(nodes)
-  const { port } = nodes.find((node) => node !== leader)!
-  const cutOff = network.block((from, to) => from === port || to === port)
-  yield* cutOff
-  const outcome = yield* post("late", leader.port)
-  assert.isNumber(outcome)
-  yield* client.call(Post, "", { node: address(port), timeout: 50 }).pipe(Effect.ignore)
-  yield* Effect.forkChild(
-    Effect.delay(
-      network.block(() => false),
-      50
+long(test)(
+  "[RT3] a retry of a mutation gets its outcome: during the first attempt, after it, and on a node that lags",
+  function* () {
+    const { client, network, nodes, seen } = yield* startCloud()
+    const post = (idempotencyKey: string, port: number, text = "hi") =>
+      tagOf(client.call(Post, text, { idempotencyKey, node: address(port) }))
+    yield* seen.mayPost.close
+    const both = yield* Effect.forkChild(
+      Effect.all([post("k", 7401), post("k", 7402)], { concurrency: 2 })
     )
-  )
-  assert.equal(yield* post("late", port), outcome)
-})
+    yield* Effect.andThen(Effect.sleep(200), seen.mayPost.open)
+    const [first, second] = yield* Fiber.join(both)
+    assert.isNumber(first)
+    assert.equal(second, first)
+    assert.deepEqual([yield* post("other", 7403), yield* post("k", 7403, "ho")], [refused, refused])
+
+    // The retry is not counted, and nor is it refused once another call has taken the place.
+    yield* Effect.sleep("1 minute")
+    assert.equal(yield* post("k", 7403), first)
+    const leader = yield* leaderOf(nodes)
+    const { port } = nodes.find((node) => node !== leader)!
+    const cutOff = network.block((from, to) => from === port || to === port)
+    yield* cutOff
+    const outcome = yield* post("late", leader.port)
+    assert.isNumber(outcome)
+    yield* client.call(Post, "", { node: address(port), timeout: 50 }).pipe(Effect.ignore)
+    yield* Effect.forkChild(
+      Effect.delay(
+        network.block(() => false),
+        50
+      )
+    )
+    assert.equal(yield* post("late", port), outcome)
+  }
+)
 
 const from = (ip: string) => RpcClient.withHeaders({ "distri-address": ip })
 

@@ -19,6 +19,7 @@ import {
   startNode
 } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 
 const Isolated = Layer.merge(
   Base,
@@ -69,7 +70,7 @@ simulated("[OB7][OB8] counts and times requests by service and error", () =>
   }).pipe(Effect.scoped, Effect.provide(Isolated))
 )
 
-simulated(
+long(simulated)(
   "[OB7] shows the leader, the database's size and a node that lags, until the nodes stop",
   () =>
     Effect.gen(function* () {
@@ -113,7 +114,7 @@ simulated(
     )
 )
 
-simulated("[OB7] a node that is left without a majority reports no leader", () =>
+long(simulated)("[OB7] a node that is left without a majority reports no leader", () =>
   Effect.gen(function* () {
     const nodes = yield* (yield* makeNetwork).startAll([1, 2, 3])
     const leader = yield* leaderOf(nodes)

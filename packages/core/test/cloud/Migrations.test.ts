@@ -1,4 +1,5 @@
 /** The leader migrates by itself. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Schedule, Schema, Stream } from "effect"
 import { Migrate } from "../../src/cloud/DataServices.ts"

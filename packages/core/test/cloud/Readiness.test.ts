@@ -9,6 +9,7 @@ import * as Rollout from "../../src/client/Rollout.ts"
 import * as Collection from "../../src/database/collection/Collection.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 class Notes extends Collection.make("notes", { document: Schema.Struct({ _id: Schema.String }) }) {}
 
@@ -78,7 +79,7 @@ simulated("[CL32] a node is ready only when its collections exist", () =>
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("[RL20] a replica does not count learners as voters", () =>
+long(simulated)("[RL20] a replica does not count learners as voters", () =>
   Effect.gen(function* () {
     // With this limit, no learner is ever promoted.
     const options = { log: { membership: { promotableEntries: -1 } } }

@@ -17,6 +17,7 @@ import { RpcGroup } from "effect/rpc"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { type Damage, damages, Tasks, victim } from "../../../harness/damage.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { TakeBackup } from "../../src/cloud/BackupService.ts"
@@ -142,11 +143,14 @@ const repairUnderWrites = (role: "leader" | "follower", kind: Damage) =>
     }
   }
 
-test("[DB50] [DB52] a follower's document is repaired", repairUnderWrites("follower", "document"))
+long(test)(
+  "[DB50] [DB52] a follower's document is repaired",
+  repairUnderWrites("follower", "document")
+)
 test("[DB51] [DB52] a leader that differs is repaired", repairUnderWrites("leader", "write"))
-test("[DB50] a follower's index is repaired @long", repairUnderWrites("follower", "index"))
-test("[DB50] a leader's document is repaired @long", repairUnderWrites("leader", "document"))
-test("[DB51] a follower that differs is repaired @long", repairUnderWrites("follower", "write"))
+long(test)("[DB50] a follower's index is repaired", repairUnderWrites("follower", "index"))
+long(test)("[DB50] a leader's document is repaired", repairUnderWrites("leader", "document"))
+long(test)("[DB51] a follower that differs is repaired", repairUnderWrites("follower", "write"))
 
 test("[DB54] a repair replaces the stored snapshot, also in an idle cloud", function* () {
   const { followers, start } = yield* startCloud(3)
@@ -226,21 +230,24 @@ test("[DB53] [OB11] of two nodes, neither is overwritten, until one finds its ow
   assert.lengthOf(metrics.match(/^distri_database_repairs_total.* 1$/gm)!, 1)
 })
 
-test("[DB54] a node whose stored snapshot is of a damaged state takes a new one @long", function* () {
-  const { errors, followers, start } = yield* startCloud(3)
-  const node = followers[0]!
-  node.damage("document")
-  // As release 0.1.0 writes it: without an audit.
-  const state = node.database.host!.current()
-  yield* node.member.local.snapshots.write(state.index, encode(state, "distri"))
-  yield* node.stop
-  const restarted = yield* start(node.port)
-  assert.strictEqual(restarted.status().repairs, 1)
-  assert.deepEqual(yield* restarted.byIndex, [victim])
-  assert.match(errors.join(), /its snapshot was written from a damaged state/)
-})
+long(test)(
+  "[DB54] a node whose stored snapshot is of a damaged state takes a new one",
+  function* () {
+    const { errors, followers, start } = yield* startCloud(3)
+    const node = followers[0]!
+    node.damage("document")
+    // As release 0.1.0 writes it: without an audit.
+    const state = node.database.host!.current()
+    yield* node.member.local.snapshots.write(state.index, encode(state, "distri"))
+    yield* node.stop
+    const restarted = yield* start(node.port)
+    assert.strictEqual(restarted.status().repairs, 1)
+    assert.deepEqual(yield* restarted.byIndex, [victim])
+    assert.match(errors.join(), /its snapshot was written from a damaged state/)
+  }
+)
 
-test("[DB52] a node whose log has filled up meanwhile is repaired @long", function* () {
+long(test)("[DB52] a node whose log has filled up meanwhile is repaired", function* () {
   const { client, followers } = yield* startCloud(3, { log: { retainedMaxBytes: 40_000 } })
   const node = followers[0]!
   for (const times of [1, 2, 3]) {
@@ -258,7 +265,7 @@ test("[DB52] a node whose log has filled up meanwhile is repaired @long", functi
   assert.strictEqual(yield* node.database.documents.count("tasks"), 117)
 })
 
-test("[DB55] repairs that repeat wait longer, and live queries move meanwhile @long", function* () {
+long(test)("[DB55] repairs that repeat wait longer, and live queries move meanwhile", function* () {
   const { client, errors, followers, leader } = yield* startCloud(3)
   const node = followers[0]!
   for (const times of [1, 2, 3]) {
@@ -287,18 +294,24 @@ test("[DB55] repairs that repeat wait longer, and live queries move meanwhile @l
   assert.deepEqual(yield* node.byIndex, yield* leader.byIndex)
 })
 
-test("[DB52] a node without a vote is repaired, and so is one without a folder @long", function* () {
-  const { nodes } = yield* startCloud(4, { data: undefined, log: { membership: { votersMax: 3 } } })
-  for (const node of nodes) {
-    node.damage("write")
-    yield* node.repaired()
-    assert.deepEqual(yield* node.byIndex, [victim])
+long(test)(
+  "[DB52] a node without a vote is repaired, and so is one without a folder",
+  function* () {
+    const { nodes } = yield* startCloud(4, {
+      data: undefined,
+      log: { membership: { votersMax: 3 } }
+    })
+    for (const node of nodes) {
+      node.damage("write")
+      yield* node.repaired()
+      assert.deepEqual(yield* node.byIndex, [victim])
+    }
+    const roles = yield* Effect.forEach(nodes, ({ stats }) => Effect.map(stats, ({ role }) => role))
+    assert.include(roles, "replica")
   }
-  const roles = yield* Effect.forEach(nodes, ({ stats }) => Effect.map(stats, ({ role }) => role))
-  assert.include(roles, "replica")
-})
+)
 
-test("[DB51] an idle cloud writes nothing, and raises no alarm @long", function* () {
+long(test)("[DB51] an idle cloud writes nothing, and raises no alarm", function* () {
   const { errors, leader } = yield* startCloud(3)
   const before = yield* leader.database.version
   yield* Effect.sleep("1 minute")

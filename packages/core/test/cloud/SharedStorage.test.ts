@@ -2,11 +2,12 @@
  * A cloud and its restored copy on one storage, while every node's clock is wrong and jumps. `RUNS=100` tries that
  * many seeds, from `SEED` on.
  */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Clock, Context, Effect, Layer, Random, Schedule, Stream } from "effect"
 import { Albums, Api, fileOf, handlers } from "../../../harness/albums.ts"
 import { address, Base } from "../../../harness/cloud.ts"
-import { markOfSeed } from "../../../harness/repeats.ts"
+import { tagged, tagsOfSeed } from "../../../harness/tags.ts"
 import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
@@ -31,8 +32,8 @@ const { RUNS = 8, SEED = 1 } = process.env
 const keep = 3
 
 for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
-  simulated(
-    `[SO7] [BK18] [FI6] a restored copy deletes nothing of the cloud that runs (seed ${seed}) ${at < 3 ? "@long" : markOfSeed(at)}`,
+  tagged(at < 3 ? [] : tagsOfSeed(at), simulated)(
+    `[SO7] [BK18] [FI6] a restored copy deletes nothing of the cloud that runs (seed ${seed})`,
     () =>
       run.pipe(
         Random.withSeed(seed),

@@ -6,6 +6,7 @@ import * as Logger from "effect/Logger"
 import { warnBeforeFull } from "../../src/database/node/internal/fullness.ts"
 import { startClient } from "../../../harness/cloud.ts"
 import type { Running } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import { RestartsOften } from "../../src/RestartsOften.ts"
 import { CurrentStart, OnStart, StartProgress } from "../../src/StartProgress.ts"
 import { type Machine, makeMachines, test } from "./observed.ts"
@@ -37,27 +38,30 @@ const slowDownLoad = (machine: Machine, readMs: number) => {
   return Effect.provideService(OnStart, (started) => void (progress = started))
 }
 
-test("[OB12] a long start logs its progress, and is not ready before it has loaded; a short one is silent", function* () {
-  const machine = yield* (yield* makeMachines).machine(1, [])
-  yield* fill(machine)
-  yield* (yield* machine.start()).stop
-  assert.deepStrictEqual(machine.lines, [])
+long(test)(
+  "[OB12] a long start logs its progress, and is not ready before it has loaded; a short one is silent",
+  function* () {
+    const machine = yield* (yield* makeMachines).machine(1, [])
+    yield* fill(machine)
+    yield* (yield* machine.start()).stop
+    assert.deepStrictEqual(machine.lines, [])
 
-  const { node } = yield* machine.start().pipe(slowDownLoad(machine, 30_000))
-  assert.strictEqual((yield* node.stats).collections[0]?.documents, 12)
-  const [last, ...earlier] = machine.lines.toReversed()
-  assert.isAbove(Number(/^this node is ready after (\d+) s$/.exec(last!)![1]), 70)
-  const pattern =
-    /^this node has been starting for \d+ s, and reads a snapshot, at (\d+) % of \d\.\d MB$/
-  const shares = earlier
-    .toReversed()
-    .map((line) => Number(pattern.exec(line)?.[1] ?? assert.fail(line)))
-  assert.deepStrictEqual(
-    shares,
-    shares.toSorted((a, b) => a - b)
-  )
-  assert.isAbove(new Set(shares).size, 2)
-})
+    const { node } = yield* machine.start().pipe(slowDownLoad(machine, 30_000))
+    assert.strictEqual((yield* node.stats).collections[0]?.documents, 12)
+    const [last, ...earlier] = machine.lines.toReversed()
+    assert.isAbove(Number(/^this node is ready after (\d+) s$/.exec(last!)![1]), 70)
+    const pattern =
+      /^this node has been starting for \d+ s, and reads a snapshot, at (\d+) % of \d\.\d MB$/
+    const shares = earlier
+      .toReversed()
+      .map((line) => Number(pattern.exec(line)?.[1] ?? assert.fail(line)))
+    assert.deepStrictEqual(
+      shares,
+      shares.toSorted((a, b) => a - b)
+    )
+    assert.isAbove(new Set(shares).size, 2)
+  }
+)
 
 test("[OB12] a start goes through its folder, the snapshot and the log", function* () {
   const machine = yield* (yield* makeMachines).machine(1, [])

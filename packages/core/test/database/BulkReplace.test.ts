@@ -14,6 +14,7 @@ import { Random } from "../../../simulation/src/random/Random.ts"
 import { bulkLoad, type Documents } from "../../src/index.ts"
 import type { Description } from "../../src/database/protocol/Documents.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 import { writer } from "./nodes.ts"
 
 simulated.each([
@@ -36,7 +37,7 @@ simulated.each([
   })
 )
 
-simulated("[BK9] replace reaches any valid state, also if it fails and is resumed @long", () =>
+long(simulated)("[BK9] replace reaches any valid state, also if it fails and is resumed", () =>
   Effect.gen(function* () {
     for (let seed = 1; seed <= 24; seed += 1) {
       const random = new Random(seed, "replace")

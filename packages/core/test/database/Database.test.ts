@@ -18,6 +18,7 @@ import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import * as State from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import { InvariantViolation } from "@distri/store/invariant"
+import { long } from "../../../harness/tags.ts"
 import {
   Compacted,
   LogIndex,
@@ -118,7 +119,7 @@ it.effect("[ST7] writes under one id at the same time take effect once", () =>
   })
 )
 
-it.effect("[ST1] many writers on three nodes lose nothing, and the nodes agree", () =>
+long(it.effect)("[ST1] many writers on three nodes lose nothing, and the nodes agree", () =>
   Effect.gen(function* () {
     const { call, database } = yield* writer()
     const nodes = [database, yield* follower(call), yield* follower(call)]

@@ -13,6 +13,7 @@ import * as Result from "effect/Result"
 import * as RpcTest from "effect/rpc/RpcTest"
 import * as Schema from "effect/Schema"
 import * as TestClock from "effect/testing/TestClock"
+import { long } from "../../../harness/tags.ts"
 import { Load } from "../../src/rpc/Load.ts"
 import { Database } from "../../src/database/node/Database.ts"
 import type { WriteError } from "../../src/database/protocol/DatabaseError.ts"
@@ -191,7 +192,7 @@ it.effect("[CL9] [CL15] a redirected batch is marked as started if any write may
   }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
 )
 
-it.effect("[DB25] a local read does not queue behind reads that wait for the leader", () =>
+long(it.effect)("[DB25] a local read does not queue behind reads that wait for the leader", () =>
   Effect.gen(function* () {
     const router = yield* leaderless
     const failed: Array<string> = []

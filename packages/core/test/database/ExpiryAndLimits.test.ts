@@ -9,6 +9,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { long } from "../../../harness/tags.ts"
 import { dueOperations } from "../../src/database/node/internal/expiry.ts"
 import type { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { follower, writer } from "./nodes.ts"
@@ -121,7 +122,7 @@ it("[DB20] sessions expire after an idle hour, and keys after a day", () => {
   assert.strictEqual(state.keys.size, 0)
 })
 
-it.effect("[DB27] a clock that is ahead does not expire sessions or keys early @long", () =>
+long(it.effect)("[DB27] a clock that is ahead does not expire sessions or keys early", () =>
   Effect.gen(function* () {
     let aheadMs = 0
     const jumping = yield* clockAhead(() => aheadMs)
@@ -154,7 +155,7 @@ it.effect("[DB27] a clock that is ahead does not expire sessions or keys early @
   })
 )
 
-it.effect("[DB27] a frozen log time does not expire an active session", () =>
+long(it.effect)("[DB27] a frozen log time does not expire an active session", () =>
   Effect.gen(function* () {
     let aheadMs = 5 * 3_600_000
     const jumping = yield* clockAhead(() => aheadMs)

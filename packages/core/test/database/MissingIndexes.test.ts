@@ -16,6 +16,7 @@ import {
 } from "../../src/index.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 
 const document = Schema.Struct({ _id: Schema.String, code: Schema.String, until: Schema.Date })
 const indexes = [{ name: "code", keys: ["code"], unique: true }] as const
@@ -95,7 +96,7 @@ simulated("[DB65] a node misses what is dropped from its collections", () =>
   }).pipe(Effect.provide(Base))
 )
 
-simulated("[DB65] nothing is missed while a build runs, and again once it is cancelled", () =>
+long(simulated)("[DB65] nothing is missed while a build runs, and again once it is cancelled", () =>
   Effect.gen(function* () {
     // A build waits while the database is nearly full.
     const { client, database, listed, ofNode } = yield* start({

@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { long } from "../../../harness/tags.ts"
 import {
   Ambiguous,
   type AppendError,
@@ -18,31 +19,33 @@ import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { passing } from "../passing.ts"
 import { overFake } from "./nodes.ts"
 
-it.effect("[RL9] a write that never reached the log fails with its real error at any timeout", () =>
-  Effect.gen(function* () {
-    let refusal: AppendError = new Unavailable({ reason: "NoLeader" })
-    const log = {
-      append: () => Effect.suspend(() => Effect.fail(refusal)),
-      entries: () => Stream.never,
-      snapshots: { latest: Effect.succeedNone }
-    } as unknown as ReplicatedLog["Service"]
-    const { database } = yield* overFake(log)
-    for (refusal of [refusal, new Overloaded({ retryAfterMs: 50, reason: "log" })])
-      for (const timeout of [200, 500, 1000, 3000, 5000, 10_000]) {
-        const write = database.documents.execute(
-          { _tag: "CreateCollection", collection: "a" },
-          { idempotencyKey: "k", timeout }
-        )
-        const all = yield* Effect.forkChild(
-          Effect.forEach(Array.from({ length: 50 }), () => Effect.flip(write), {
-            concurrency: "unbounded"
-          })
-        )
-        yield* TestClock.adjust(timeout)
-        const tags = new Set((yield* Fiber.join(all)).map(({ _tag }) => _tag))
-        assert.deepStrictEqual([...tags], [refusal._tag], `in ${timeout} ms`)
-      }
-  })
+long(it.effect)(
+  "[RL9] a write that never reached the log fails with its real error at any timeout",
+  () =>
+    Effect.gen(function* () {
+      let refusal: AppendError = new Unavailable({ reason: "NoLeader" })
+      const log = {
+        append: () => Effect.suspend(() => Effect.fail(refusal)),
+        entries: () => Stream.never,
+        snapshots: { latest: Effect.succeedNone }
+      } as unknown as ReplicatedLog["Service"]
+      const { database } = yield* overFake(log)
+      for (refusal of [refusal, new Overloaded({ retryAfterMs: 50, reason: "log" })])
+        for (const timeout of [200, 500, 1000, 3000, 5000, 10_000]) {
+          const write = database.documents.execute(
+            { _tag: "CreateCollection", collection: "a" },
+            { idempotencyKey: "k", timeout }
+          )
+          const all = yield* Effect.forkChild(
+            Effect.forEach(Array.from({ length: 50 }), () => Effect.flip(write), {
+              concurrency: "unbounded"
+            })
+          )
+          yield* TestClock.adjust(timeout)
+          const tags = new Set((yield* Fiber.join(all)).map(({ _tag }) => _tag))
+          assert.deepStrictEqual([...tags], [refusal._tag], `in ${timeout} ms`)
+        }
+    })
 )
 
 it.effect(

@@ -6,6 +6,7 @@ import { digest } from "@distri/store/state/Digest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as TestClock from "effect/testing/TestClock"
+import { long } from "../../../harness/tags.ts"
 import type { Database } from "../../src/database/node/Database.ts"
 import type { PageOptions } from "../../src/database/protocol/Documents.ts"
 import { follower, writer } from "./nodes.ts"
@@ -128,8 +129,8 @@ it.effect("[DB19] a node pins 64 versions and never evicts an active cursor", ()
   })
 )
 
-it.effect(
-  "[DB19] bytes replaced since the oldest snapshot are bounded @long",
+long(it.effect)(
+  "[DB19] bytes replaced since the oldest snapshot are bounded",
   () =>
     Effect.gen(function* () {
       const { database } = yield* filled

@@ -8,6 +8,7 @@ import type { Operation, SingleOperation } from "@distri/store/command/Command"
 import { always } from "@distri/store/filter/Matcher"
 import { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
+import { long } from "../../../harness/tags.ts"
 import * as Changes from "../../src/database/node/internal/changes.ts"
 import type { WatchedChange, WatchPoll, WatchReply } from "../../src/database/protocol/WatchPoll.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
@@ -225,8 +226,8 @@ const take = (set: Map<string, Fields>, event: WatchedChange) => {
 }
 
 describe("watches", () => {
-  it.effect(
-    "[ST16] the rebuilt set is the real one, whatever happens and whichever node answers @long",
+  long(it.effect)(
+    "[ST16] the rebuilt set is the real one, whatever happens and whichever node answers",
     () => {
       let compared = 0
       const run = Effect.fnUntraced(function* ({

@@ -13,6 +13,7 @@ import type { Timeshare } from "../../src/rpc/internal/timeshare.ts"
 import { Base, NodeServices } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { compute, simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 import { as, connect, Items, Me } from "./liveCloud.ts"
 
 const { Finite, Int, String: Text, Struct } = Schema
@@ -172,19 +173,25 @@ for (const [service, payload] of [
   [Import, report],
   [Hot, { reads: 1, ms: 4 }]
 ] as const)
-  test(`[FA1] 32 calls of ${service._tag} do not delay another user's writes and live results`, function* (cloud) {
-    const quietMs = yield* cloud.worstDelay(Look, 3)
-    yield* cloud.flood(service as never, payload)
-    assert.isAbove(yield* cloud.partOf("eve", cloud.worstDelay(Look, 3)), 0.2)
-    assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
-  })
+  long(test)(
+    `[FA1] 32 calls of ${service._tag} do not delay another user's writes and live results`,
+    function* (cloud) {
+      const quietMs = yield* cloud.worstDelay(Look, 3)
+      yield* cloud.flood(service as never, payload)
+      assert.isAbove(yield* cloud.partOf("eve", cloud.worstDelay(Look, 3)), 0.2)
+      assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
+    }
+  )
 
-test("[FA1] a user's live results do not starve behind that user's own calls", function* (cloud) {
-  const quietMs = yield* cloud.worstDelay(Look, 3)
-  yield* cloud.flood(Report, report, "bob")
-  yield* Effect.sleep(1000)
-  assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
-})
+long(test)(
+  "[FA1] a user's live results do not starve behind that user's own calls",
+  function* (cloud) {
+    const quietMs = yield* cloud.worstDelay(Look, 3)
+    yield* cloud.flood(Report, report, "bob")
+    yield* Effect.sleep(1000)
+    assert.isBelow(yield* cloud.worstDelay(), 3 * quietMs)
+  }
+)
 
 test("[FA1] long work gets on while short work fills the turns of the event loop", function* (cloud) {
   yield* cloud.flood(Report, report)
@@ -212,15 +219,18 @@ test("[FA2] calls that never read start only as their user's share allows", func
   assert.isBelow(yield* cloud.partOf("eve", cloud.worstDelay()), 0.4)
 })
 
-test("[FA2] two heavy users get equal parts, however many calls each makes", function* (cloud) {
-  yield* cloud.flood(Report, report, "eve", 32)
-  yield* cloud.flood(Report, report, "ada", 2)
-  yield* Effect.sleep(3000)
-  const parts = yield* Effect.forEach(["eve", "ada"], (user) =>
-    cloud.partOf(user, Effect.sleep(1000))
-  )
-  assert.closeTo(parts[0]!, parts[1]!, 0.08)
-})
+long(test)(
+  "[FA2] two heavy users get equal parts, however many calls each makes",
+  function* (cloud) {
+    yield* cloud.flood(Report, report, "eve", 32)
+    yield* cloud.flood(Report, report, "ada", 2)
+    yield* Effect.sleep(3000)
+    const parts = yield* Effect.forEach(["eve", "ada"], (user) =>
+      cloud.partOf(user, Effect.sleep(1000))
+    )
+    assert.closeTo(parts[0]!, parts[1]!, 0.08)
+  }
+)
 
 for (const query of [Look, Board as never as typeof Look])
   test(`[FA3] many live runs of ${query._tag} do not delay another user's, shared or not`, function* (cloud) {

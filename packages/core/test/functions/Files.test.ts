@@ -30,6 +30,7 @@ import { drawer } from "../../../harness/drawnTexts.ts"
 import { assertKept, hide, hideFiles } from "../../../harness/hiddenIds.ts"
 import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
@@ -63,7 +64,7 @@ const test = (name: string, body: () => Body) =>
     )
   )
 
-test("[FI1] [FI2] a file stays exactly while a document has it", function* () {
+long(test)("[FI1] [FI2] a file stays exactly while a document has it", function* () {
   const { albums, call, documents, send, stay } = yield* start()
   yield* send("forgotten")
   yield* call(Save, { _id: "a", cover: yield* send("replaced"), photos: [] })
@@ -84,7 +85,7 @@ test("[FI1] [FI2] a file stays exactly while a document has it", function* () {
   assert.deepStrictEqual([yield* records, yield* holds], [0, /* the cursor */ 1])
 })
 
-test("[RF3] a cascade frees the files of what it deletes", function* () {
+long(test)("[RF3] a cascade frees the files of what it deletes", function* () {
   class Scans extends Collection.make("scans", {
     document: Schema.Struct({ _id: Schema.String, album: Schema.String, file: StoredFile }),
     references: { album: { to: Albums, onDelete: "cascade" } }
@@ -98,7 +99,7 @@ test("[RF3] a cascade frees the files of what it deletes", function* () {
   yield* stay("b")
 })
 
-test("[FI2] the sweeper gets past a page of holds", function* () {
+long(test)("[FI2] the sweeper gets past a page of holds", function* () {
   const { albums, send, stay } = yield* start()
   const [first, last] = [yield* send("a"), yield* send("b")].toSorted((a, b) =>
     a.fileId < b.fileId ? -1 : 1
@@ -109,7 +110,7 @@ test("[FI2] the sweeper gets past a page of holds", function* () {
   yield* stay(first!.name)
 })
 
-test("[FI1] a file that is altered, unknown or gone is refused", function* () {
+long(test)("[FI1] a file that is altered, unknown or gone is refused", function* () {
   const { albums, call, send, stay } = yield* start()
   const gone = yield* send("gone")
   const file = yield* send("kept")
@@ -124,7 +125,7 @@ test("[FI1] a file that is altered, unknown or gone is refused", function* () {
   assert.strictEqual(yield* albums.count({ "cover.size": 4, "cover.type": "text/plain" }), 1)
 })
 
-test("[FI3] the writes of clients and migrations hold their files", function* () {
+long(test)("[FI3] the writes of clients and migrations hold their files", function* () {
   const { albums, client, documents, send, stay } = yield* start()
   const cover = yield* send("added")
   yield* albums.add({ _id: "a", cover, photos: [] })
@@ -150,25 +151,31 @@ test("[FI3] the writes of clients and migrations hold their files", function* ()
   yield* stay("added", "in a transaction", "untyped")
 })
 
-test("[FI3] an id alone keeps its file, and a text that looks like one stays a text", function* () {
-  const { albums, call, send, stay } = yield* start()
-  const note = yield* send("taken apart")
-  yield* call(Note, { note })
-  yield* call(Note, { note: (yield* send("sent alone")).fileId })
-  yield* albums.add({ _id: (yield* send("of a client")).fileId, photos: [] })
-  yield* fails(asBob(call(Note, { note })), "somebody else has uploaded")
-  const fileId = `distri-${"0".repeat(36)}`
-  yield* fails(call(Note, { note: { ...note, fileId } }), "upload it again")
-  yield* call(Note, { note: fileId })
-  yield* albums.updateAll({}, { push: { notes: fileId } })
-  yield* stay("taken apart", "sent alone", "of a client")
-})
+long(test)(
+  "[FI3] an id alone keeps its file, and a text that looks like one stays a text",
+  function* () {
+    const { albums, call, send, stay } = yield* start()
+    const note = yield* send("taken apart")
+    yield* call(Note, { note })
+    yield* call(Note, { note: (yield* send("sent alone")).fileId })
+    yield* albums.add({ _id: (yield* send("of a client")).fileId, photos: [] })
+    yield* fails(asBob(call(Note, { note })), "somebody else has uploaded")
+    const fileId = `distri-${"0".repeat(36)}`
+    yield* fails(call(Note, { note: { ...note, fileId } }), "upload it again")
+    yield* call(Note, { note: fileId })
+    yield* albums.updateAll({}, { push: { notes: fileId } })
+    yield* stay("taken apart", "sent alone", "of a client")
+  }
+)
 
-test("[FI11] no file is swept whose id a drawn document hides, and any other is", function* () {
-  const { node } = yield* start()
-  const keys = yield* hideFiles(node, 60, Number(SEED))
-  yield* Effect.provideService(assertKept(node, keys), KeepFreeMs, keepMs)
-})
+long(test)(
+  "[FI11] no file is swept whose id a drawn document hides, and any other is",
+  function* () {
+    const { node } = yield* start()
+    const keys = yield* hideFiles(node, 60, Number(SEED))
+    yield* Effect.provideService(assertKept(node, keys), KeepFreeMs, keepMs)
+  }
+)
 
 it("[FI11] an id is found wherever it is drawn", () => {
   const { below } = drawer(Number(SEED))
@@ -185,7 +192,7 @@ it.each(["distri-", "%25", "\\", "&#1", "a", `${"a".repeat(56)} `])(
   (part) => assert.isEmpty(mentionedIds(`%${"25".repeat(99)}${part.repeat(500_000 / part.length)}`))
 )
 
-test("[FI11] an id that is written after the search still saves its file", function* () {
+long(test)("[FI11] an id that is written after the search still saves its file", function* () {
   const { albums, send, texts } = yield* start()
   const files = yield* Effect.replicateEffect(send("late"), 20, { concurrency: 20 })
   const notes = files.map(({ fileId }) => `/files/${fileId}`)
@@ -302,7 +309,7 @@ test("[FI5] a cloud that starts empty deletes nothing", function* () {
   yield* stay("of the first")
 })
 
-test("[FI13] a leap of the log's time does not end the day of a free file", function* () {
+long(test)("[FI13] a leap of the log's time does not end the day of a free file", function* () {
   const { clock, shift } = shiftedClock(yield* Clock.Clock)
   const disk = SimDisk.make(new DiskImage())
   const restart = start({ data: "/a", log: { segmentBytes: 65_536 }, leaveOnStop: false }).pipe(
@@ -321,7 +328,7 @@ test("[FI13] a leap of the log's time does not end the day of a free file", func
   yield* stay()
 })
 
-test("[FI6] a file stays while a backup has it, and can be restored @long", function* () {
+long(test)("[FI6] a file stays while a backup has it, and can be restored", function* () {
   const { albums, call, send, stay } = yield* start({
     backup: { cron: "* * * * *", zone: "UTC", keep: 2 }
   })

@@ -1,6 +1,7 @@
 /** What a handler meets only with much data. */
 import { assert, describe } from "@effect/vitest"
 import { Clock, Duration, Effect, Schedule, Schema, Stream } from "effect"
+import { long } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
 import { type Body, bodyOf, type Cloud, items, Look, look, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
@@ -85,7 +86,7 @@ describe("half of a limit", () => {
     for (const [call, warning] of cases) yield* warnsOnce(cloud, call, warning)
   })
 
-  test("[FN27] @long of matches is logged, and the limit names a cure", function* (cloud) {
+  long(test)("[FN27] of matches is logged, and the limit names a cure", function* (cloud) {
     const raise = { inc: { count: 1 } }
     const cases = [
       [look, items.find(), "documents in a find"],
@@ -115,7 +116,7 @@ describe("half of a limit", () => {
   })
 })
 
-test("[FN24] @long an updateAll may change more than 4 MiB, also with a limit", function* (cloud) {
+long(test)("[FN24] an updateAll may change more than 4 MiB, also with a limit", function* (cloud) {
   yield* cloud.stored.addAll(make(12, "x".repeat(450_000)))
   for (const options of [{}, { limit: 12 }]) {
     const raise = items.updateAll({}, { inc: { count: 1 } }, options)

@@ -11,6 +11,7 @@ import * as Tracer from "effect/Tracer"
 import { LiveService, type Subscribe } from "../../src/functions/LiveService.ts"
 import { type FullClient, MemoryTransport, type Query } from "../../src/index.ts"
 import { keyOf, nothing } from "../../../harness/callers.ts"
+import { long } from "../../../harness/tags.ts"
 import {
   as,
   connect,
@@ -216,17 +217,21 @@ describe("sharing", () => {
 })
 
 describe("the client", () => {
-  test("[FN7] results that need several frames still arrive together", function* ({ client, set }) {
-    const firsts: Array<string> = []
-    const onChange = () =>
-      firsts.push(all.map(({ current }) => String(shown(current()))[0]).join(""))
-    const all: Array<Query.Subscription<string, unknown>> = yield* Effect.forEach([1, 2, 3], (at) =>
-      client.subscribe(Odd, `wide${at}`, onChange)
-    )
-    yield* client.synced
-    yield* Effect.andThen(set("x", 0), client.synced)
-    assert.deepEqual(firsts, ["000", "000", "000", "111", "111", "111"])
-  })
+  long(test)(
+    "[FN7] results that need several frames still arrive together",
+    function* ({ client, set }) {
+      const firsts: Array<string> = []
+      const onChange = () =>
+        firsts.push(all.map(({ current }) => String(shown(current()))[0]).join(""))
+      const all: Array<Query.Subscription<string, unknown>> = yield* Effect.forEach(
+        [1, 2, 3],
+        (at) => client.subscribe(Odd, `wide${at}`, onChange)
+      )
+      yield* client.synced
+      yield* Effect.andThen(set("x", 0), client.synced)
+      assert.deepEqual(firsts, ["000", "000", "000", "111", "111", "111"])
+    }
+  )
 
   test("an onChange that throws harms no other subscription", function* ({ client, probe, set }) {
     const count = { id: "x", ms: 0 }

@@ -12,6 +12,7 @@ import { MemoryTransport, type Query } from "../../src/index.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import { address, NodeServices } from "../../../harness/cloud.ts"
 import { leaderOf, until } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import {
   Behind,
   type Cloud,
@@ -71,7 +72,7 @@ test("[FN7][FN15] after a reconnect, results are held back until all are answere
   assert.equal(screens.at(-1), "1,x")
 })
 
-test(
+long(test)(
   "[FN10][FN15] a client leaves a node that is cut off",
   function* (cloud) {
     const { follower, reader, set } = yield* onFollower(cloud)
@@ -87,7 +88,7 @@ test(
   three
 )
 
-test(
+long(test)(
   "[FN7][FN15] neither a first result nor synced comes from a node that is behind",
   function* (cloud) {
     const { follower, reader, set } = yield* onFollower(cloud)
@@ -105,7 +106,7 @@ test(
   three
 )
 
-test(
+long(test)(
   "[LM26] a follower with subscribers hears of each commit at once",
   function* (cloud) {
     const { reader, stored } = yield* onFollower(cloud)
@@ -127,7 +128,7 @@ test(
   { ...three, tick: 100 }
 )
 
-test(
+long(test)(
   "[FN7] a drain waits a second for its streams, whose clients miss nothing",
   function* (cloud) {
     const { follower, reader, set } = yield* onFollower(cloud)
@@ -145,54 +146,62 @@ test(
   three
 )
 
-test("[FN8] a node that restores a snapshot repeats its runs", function* ({ network, probe }) {
-  const nodes = yield* network.startAll([11, 12, 13], {
-    cluster: "small",
-    log: { retainedMaxBytes: 2 ** 20 }
-  })
-  const { follower, reader, set, stored } = yield* onFollower({ nodes })
-  yield* stored.create
-  const seen = yield* Effect.all([follow(reader, Count, x), follow(reader, Top, "empty")])
-  yield* reader.synced
-  yield* isolate({ network }, follower.port)
-  yield* set(1)
-  for (let at = 0; at < 25; at += 1)
-    yield* stored.update("big", { set: { shelf: "b".repeat(50_000), count: at } }, { upsert: true })
-  yield* Effect.andThen(
-    network.block(() => false),
-    Effect.sleep("2 seconds")
-  )
-  assert.deepEqual(
-    [seen, probe.runs],
-    [
-      [[0, 1], [[]]],
-      ["count x", "top", "count x", "top"]
-    ]
-  )
-  assert.deepEqual(yield* scrape("distri_live_streams", `:${follower.port}`), [1])
-})
+long(test)(
+  "[FN8] a node that restores a snapshot repeats its runs",
+  function* ({ network, probe }) {
+    const nodes = yield* network.startAll([11, 12, 13], {
+      cluster: "small",
+      log: { retainedMaxBytes: 2 ** 20 }
+    })
+    const { follower, reader, set, stored } = yield* onFollower({ nodes })
+    yield* stored.create
+    const seen = yield* Effect.all([follow(reader, Count, x), follow(reader, Top, "empty")])
+    yield* reader.synced
+    yield* isolate({ network }, follower.port)
+    yield* set(1)
+    for (let at = 0; at < 25; at += 1)
+      yield* stored.update(
+        "big",
+        { set: { shelf: "b".repeat(50_000), count: at } },
+        { upsert: true }
+      )
+    yield* Effect.andThen(
+      network.block(() => false),
+      Effect.sleep("2 seconds")
+    )
+    assert.deepEqual(
+      [seen, probe.runs],
+      [
+        [[0, 1], [[]]],
+        ["count x", "top", "count x", "top"]
+      ]
+    )
+    assert.deepEqual(yield* scrape("distri_live_streams", `:${follower.port}`), [1])
+  }
+)
 
-test("[FN7] a stream moves to a node that has its query, or waits for one @long", function* ({
-  network
-}) {
-  const options = { cluster: "rolling" }
-  yield* network.start(11, [], options).pipe(offering())
-  const client = yield* connect([11])
-  const top = yield* follow(client, Top, "a")
-  yield* client.synced
-  assert.deepEqual(top, ["ServiceNotFound"])
-  yield* network.start(12, [11], options).pipe(offering(Top))
-  yield* Effect.sleep("5 seconds")
-  const count = yield* follow(client, Count, x)
-  yield* client.synced
-  yield* network.start(13, [11], options).pipe(offering(Top, Count))
-  yield* Effect.sleep("5 seconds")
-  yield* network.start(14, [11], options).pipe(offering(Top, Count, Totals))
-  yield* Effect.sleep("15 seconds")
-  const totals = yield* follow(client, Totals, "count")
-  yield* client.synced
-  assert.deepEqual([top, count, totals], [["ServiceNotFound", []], ["ServiceNotFound", 0], [0]])
-})
+long(test)(
+  "[FN7] a stream moves to a node that has its query, or waits for one",
+  function* ({ network }) {
+    const options = { cluster: "rolling" }
+    yield* network.start(11, [], options).pipe(offering())
+    const client = yield* connect([11])
+    const top = yield* follow(client, Top, "a")
+    yield* client.synced
+    assert.deepEqual(top, ["ServiceNotFound"])
+    yield* network.start(12, [11], options).pipe(offering(Top))
+    yield* Effect.sleep("5 seconds")
+    const count = yield* follow(client, Count, x)
+    yield* client.synced
+    yield* network.start(13, [11], options).pipe(offering(Top, Count))
+    yield* Effect.sleep("5 seconds")
+    yield* network.start(14, [11], options).pipe(offering(Top, Count, Totals))
+    yield* Effect.sleep("15 seconds")
+    const totals = yield* follow(client, Totals, "count")
+    yield* client.synced
+    assert.deepEqual([top, count, totals], [["ServiceNotFound", []], ["ServiceNotFound", 0], [0]])
+  }
+)
 
 test("[FN7] results follow a cloud that has started a new log", function* ({
   client,
@@ -225,7 +234,7 @@ test("without a cloud, a new subscription says why, and an old one keeps its res
   assert.deepEqual([error._tag, old], ["CloudUnreachable", [0]])
 })
 
-test(
+long(test)(
   "the streams of many groups spread over the nodes",
   function* () {
     const client = yield* connect([1], /* warm */ 3)
@@ -238,24 +247,24 @@ test(
   three
 )
 
-test("[FN7] a client that cannot reach the node with its query keeps its other results", function* ({
-  network,
-  runsOf
-}) {
-  const options = { cluster: "rolling" }
-  yield* network.start(11, [], options).pipe(offering(Top))
-  yield* network.start(12, [11], options).pipe(offering(Top, Count))
-  const transport = yield* Transport
-  const client = yield* Effect.provideService(connect([11]), Transport, {
-    ...transport,
-    dial: (to) => transport.dial(to === address(11) ? to : address(99))
-  })
-  yield* Effect.sleep("3 seconds")
-  const seen = yield* Effect.all([follow(client, Top, "a"), follow(client, Count, x)])
-  yield* Effect.timeout(client.synced, "2 seconds")
-  assert.deepEqual(seen, [[[]], ["ServiceNotFound"]])
-  // Each attempt to move would subscribe anew.
-  const runs = runsOf("top")
-  yield* Effect.sleep("20 seconds")
-  assert.equal(runsOf("top"), runs)
-})
+long(test)(
+  "[FN7] a client that cannot reach the node with its query keeps its other results",
+  function* ({ network, runsOf }) {
+    const options = { cluster: "rolling" }
+    yield* network.start(11, [], options).pipe(offering(Top))
+    yield* network.start(12, [11], options).pipe(offering(Top, Count))
+    const transport = yield* Transport
+    const client = yield* Effect.provideService(connect([11]), Transport, {
+      ...transport,
+      dial: (to) => transport.dial(to === address(11) ? to : address(99))
+    })
+    yield* Effect.sleep("3 seconds")
+    const seen = yield* Effect.all([follow(client, Top, "a"), follow(client, Count, x)])
+    yield* Effect.timeout(client.synced, "2 seconds")
+    assert.deepEqual(seen, [[[]], ["ServiceNotFound"]])
+    // Each attempt to move would subscribe anew.
+    const runs = runsOf("top")
+    yield* Effect.sleep("20 seconds")
+    assert.equal(runsOf("top"), runs)
+  }
+)

@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as RpcClient from "effect/rpc/RpcClient"
+import { long } from "../../../harness/tags.ts"
 import * as LiveGroups from "../../src/client/LiveGroups.ts"
 import type { Query } from "../../src/index.ts"
 import {
@@ -105,22 +106,21 @@ test(
   { limits: { streamSubscriptionsMax: 3 } }
 )
 
-test("[FN14] a flood of stale runs does not hold up another query", function* ({
-  client,
-  probe,
-  set
-}) {
-  const other = yield* connect()
-  for (let at = 0; at < 1500; at += 1) yield* follow(other, Odd, `all${at}`)
-  yield* other.synced
-  let floodRuns = 0
-  yield* client.subscribe(Totals, "count", () => (floodRuns = probe.runs.length))
-  yield* client.synced
-  probe.runs.length = 0
-  yield* Effect.andThen(set("x", 1), other.synced)
-  assert.equal(probe.runs.length, 1500)
-  assert.isBelow(floodRuns, 1000)
-})
+long(test)(
+  "[FN14] a flood of stale runs does not hold up another query",
+  function* ({ client, probe, set }) {
+    const other = yield* connect()
+    for (let at = 0; at < 1500; at += 1) yield* follow(other, Odd, `all${at}`)
+    yield* other.synced
+    let floodRuns = 0
+    yield* client.subscribe(Totals, "count", () => (floodRuns = probe.runs.length))
+    yield* client.synced
+    probe.runs.length = 0
+    yield* Effect.andThen(set("x", 1), other.synced)
+    assert.equal(probe.runs.length, 1500)
+    assert.isBelow(floodRuns, 1000)
+  }
+)
 
 test("[FN12][FN14] slow middleware delays no other subscription, and has a time limit", function* ({
   client

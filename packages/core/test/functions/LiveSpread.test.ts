@@ -6,6 +6,7 @@ import { spreader } from "../../src/client/LiveSpreading.ts"
 import * as LiveSpread from "../../src/client/pure/LiveSpread.ts"
 import * as Party from "../../src/rpc/Party.ts"
 import { leaderOf } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import { as, type Cloud, connect, follow, Role, scrape, settle, test } from "./liveCloud.ts"
 
 const range = (length: number) => Array.from({ length }, (_, at) => at)
@@ -74,7 +75,7 @@ const subscriptions = Effect.map(scrape("distri_live_subscriptions"), (all) =>
 const runsOfTeams = ({ probe }: Pick<Cloud, "probe">) =>
   probe.runs.filter((run) => run.includes("/")).length
 
-test(
+long(test)(
   "[FA27] pages move to a node that has come, by and by and with their team, and then stay",
   function* (cloud) {
     const { network, runsOf, set } = cloud
@@ -102,8 +103,8 @@ test(
   { tick: 200 }
 )
 
-test(
-  "[FA27] a node that is cut off from the others is tried with one page, and ever more rarely @long",
+long(test)(
+  "[FA27] a node that is cut off from the others is tried with one page, and ever more rarely",
   function* (cloud) {
     const { network, nodes } = cloud
     const leader = yield* leaderOf(nodes)

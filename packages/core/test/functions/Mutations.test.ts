@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
+import { long } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
 import {
   Denied,
@@ -142,7 +143,7 @@ describe("serializability", () => {
     assert.equal(yield* stored.count(), 0)
   })
 
-  test("[FN2] a read that pauses sees no later write of another fiber", function* (cloud) {
+  long(test)("[FN2] a read that pauses sees no later write of another fiber", function* (cloud) {
     const text = "x".repeat(2000)
     yield* cloud.stored.addAll(range(3000).map((at) => ({ _id: `a${at}`, count: 0, text })))
     let runs = 0

@@ -8,6 +8,7 @@ import * as Random from "effect/Random"
 import { redirect } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import { type Cloud, Denied, inBothLanguages, items, Run, test } from "./mutations.ts"
 
 const three = { size: 3 }
@@ -61,7 +62,7 @@ test(
   three
 )
 
-inBothLanguages(
+long(inBothLanguages)(
   "[FN1] [FN5] with the leader cut off, no handler or caller sees a fault, and each call counts once",
   function* (cloud) {
     const failures: Array<unknown> = []
@@ -84,7 +85,7 @@ inBothLanguages(
   three
 )
 
-test(
+long(test)(
   "[FN5] without a majority the outcome is unknown, and the key of the error finds it",
   function* (cloud) {
     yield* cloud.run(incrementOnly)

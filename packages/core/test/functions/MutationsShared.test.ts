@@ -11,6 +11,7 @@ import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import { type Cloud, items, many, Run, test } from "./mutations.ts"
 
 const stateOf = ({ client }: Cloud) =>
@@ -35,18 +36,21 @@ function* next() {
   return count
 }
 
-test("[FN17] a node keeps one outcome for each call in flight, and each one of a given key", function* (cloud) {
-  const before = (yield* stateOf(cloud)).keys.size
-  const first = yield* cloud.run(draw, { idempotencyKey: "k" })
-  yield* many(4, Effect.replicateEffect(cloud.run(draw), 50))
-  assert.equal((yield* stateOf(cloud)).keys.size - before, 1 + 4)
-  assert.deepEqual(
-    [yield* cloud.run(draw, { idempotencyKey: "k" }), yield* cloud.countOf("tea")],
-    [first, 201]
-  )
-})
+long(test)(
+  "[FN17] a node keeps one outcome for each call in flight, and each one of a given key",
+  function* (cloud) {
+    const before = (yield* stateOf(cloud)).keys.size
+    const first = yield* cloud.run(draw, { idempotencyKey: "k" })
+    yield* many(4, Effect.replicateEffect(cloud.run(draw), 50))
+    assert.equal((yield* stateOf(cloud)).keys.size - before, 1 + 4)
+    assert.deepEqual(
+      [yield* cloud.run(draw, { idempotencyKey: "k" }), yield* cloud.countOf("tea")],
+      [first, 201]
+    )
+  }
+)
 
-test("[FN17] an acknowledged call does not run again", function* ({ countOf, run }) {
+long(test)("[FN17] an acknowledged call does not run again", function* ({ countOf, run }) {
   const idempotencyKey = String(yield* run(keyOfCall))
   assert.equal(yield* run(keyOfCall, { idempotencyKey }), idempotencyKey)
   yield* run(keyOfCall)
@@ -56,7 +60,7 @@ test("[FN17] an acknowledged call does not run again", function* ({ countOf, run
   )
 })
 
-test(
+long(test)(
   "[FN5] [FN17] the key of an error finds its outcome after any number of later calls",
   function* (cloud) {
     yield* cloud.run(draw)
@@ -78,26 +82,32 @@ test(
   { size: 3 }
 )
 
-test("[FN18] mutations on one document share entries, and each sees the one before", function* (cloud) {
-  const { version } = yield* cloud.stored.add(tea)
-  const counts = yield* many(50, Effect.replicateEffect(cloud.run(next), 10))
-  assert.sameMembers(counts.flat(), upTo(500))
-  // The first 50 conflict with each other, an entry each.
-  assert.isBelow((yield* stateOf(cloud)).index - version, 100)
-})
+long(test)(
+  "[FN18] mutations on one document share entries, and each sees the one before",
+  function* (cloud) {
+    const { version } = yield* cloud.stored.add(tea)
+    const counts = yield* many(50, Effect.replicateEffect(cloud.run(next), 10))
+    assert.sameMembers(counts.flat(), upTo(500))
+    // The first 50 conflict with each other, an entry each.
+    assert.isBelow((yield* stateOf(cloud)).index - version, 100)
+  }
+)
 
-test("[FN18] a plain write between them fails the rest of an entry, and nothing is lost", function* (cloud) {
-  yield* cloud.stored.add(tea)
-  const plain = Effect.replicateEffect(cloud.stored.update("tea", { inc: { count: 1000 } }), 30)
-  const writing = yield* Effect.forkChild(plain)
-  const counts = yield* many(20, Effect.replicateEffect(cloud.run(next), 10))
-  yield* Fiber.join(writing)
-  assert.sameMembers(
-    counts.flat().map((count) => Number(count) % 1000),
-    upTo(200)
-  )
-  assert.equal(yield* cloud.countOf("tea"), 30_200)
-})
+long(test)(
+  "[FN18] a plain write between them fails the rest of an entry, and nothing is lost",
+  function* (cloud) {
+    yield* cloud.stored.add(tea)
+    const plain = Effect.replicateEffect(cloud.stored.update("tea", { inc: { count: 1000 } }), 30)
+    const writing = yield* Effect.forkChild(plain)
+    const counts = yield* many(20, Effect.replicateEffect(cloud.run(next), 10))
+    yield* Fiber.join(writing)
+    assert.sameMembers(
+      counts.flat().map((count) => Number(count) % 1000),
+      upTo(200)
+    )
+    assert.equal(yield* cloud.countOf("tea"), 30_200)
+  }
+)
 
 function* slowly() {
   const count = yield* next()
@@ -121,7 +131,7 @@ function* transfer(from: string, to: string) {
   return count
 }
 
-test(
+long(test)(
   "[FN45] transfers between hot accounts share entries, and so do payments into them",
   function* (cloud) {
     const payers = upTo(8).map(String)
@@ -168,7 +178,7 @@ function* large() {
   return count
 }
 
-test("[FN18] mutations that are too large for one entry share several", function* (cloud) {
+long(test)("[FN18] mutations that are too large for one entry share several", function* (cloud) {
   const { version } = yield* cloud.stored.add(tea)
   const counts = yield* many(12, Effect.replicateEffect(cloud.run(large), 4))
   assert.sameMembers(counts.flat(), upTo(48))
@@ -195,7 +205,7 @@ const Stamps = Collection.make("stamps", {
   document: Schema.Struct({ _id: Schema.String, at: Schema.optionalKey(Schema.Date) })
 })
 
-test("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
+long(test)("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
   const stamps = cloud.client.collection(Stamps)
   yield* Effect.andThen(stamps.create, stamps.add({ _id: "s" }))
   function* stamp() {
@@ -208,7 +218,7 @@ test("[FN18] no mutation reads a time that the log replaces", function* (cloud) 
   assert.equal(new Set(found.map((each) => each.rev)).size, 30)
 })
 
-test(
+long(test)(
   "[WR14] [FN1] the first mutation enables language 3 once all nodes know it, and earlier outcomes stay",
   function* (cloud) {
     const [first] = cloud.nodes

@@ -10,6 +10,7 @@ import { PreferredNode } from "../../src/nodes/Placement.ts"
 import { NodeId } from "../../src/rpc/UpdateInfo.ts"
 import { address, startClient } from "../../../harness/cloud.ts"
 import type { Running } from "../../../harness/network.ts"
+import { long } from "../../../harness/tags.ts"
 import { type Body, bodyOf, type Cloud, items, many, Run, RunToo, test } from "./mutations.ts"
 
 const three = { size: 3 }
@@ -49,7 +50,7 @@ const besideFollower = (cloud: Cloud) => {
   return Effect.map(beside(cloud, follower, 3), (calls) => ({ ...calls, follower }))
 }
 
-test(
+long(test)(
   "[FN60] mutations leave a busy leader while their keys are cold",
   function* (cloud) {
     const { client, crowd, run } = yield* besideFollower(cloud)
@@ -64,7 +65,7 @@ test(
   three
 )
 
-test(
+long(test)(
   "[FN60] the gateway beside the leader dials followers for them",
   function* (cloud) {
     const { crowd } = yield* beside(cloud, cloud.leader, 1)
@@ -120,7 +121,7 @@ test(
   three
 )
 
-test(
+long(test)(
   "[FN61] [FN1] a follower that is cut off sends its callers back, and they stay with the leader",
   function* (cloud) {
     const { crowd, follower, run } = yield* besideFollower(cloud)
@@ -138,7 +139,7 @@ test(
   three
 )
 
-test(
+long(test)(
   "[FN1] [FN60] mutations on followers take effect once although the leader changes",
   function* (cloud) {
     const { crowd } = yield* besideFollower(cloud)

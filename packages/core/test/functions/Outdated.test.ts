@@ -1,6 +1,7 @@
 /** Collections in which documents of an earlier schema remain. */
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Option, Schema, Stream } from "effect"
+import { long } from "../../../harness/tags.ts"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import { Collection, db } from "../../src/index.ts"
 import { type Body, bodyOf, type Cloud, look, Look, test } from "./mutations.ts"
@@ -157,36 +158,42 @@ const asText = (step: Effect.Effect<unknown, any, any>): Body =>
 const seeds = Array.from({ length: Number(process.env["RUNS"] ?? 2) }, (_, at) => at + 1)
 
 for (const seed of seeds) {
-  test(`[DB70] each read and write of db is as on a migrated collection, seed ${seed}`, function* (cloud) {
-    const random = new Random(seed, "outdated")
-    yield* fillTwins(cloud, random)
-    for (let at = 0; at < 60; at += 1) {
-      const isWrite = at % 4 === 3
-      const use = isWrite ? drawWrite(random, at) : drawRead(random)
-      const run = (prices: Prices) =>
-        at % 2 === 0 ? look(cloud, asText(use(db(prices)))) : cloud.run(asText(use(db(prices))))
-      const expected = yield* run(Migrated)
-      assert.notEqual(expected, "ServiceFailed", cloud.takeLog())
-      assert.equal(yield* run(Prices), expected, `step ${at}: ${use} ${cloud.takeLog()}`)
+  long(test)(
+    `[DB70] each read and write of db is as on a migrated collection, seed ${seed}`,
+    function* (cloud) {
+      const random = new Random(seed, "outdated")
+      yield* fillTwins(cloud, random)
+      for (let at = 0; at < 60; at += 1) {
+        const isWrite = at % 4 === 3
+        const use = isWrite ? drawWrite(random, at) : drawRead(random)
+        const run = (prices: Prices) =>
+          at % 2 === 0 ? look(cloud, asText(use(db(prices)))) : cloud.run(asText(use(db(prices))))
+        const expected = yield* run(Migrated)
+        assert.notEqual(expected, "ServiceFailed", cloud.takeLog())
+        assert.equal(yield* run(Prices), expected, `step ${at}: ${use} ${cloud.takeLog()}`)
+      }
+      const all = (prices: Prices) => look(cloud, asText(db(prices).find()))
+      assert.equal(yield* all(Prices), yield* all(Migrated))
     }
-    const all = (prices: Prices) => look(cloud, asText(db(prices).find()))
-    assert.equal(yield* all(Prices), yield* all(Migrated))
-  })
+  )
 
-  test(`[DB71] each read of a client is as on a migrated collection, or names the cure, seed ${seed}`, function* (cloud) {
-    const random = new Random(seed, "outdated")
-    yield* fillTwins(cloud, random)
-    const outcomes = new Set<string>()
-    for (let at = 0; at < 60; at += 1) {
-      const use = drawRead(random)
-      const run = (prices: Prices) => use(ofClient(cloud.client.collection(prices)))
-      const [expected, actual] = [yield* run(Migrated), yield* Effect.result(run(Prices))]
-      outcomes.add(actual._tag)
-      if (actual._tag === "Success") assert.deepEqual(actual.success, expected, String(use))
-      else assert.include(String(actual.failure), `run "distri migrate"`)
+  long(test)(
+    `[DB71] each read of a client is as on a migrated collection, or names the cure, seed ${seed}`,
+    function* (cloud) {
+      const random = new Random(seed, "outdated")
+      yield* fillTwins(cloud, random)
+      const outcomes = new Set<string>()
+      for (let at = 0; at < 60; at += 1) {
+        const use = drawRead(random)
+        const run = (prices: Prices) => use(ofClient(cloud.client.collection(prices)))
+        const [expected, actual] = [yield* run(Migrated), yield* Effect.result(run(Prices))]
+        outcomes.add(actual._tag)
+        if (actual._tag === "Success") assert.deepEqual(actual.success, expected, String(use))
+        else assert.include(String(actual.failure), `run "distri migrate"`)
+      }
+      assert.sameMembers([...outcomes], ["Success", "Failure"])
     }
-    assert.sameMembers([...outcomes], ["Success", "Failure"])
-  })
+  )
 }
 
 test("[DB71] a client's write by filter, watch and transaction are refused too", function* (cloud) {
@@ -245,16 +252,19 @@ test("[DB70] a unique key is taken by a document that will have it", function* (
   assert.equal(Option.getOrThrow<any>(last).undecodable, 0)
 })
 
-test("[DB70] beyond 10,000 documents a query is right, and a mutation names the cure @long", function* (cloud) {
-  const all = Array.from({ length: 10_050 }, (_, at) => old(`p${at}`, 1, at < 10 ? "b" : "a"))
-  yield* store(cloud, Prices, all)
-  const count = (filter: Collection.Filter<Prices>) => bodyOf(db(Prices).count(filter))
-  assert.equal(yield* look(cloud, count({ cents: 100 })), 10_050)
-  assert.include(cloud.takeLog(), `Look examines 10050 documents of "prices"`)
-  assert.equal(yield* cloud.run(count({ cents: 100 })), "ServiceFailed")
-  assert.include(cloud.takeLog(), `narrow it by another field, run "distri migrate"`)
-  assert.equal(yield* cloud.run(count({ cents: 100, shop: "b" })), 10)
-  assert.equal(yield* cloud.run(count({ currency: "USD" })), 0, "no form of them matches")
-  yield* Stream.runDrain(cloud.client.collection(Prices).migrate)
-  assert.equal(yield* cloud.run(count({ cents: 100 })), 10_050)
-})
+long(test)(
+  "[DB70] beyond 10,000 documents a query is right, and a mutation names the cure",
+  function* (cloud) {
+    const all = Array.from({ length: 10_050 }, (_, at) => old(`p${at}`, 1, at < 10 ? "b" : "a"))
+    yield* store(cloud, Prices, all)
+    const count = (filter: Collection.Filter<Prices>) => bodyOf(db(Prices).count(filter))
+    assert.equal(yield* look(cloud, count({ cents: 100 })), 10_050)
+    assert.include(cloud.takeLog(), `Look examines 10050 documents of "prices"`)
+    assert.equal(yield* cloud.run(count({ cents: 100 })), "ServiceFailed")
+    assert.include(cloud.takeLog(), `narrow it by another field, run "distri migrate"`)
+    assert.equal(yield* cloud.run(count({ cents: 100, shop: "b" })), 10)
+    assert.equal(yield* cloud.run(count({ currency: "USD" })), 0, "no form of them matches")
+    yield* Stream.runDrain(cloud.client.collection(Prices).migrate)
+    assert.equal(yield* cloud.run(count({ cents: 100 })), 10_050)
+  }
+)

@@ -10,6 +10,7 @@ import * as Request from "effect/Request"
 import * as RequestResolver from "effect/RequestResolver"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
+import { long } from "../../../harness/tags.ts"
 import type { DbRead } from "../../src/index.ts"
 import { items, Look, many, tagOf, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
@@ -48,7 +49,7 @@ const increment = (reading: Reading) =>
     return count
   }
 
-test("[FN22] what several runs share is refused, also in a single call", function* (cloud) {
+long(test)("[FN22] what several runs share is refused, also in a single call", function* (cloud) {
   const { client, countOf, payloadOf, run, stored, takeLog } = cloud
   yield* stored.add({ _id: "a", count: 0 })
   for (const [name, make] of Object.entries(keepers)) {

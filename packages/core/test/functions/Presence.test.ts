@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Result, Schema, Scope, Stream } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { address, NodeServices, startClient, startNode } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 import { db, type FullClient, joinRoom, type Others, Presence, User } from "../../src/index.ts"
 import { inOrgs, refusalOf, Seats, Sessions, test, Tickets } from "./tenants.ts"
 
@@ -12,21 +13,24 @@ class Viewers extends Presence.make("Viewers", options) {}
 
 const moment = Effect.sleep(400)
 
-test("[RM1] each tab sees the others of its room through any node, and the log gets nothing", function* () {
-  const { join, version } = yield* start([Viewers, Viewers, Viewers])
-  const before = yield* version
-  const [ada, again, bob] = [yield* join("ada", 0), yield* join("ada", 1), yield* join("bob", 2)]
-  const apart = yield* join("bob", 0, { room: "1" })
-  again.set("typ")
-  again.set((last: string) => `${last}ing`)
-  yield* moment
-  const seen = [ada, bob, apart].map(({ sees }) => sees())
-  assert.deepEqual(seen, ["ada:typing bob:", "ada: ada:typing", ""])
-  yield* Effect.andThen(again.leave, moment)
-  const count = bob.results.length
-  yield* Effect.sleep("25 seconds")
-  assert.deepEqual([bob.sees(), bob.results.length, yield* version], ["ada:", count, before])
-})
+long(test)(
+  "[RM1] each tab sees the others of its room through any node, and the log gets nothing",
+  function* () {
+    const { join, version } = yield* start([Viewers, Viewers, Viewers])
+    const before = yield* version
+    const [ada, again, bob] = [yield* join("ada", 0), yield* join("ada", 1), yield* join("bob", 2)]
+    const apart = yield* join("bob", 0, { room: "1" })
+    again.set("typ")
+    again.set((last: string) => `${last}ing`)
+    yield* moment
+    const seen = [ada, bob, apart].map(({ sees }) => sees())
+    assert.deepEqual(seen, ["ada:typing bob:", "ada: ada:typing", ""])
+    yield* Effect.andThen(again.leave, moment)
+    const count = bob.results.length
+    yield* Effect.sleep("25 seconds")
+    assert.deepEqual([bob.sees(), bob.results.length, yield* version], ["ada:", count, before])
+  }
+)
 
 test("[RM2] a stranger never appears, and a removal or a logout ends an entry at once", function* (takeLog) {
   const { client, join } = yield* start()
@@ -85,38 +89,44 @@ test("[RM4] a state beyond the limit, or of another type, keeps only its sender 
   }
 })
 
-test("[RM4] of 103 who join at once through two nodes, 100 stay, and the rest follow as others leave @long", function* () {
-  const { join } = yield* start([Viewers, Viewers])
-  const all = yield* Effect.all(Array.from({ length: 103 }, (_, at) => join("ada", at % 2)))
-  const inside = () => all.filter(({ sees }) => sees() !== "RoomFull")
-  yield* Effect.sleep("1 second")
-  assert.deepEqual(
-    inside().map(({ sees }) => sees().split(" ").length),
-    Array(100).fill(99)
-  )
-  for (const { leave } of inside().slice(0, 3)) yield* leave
-  yield* Effect.sleep("3 seconds")
-  assert.lengthOf(inside(), 103)
-})
-
-test("[RM6] in a deploy, each sees the entries that fit its schema, whichever node holds the room", function* () {
-  const Next = Presence.make("Viewers", { ...options, state: Schema.Union([Text, Int]) })
-  const { join } = yield* start([Viewers, Next, undefined])
-  for (const room of rooms) {
-    const next = { room, presence: Next as never }
-    const [old, ada, bob] = [
-      yield* join("ada", 0, { room }),
-      yield* join("ada", 1, next),
-      yield* join("bob", 1, next)
-    ]
-    yield* moment
-    bob.set(7 as never)
-    yield* moment
-    assert.deepEqual([old.sees(), ada.sees()], ["ada:", "ada: bob:7"])
+long(test)(
+  "[RM4] of 103 who join at once through two nodes, 100 stay, and the rest follow as others leave",
+  function* () {
+    const { join } = yield* start([Viewers, Viewers])
+    const all = yield* Effect.all(Array.from({ length: 103 }, (_, at) => join("ada", at % 2)))
+    const inside = () => all.filter(({ sees }) => sees() !== "RoomFull")
+    yield* Effect.sleep("1 second")
+    assert.deepEqual(
+      inside().map(({ sees }) => sees().split(" ").length),
+      Array(100).fill(99)
+    )
+    for (const { leave } of inside().slice(0, 3)) yield* leave
+    yield* Effect.sleep("3 seconds")
+    assert.lengthOf(inside(), 103)
   }
-})
+)
 
-test("[RM5] nobody notices that rooms move to an added node", function* () {
+long(test)(
+  "[RM6] in a deploy, each sees the entries that fit its schema, whichever node holds the room",
+  function* () {
+    const Next = Presence.make("Viewers", { ...options, state: Schema.Union([Text, Int]) })
+    const { join } = yield* start([Viewers, Next, undefined])
+    for (const room of rooms) {
+      const next = { room, presence: Next as never }
+      const [old, ada, bob] = [
+        yield* join("ada", 0, { room }),
+        yield* join("ada", 1, next),
+        yield* join("bob", 1, next)
+      ]
+      yield* moment
+      bob.set(7 as never)
+      yield* moment
+      assert.deepEqual([old.sees(), ada.sees()], ["ada:", "ada: bob:7"])
+    }
+  }
+)
+
+long(test)("[RM5] nobody notices that rooms move to an added node", function* () {
   const { add, join } = yield* start([Viewers, Viewers])
   const joinAll = (id: string, at: number) =>
     Effect.forEach(rooms, (room) => join(id, at, { room }))

@@ -16,6 +16,7 @@ import {
 } from "../../src/index.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
 
 const { Int, String: Text } = Schema
 
@@ -231,28 +232,31 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.deepStrictEqual(found.map(counts), [[7, 8], [], []])
   })
 
-  test("finds at most 10,000 documents", function* ({ defectOf, fill, stored, [kind]: call }) {
-    yield* fill(10_001)
-    const length = (limit?: number) =>
-      call(() => Effect.map(items.find({ limit }), (all) => all.length))
-    assert.strictEqual(yield* length(10_000), 10_000)
-    assert.include(yield* defectOf(length()), "10000")
-    assert.strictEqual(
-      yield* call(() => Effect.map(items.page({ limit: 5000 }), (page) => page.documents.length)),
-      1000
-    )
-    const last = call(() => Effect.map(items.find({ skip: 10_000 }), (all) => all.length))
-    if (kind === "write") assert.include(yield* defectOf(last), "with those of skip")
-    else {
-      assert.strictEqual(yield* last, 1)
-      yield* stored.add({ shelf: "a", count: 0 })
-      const unsorted = call(() => items.find({ sort: [["count", 1]], skip: 10_001 }))
-      assert.include(yield* defectOf(unsorted), "add an index on the sort")
+  long(test)(
+    "finds at most 10,000 documents",
+    function* ({ defectOf, fill, stored, [kind]: call }) {
+      yield* fill(10_001)
+      const length = (limit?: number) =>
+        call(() => Effect.map(items.find({ limit }), (all) => all.length))
+      assert.strictEqual(yield* length(10_000), 10_000)
+      assert.include(yield* defectOf(length()), "10000")
+      assert.strictEqual(
+        yield* call(() => Effect.map(items.page({ limit: 5000 }), (page) => page.documents.length)),
+        1000
+      )
+      const last = call(() => Effect.map(items.find({ skip: 10_000 }), (all) => all.length))
+      if (kind === "write") assert.include(yield* defectOf(last), "with those of skip")
+      else {
+        assert.strictEqual(yield* last, 1)
+        yield* stored.add({ shelf: "a", count: 0 })
+        const unsorted = call(() => items.find({ sort: [["count", 1]], skip: 10_001 }))
+        assert.include(yield* defectOf(unsorted), "add an index on the sort")
+      }
+      const total = call(() => items.aggregate({ fields: { n: { $count: {} } } }))
+      if (kind === "write") assert.include(yield* defectOf(total), "10000")
+      else assert.deepStrictEqual(yield* total, [{ _id: null, n: 10_002 }])
     }
-    const total = call(() => items.aggregate({ fields: { n: { $count: {} } } }))
-    if (kind === "write") assert.include(yield* defectOf(total), "10000")
-    else assert.deepStrictEqual(yield* total, [{ _id: null, n: 10_002 }])
-  })
+  )
 
   test("names what is wrong with a read", function* ({ defectOf, fill, [kind]: call }) {
     yield* fill(1)

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, Stream } from "effect"
+import { long } from "../../../harness/tags.ts"
 import { References } from "../../src/database/node/internal/references.ts"
 import { CascadedMax } from "../../src/functions/references/cascade.ts"
 import { ListCascades } from "../../src/cloud/DataServices.ts"
@@ -216,24 +217,27 @@ const addTickets = (cloud: Cloud, count: number) =>
     yield* comments.addAll(ids.map((ticket) => ({ ticket })))
   })
 
-test("[RF6] the leader finishes a large cascade, and a live query loses it all at once", function* (cloud) {
-  yield* fill(cloud)
-  yield* addTickets(cloud, 600)
-  const counts: Array<unknown> = []
-  const live = cloud.client.live!(Look, cloud.payloadOf(bodyOf(comments.count())))
-  yield* Effect.forkScoped(
-    Stream.runForEach(live, ({ value }) => Effect.sync(() => counts.push(value)))
-  )
-  const until = (length: number) =>
-    Effect.repeat(Effect.sleep(10), { until: () => counts.length >= length })
-  yield* until(1)
-  assert.equal(yield* run(cloud, orgs.delete("a")), "done", cloud.takeLog())
-  yield* untilSwept(cloud)
-  yield* until(2)
-  assert.deepEqual(counts, [602, 1])
-  assert.equal(yield* storedIds(cloud, "comments"), "cb")
-  assert.equal(yield* storedIds(cloud, "tickets"), "tb")
-})
+long(test)(
+  "[RF6] the leader finishes a large cascade, and a live query loses it all at once",
+  function* (cloud) {
+    yield* fill(cloud)
+    yield* addTickets(cloud, 600)
+    const counts: Array<unknown> = []
+    const live = cloud.client.live!(Look, cloud.payloadOf(bodyOf(comments.count())))
+    yield* Effect.forkScoped(
+      Stream.runForEach(live, ({ value }) => Effect.sync(() => counts.push(value)))
+    )
+    const until = (length: number) =>
+      Effect.repeat(Effect.sleep(10), { until: () => counts.length >= length })
+    yield* until(1)
+    assert.equal(yield* run(cloud, orgs.delete("a")), "done", cloud.takeLog())
+    yield* untilSwept(cloud)
+    yield* until(2)
+    assert.deepEqual(counts, [602, 1])
+    assert.equal(yield* storedIds(cloud, "comments"), "cb")
+    assert.equal(yield* storedIds(cloud, "tickets"), "tb")
+  }
+)
 
 test(
   "[RF6] a full database lets a tenant be deleted",

@@ -1,4 +1,5 @@
 /** Deletes in drawn graphs, with chains and circles, while leaders die. A model says what must be seen. */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Schedule, Schema } from "effect"
 import { leaderOf } from "../../../harness/network.ts"

@@ -2,6 +2,7 @@
  * Draws rules, users, and every kind of read and write of `db`. Each must end as in a collection without rules that
  * holds only what the user may see.
  */
+// @module-tag long
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Random } from "effect"
 import { asSystem, Collection, db } from "../../src/index.ts"
@@ -21,7 +22,7 @@ import {
   Tickets,
   tickets
 } from "./tenants.ts"
-import { markOfSeed } from "../../../harness/repeats.ts"
+import { tagged, tagsOfSeed } from "../../../harness/tags.ts"
 
 type Ticket = Collection.Type<typeof Tickets>
 type Seat = { readonly _id: string; readonly orgs: ReadonlyArray<string> }
@@ -220,12 +221,15 @@ const compare = Effect.fnUntraced(function* (seed: number) {
 })
 
 /** Each round of seeds has every rule once. */
-const markOf = (seed: number) => {
+const tagsOf = (seed: number) => {
   const round = Math.floor(seed / rules.length)
-  return round === 0 ? "" : ` ${markOfSeed(round - 1)}`
+  return round === 0 ? [] : tagsOfSeed(round - 1)
 }
 
 for (let seed = 0; seed < 6 * rules.length; seed += 1)
-  test(`[AC3] [AC4] [AC6] db behaves as if only the visible documents existed, seed ${seed}${markOf(seed)}`, function* () {
-    yield* compare(seed)
-  })
+  tagged(tagsOf(seed), test)(
+    `[AC3] [AC4] [AC6] db behaves as if only the visible documents existed, seed ${seed}`,
+    function* () {
+      yield* compare(seed)
+    }
+  )

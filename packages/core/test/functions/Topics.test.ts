@@ -11,6 +11,7 @@ import * as Schema from "effect/Schema"
 import { consumers } from "../../src/functions/topics/storage.ts"
 import { Collection, Database, db, Topic } from "../../src/index.ts"
 import { Gate } from "../../../harness/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 import { items, many } from "./mutations.ts"
 import { append, appender, Lists, Numbers, range, test, until } from "./topics.ts"
 
@@ -70,26 +71,29 @@ describe("order", () => {
     assert.deepEqual(yield* cloud.awaitList("a", 41), yield* cloud.list("commits"))
   })
 
-  test("[EV2] holds within a mutation, and among those that share a version", function* (cloud) {
-    yield* cloud.run(function* () {
-      yield* items.add({ _id: "next", count: 2 })
-      yield* Effect.forEach([0, 1], Numbers.publish)
-    })
-    const publishNext = Effect.suspend(() =>
-      cloud.run(function* () {
-        const { count } = yield* items.getOrFail("next")
-        yield* items.update("next", { set: { count: count + 2 } })
-        yield* Effect.forEach([count, count + 1], Numbers.publish)
+  long(test)(
+    "[EV2] holds within a mutation, and among those that share a version",
+    function* (cloud) {
+      yield* cloud.run(function* () {
+        yield* items.add({ _id: "next", count: 2 })
+        yield* Effect.forEach([0, 1], Numbers.publish)
       })
-    )
-    const before = yield* cloud.database.version
-    yield* many(60, publishNext)
-    const shared = yield* cloud.database.version
-    assert.isBelow(shared - before, 90, "60 conflicts, and a few groups")
-    yield* cloud.consume(appender("a"))
-    assert.deepEqual(yield* cloud.awaitList("a", 122), range(122))
-    assert.isBelow((yield* cloud.database.version) - shared, 15, "events share entries too")
-  })
+      const publishNext = Effect.suspend(() =>
+        cloud.run(function* () {
+          const { count } = yield* items.getOrFail("next")
+          yield* items.update("next", { set: { count: count + 2 } })
+          yield* Effect.forEach([count, count + 1], Numbers.publish)
+        })
+      )
+      const before = yield* cloud.database.version
+      yield* many(60, publishNext)
+      const shared = yield* cloud.database.version
+      assert.isBelow(shared - before, 90, "60 conflicts, and a few groups")
+      yield* cloud.consume(appender("a"))
+      assert.deepEqual(yield* cloud.awaitList("a", 122), range(122))
+      assert.isBelow((yield* cloud.database.version) - shared, 15, "events share entries too")
+    }
+  )
 })
 
 describe("a consumer", () => {
@@ -110,7 +114,7 @@ describe("a consumer", () => {
     assert.deepEqual(yield* cloud.awaitList("a", 1), [7])
   })
 
-  test(
+  long(test)(
     "[EV4] runs on one of the nodes that have it, also if it is slow, and moves when that stops",
     function* ({ awaitList, consume, publish }) {
       const runs: Array<string> = []
@@ -171,15 +175,18 @@ describe("a consumer", () => {
     { size: 2 }
   )
 
-  test("[EV5] ends a handler that hangs", function* ({ awaitList, consume, logged, publish }) {
-    let runs = 0
-    yield* consume(
-      Numbers.consume("a", (number) => (++runs > 1 ? append("a", number) : Effect.never))
-    )
-    yield* publish(1)
-    assert.deepEqual(yield* awaitList("a", 1), [1])
-    assert.include(logged.join(), "took over 1 minute")
-  })
+  long(test)(
+    "[EV5] ends a handler that hangs",
+    function* ({ awaitList, consume, logged, publish }) {
+      let runs = 0
+      yield* consume(
+        Numbers.consume("a", (number) => (++runs > 1 ? append("a", number) : Effect.never))
+      )
+      yield* publish(1)
+      assert.deepEqual(yield* awaitList("a", 1), [1])
+      assert.include(logged.join(), "took over 1 minute")
+    }
+  )
 
   test("reads its writes, publishes, and has the limits of a mutation for each event", function* (cloud) {
     const Totals = Topic.make("Totals", Schema.Int)
@@ -213,7 +220,7 @@ describe("a consumer", () => {
     assert.deepEqual(yield* cloud.awaitList("a", 2), [1, 2])
   })
 
-  test(
+  long(test)(
     "[EV4] is not starved by mutations that keep changing what it reads",
     function* ({ consume, list, run }) {
       yield* run(increment)

@@ -11,6 +11,7 @@ import * as MemoryStorage from "../../src/log/storage/MemoryStorage.ts"
 import { ReadEntries } from "../../src/log/LogServices.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { cluster, leaderOf, makeNetwork, type NodeOptions } from "../../../harness/log/raftNodes.ts"
+import { long } from "../../../harness/tags.ts"
 import { append, bytes, commands, soon, until } from "./commands.ts"
 
 const names = ["a", "b", "c"]
@@ -46,7 +47,7 @@ describe("a founder that dies before it has replicated its log", () => {
     })
   )
 
-  simulated("[LM20] nodes with disks wait, because a disk may still hold the log", () =>
+  long(simulated)("[LM20] nodes with disks wait, because a disk may still hold the log", () =>
     Effect.gen(function* () {
       const { log, nodes, start } = yield* foundedInVain({ storage: onDisk })
       const a = yield* start("a", names, { storage: onDisk })
@@ -84,7 +85,7 @@ describe("a log whose data survives on some node", () => {
     })
   )
 
-  simulated.each(["entries", "a snapshot"])(
+  long(simulated.each(["entries", "a snapshot"]))(
     "[LM20] is not abandoned while a replica has copied %s",
     (what) =>
       Effect.gen(function* () {

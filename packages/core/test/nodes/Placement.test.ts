@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
+import { long } from "../../../harness/tags.ts"
 import type { NodeView } from "../../src/nodes/pure/NodeTable.ts"
 import * as Placement from "../../src/nodes/pure/Placement.ts"
 import type { NodeId, UpdateInfo } from "../../src/rpc/UpdateInfo.ts"
@@ -337,7 +338,7 @@ describe("nodes that fail", () => {
   })
 })
 
-it.prop(
+long(it.prop)(
   "[CL1] after any history, chooses an eligible node if there is one, and never another",
   { seed: Schema.Int },
   ({ seed }) => {

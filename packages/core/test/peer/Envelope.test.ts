@@ -9,6 +9,7 @@ import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
 import { inspect } from "node:util"
 import { crc32 as platformCrc32 } from "node:zlib"
+import { long } from "../../../harness/tags.ts"
 import * as Envelope from "../../src/peer/Envelope.ts"
 import { crc32 } from "../../src/crc32.ts"
 import * as EnvelopeHeader from "../../src/peer/pure/EnvelopeHeader.ts"
@@ -36,7 +37,7 @@ const tagOf = <A, E extends { readonly _tag: string }, R>(self: Effect.Effect<A,
   Effect.match(self, { onSuccess: () => "Opened", onFailure: (error) => error._tag })
 
 describe("sealing", () => {
-  it.effect("[IM1] round-trips content from 1 byte to 16 MiB @long", () =>
+  long(it.effect)("[IM1] round-trips content from 1 byte to 16 MiB", () =>
     Effect.gen(function* () {
       for (const size of [1, 2, 15, 16, 17, 1000, 65_536, Envelope.contentMaxBytes]) {
         const content = bytes(size)
@@ -57,7 +58,7 @@ describe("sealing", () => {
     }).pipe(Effect.provide(Crypto))
   )
 
-  it.effect("[IM2] decryption fails if one bit of the body, seal id or key changes", () =>
+  long(it.effect)("[IM2] decryption fails if one bit of the body, seal id or key changes", () =>
     Effect.gen(function* () {
       const { key, ...sealed } = yield* Envelope.seal(bytes(40))
       const secret = Redacted.value(key)

@@ -207,22 +207,26 @@ describe("Wire", () => {
     }
   })
 
-  it("[WI3] reassembles a chunked body, and never exceeds the announced size", () => {
-    fc.assert(
-      fc.property(someSize, (size) => {
-        const body = Uint8Array.from({ length: size }, (_, at) => at % 251)
-        const assembly = new Wire.BodyAssembler(size)
-        const added = Wire.chunks(body, 0).map((part) => assembly.add(part))
-        const whole = added.pop()
-        assert.isTrue(added.every((part) => part === "Incomplete"))
-        assert.isTrue(Bytes.Equivalence(whole as Uint8Array, body))
-        assert.strictEqual(assembly.add(Uint8Array.of(1)), "WrongSize")
-      }),
-      { numRuns: 20 }
-    )
-  })
+  it(
+    "[WI3] reassembles a chunked body, and never exceeds the announced size",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(someSize, (size) => {
+          const body = Uint8Array.from({ length: size }, (_, at) => at % 251)
+          const assembly = new Wire.BodyAssembler(size)
+          const added = Wire.chunks(body, 0).map((part) => assembly.add(part))
+          const whole = added.pop()
+          assert.isTrue(added.every((part) => part === "Incomplete"))
+          assert.isTrue(Bytes.Equivalence(whole as Uint8Array, body))
+          assert.strictEqual(assembly.add(Uint8Array.of(1)), "WrongSize")
+        }),
+        { numRuns: 20 }
+      )
+    }
+  )
 
-  it("[WI3] rejects a chunk of the wrong size without storing it", () => {
+  it("[WI3] rejects a chunk of the wrong size without storing it", { tags: "long" }, () => {
     fc.assert(
       fc.property(someSize, fc.nat(), fc.nat(), (size, some, other) => {
         const body = new Uint8Array(size)

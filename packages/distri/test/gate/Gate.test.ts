@@ -1,4 +1,5 @@
 /** Draws a door, a place and a nesting of actors, and compares what reaches a document with a model. */
+// @module-tag long
 import { asSystem, Client, type CloudNodeOptions, Collection, Database, db } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import * as GatewayClient from "@distri/gateway/GatewayClient"
@@ -94,10 +95,10 @@ it.live("[AC7] [AC8] [AC10] only the innermost actor counts, at every door and p
   onMachine(compare(1, 1))
 )
 
-it.live("[AC7] so it is on three nodes @long", () => onMachine(compare(4, 3)), 180_000)
+it.live("[AC7] so it is on three nodes", () => onMachine(compare(4, 3)), 180_000)
 
 withSharedServer()(
-  "[AC7] so it is on PostgreSQL @long",
+  "[AC7] so it is on PostgreSQL",
   function* ({ url }) {
     yield* onMachine(compare(1, 1, { engine: PostgresEngine.layer({ url }) }))
   },

@@ -1,4 +1,5 @@
 /** Draws a route of the gateway or a use of a file, a caller and a nesting of actors, and compares with a model. */
+// @module-tag long
 import {
   asSystem,
   Client,
@@ -218,10 +219,10 @@ it.live("[AC8] [FI4] routes, pages and files reach what their actor may", () =>
   onMachine(compare(3, 1))
 )
 
-it.live("[AC8] so they do on three nodes @long", () => onMachine(compare(8, 3)), 180_000)
+it.live("[AC8] so they do on three nodes", () => onMachine(compare(8, 3)), 180_000)
 
 withSharedServer()(
-  "[AC8] so they do on PostgreSQL @long",
+  "[AC8] so they do on PostgreSQL",
   function* ({ url }) {
     yield* onMachine(compare(3, 1, { engine: PostgresEngine.layer({ url }) }))
   },

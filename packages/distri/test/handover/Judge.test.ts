@@ -23,7 +23,7 @@ const verdict = ({ ledger = rows, more = [] as Array<Report>, result = marks }) 
   return causes.join("\n")
 }
 
-describe("the judge of check-handover", () => {
+describe("the judge of the handover", () => {
   it("accepts a run that is right", () => assert.equal(verdict({}), ""))
 
   it("finds a stored step that ran again", () => {

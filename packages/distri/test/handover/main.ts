@@ -1,4 +1,4 @@
-/** Proves that the runs of 0.1.0 go on through a rolling upgrade: `pnpm check-handover`. See `--help`. */
+/** Proves that the runs of 0.1.0 go on through a rolling upgrade: `pnpm check handover`. See `--help`. */
 import { DistriNode } from "@distri/node"
 import { Effect, Latch } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -15,7 +15,7 @@ import * as Handover from "./Handover.ts"
 
 const help = `Upgrades three nodes of 0.1.0 to this checkout, one by one, while their workflows are under way.
 
-  pnpm check-handover [options]
+  pnpm check handover [options]
 
   --runs N     how many runs wait all through the upgrade (1000)
   --seconds N  how long the load goes on after each replacement (10)

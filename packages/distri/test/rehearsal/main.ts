@@ -1,4 +1,4 @@
-/** `pnpm check-rehearsal`: see `--help`. */
+/** `pnpm check rehearsal`: see `--help`. */
 import { spawnSync } from "node:child_process"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -6,7 +6,7 @@ import { parseArgs } from "node:util"
 import { Console, Effect } from "effect"
 import { makeBackup } from "./backup.ts"
 
-const help = `pnpm check-rehearsal
+const help = `pnpm check rehearsal
 
 Runs "distri check" on a backup of a shop. Three bad deploys must be reported, and a good one must pass, each in five minutes.
   --documents N   default 100000, and one sleeping workflow for every 200

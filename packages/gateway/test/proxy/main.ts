@@ -1,4 +1,4 @@
-/** `pnpm check-proxy`: two gateways behind a real nginx, with a page in Chromium. */
+/** `pnpm check proxy`: two gateways behind a real nginx, with a page in Chromium. */
 import { Client } from "@distri/core"
 import { DistriNode } from "../../../node/src/index.ts"
 import { Console, Context, Effect, Layer } from "effect"
@@ -17,7 +17,7 @@ const help = `Runs two gateways behind nginx, with the configuration in docs/ope
 writes and calls, and then stops both for a while. Checks that no request fails, and that an EventSource in
 Chromium gets every change once.
 
-  pnpm check-proxy [RESTARTS]    default: 2`
+  pnpm check proxy [RESTARTS]    default: 2`
 
 /** Follows the changes and a live query. */
 const openPage = Effect.fnUntraced(function* (api: string) {
@@ -99,7 +99,7 @@ const restarts = Number(process.argv[2] ?? 2)
 const missing = Nginx.missing ?? Chromium.missing
 if (!Number.isInteger(restarts) || restarts < 1) Effect.runSync(Console.log(help))
 else if (missing !== undefined) {
-  Effect.runSync(Console.error(`check-proxy ${missing}`))
+  Effect.runSync(Console.error(`pnpm check proxy ${missing}`))
   process.exitCode = 1
 } else {
   const folder = mkdtempSync(join(tmpdir(), "check-proxy-"))

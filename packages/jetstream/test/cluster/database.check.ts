@@ -2,7 +2,7 @@
  * Runs the database tests of `packages/core/test/cloud` on JetStream, in real time. Each test runs twice: after
  * its second command either a nats-server is killed, or a Distri node.
  */
-import { describe, it } from "@effect/vitest"
+import { describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -30,7 +30,7 @@ const engineOf = ({ url }: NatsCluster) => Layer.orDie(JetStreamLog.layer({ serv
 const needsLeader = /\[WR9\]|64 buyers/
 
 runner.register = (name, test) => {
-  if (embeddedOnly.test(name)) return it.skip(name)
+  if (embeddedOnly.test(name)) return
   const run = Effect.fnUntraced(function* (nats: NatsCluster, { engine, kill }: Fault) {
     const fault = yield* Effect.forkChild(Effect.andThen(awaitCommands(nats, 2), kill))
     yield* Effect.provideService(test(), NodeOverrides, { engine, log: undefined })

@@ -1,4 +1,4 @@
-/** The tests that need three nats-servers, and take minutes: `pnpm check-jetstream`. */
+/** The tests that need three nats-servers, and take minutes: `pnpm check jetstream`. */
 import { defineConfig } from "vitest/config"
 import base from "../../../../vitest.config.ts"
 

@@ -1,3 +1,4 @@
+// @module-tag long
 import { layer } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { describe } from "vitest"
@@ -11,12 +12,9 @@ const engines = [
   ["on disks", engine("disk")]
 ] as const
 
-layer(Processes.layer, { excludeTestServices: true, timeout })(
-  "the contract of RaftLog @long",
-  (it) => {
-    for (const [where, subject] of engines)
-      describe(`three processes, ${where}`, { timeout }, () => {
-        for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
-      })
-  }
-)
+layer(Processes.layer, { excludeTestServices: true, timeout })("the contract of RaftLog", (it) => {
+  for (const [where, subject] of engines)
+    describe(`three processes, ${where}`, { timeout }, () => {
+      for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
+    })
+})

@@ -1,4 +1,4 @@
-/** Mutations at the highest rate on real processes, and then a failover: `pnpm check-mutations`. */
+/** Mutations at the highest rate on real processes, and then a failover: `pnpm check mutations`. */
 import type { Address, CallOptions } from "@distri/core"
 import { Effect, Fiber, Option, Schedule, Stream } from "effect"
 import { RpcClient } from "effect/rpc"
@@ -18,7 +18,7 @@ const growthMax = 0.1
 
 const help = `Calls mutations on three nodes with disks as fast as they answer, and then kills the leader.
 
-  pnpm check-mutations [options]
+  pnpm check mutations [options]
 
   --minutes N  how long the load goes on before the leader is killed (20)
   --callers N  how many calls are in flight (256)

@@ -1,3 +1,4 @@
+// @module-tag long
 import { Client } from "@distri/core"
 import { AnswerPeer, ConnectPeer } from "@distri/core/peer/Protocol"
 import { Address } from "@distri/core/transport/Address"

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Client, Refuse } from "@distri/core"
 import * as Effect from "effect/Effect"
@@ -74,7 +75,7 @@ it.live("a peer that the cloud refuses takes no more views", () =>
 )
 
 it.live(
-  "[PE15] peers and grants survive a gradual key rotation; only peers survive an abrupt one @long",
+  "[PE15] peers and grants survive a gradual key rotation; only peers survive an abrupt one",
   () =>
     Effect.gen(function* () {
       const root = yield* newFolder

@@ -1,4 +1,5 @@
 /** `format-1` has the folders of a node and two peers, with keys made for this test. Never regenerate it. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"

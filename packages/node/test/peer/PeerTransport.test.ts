@@ -23,6 +23,7 @@ import * as PeerTransport from "../../src/internal/peerTransport.ts"
 import { KeyFile, TcpTransport } from "../../src/index.ts"
 import { rawNetworkBy } from "../rawNetwork.ts"
 import { cloudKeyOf, newSecret, tagOf } from "../../../harness/peer/cloud.ts"
+import { long } from "../../../harness/tags.ts"
 
 const secret = newSecret()
 const credentialsOf = (name: string, of = secret) =>
@@ -109,7 +110,7 @@ describe.each([
 ])("[PT2] a connection of peers, %s", (_, transport) => {
   const test: Test = (title, body, own = Layer.empty) => {
     if (!title.startsWith("[TR9]"))
-      it.effect(title, () => Effect.provide(body, Layer.provide(transport, own)))
+      long(it.effect)(title, () => Effect.provide(body, Layer.provide(transport, own)))
   }
   for (const laws of [frames, limits, ends]) laws(test)
 })

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Database, defaultPeerLimits, Envelope, PeerLimits } from "@distri/core"
 import * as Grant from "@distri/core/peer/Grant"
@@ -27,7 +28,7 @@ const withoutRelay = Effect.provideService(startCloud(), PeerLimits, {
 it.live.each([
   ["direct", true],
   ["relayed", false]
-] as const)("16 MiB arrive intact: %s @long", ([way, direct]) =>
+] as const)("16 MiB arrive intact: %s", ([way, direct]) =>
   Effect.gen(function* () {
     const { join } = yield* direct ? withoutRelay : startCloud()
     const [ana, ben] = [yield* join("ana", { direct }), yield* join("ben")]
@@ -40,7 +41,7 @@ it.live.each([
 )
 
 it.live(
-  "[PE3] a download over a socket that is cut at random places resumes, and costs one view @long",
+  "[PE3] a download over a socket that is cut at random places resumes, and costs one view",
   () =>
     Effect.gen(function* () {
       const { join } = yield* withoutRelay

@@ -1,4 +1,4 @@
-/** Damages the replicas of real processes under writes: `pnpm check-repair`. */
+/** Damages the replicas of real processes under writes: `pnpm check repair`. */
 import type { Address } from "@distri/core"
 import { ReplicaStats } from "@distri/core/cloud/ReplicaStats"
 import { CountDocuments, ReadCollection } from "@distri/core/database/node/DatabaseServices"
@@ -16,7 +16,7 @@ type Cloud = ProgramCloud.ProgramCloud
 const help = `Damages the memory of three nodes with disks under writes: a follower's document, then the other follower's index,
 then the leader's document. Last, the next leader applies a write that the log does not have.
 
-  pnpm check-repair [options]
+  pnpm check repair [options]
 
   --documents N  the size of the collection at the start (20000)
   --writers N    how many writes are in flight (4)

@@ -1,5 +1,5 @@
 /**
- * Streams on real processes: `pnpm check-streams [ITEMS]`, by default a million. Linux only.
+ * Streams on real processes: `pnpm check streams [ITEMS]`, by default a million. Linux only.
  *
  * Times how soon each side learns what the other does. Then reads one long stream from a cloud of three, kills
  * the node that serves it, and drains the next. Prints the memory of both ends. Exit status 1: an item was
@@ -17,7 +17,7 @@ import { Items, Seen, Swallow } from "./services.ts"
 const to = Number(process.argv[2] ?? 1_000_000)
 if (!(to >= 1_000_000 && to % 10 === 0)) {
   process.stdout.write(
-    "pnpm check-streams [ITEMS]: streams so many items, a round number from a million, while nodes end\n"
+    "pnpm check streams [ITEMS]: streams so many items, a round number from a million, while nodes end\n"
   )
   process.exit(process.argv[2] === "--help" ? 0 : 1)
 }

@@ -1,5 +1,5 @@
 /**
- * Upgrades a cloud of an earlier release to this checkout and rolls it back, under load, as `pnpm check-upgrade`
+ * Upgrades a cloud of an earlier release to this checkout and rolls it back, under load, as `pnpm check upgrade`
  * does: with data folders, and in memory with the `language` of that release.
  *
  *   pnpm test-release upgrade          the newest release, with data folders

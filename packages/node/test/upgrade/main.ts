@@ -1,4 +1,4 @@
-/** Proves a rolling upgrade from an earlier release, or a rolling restart: `pnpm check-upgrade`. See `--help`. */
+/** Proves a rolling upgrade from an earlier release, or a rolling restart: `pnpm check upgrade`. See `--help`. */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
@@ -10,7 +10,7 @@ import * as Upgrade from "./Upgrade.ts"
 
 const help = `Upgrades a cloud from an earlier release to this checkout, node by node, and back, under load.
 
-  pnpm check-upgrade [DIR] [options]
+  pnpm check upgrade [DIR] [options]
 
   DIR          the earlier release: its tarball of "distri", or a folder with its packages as .tgz files. npm
                installs it in a temporary folder. Default: none, and each node is restarted with this checkout

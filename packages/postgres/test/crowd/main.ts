@@ -1,4 +1,4 @@
-/** `pnpm check-crowd`: many large reads at once, on a small heap. See `--help`. */
+/** `pnpm check crowd`: many large reads at once, on a small heap. See `--help`. */
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Layer, Option, Stream } from "effect"
@@ -15,7 +15,7 @@ const usage = `One node with a heap of 256 MiB gets many reads at once, of one k
 documents. Fails unless each ends with the right result or with Overloaded, some have a result, and
 small reads pass meanwhile.
 
-  pnpm check-crowd [--reads 200] [--bytes 8000] [find total sort aggregate transaction query mutation live mixed]`
+  pnpm check crowd [--reads 200] [--bytes 8000] [find total sort aggregate transaction query mutation live mixed]`
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 

@@ -1,4 +1,4 @@
-/** Compares the PostgreSQL engine with the embedded store: `pnpm check-postgres`. */
+/** Compares the PostgreSQL engine with the embedded store: `pnpm check postgres`. */
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import { runCheck, say, whole } from "../../../harness/verdict.ts"
@@ -10,7 +10,7 @@ import { Tally } from "./Twins.ts"
 
 const help = `Sends the same random commands and reads to the embedded store and to two nodes on PostgreSQL.
 
-  pnpm check-postgres [options]
+  pnpm check postgres [options]
 
   --operations N  how many commands and reads, at least (200000)
   --seed N        of the first round; each further round has the next one (1)

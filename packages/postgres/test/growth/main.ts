@@ -1,4 +1,4 @@
-/** `pnpm check-growth`: under steady writes, the tables reach a size and keep it. See `--help`. */
+/** `pnpm check growth`: under steady writes, the tables reach a size and keep it. See `--help`. */
 import { Client, CloudNode, Collection, db, Mutation } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Layer, Schedule, Schema } from "effect"
@@ -12,7 +12,7 @@ const usage = `A node with a history of 10 s, on a PostgreSQL server with its de
 mutates and deletes documents, whose number stays the same. Prints the KiB of each table and index over time. Fails
 if one is larger in the last third of the time than ever before, by more than a tenth and two pages.
 
-  pnpm check-growth [--minutes 20] [--rate 20]
+  pnpm check growth [--minutes 20] [--rate 20]
 
 --rate is the number of writes a second. They have no idempotency keys of their own, which are kept for 24 hours.`
 

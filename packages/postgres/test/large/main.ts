@@ -1,4 +1,4 @@
-/** `pnpm check-large`: a database far larger than the heap of its nodes. See `--help`. */
+/** `pnpm check large`: a database far larger than the heap of its nodes. See `--help`. */
 import { Client, Collection } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Effect, Fiber, Layer, Schema, Stream } from "effect"
@@ -16,7 +16,7 @@ const usage = `Two nodes with a heap of 256 MiB each, on a PostgreSQL server of 
 and reads all of it. While it goes on writing, it adds an index and takes a backup. Fails if a result is wrong, or if
 the heap of a node grows with the data.
 
-  pnpm check-large [--documents 10000000]
+  pnpm check large [--documents 10000000]
 
 A million documents need about 1 GB of disk.`
 

@@ -55,8 +55,8 @@ runner.register = (name, body) => {
   const isIn = (parts: ReadonlyArray<string>) =>
     parts.filter((part) => name.includes(part)).map((part) => unused.delete(part)).length > 0
   const [reason] = Object.keys(skipped).filter((each) => isIn(skipped[each]!))
-  if (reason !== undefined) it.skip(`${name} (${reason})`)
-  else if (isIn(alone)) later.push([name, body])
+  if (reason !== undefined) return
+  if (isIn(alone)) later.push([name, body])
   else run(name, body)
 }
 

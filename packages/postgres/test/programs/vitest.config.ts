@@ -1,4 +1,4 @@
-/** Runs tests and examples of the other packages on PostgreSQL, which takes minutes: `pnpm check-on-postgres`. */
+/** Runs tests and examples of the other packages on PostgreSQL, which takes minutes: `pnpm check on-postgres`. */
 import { defineConfig } from "vitest/config"
 import base from "../../../../vitest.config.ts"
 

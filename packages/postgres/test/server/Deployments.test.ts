@@ -1,4 +1,5 @@
 /** TLS, a pooler, standbys and a failover, with real programs. */
+// @module-tag long
 import { EngineStats } from "@distri/core/cloud/EngineStats"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -25,10 +26,7 @@ import {
 
 const test = withSharedServer()
 
-test("verifies the server and shows a certificate, as sslmode says @long", function* ({
-  postgres,
-  url
-}) {
+test("verifies the server and shows a certificate, as sslmode says", function* ({ postgres, url }) {
   const { folder, sql } = postgres
   const { gid, uid } = fs.statSync(folder)
   const certify = (name: string) => {
@@ -119,7 +117,7 @@ server_round_robin = 1`
 })
 
 test(
-  "works behind a pooler in transaction mode, and leaves no settings there @long",
+  "works behind a pooler in transaction mode, and leaves no settings there",
   function* ({ logged, postgres, schema }) {
     const url = yield* startPooler(postgres)
     const nodes = [
@@ -143,7 +141,7 @@ test(
   fs.existsSync(pgbouncer) ? undefined : "needs PgBouncer: apt-get install pgbouncer"
 )
 
-test("shows the standbys, and waits for the synchronous one without ending its commit @long", function* ({
+test("shows the standbys, and waits for the synchronous one without ending its commit", function* ({
   logged,
   postgres,
   url
@@ -188,10 +186,7 @@ test("shows the standbys, and waits for the synchronous one without ending its c
   assert.notInclude(JSON.stringify([stats, logged]), "s3cret")
 })
 
-test("follows a failover, by several hosts or behind one address @long", function* ({
-  logged,
-  schema
-}) {
+test("follows a failover, by several hosts or behind one address", function* ({ logged, schema }) {
   const primary = yield* Postgres.start()
   const standby = yield* Postgres.startStandby(primary, "b")
   yield* primary.sql("alter system set synchronous_standby_names = 'b'")

@@ -6,6 +6,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Proxy from "../../../harness/postgres/Proxy.ts"
+import { long } from "../../../harness/tags.ts"
 import * as Server from "../../src/internal/server.ts"
 import * as Blockers from "../../src/internal/server/blockers.ts"
 import { names } from "../../src/internal/sql/tables.ts"
@@ -61,22 +62,21 @@ const dump = Effect.fnUntraced(function* ({ url }: Postgres.Postgres, schema: st
 const truncate = (schema: string) =>
   `truncate ${[...names, "eras"].map((name) => `${schema}.${name}`)}`
 
-test("[PG60] [PG61] a dump that is restored without nodes is another history @long", function* ({
-  postgres,
-  schema,
-  url
-}) {
-  const kept = yield* onNode(url, (node) => add(node, "kept"))
-  const restore = yield* dump(postgres, schema)
-  for (const flag of ["--data-only", "--clean"]) {
-    const lost = yield* onNode(url, (node) => add(node, "lost"))
-    yield* postgres.sql(truncate(schema))
-    yield* restore(flag)
-    yield* assertForked(url, kept, lost)
+long(test)(
+  "[PG60] [PG61] a dump that is restored without nodes is another history",
+  function* ({ postgres, schema, url }) {
+    const kept = yield* onNode(url, (node) => add(node, "kept"))
+    const restore = yield* dump(postgres, schema)
+    for (const flag of ["--data-only", "--clean"]) {
+      const lost = yield* onNode(url, (node) => add(node, "lost"))
+      yield* postgres.sql(truncate(schema))
+      yield* restore(flag)
+      yield* assertForked(url, kept, lost)
+    }
   }
-})
+)
 
-test("[PG60] [PG61] so is a snapshot of the disk @long", function* ({ postgres, url }) {
+long(test)("[PG60] [PG61] so is a snapshot of the disk", function* ({ postgres, url }) {
   const kept = yield* onNode(url, (node) => add(node, "kept"))
   yield* postgres.crash
   const [copy] = yield* Effect.all([Postgres.startCopy(postgres), postgres.start])
@@ -84,75 +84,72 @@ test("[PG60] [PG61] so is a snapshot of the disk @long", function* ({ postgres, 
   yield* assertForked(url.replace(postgres.url, copy.url), kept, lost)
 })
 
-test("[PG60] an open connection commits nothing in an era that has ended", function* ({
-  postgres,
-  schema,
-  url
-}) {
-  const node = yield* startNode({ url })
-  const before = yield* add(node, "before")
-  yield* postgres.sql(`vacuum (full, freeze) ${schema}.eras, ${schema}.cloud`)
-  assert.strictEqual((yield* add(node, "vacuumed")).rev, before.rev + 1)
-  // As `pg_repack` does.
-  yield* postgres.sql(`update ${schema}.eras set after = after`)
-  assert.isAbove((yield* add(node, "after")).rev, before.rev + 1000)
-})
-
-test("[PG61] after a failover that loses nothing, a starting node stops no other @long", function* ({
-  postgres,
-  schema
-}) {
-  let primary = postgres
-  const proxy = yield* Proxy.make(() => primary.address)
-  const running = yield* startNode({ url: proxy.url, schema })
-  const { token } = yield* add(running, "before")
-  primary = yield* Postgres.startStandby(postgres, "standby")
-  yield* primary.sql("select pg_promote()")
-  const starting = yield* startNode({ url: primary.url, schema })
-  yield* proxy.reset
-  yield* add(running, "after")
-  for (const node of [running, starting]) assert.strictEqual(yield* resume(node, token), "after")
-})
-
-test("[PG62] a node on a copy joins no node of the original", function* ({
-  postgres,
-  schema,
-  url
-}) {
-  const original = yield* startNode({ url })
-  const restore = yield* dump(postgres, schema)
-  yield* postgres.sql("create database beside")
-  const beside = postgres.url.replace(/\w+$/, "beside")
-  yield* restore("-d", beside)
-  const copy = yield* startNode({ url: beside, schema })
-  assert.strictEqual((yield* copy.stats).role, "leader")
-  for (const [at, { address }] of [
-    [beside, original],
-    [postgres.url, copy]
-  ] as const) {
-    const exit = yield* Effect.exit(startNode({ url: at, schema }, { seeds: [address] }))
-    assert.include(String(exit), "must have no seeds in the original")
+long(test)(
+  "[PG60] an open connection commits nothing in an era that has ended",
+  function* ({ postgres, schema, url }) {
+    const node = yield* startNode({ url })
+    const before = yield* add(node, "before")
+    yield* postgres.sql(`vacuum (full, freeze) ${schema}.eras, ${schema}.cloud`)
+    assert.strictEqual((yield* add(node, "vacuumed")).rev, before.rev + 1)
+    // As `pg_repack` does.
+    yield* postgres.sql(`update ${schema}.eras set after = after`)
+    assert.isAbove((yield* add(node, "after")).rev, before.rev + 1000)
   }
-})
+)
 
-test("[PG63] refuses a restore that is unfinished, or went into tables with rows", function* ({
-  postgres,
-  schema,
-  url
-}) {
-  yield* onNode(url, (node) => add(node, "a"))
-  const restore = yield* dump(postgres, schema)
-  const issue = refusal(url, { startTimeout: 1 })
-  yield* onNode(url, (node) => add(node, "b"))
-  yield* postgres.sql(`delete from ${schema}.catalog where name <> 'notes'`)
-  yield* restore("--data-only", "--table=catalog")
-  assert.include(yield* issue, "mixes two states")
-  yield* postgres.sql(`truncate ${schema}.stored`)
-  assert.include(yield* issue, "stored is empty, so a restore is running")
-  yield* postgres.sql(`drop schema ${schema} cascade`)
-  yield* restore("--section=pre-data", "--section=data")
-  assert.include(yield* issue, "has no index, so a restore is running")
-})
+long(test)(
+  "[PG61] after a failover that loses nothing, a starting node stops no other",
+  function* ({ postgres, schema }) {
+    let primary = postgres
+    const proxy = yield* Proxy.make(() => primary.address)
+    const running = yield* startNode({ url: proxy.url, schema })
+    const { token } = yield* add(running, "before")
+    primary = yield* Postgres.startStandby(postgres, "standby")
+    yield* primary.sql("select pg_promote()")
+    const starting = yield* startNode({ url: primary.url, schema })
+    yield* proxy.reset
+    yield* add(running, "after")
+    for (const node of [running, starting]) assert.strictEqual(yield* resume(node, token), "after")
+  }
+)
+
+long(test)(
+  "[PG62] a node on a copy joins no node of the original",
+  function* ({ postgres, schema, url }) {
+    const original = yield* startNode({ url })
+    const restore = yield* dump(postgres, schema)
+    yield* postgres.sql("create database beside")
+    const beside = postgres.url.replace(/\w+$/, "beside")
+    yield* restore("-d", beside)
+    const copy = yield* startNode({ url: beside, schema })
+    assert.strictEqual((yield* copy.stats).role, "leader")
+    for (const [at, { address }] of [
+      [beside, original],
+      [postgres.url, copy]
+    ] as const) {
+      const exit = yield* Effect.exit(startNode({ url: at, schema }, { seeds: [address] }))
+      assert.include(String(exit), "must have no seeds in the original")
+    }
+  }
+)
+
+long(test)(
+  "[PG63] refuses a restore that is unfinished, or went into tables with rows",
+  function* ({ postgres, schema, url }) {
+    yield* onNode(url, (node) => add(node, "a"))
+    const restore = yield* dump(postgres, schema)
+    const issue = refusal(url, { startTimeout: 1 })
+    yield* onNode(url, (node) => add(node, "b"))
+    yield* postgres.sql(`delete from ${schema}.catalog where name <> 'notes'`)
+    yield* restore("--data-only", "--table=catalog")
+    assert.include(yield* issue, "mixes two states")
+    yield* postgres.sql(`truncate ${schema}.stored`)
+    assert.include(yield* issue, "stored is empty, so a restore is running")
+    yield* postgres.sql(`drop schema ${schema} cascade`)
+    yield* restore("--section=pre-data", "--section=data")
+    assert.include(yield* issue, "has no index, so a restore is running")
+  }
+)
 
 test("[PG64] refuses tables that a subscription fills", function* ({ postgres, schema, url }) {
   yield* onNode(url, (node) => add(node, "a"))

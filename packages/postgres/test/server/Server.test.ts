@@ -13,6 +13,7 @@ import * as fs from "node:fs"
 import { inspect } from "node:util"
 import { Address } from "@distri/core/transport/Address"
 import { ClusterId } from "@distri/core/log/ReplicatedLog"
+import { long } from "../../../harness/tags.ts"
 import * as Engine from "../../src/internal/engine.ts"
 import * as Lease from "../../src/internal/lease.ts"
 import * as Monitor from "../../src/internal/monitor.ts"
@@ -48,79 +49,75 @@ const startLease = (server: Server.Server, node: string) =>
 
 const as = (url: string, login: string) => url.replace("distri@", `${login}@`)
 
-test("[WR10] a node that starts while the leader is lost waits to meet the others @long", function* ({
-  postgres,
-  schema,
-  url
-}) {
-  yield* startNode({ url, schema }, { language: 3 })
-  const lost = `node = 'lost', address = '127.0.0.1:0', until = clock_timestamp() + interval '2 s'`
-  yield* postgres.sql(`update ${schema}.leader set ${lost}`)
-  const { host } = Context.get((yield* startNode({ url, schema })).context, Database)
-  const outdated = yield* Effect.retry(host!.enableLanguage(4), { times: 1 })
-  assert.include(outdated.join(), "language: 3")
-})
+long(test)(
+  "[WR10] a node that starts while the leader is lost waits to meet the others",
+  function* ({ postgres, schema, url }) {
+    yield* startNode({ url, schema }, { language: 3 })
+    const lost = `node = 'lost', address = '127.0.0.1:0', until = clock_timestamp() + interval '2 s'`
+    yield* postgres.sql(`update ${schema}.leader set ${lost}`)
+    const { host } = Context.get((yield* startNode({ url, schema })).context, Database)
+    const outdated = yield* Effect.retry(host!.enableLanguage(4), { times: 1 })
+    assert.include(outdated.join(), "language: 3")
+  }
+)
 
-test("[WR10] a leader that restarts within its lease begins a new term @long", function* ({
-  schema,
-  url
-}) {
-  const server = yield* open(url, { schema })
-  const term = Effect.scoped(Effect.map(startLease(server, "a"), ({ current }) => current().term))
-  assert.deepEqual([yield* term, yield* term], [1, 2])
-})
+long(test)(
+  "[WR10] a leader that restarts within its lease begins a new term",
+  function* ({ schema, url }) {
+    const server = yield* open(url, { schema })
+    const term = Effect.scoped(Effect.map(startLease(server, "a"), ({ current }) => current().term))
+    assert.deepEqual([yield* term, yield* term], [1, 2])
+  }
+)
 
-test("[PG11] a wrong password, database or privilege fails at once, with the cure", function* ({
-  logged,
-  postgres,
-  schema,
-  url
-}) {
-  const { folder, sql } = postgres
-  const rules = `${folder}/pg_hba.conf`
-  fs.writeFileSync(rules, `host all shop all scram-sha-256\n${fs.readFileSync(rules)}`)
-  yield* sql("create role shop login password 's3cret@/'")
-  yield* Effect.scoped(reloadWith(postgres, "work_mem", "5MB"))
-  const spans: Array<unknown> = []
-  const tracer = Tracer.make({
-    span: (options) => spans[spans.push(new Tracer.NativeSpan(options)) - 1] as never
-  })
-  const error = yield* Effect.withTracer(Effect.flip(open(as(url, "shop:s3cret"))), tracer)
-  assert.match(
-    error.message,
-    /^PostgreSQL at 127\S+ cannot be used: .*correct the user and password/
-  )
-  assert.isNotEmpty(spans)
-  assert.notInclude(inspect([error, spans, logged], { depth: 9 }), "s3cret")
-  assert.include(yield* refusal(as(url, "shop")), "correct the user and password")
-  assert.include(yield* refusal(url.replace("/postgres?", "/typo?")), "create the database")
+long(test)(
+  "[PG11] a wrong password, database or privilege fails at once, with the cure",
+  function* ({ logged, postgres, schema, url }) {
+    const { folder, sql } = postgres
+    const rules = `${folder}/pg_hba.conf`
+    fs.writeFileSync(rules, `host all shop all scram-sha-256\n${fs.readFileSync(rules)}`)
+    yield* sql("create role shop login password 's3cret@/'")
+    yield* Effect.scoped(reloadWith(postgres, "work_mem", "5MB"))
+    const spans: Array<unknown> = []
+    const tracer = Tracer.make({
+      span: (options) => spans[spans.push(new Tracer.NativeSpan(options)) - 1] as never
+    })
+    const error = yield* Effect.withTracer(Effect.flip(open(as(url, "shop:s3cret"))), tracer)
+    assert.match(
+      error.message,
+      /^PostgreSQL at 127\S+ cannot be used: .*correct the user and password/
+    )
+    assert.isNotEmpty(spans)
+    assert.notInclude(inspect([error, spans, logged], { depth: 9 }), "s3cret")
+    assert.include(yield* refusal(as(url, "shop")), "correct the user and password")
+    assert.include(yield* refusal(url.replace("/postgres?", "/typo?")), "create the database")
 
-  const asShop = as(url, "shop:s3cret%40%2F")
-  yield* sql((yield* refusal(asShop)).split('"')[1]!)
-  yield* (yield* committerOf(yield* open(asShop)))("notes")
-  yield* open(`${postgres.url}?schema=${schema}_other`)
-  const grants = (yield* refusal(`${asShop}_other`)).split('"')[1]!
-  for (const grant of grants.split(";")) yield* sql(grant)
-  yield* (yield* committerOf(yield* open(`${asShop}_other`)))("notes")
-  assert.isEmpty(logged.filter((line) => line.includes("waiting")))
-})
+    const asShop = as(url, "shop:s3cret%40%2F")
+    yield* sql((yield* refusal(asShop)).split('"')[1]!)
+    yield* (yield* committerOf(yield* open(asShop)))("notes")
+    yield* open(`${postgres.url}?schema=${schema}_other`)
+    const grants = (yield* refusal(`${asShop}_other`)).split('"')[1]!
+    for (const grant of grants.split(";")) yield* sql(grant)
+    yield* (yield* committerOf(yield* open(`${asShop}_other`)))("notes")
+    assert.isEmpty(logged.filter((line) => line.includes("waiting")))
+  }
+)
 
-test("[PG11] a starting node waits for a free connection, and says how many it needs", function* ({
-  logged,
-  postgres,
-  url
-}) {
-  yield* postgres.sql("create role few login connection limit 0")
-  yield* postgres.sql("grant create on database postgres to few")
-  assert.match(
-    yield* refusal(as(url, "few"), { startTimeout: 0 }),
-    /startTimeout.*needs up to 13 connections/
-  )
-  const starting = yield* Effect.forkChild(open(as(url, "few")))
-  yield* untilLogged(logged, /^waiting up to 30 s for PostgreSQL/)
-  yield* postgres.sql("alter role few connection limit 13")
-  yield* Fiber.join(starting)
-})
+long(test)(
+  "[PG11] a starting node waits for a free connection, and says how many it needs",
+  function* ({ logged, postgres, url }) {
+    yield* postgres.sql("create role few login connection limit 0")
+    yield* postgres.sql("grant create on database postgres to few")
+    assert.match(
+      yield* refusal(as(url, "few"), { startTimeout: 0 }),
+      /startTimeout.*needs up to 13 connections/
+    )
+    const starting = yield* Effect.forkChild(open(as(url, "few")))
+    yield* untilLogged(logged, /^waiting up to 30 s for PostgreSQL/)
+    yield* postgres.sql("alter role few connection limit 13")
+    yield* Fiber.join(starting)
+  }
+)
 
 test("[PG10] connects by a Unix socket, and passes options on", function* ({
   postgres: { address, folder }
@@ -130,47 +127,51 @@ test("[PG10] connects by a Unix socket, and passes options on", function* ({
   assert.deepStrictEqual(row, { work_mem: "7MB" })
 })
 
-test("[PG12] refuses settings that lose writes, also after a reload", function* ({
-  logged,
-  postgres,
-  url
-}) {
-  const server = yield* open(url)
-  const commit = yield* committerOf(server)
-  for (const name of ["fsync", "synchronous_commit"])
-    yield* Effect.scoped(
-      Effect.gen(function* () {
-        // Otherwise a commit may still report the setting of the round before.
-        yield* Effect.eventually(commit(name))
-        const send = yield* Effect.eventually(server.reserve)
-        yield* reloadWith(postgres, name, "off")
-        const { message } = yield* Effect.flip(send([{ sql: `select ${server.schema}.lock_2()` }]))
-        for (const text of [
-          message,
-          yield* refusal(url),
-          (yield* Effect.flip(commit("a"))).message
-        ])
-          assert.include(text, `: ${name} is off`)
-      })
+long(test)(
+  "[PG12] refuses settings that lose writes, also after a reload",
+  function* ({ logged, postgres, url }) {
+    const server = yield* open(url)
+    const commit = yield* committerOf(server)
+    for (const name of ["fsync", "synchronous_commit"])
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          // Otherwise a commit may still report the setting of the round before.
+          yield* Effect.eventually(commit(name))
+          const send = yield* Effect.eventually(server.reserve)
+          yield* reloadWith(postgres, name, "off")
+          const { message } = yield* Effect.flip(
+            send([{ sql: `select ${server.schema}.lock_2()` }])
+          )
+          for (const text of [
+            message,
+            yield* refusal(url),
+            (yield* Effect.flip(commit("a"))).message
+          ])
+            assert.include(text, `: ${name} is off`)
+        })
+      )
+    yield* Effect.eventually(commit("a"))
+    assert.lengthOf(
+      logged.filter((line) => line.includes("wait for no standby")),
+      1
     )
-  yield* Effect.eventually(commit("a"))
-  assert.lengthOf(
-    logged.filter((line) => line.includes("wait for no standby")),
-    1
-  )
 
-  yield* postgres.sql("create database latin encoding 'LATIN1' template template0")
-  assert.include(yield* refusal(url.replace("/postgres?", "/latin?")), "server_encoding is LATIN1")
-  assert.include(
-    yield* refusal(`${url}&options=-cdefault_transaction_read_only=on`),
-    "read_only is on"
-  )
-  yield* reloadWith(postgres, "autovacuum", "off")
-  yield* reloadWith(postgres, "full_page_writes", "off")
-  assert.include(yield* refusal(url), "full_page_writes is off")
-  yield* open(url, { atomicPages: true })
-  assert.include(logged.join(), "autovacuum is off")
-})
+    yield* postgres.sql("create database latin encoding 'LATIN1' template template0")
+    assert.include(
+      yield* refusal(url.replace("/postgres?", "/latin?")),
+      "server_encoding is LATIN1"
+    )
+    assert.include(
+      yield* refusal(`${url}&options=-cdefault_transaction_read_only=on`),
+      "read_only is on"
+    )
+    yield* reloadWith(postgres, "autovacuum", "off")
+    yield* reloadWith(postgres, "full_page_writes", "off")
+    assert.include(yield* refusal(url), "full_page_writes is off")
+    yield* open(url, { atomicPages: true })
+    assert.include(logged.join(), "autovacuum is off")
+  }
+)
 
 test("[PG13] refuses a schema that is not this cloud's, also on a new connection", function* ({
   postgres: { sql },
@@ -241,7 +242,7 @@ test("[PG19] refuses the options of a node that could have no effect", function*
 })
 
 // These wait for timeouts of a few seconds.
-describe.concurrent("failures @long", () => {
+describe.concurrent("failures", { tags: "long" }, () => {
   test("[PG15] a waiting node ends one that froze in the middle of a message", function* ({
     postgres,
     schema,

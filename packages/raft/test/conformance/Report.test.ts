@@ -87,18 +87,22 @@ describe("runTrace", () => {
     )
   })
 
-  it("fails at the directive of any line that is changed, added or missing @long", () => {
-    let count = 0
-    for (const { text } of [{ text: () => quorum }, { text: () => election }, ...own]) {
-      for (const { line, text: changed } of spoiled(text())) {
-        count++
-        const { difference, passed, total } = runTrace(changed)
-        assert.strictEqual(difference?.line, line)
-        assert.isBelow(passed, total)
+  it(
+    "fails at the directive of any line that is changed, added or missing",
+    { tags: "long" },
+    () => {
+      let count = 0
+      for (const { text } of [{ text: () => quorum }, { text: () => election }, ...own]) {
+        for (const { line, text: changed } of spoiled(text())) {
+          count++
+          const { difference, passed, total } = runTrace(changed)
+          assert.strictEqual(difference?.line, line)
+          assert.isBelow(passed, total)
+        }
       }
+      assert.isAbove(count, 100)
     }
-    assert.isAbove(count, 100)
-  })
+  )
 
   it("stops at the first difference, or at the requested line", () => {
     const wrong = runTrace(quorum.replace("\n4\n", "\n5\n"))

@@ -30,8 +30,8 @@ const problemOf = (schedule: Schedule): string | undefined => {
 
 describe("Fuzzing with crashes and with lost, duplicated, delayed and reordered messages", () => {
   it(
-    "[RA1] [RA2] [RA3] [RA4] [RA5] [RA7] [RA8] [RA9] breaks no rule @long",
-    { timeout: 1e9 },
+    "[RA1] [RA2] [RA3] [RA4] [RA5] [RA7] [RA8] [RA9] breaks no rule",
+    { tags: "long", timeout: 1e9 },
     () => {
       const total = { leaders: 0, commits: 0, restores: 0, reads: 0, changes: 0, truncations: 0 }
       for (const seed of seeds) {

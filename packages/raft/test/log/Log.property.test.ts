@@ -54,17 +54,21 @@ const marks = ({ firstIndex, commit, handedOut, applied }: Log) => [
 ]
 
 describe("Log, compared with a model of plain lists and a disk", () => {
-  it("[RA3] its entries, bounds and answers are those of the list @long", () => {
-    fc.assert(
-      fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
-        play(schedule, (model) => {
-          sameBounds(model)
-          sameAnswers(model, index % (model.plain.length + 3), term)
-        })
-      }),
-      { numRuns }
-    )
-  }, 60_000)
+  it(
+    "[RA3] its entries, bounds and answers are those of the list",
+    { tags: "long", timeout: 60_000 },
+    () => {
+      fc.assert(
+        fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
+          play(schedule, (model) => {
+            sameBounds(model)
+            sameAnswers(model, index % (model.plain.length + 3), term)
+          })
+        }),
+        { numRuns }
+      )
+    }
+  )
 
   it("[RA7] its indexes never decrease, and keep their order", () => {
     fc.assert(

@@ -71,49 +71,56 @@ describe("a window", () => {
     }
   })
 
-  it("[RA15] matches a list of the unacknowledged messages, within its limits", () => {
-    const act = fc.oneof(
-      { weight: 20, arbitrary: fc.record({ add: fc.nat({ max: 30 }), step: fc.nat({ max: 3 }) }) },
-      { weight: 6, arbitrary: fc.record({ free: fc.integer({ min: -1, max: 6 }) }) },
-      { weight: 1, arbitrary: fc.constant("reset" as const) }
-    )
-    let grown = 0
-    fc.assert(
-      fc.property(
-        fc.integer({ min: 1, max: 40 }),
-        fc.integer({ min: 1, max: 1200 }),
-        fc.array(act, { maxLength: 150, size: "max" }),
-        (max, maxBytes, acts) => {
-          const window = new Inflights(max, maxBytes)
-          let list: ReadonlyArray<{ readonly index: number; readonly bytes: number }> = []
-          let last = 0
-          for (const one of acts) {
-            const bytes = list.reduce((sum, message) => sum + message.bytes, 0)
-            const full = list.length >= max || bytes >= maxBytes
-            assert.strictEqual(window.isFull, full)
-            if (one === "reset") {
-              window.reset()
-              list = []
-            } else if ("free" in one) {
-              // Around the oldest: before it, at it, and a few after it.
-              const index = (list[0]?.index ?? last) + one.free
-              window.freeUpTo(index)
-              list = list.filter((message) => message.index > index)
-            } else if (!full) {
-              last += one.step
-              window.add(last, one.add)
-              list = [...list, { index: last, bytes: one.add }]
+  it(
+    "[RA15] matches a list of the unacknowledged messages, within its limits",
+    { tags: "long", timeout: 600_000 },
+    () => {
+      const act = fc.oneof(
+        {
+          weight: 20,
+          arbitrary: fc.record({ add: fc.nat({ max: 30 }), step: fc.nat({ max: 3 }) })
+        },
+        { weight: 6, arbitrary: fc.record({ free: fc.integer({ min: -1, max: 6 }) }) },
+        { weight: 1, arbitrary: fc.constant("reset" as const) }
+      )
+      let grown = 0
+      fc.assert(
+        fc.property(
+          fc.integer({ min: 1, max: 40 }),
+          fc.integer({ min: 1, max: 1200 }),
+          fc.array(act, { maxLength: 150, size: "max" }),
+          (max, maxBytes, acts) => {
+            const window = new Inflights(max, maxBytes)
+            let list: ReadonlyArray<{ readonly index: number; readonly bytes: number }> = []
+            let last = 0
+            for (const one of acts) {
+              const bytes = list.reduce((sum, message) => sum + message.bytes, 0)
+              const full = list.length >= max || bytes >= maxBytes
+              assert.strictEqual(window.isFull, full)
+              if (one === "reset") {
+                window.reset()
+                list = []
+              } else if ("free" in one) {
+                // Around the oldest: before it, at it, and a few after it.
+                const index = (list[0]?.index ?? last) + one.free
+                window.freeUpTo(index)
+                list = list.filter((message) => message.index > index)
+              } else if (!full) {
+                last += one.step
+                window.add(last, one.add)
+                list = [...list, { index: last, bytes: one.add }]
+              }
+              assert.deepStrictEqual(window.messages(), list)
+              assert.strictEqual(window.count, list.length)
+              assert.isAtMost(window.count, max)
+              assert.isBelow(window.bytes, maxBytes + 31)
+              grown = Math.max(grown, window.count)
             }
-            assert.deepStrictEqual(window.messages(), list)
-            assert.strictEqual(window.count, list.length)
-            assert.isAtMost(window.count, max)
-            assert.isBelow(window.bytes, maxBytes + 31)
-            grown = Math.max(grown, window.count)
           }
-        }
-      ),
-      runs(150)
-    )
-    assert.isAbove(grown, 8, "no ring had to grow")
-  }, 600_000)
+        ),
+        runs(150)
+      )
+      assert.isAbove(grown, 8, "no ring had to grow")
+    }
+  )
 })

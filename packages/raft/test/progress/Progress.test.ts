@@ -191,44 +191,51 @@ describe("for any sequence of events", () => {
     fc.constantFrom("probe" as const, "replicate" as const, "heard" as const)
   )
 
-  it("[RA15] the match is below next, and the window within its limits", () => {
-    const seen = new Set<string>()
-    fc.assert(
-      fc.property(fc.array(act, { maxLength: 60, size: "max" }), (acts) => {
-        const progress = new Progress("b/1", false, 1, limits)
-        for (const one of acts) {
-          const before = { match: progress.match, state: progress.state }
-          if (one === "probe") progress.becomeProbe()
-          else if (one === "replicate") progress.becomeReplicate()
-          else if (one === "heard") progress.isFlowPaused = false
-          else if ("snapshot" in one) progress.becomeSnapshot(progress.match + one.snapshot)
-          else if ("newTerm" in one) progress.reset(one.newTerm)
-          else if ("accepted" in one) {
-            if (progress.maybeUpdate(one.accepted)) progress.inflights.freeUpTo(one.accepted)
-          } else if ("rejected" in one) progress.maybeDecrease(one.rejected, one.hint)
-          else if (!progress.isPaused) {
-            progress.sentEntries(progress.inflights.isFull ? 0 : one.sent, one.bytes)
+  it(
+    "[RA15] the match is below next, and the window within its limits",
+    { tags: "long", timeout: 600_000 },
+    () => {
+      const seen = new Set<string>()
+      fc.assert(
+        fc.property(fc.array(act, { maxLength: 60, size: "max" }), (acts) => {
+          const progress = new Progress("b/1", false, 1, limits)
+          for (const one of acts) {
+            const before = { match: progress.match, state: progress.state }
+            if (one === "probe") progress.becomeProbe()
+            else if (one === "replicate") progress.becomeReplicate()
+            else if (one === "heard") progress.isFlowPaused = false
+            else if ("snapshot" in one) progress.becomeSnapshot(progress.match + one.snapshot)
+            else if ("newTerm" in one) progress.reset(one.newTerm)
+            else if ("accepted" in one) {
+              if (progress.maybeUpdate(one.accepted)) progress.inflights.freeUpTo(one.accepted)
+            } else if ("rejected" in one) progress.maybeDecrease(one.rejected, one.hint)
+            else if (!progress.isPaused) {
+              progress.sentEntries(progress.inflights.isFull ? 0 : one.sent, one.bytes)
+            }
+            seen.add(`${progress.state}${progress.isPaused ? " paused" : ""}`)
+            const newTerm = typeof one === "object" && "newTerm" in one
+            assert.isTrue(newTerm || progress.match >= before.match, "the match went back")
+            assert.isBelow(progress.match, progress.next)
+            assert.isAtMost(progress.inflights.count, limits.inflightMax)
+            assert.isBelow(progress.inflights.bytes, limits.inflightMaxBytes + 60)
+            if (progress.state !== "replicate") assert.strictEqual(progress.inflights.count, 0)
+            assert.strictEqual(
+              progress.state === "snapshot" || progress.pendingSnapshot === 0,
+              true
+            )
           }
-          seen.add(`${progress.state}${progress.isPaused ? " paused" : ""}`)
-          const newTerm = typeof one === "object" && "newTerm" in one
-          assert.isTrue(newTerm || progress.match >= before.match, "the match went back")
-          assert.isBelow(progress.match, progress.next)
-          assert.isAtMost(progress.inflights.count, limits.inflightMax)
-          assert.isBelow(progress.inflights.bytes, limits.inflightMaxBytes + 60)
-          if (progress.state !== "replicate") assert.strictEqual(progress.inflights.count, 0)
-          assert.strictEqual(progress.state === "snapshot" || progress.pendingSnapshot === 0, true)
-        }
-      }),
-      runs(400)
-    )
-    assert.deepStrictEqual([...seen].toSorted(), [
-      "probe",
-      "probe paused",
-      "replicate",
-      "replicate paused",
-      "snapshot paused"
-    ])
-  }, 600_000)
+        }),
+        runs(400)
+      )
+      assert.deepStrictEqual([...seen].toSorted(), [
+        "probe",
+        "probe paused",
+        "replicate",
+        "replicate paused",
+        "snapshot paused"
+      ])
+    }
+  )
 
   it("a follower catches up once messages are no longer lost or duplicated", () => {
     const fate = fc.constantFrom("arrives", "arrives", "lost", "repeated")

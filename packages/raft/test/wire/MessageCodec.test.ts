@@ -64,7 +64,7 @@ describe("MessageCodec", () => {
     )
   })
 
-  it("accepts only the canonical encoding", () => {
+  it("accepts only the canonical encoding", { tags: "long" }, () => {
     const almost = damaged(anyMessage.map(encodeMessage))
     const likely = fc
       .tuple(fc.nat({ max: 13 }), fc.uint8Array({ maxLength: 40, max: 5 }))

@@ -1,4 +1,4 @@
-/** `pnpm check-pages`: searches seeds of the model test, or repeats one. */
+/** `pnpm check pages`: searches seeds of the model test, or repeats one. */
 import { Effect } from "effect"
 import { complain, parsed, wholeOf } from "../../../harness/commandLine.ts"
 import { isBugName } from "../../../harness/mutants/bugs.ts"
@@ -7,7 +7,7 @@ import { withBugs } from "../../../harness/mutants/withBugs.ts"
 const help = `Drives two React pages in the simulator through calls, changes of login, lost replies and failovers.
 Checks that a write is stored as its user, in its order and once, and that each page ends equal to the database.
 
-pnpm check-pages [flags]
+pnpm check pages [flags]
   --seeds N     how many seeds to run (default 300)
   --from N      the first seed (default 1)
   --seed N      runs one seed, and prints all its events

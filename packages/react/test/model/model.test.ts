@@ -1,4 +1,5 @@
-/** A few seeds of `run.ts`. `pnpm check-pages` runs 300, and with `--seed N` shows the events of one. */
+/** A few seeds of `run.ts`. `pnpm check pages` runs 300, and with `--seed N` shows the events of one. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect, Number } from "effect"
 import type { pageBugs } from "../../../harness/mutants/bugs.ts"
@@ -11,19 +12,19 @@ const timeoutMs = 300_000
 const pass = Effect.fnUntraced(function* (seeds: ReadonlyArray<number>) {
   const runs = yield* Effect.forEach(seeds, (seed) => run(seed))
   for (const [index, { violations }] of runs.entries())
-    assert.deepEqual(violations, {}, `pnpm check-pages --seed ${seeds[index]}`)
+    assert.deepEqual(violations, {}, `pnpm check pages --seed ${seeds[index]}`)
   const total = (count: "calls" | "successes") => Number.sumAll(runs.map((each) => each[count]))
   assert.isAbove(total("successes"), total("calls") / 2)
   return runs
 })
 
 it.effect(
-  "[UI1] [UI3] [UI5] [UI6] [UI7] a write takes effect as its user, in order and once, and its page shows it @long",
+  "[UI1] [UI3] [UI5] [UI6] [UI7] a write takes effect as its user, in order and once, and its page shows it",
   () => pass([3])
 )
 
 it.effect(
-  "[SIM1] so it does with more seeds, and a seed repeats its run @long",
+  "[SIM1] so it does with more seeds, and a seed repeats its run",
   () =>
     Effect.gen(function* () {
       // The first three have stored a write as the wrong user, or (48) answered one that the page did not show. `gateway/test/Session.test.ts` has the causes.
@@ -47,7 +48,7 @@ const planted: Record<keyof typeof pageBugs, readonly [keyof typeof checks, numb
 
 for (const [bug, [check, from]] of Object.entries(planted))
   it.effect(
-    `[SIM8] the check ${check} finds ${bug} @long`,
+    `[SIM8] the check ${check} finds ${bug}`,
     () =>
       Effect.gen(function* () {
         const broken = yield* Effect.promise(() =>

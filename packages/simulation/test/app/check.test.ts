@@ -11,6 +11,7 @@ import {
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Option, Random, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
+import { long } from "../../../harness/tags.ts"
 import { checkSeed } from "../../src/app/check.ts"
 import * as Coverage from "../../src/app/Coverage.ts"
 import { runScript } from "../../src/app/runScript.ts"
@@ -52,7 +53,7 @@ const countVisit = Effect.flatMap(carts, ({ update }) =>
 )
 
 describe("Sim.check", { timeout }, () => {
-  it.effect("[RT12] gives each call an address of its own", () =>
+  long(it.effect)("[RT12] gives each call an address of its own", () =>
     Effect.gen(function* () {
       const Knock = Service.make("Knock", { limit: { calls: 1, per: "1 day", by: "address" } })
       const app = <E>(options: CloudNodeOptions<E>) =>
@@ -65,8 +66,8 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect(
-    "[SIM36] passes a correct program under faults, with ids that only the database has @long",
+  long(it.effect)(
+    "[SIM36] passes a correct program under faults, with ids that only the database has",
     () =>
       Effect.gen(function* () {
         const report = yield* Sim.check(shop(), { ...allAddsCount, seeds: [1, 2] })
@@ -75,8 +76,8 @@ describe("Sim.check", { timeout }, () => {
       })
   )
 
-  it.effect(
-    "[SIM37] shrinks a lost update to three calls, and prints a test that repeats it @long",
+  long(it.effect)(
+    "[SIM37] shrinks a lost update to three calls, and prints a test that repeats it",
     () =>
       Effect.gen(function* () {
         const text = yield* failureOf(shop({ add: forgetful }), allAddsCount)
@@ -89,7 +90,7 @@ describe("Sim.check", { timeout }, () => {
       })
   )
 
-  it.effect("[SIM37] draws the same script from one seed, with faults on three nodes @long", () =>
+  long(it.effect)("[SIM37] draws the same script from one seed, with faults on three nodes", () =>
     Effect.gen(function* () {
       const options: Sim.CheckOptions = {
         invariants: {
@@ -106,7 +107,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM38] finds a read that writes, even if only the first time @long", () =>
+  long(it.effect)("[SIM38] finds a read that writes, even if only the first time", () =>
     Effect.gen(function* () {
       const peek = Peek.toLayer(({ cartId }) =>
         Effect.tap(itemsOf(cartId), () =>
@@ -121,7 +122,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM38] does not blame a read for what other work writes meanwhile", () =>
+  long(it.effect)("[SIM38] does not blame a read for what other work writes meanwhile", () =>
     Effect.gen(function* () {
       const ticking = Layer.effectDiscard(
         countVisit.pipe(Effect.delay(40), Effect.forever, Effect.forkScoped)
@@ -133,8 +134,8 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect(
-    "[SIM39] finds a keyed call whose retry writes again, or gives another result @long",
+  long(it.effect)(
+    "[SIM39] finds a keyed call whose retry writes again, or gives another result",
     () =>
       Effect.gen(function* () {
         const adding = Touch.toLayer(
@@ -150,7 +151,7 @@ describe("Sim.check", { timeout }, () => {
       })
   )
 
-  it.effect("[SIM40] shows the cause of a defect @long", () =>
+  long(it.effect)("[SIM40] shows the cause of a defect", () =>
     Effect.gen(function* () {
       const peek = Peek.toLayer(({ cartId }) =>
         Effect.map(itemsOf(cartId), (items) =>
@@ -178,7 +179,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM40] finds a stored document for which its schema throws", () =>
+  long(it.effect)("[SIM40] finds a stored document for which its schema throws", () =>
     Effect.gen(function* () {
       const owner = Schema.String.check(Schema.makeFilter(() => assert.fail("no owners")))
       class Strict extends Collection.make("carts", {
@@ -197,7 +198,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SIM41] finds a live result that a call does not give @long", () =>
+  long(it.effect)("[SIM41] finds a live result that a call does not give", () =>
     Effect.gen(function* () {
       const text = yield* failureOf((node) => {
         let touches = 0
@@ -247,7 +248,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("[SE18] an invariant passes only with a plain yes", () =>
+  long(it.effect)("[SE18] an invariant passes only with a plain yes", () =>
     Effect.gen(function* () {
       const replay = { seed: 1, nodes: 1, steps: [] }
       for (const [invariant, words] of [
@@ -293,7 +294,7 @@ describe("Sim.check", { timeout }, () => {
     })
   )
 
-  it.effect("calls as the given users, on what setup has stored", () =>
+  long(it.effect)("calls as the given users, on what setup has stored", () =>
     Effect.gen(function* () {
       const setup = Effect.flatMap(carts, ({ add }) => add({ owner: "zoe", items: 0 }))
       const options: Sim.CheckOptions = {
@@ -327,7 +328,7 @@ describe("Sim.check", { timeout }, () => {
     Effect.map(failureOf(shop(), options as never), (text) => assert.include(text, message))
   )
 
-  it.effect("[SIM40] finds a defect of a program that has its own logger", () =>
+  long(it.effect)("[SIM40] finds a defect of a program that has its own logger", () =>
     Effect.gen(function* () {
       const app = shop({ touch: Touch.toLayer(() => Effect.die("no")) })
       const text = yield* failureOf((node) => Layer.provide(app(node), Logger.layer([])))

@@ -48,11 +48,15 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     })
   })
 
-  it("[SIM60] [SIM61] books a time that a query has offered, and finds it by a word", async () => {
-    const { successesOf } = await seed()
-    assert.isNotEmpty(successesOf("Visit"))
-    assert.isTrue(successesOf("FindVisits").some(({ result }) => result.length > 0))
-  })
+  it(
+    "[SIM60] [SIM61] books a time that a query has offered, and finds it by a word",
+    { tags: "long" },
+    async () => {
+      const { successesOf } = await seed()
+      assert.isNotEmpty(successesOf("Visit"))
+      assert.isTrue(successesOf("FindVisits").some(({ result }) => result.length > 0))
+    }
+  )
 
   it("[SIM62] gives two tenants documents of each kind, with texts of their own", async () => {
     const { successesOf } = await seed()

@@ -4,6 +4,7 @@ import { date } from "@distri/store/value/Compare"
 import { Effect, Layer, Option, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
+import { long } from "../../../harness/tags.ts"
 import { whileScrambled } from "../../src/app/inPlace.ts"
 import { runScript } from "../../src/app/runScript.ts"
 import * as Sim from "../../src/program/Sim.ts"
@@ -56,8 +57,8 @@ it("[SIM45] changes every part of a value, and restores it", () => {
   assert.deepStrictEqual([look(), parts.length], [before, 5])
 })
 
-it.effect(
-  "[SIM45] passes that program under faults too @long",
+long(it.effect)(
+  "[SIM45] passes that program under faults too",
   () => Sim.check(diary, { seeds: 2 }),
   60_000
 )
@@ -67,7 +68,11 @@ it.each([
   ["writeNotCopied", /^Shared: an argument of db or publish was changed after the call/],
   ["payloadNotCopied", /^Shared: the payload of the handler of Write is the same object/],
   ["liveResultNotCopied", /^Shared: a live result of Since is the same object/]
-] as const)("[SIM8] [SIM45] finds the bug %s @long", { timeout: 60_000 }, async (bug, words) => {
-  const broken = await withBugs([bug], () => import("./diary.ts"))
-  assert.match((await Effect.runPromise(broken.finding)) ?? "nothing", words)
-})
+] as const)(
+  "[SIM8] [SIM45] finds the bug %s",
+  { tags: "long", timeout: 60_000 },
+  async (bug, words) => {
+    const broken = await withBugs([bug], () => import("./diary.ts"))
+    assert.match((await Effect.runPromise(broken.finding)) ?? "nothing", words)
+  }
+)

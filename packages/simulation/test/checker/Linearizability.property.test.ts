@@ -28,7 +28,7 @@ const seeingLog = AppendLog.model<number>()
 const verdict = (history: Operations) => check(model, history)._tag
 
 describe("the verdict", () => {
-  it("[SIM7] matches a brute-force search", () => {
+  it("[SIM7] matches a brute-force search", { tags: "long" }, () => {
     let linearizable = 0
     let judged = 0
     fc.assert(
@@ -45,45 +45,53 @@ describe("the verdict", () => {
     assert.isBelow(linearizable, (judged * 9) / 10)
   })
 
-  it("[SIM7] accepts a correct object, and matches brute force when one result is altered", () => {
-    let found = 0
-    const { numRuns } = runs(2000)
-    for (let seed = 1; seed <= numRuns; seed++) {
-      const history = register({ seed, operations: 7, clients: 3, values: 3, lostRatio: 0.1 })
-      assert.strictEqual(verdict(history), "Linearizable", `seed ${seed}`)
-      const changed = change(history, random(seed))
-      const expected = hasOrder(model, changed) ? "Linearizable" : "NotLinearizable"
-      assert.strictEqual(verdict(changed), expected, `seed ${seed}, changed`)
-      if (expected === "NotLinearizable") found++
-    }
-    assert.isAbove(found, numRuns / 5)
-  })
-
-  it("[SIM7] matches brute force for logs and sets with many unknown outcomes", () => {
-    const { numRuns } = runs(1000)
-    let found = 0
-    for (let seed = 1; seed <= numRuns; seed++) {
-      for (const isBroken of [false, true]) {
-        const log = smallLog(seed, isBroken)
-        const set = smallSet(seed, isBroken)
-        const isGood = hasOrder(blindLog, log)
-        const expected = [isGood, isGood, hasOrder(TokenSet.model(), set)]
-        const judged = [
-          check(AppendLog.model(), log),
-          check(blindLog, log),
-          check(TokenSet.model(), set)
-        ]
-        assert.deepStrictEqual(
-          judged.map(({ _tag }) => _tag),
-          expected.map((hasOne) => (hasOne ? "Linearizable" : "NotLinearizable")),
-          `seed ${seed}`
-        )
-        if (!isBroken) assert.deepStrictEqual(expected, [true, true, true])
-        found += expected.filter((hasOne) => !hasOne).length
+  it(
+    "[SIM7] accepts a correct object, and matches brute force when one result is altered",
+    { tags: "long" },
+    () => {
+      let found = 0
+      const { numRuns } = runs(2000)
+      for (let seed = 1; seed <= numRuns; seed++) {
+        const history = register({ seed, operations: 7, clients: 3, values: 3, lostRatio: 0.1 })
+        assert.strictEqual(verdict(history), "Linearizable", `seed ${seed}`)
+        const changed = change(history, random(seed))
+        const expected = hasOrder(model, changed) ? "Linearizable" : "NotLinearizable"
+        assert.strictEqual(verdict(changed), expected, `seed ${seed}, changed`)
+        if (expected === "NotLinearizable") found++
       }
+      assert.isAbove(found, numRuns / 5)
     }
-    assert.isAbove(found, numRuns / 5)
-  })
+  )
+
+  it(
+    "[SIM7] matches brute force for logs and sets with many unknown outcomes",
+    { tags: "long" },
+    () => {
+      const { numRuns } = runs(1000)
+      let found = 0
+      for (let seed = 1; seed <= numRuns; seed++) {
+        for (const isBroken of [false, true]) {
+          const log = smallLog(seed, isBroken)
+          const set = smallSet(seed, isBroken)
+          const isGood = hasOrder(blindLog, log)
+          const expected = [isGood, isGood, hasOrder(TokenSet.model(), set)]
+          const judged = [
+            check(AppendLog.model(), log),
+            check(blindLog, log),
+            check(TokenSet.model(), set)
+          ]
+          assert.deepStrictEqual(
+            judged.map(({ _tag }) => _tag),
+            expected.map((hasOne) => (hasOne ? "Linearizable" : "NotLinearizable")),
+            `seed ${seed}`
+          )
+          if (!isBroken) assert.deepStrictEqual(expected, [true, true, true])
+          found += expected.filter((hasOne) => !hasOne).length
+        }
+      }
+      assert.isAbove(found, numRuns / 5)
+    }
+  )
 
   it("[SIM7] matches brute force for random models", () => {
     let linearizable = 0

@@ -110,13 +110,17 @@ const name = (name: string, history: Operations) =>
   }))
 
 describe("budgets", () => {
-  it("[SIM7] returns Unknown if thousands of concurrent operations exhaust the steps", () => {
-    for (const history of [hard(4000), hard(4000).map((each) => ({ ...each, returned: 0 }))]) {
-      const report = check(model, history, { maxSteps: 30_000 })
-      assert.deepInclude(report, { _tag: "Unknown", partitions: [""] })
-      assert("steps" in report && report.steps < 10_000 + 30_000 + 8_010)
+  it(
+    "[SIM7] returns Unknown if thousands of concurrent operations exhaust the steps",
+    { tags: "long" },
+    () => {
+      for (const history of [hard(4000), hard(4000).map((each) => ({ ...each, returned: 0 }))]) {
+        const report = check(model, history, { maxSteps: 30_000 })
+        assert.deepInclude(report, { _tag: "Unknown", partitions: [""] })
+        assert("steps" in report && report.steps < 10_000 + 30_000 + 8_010)
+      }
     }
-  })
+  )
 
   it("orders a thousand concurrent appends by the longest read", () => {
     const tokens = Array.from({ length: 1000 }, (_, token) => token)
@@ -167,20 +171,24 @@ describe("budgets", () => {
     assert.strictEqual(verdict([op("a", 0, 1, write(1))], { maxSteps }), "Unknown")
   })
 
-  it("decides valid and invalid partitions of 2,000 operations by ten clients", () => {
-    for (const values of [5, 1000]) {
-      const options = { seed: 1, operations: 2000, clients: 10, values, lostRatio: 0 }
-      const history = register(options)
-      const good = check(model, history)
-      assert(good._tag === "Linearizable" && good.steps < 1_000_000)
-      const target = history.findLast(({ input }) => input.kind === "read")
-      const bad = check(
-        model,
-        history.map((each) => (each === target ? { ...each, outcome: { value: -1 } } : each))
-      )
-      assert(bad._tag === "NotLinearizable" && bad.steps < 5_000_000)
+  it(
+    "decides valid and invalid partitions of 2,000 operations by ten clients",
+    { tags: "long" },
+    () => {
+      for (const values of [5, 1000]) {
+        const options = { seed: 1, operations: 2000, clients: 10, values, lostRatio: 0 }
+        const history = register(options)
+        const good = check(model, history)
+        assert(good._tag === "Linearizable" && good.steps < 1_000_000)
+        const target = history.findLast(({ input }) => input.kind === "read")
+        const bad = check(
+          model,
+          history.map((each) => (each === target ? { ...each, outcome: { value: -1 } } : each))
+        )
+        assert(bad._tag === "NotLinearizable" && bad.steps < 5_000_000)
+      }
     }
-  })
+  )
 
   it("accepts 2,000 operations by ten clients, a hundred with unknown outcomes", () => {
     const options = { seed: 2, operations: 2000, clients: 10, values: 50, lostRatio: 0.025 }

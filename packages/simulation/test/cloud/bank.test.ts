@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
@@ -11,7 +12,7 @@ const run = {
   faults: { partitions: true, crashes: true, resets: true, fromMs: 4000 }
 }
 
-it.effect("[WR8] transactions are strictly serializable under faults @long", () =>
+it.effect("[WR8] transactions are strictly serializable under faults", () =>
   Effect.gen(function* () {
     const { history, violations } = yield* Sim.run(bankOptions(run))
     assert.deepStrictEqual(violations, [])
@@ -19,7 +20,7 @@ it.effect("[WR8] transactions are strictly serializable under faults @long", () 
   })
 )
 
-it.effect("[SIM8] a build that does not check the ranges of transactions is found @long", () =>
+it.effect("[SIM8] a build that does not check the ranges of transactions is found", () =>
   Effect.gen(function* () {
     const broken = yield* Effect.promise(() =>
       withBugs(["skipRangeChecks"], () => import("./bank.ts"))

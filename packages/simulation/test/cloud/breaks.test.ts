@@ -1,4 +1,5 @@
 /** Checks that the simulator detects injected bugs. Otherwise a passing run would prove nothing. */
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Sim from "../../src/program/Sim.ts"
@@ -57,7 +58,7 @@ const firstBroken = Effect.fnUntraced(function* <A, B, E>(
   return assert.fail(`${seedsMax} seeds show nothing`)
 })
 
-describe("the simulated cloud finds @long", () => {
+describe("the simulated cloud finds", () => {
   it.effect.each([
     ["readLocally", ["Linearizable", "Fresh"], inMemory],
     ["joinRunningRound", ["Linearizable", "Fresh"], lagging],

@@ -1,4 +1,5 @@
 /** Measures how long writes are unavailable after the leader's process is killed. */
+// @module-tag long
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"
 import { assert, it } from "@effect/vitest"
@@ -14,7 +15,7 @@ const killedMs = 10_000
 
 // These seeds take half a second if voters campaign at random times.
 it.effect.each([2, 5, 6, 12, 16])(
-  "[LM25] writes are answered again soon after the leader was killed: seed %i @long",
+  "[LM25] writes are answered again soon after the leader was killed: seed %i",
   (seed) =>
     Effect.gen(function* () {
       const answeredMs: Array<number> = []

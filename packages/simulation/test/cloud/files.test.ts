@@ -1,4 +1,5 @@
 /** Files while nodes and the storage fail. `RUNS=300` tries that many seeds, from `SEED` on. */
+// @module-tag long
 import { Client, CloudNode, type StoredFile } from "@distri/core"
 import { StandIn } from "@distri/core/storage/Storage"
 import { assert, it } from "@effect/vitest"
@@ -16,47 +17,48 @@ import {
   Save,
   Send
 } from "../../../harness/albums.ts"
-import { markOfSeed } from "../../../harness/repeats.ts"
+import { tagged, tagsOfSeed } from "../../../harness/tags.ts"
 import * as Sim from "../../src/program/Sim.ts"
 
 const { RUNS = 8, SEED = 1 } = process.env
 const keepMs = 6000
 
-it.effect.each(Array.makeBy(Number(RUNS), (at) => [Number(SEED) + at, markOfSeed(at)] as const))(
-  "[FI1] [FI2] no reference lacks its bytes, and in the end no bytes lack a reference (seed %d) %s",
-  Effect.fnUntraced(function* ([seed]) {
-    const uploaded: Array<StoredFile> = []
-    const { violations } = yield* Sim.run({
-      seed,
-      nodes: 3,
-      clients: 2,
-      duration: "25 seconds",
-      livenessPhase: "14 seconds",
-      rounds: 70,
-      node: ({ address: listen, others: seeds }) =>
-        CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
-          Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])
-        ),
-      client: ({ nodes: seeds, untilEnd }) =>
-        untilEnd(round(uploaded)).pipe(
-          Me.as({ id: "ada" }),
-          Effect.provide(Client.layer({ seeds }))
-        ),
-      verify: ({ nodes: seeds }) => Effect.provide(verify, Client.layer({ seeds })),
-      faults: Sim.faults({
-        crashes: true,
-        blackouts: true,
-        partitions: true,
-        resets: true,
-        restarts: true,
-        pauses: true
+for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
+  tagged(tagsOfSeed(at), it.effect)(
+    `[FI1] [FI2] no reference lacks its bytes, and in the end no bytes lack a reference (seed ${seed})`,
+    Effect.fnUntraced(function* () {
+      const uploaded: Array<StoredFile> = []
+      const { violations } = yield* Sim.run({
+        seed,
+        nodes: 3,
+        clients: 2,
+        duration: "25 seconds",
+        livenessPhase: "14 seconds",
+        rounds: 70,
+        node: ({ address: listen, others: seeds }) =>
+          CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
+            Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])
+          ),
+        client: ({ nodes: seeds, untilEnd }) =>
+          untilEnd(round(uploaded)).pipe(
+            Me.as({ id: "ada" }),
+            Effect.provide(Client.layer({ seeds }))
+          ),
+        verify: ({ nodes: seeds }) => Effect.provide(verify, Client.layer({ seeds })),
+        faults: Sim.faults({
+          crashes: true,
+          blackouts: true,
+          partitions: true,
+          resets: true,
+          restarts: true,
+          pauses: true
+        })
       })
-    })
-    assert.deepStrictEqual(violations, [])
-    assert.isNotEmpty(uploaded)
-  }),
-  120_000
-)
+      assert.deepStrictEqual(violations, [])
+      assert.isNotEmpty(uploaded)
+    }),
+    120_000
+  )
 
 const round = Effect.fnUntraced(function* (uploaded: Array<StoredFile>) {
   Object.assign((yield* StandIn)!, { failureRatio: 0.05, delayMaxMs: 300 })

@@ -1,4 +1,5 @@
 /** Crashes the founder of an in-memory cloud during bootstrap. */
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { Fault } from "../../src/program/Fault.ts"
@@ -12,7 +13,7 @@ describe("when the founder of an in-memory cloud crashes", () => {
     [2, [250]],
     [3, [250, 290, 330, 390, 450]]
   ] as const)(
-    "[LM19] bootstrap completes or starts again: seed %i, at %j ms @long",
+    "[LM19] bootstrap completes or starts again: seed %i, at %j ms",
     ([seed, times]) =>
       Effect.gen(function* () {
         const events: Array<string> = []
@@ -30,7 +31,7 @@ describe("when the founder of an in-memory cloud crashes", () => {
   )
 
   it.effect(
-    "[LM19] repeatedly, bootstrap still completes @long",
+    "[LM19] repeatedly, bootstrap still completes",
     () =>
       Effect.gen(function* () {
         const faults = [300, 3_000, 6_000, 6_600, 12_000, 15_000].map(dies)

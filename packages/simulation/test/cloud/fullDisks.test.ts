@@ -5,6 +5,7 @@ import { assert, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { long } from "../../../harness/tags.ts"
 import type { Fault } from "../../src/program/Fault.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptionsWith } from "./broken.ts"
@@ -61,7 +62,7 @@ const onlyLeaderStaysFull = Effect.fnUntraced(function* (optionsOf: typeof cloud
   return { leader, faults: nodes.map((node, at) => full(node, at === leader ? 60_000 : 4_000)) }
 })
 
-it.effect(
+long(it.effect)(
   "[RL19] [RL20] when all disks fill up, a voter that gets room takes over",
   () =>
     Effect.gen(function* () {
@@ -78,7 +79,7 @@ it.effect(
   60_000
 )
 
-it.effect(
+long(it.effect)(
   "[SIM8] [SIM11] the liveness check finds a full leader that stays",
   () =>
     Effect.gen(function* () {

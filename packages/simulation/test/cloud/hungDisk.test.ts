@@ -1,4 +1,5 @@
 /** Tests a leader whose disk hangs while the node is otherwise healthy. */
+// @module-tag long
 import { Client } from "@distri/core/client/Client"
 import { Disk } from "@distri/core/log/storage/Disk"
 import { assert, it } from "@effect/vitest"

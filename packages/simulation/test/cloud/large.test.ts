@@ -1,4 +1,5 @@
 /** A cloud with too many nodes for each to talk to every other. */
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Client } from "@distri/core/client/Client"
 import { CloudNode } from "@distri/core/cloud/CloudNode"

@@ -1,6 +1,7 @@
 /** Checks that a graceful shutdown of in-memory nodes preserves acknowledged writes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { long } from "../../../harness/tags.ts"
 import type { Fault } from "../../src/program/Fault.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
@@ -24,7 +25,7 @@ const run = Effect.fnUntraced(function* (
 })
 
 describe("an in-memory node that shuts down on a slow network", { timeout: 60_000 }, () => {
-  it.effect.each([300, 500])(
+  long(it.effect.each([300, 500]))(
     "[LM24] as the only voter, exits once its successor no longer needs it: %i ms per message",
     (extraMs) =>
       Effect.gen(function* () {
@@ -32,10 +33,12 @@ describe("an in-memory node that shuts down on a slow network", { timeout: 60_00
       })
   )
 
-  it.effect.each([
-    [0, 300],
-    [500, 2_500]
-  ] as const)(
+  long(
+    it.effect.each([
+      [0, 300],
+      [500, 2_500]
+    ] as const)
+  )(
     "[LM24] as the only voter, waits for a restarting node: %i ms per message, %i ms later",
     ([extraMs, laterMs]) =>
       Effect.gen(function* () {

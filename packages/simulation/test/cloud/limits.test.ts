@@ -1,4 +1,5 @@
 /** A limit of 5 a minute, called at once through three nodes. `RUNS=300` tries that many seeds. */
+// @module-tag long
 import { Client, CloudNode, Service } from "@distri/core"
 import type { Address } from "@distri/core/transport/Address"
 import { assert, it } from "@effect/vitest"

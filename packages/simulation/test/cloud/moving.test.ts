@@ -1,4 +1,5 @@
 /** Nodes that come back at other addresses, while clients write. */
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { Move } from "../../src/program/Fault.ts"
@@ -31,15 +32,13 @@ const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: Clou
 ]
 
 describe("nodes that come back at other addresses", { timeout: 60_000 }, () => {
-  it.effect.each(moves)(
-    "[SE12] keep their identity and their data: %s @long",
-    ([, hasDisk, faults]) =>
-      Effect.gen(function* () {
-        const run = { seed: 3, nodes: 3, seconds: 26, healing: 8_000, clients: 2, hasDisk, faults }
-        const { violations, history } = yield* Sim.run(cloudOptions(run))
-        assert.deepStrictEqual(violations, [])
-        // Only 60 operations complete before the first move.
-        assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 200)
-      })
+  it.effect.each(moves)("[SE12] keep their identity and their data: %s", ([, hasDisk, faults]) =>
+    Effect.gen(function* () {
+      const run = { seed: 3, nodes: 3, seconds: 26, healing: 8_000, clients: 2, hasDisk, faults }
+      const { violations, history } = yield* Sim.run(cloudOptions(run))
+      assert.deepStrictEqual(violations, [])
+      // Only 60 operations complete before the first move.
+      assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 200)
+    })
   )
 })

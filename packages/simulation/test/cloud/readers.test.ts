@@ -1,3 +1,4 @@
+// @module-tag long
 import { Client } from "@distri/core/client/Client"
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -79,7 +80,7 @@ const run = Effect.fnUntraced(function* (seed: number, optionsOf = cloudOptions)
 
 describe("many reads in one client", () => {
   it.effect.each([1, 3])(
-    "[DB10] each read sees all earlier acknowledged writes under faults: seed %i @long",
+    "[DB10] each read sees all earlier acknowledged writes under faults: seed %i",
     (seed) =>
       Effect.gen(function* () {
         const { broken, reads } = yield* run(seed)
@@ -90,7 +91,7 @@ describe("many reads in one client", () => {
   )
 
   it.effect(
-    "[SIM8] the check detects a node that serves stale local reads @long",
+    "[SIM8] the check detects a node that serves stale local reads",
     () =>
       Effect.gen(function* () {
         const { broken } = yield* run(1, yield* cloudOptionsWith("readLocally"))

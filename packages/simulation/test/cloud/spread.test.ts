@@ -1,4 +1,5 @@
 /** Mutations that a busy leader leaves to its followers, under any faults. `RUNS=100` tries that many seeds. */
+// @module-tag long
 import { Client, CloudNode, Collection, Database, db, Mutation } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
@@ -42,7 +43,7 @@ const countAll = (round: number) =>
 const seeds = Array.from({ length: Number(process.env["RUNS"] ?? 2) }, (_, at) => at + 1)
 
 it.effect.each(seeds)(
-  "[FN1] [FN60] mutations on any node take effect once and in order: seed %i @long",
+  "[FN1] [FN60] mutations on any node take effect once and in order: seed %i",
   Effect.fnUntraced(function* (seed) {
     let answers: ReadonlyArray<ReadonlyArray<typeof Count.successSchema.Type>> = []
     const run = Effect.map(Effect.forEach(rounds, countAll), (all) => void (answers = all))

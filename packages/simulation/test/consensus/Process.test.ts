@@ -64,7 +64,7 @@ const lastBefore = (point: CrashPoint): Tag | undefined => {
 const lost = (at: number, node: string): Crash => ({ ...crash("now"), at, node, losesDisk: true })
 
 describe("Process", () => {
-  it("[SIM3] does nothing between a crash and the next start @long", () => {
+  it("[SIM3] does nothing between a crash and the next start", { tags: "long" }, () => {
     let crashes = 0
     for (let seed = 1; seed <= 12; seed++) {
       const down = new Set<string>()

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import { describeFailure } from "../../src/consensus/describe.ts"
 import { duels, isolations, type Schedule } from "../../src/consensus/Schedule.ts"
@@ -7,13 +8,13 @@ const runs = Number(process.env["RUNS"] ?? 40)
 
 describe("schedules", () => {
   it(
-    "[RA8] all invariants hold under constant elections and crashes @long",
+    "[RA8] all invariants hold under constant elections and crashes",
     () => assert.isAbove(elections(duels), 20 * runs),
     600_000
   )
 
   it(
-    "[RA13] all invariants hold when leaders are repeatedly isolated @long",
+    "[RA13] all invariants hold when leaders are repeatedly isolated",
     () => assert.isAbove(elections(isolations), 5 * runs),
     600_000
   )

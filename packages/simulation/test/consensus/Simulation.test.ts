@@ -69,47 +69,52 @@ describe("Simulation", () => {
     return
   }
 
-  it("keeps all rules with the seeds that once found a bug", () => {
-    for (const pin of pinned) expectSound(pinnedRun(pin))
-  }, 60_000)
-
-  it.each([
-    [0, ""],
-    [1, "@long"],
-    [2, "@long @repeat"]
-  ])(
-    "[RA17] [RA18] stays safe under faults and recovers afterwards, part %i %s",
-    (number) => {
-      let stats = noStats
-      for (let seed = 1 + number * part; seed <= (number + 1) * part; seed++) {
-        stats = addStats(stats, { runs: 1, ...expectSound(ordinaryRun(seed)).stats })
-      }
-      // The average of a few runs is not meaningful.
-      if (part < 50) return
-      for (const [name, least] of Object.entries(floors) as Array<[keyof Totals, number]>) {
-        assert.isAbove(stats[name] / stats.runs, least, `${name} a run: ${describeStats(stats)}`)
-      }
-    },
-    600_000
+  it(
+    "keeps all rules with the seeds that once found a bug",
+    { tags: "long", timeout: 60_000 },
+    () => {
+      for (const pin of pinned) expectSound(pinnedRun(pin))
+    }
   )
 
-  it("[SIM1] has the same events and hash for the same seed, here and in another process", () => {
-    const options: RunOptions = { seed: 5, nodes: 3, durationMs: 10_000 }
-    const first = run(options)
-    run({ ...options, seed: 6 })
-    const second = run(options)
-    assert.strictEqual(second.hash, first.hash)
-    assert.strictEqual(second.events, first.events)
-    const program = `import { run } from ${JSON.stringify(source)}
-      process.stdout.write(run(${JSON.stringify(options)}).hash)`
-    const other = execFileSync(
-      process.execPath,
-      ["--no-warnings", "--input-type=module", "--eval", program],
-      { encoding: "utf8" }
+  for (const number of [0, 1, 2])
+    it(
+      `[RA17] [RA18] stays safe under faults and recovers afterwards, part ${number}`,
+      { tags: number < 2 ? ["long"] : ["long", "repeat"], timeout: 600_000 },
+      () => {
+        let stats = noStats
+        for (let seed = 1 + number * part; seed <= (number + 1) * part; seed++) {
+          stats = addStats(stats, { runs: 1, ...expectSound(ordinaryRun(seed)).stats })
+        }
+        // The average of a few runs is not meaningful.
+        if (part < 50) return
+        for (const [name, least] of Object.entries(floors) as Array<[keyof Totals, number]>) {
+          assert.isAbove(stats[name] / stats.runs, least, `${name} a run: ${describeStats(stats)}`)
+        }
+      }
     )
-    assert.strictEqual(other, first.hash)
-    assert.notStrictEqual(run({ ...options, seed: 7 }).hash, first.hash)
-  })
+
+  it(
+    "[SIM1] has the same events and hash for the same seed, here and in another process",
+    { tags: "long" },
+    () => {
+      const options: RunOptions = { seed: 5, nodes: 3, durationMs: 10_000 }
+      const first = run(options)
+      run({ ...options, seed: 6 })
+      const second = run(options)
+      assert.strictEqual(second.hash, first.hash)
+      assert.strictEqual(second.events, first.events)
+      const program = `import { run } from ${JSON.stringify(source)}
+      process.stdout.write(run(${JSON.stringify(options)}).hash)`
+      const other = execFileSync(
+        process.execPath,
+        ["--no-warnings", "--input-type=module", "--eval", program],
+        { encoding: "utf8" }
+      )
+      assert.strictEqual(other, first.hash)
+      assert.notStrictEqual(run({ ...options, seed: 7 }).hash, first.hash)
+    }
+  )
 
   it("[SIM6] gives the same run if an early fault without effect is removed", () => {
     // The spare machines do not run yet, so nothing but random numbers could differ.

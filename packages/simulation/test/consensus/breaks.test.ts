@@ -1,10 +1,11 @@
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import { run } from "../../src/consensus/Simulation.ts"
 import { builds, find, switches } from "./builds.ts"
 
 describe("builds with one rule broken", () => {
   it.each(switches)(
-    "[SIM8] are found within their budget of seeds: %s @long",
+    "[SIM8] are found within their budget of seeds: %s",
     async (name) => {
       const { rules, budget, schedule } = builds[name]
       const found = await find(name, 1, budget)

@@ -43,35 +43,41 @@ class Contents {
 
 const readAll = (file: SimFile) => file.read(0, file.size)
 
-it("[SIM4] a crash keeps synced data, and keeps or drops each unsynced sector", () => {
-  const kinds = { all: 0, none: 0, some: 0 }
-  for (let seed = 1; seed <= 150; seed++) {
-    const random = new Random(seed, "test")
-    const file = new SimFile("/a")
-    const contents = new Contents()
-    for (let crash = 0; crash < 4; crash++) {
-      for (let left = random.integer(1, 12); left > 0; left--) {
-        const bytes = Uint8Array.from({ length: random.integer(1, 2500) }, () => random.below(256))
-        const offset = random.below(3000)
-        file.write(offset, bytes)
-        contents.write(offset, bytes)
-        assert.isTrue(Buffer.from(readAll(file)).equals(contents.now), `SEED=${seed}`)
-        if (!random.chance(0.2)) continue
-        file.sync()
-        contents.sync()
+it(
+  "[SIM4] a crash keeps synced data, and keeps or drops each unsynced sector",
+  { tags: "long" },
+  () => {
+    const kinds = { all: 0, none: 0, some: 0 }
+    for (let seed = 1; seed <= 150; seed++) {
+      const random = new Random(seed, "test")
+      const file = new SimFile("/a")
+      const contents = new Contents()
+      for (let crash = 0; crash < 4; crash++) {
+        for (let left = random.integer(1, 12); left > 0; left--) {
+          const bytes = Uint8Array.from({ length: random.integer(1, 2500) }, () =>
+            random.below(256)
+          )
+          const offset = random.below(3000)
+          file.write(offset, bytes)
+          contents.write(offset, bytes)
+          assert.isTrue(Buffer.from(readAll(file)).equals(contents.now), `SEED=${seed}`)
+          if (!random.chance(0.2)) continue
+          file.sync()
+          contents.sync()
+        }
+        const before = contents.now
+        file.crash(random, random.pick([0, 0.5, 1]))
+        const found = readAll(file)
+        assert.isTrue(contents.allows(found), `SEED=${seed}, crash ${crash}`)
+        const isAll = Buffer.from(found).equals(before)
+        const isNone = Buffer.from(found).equals(contents.versions[0]!)
+        kinds[isAll ? "all" : isNone ? "none" : "some"] += 1
+        contents.versions = [found]
       }
-      const before = contents.now
-      file.crash(random, random.pick([0, 0.5, 1]))
-      const found = readAll(file)
-      assert.isTrue(contents.allows(found), `SEED=${seed}, crash ${crash}`)
-      const isAll = Buffer.from(found).equals(before)
-      const isNone = Buffer.from(found).equals(contents.versions[0]!)
-      kinds[isAll ? "all" : isNone ? "none" : "some"] += 1
-      contents.versions = [found]
     }
+    for (const count of Object.values(kinds)) assert.isAbove(count, 40)
   }
-  for (const count of Object.values(kinds)) assert.isAbove(count, 40)
-})
+)
 
 it.effect("[SIM4] synced names survive a crash, and a rename is atomic", () =>
   Effect.gen(function* () {

@@ -2,13 +2,11 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { search } from "./crashSearch.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
+import { long } from "../../../harness/tags.ts"
 
-it.effect.each([
-  [40, ""],
-  [250, "@long"]
-] as const)(
-  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point: %i seeds %s",
-  ([seeds]) =>
+long(it.effect.each([40, 250]))(
+  "[WA1] [WA2] [WA3] [WA5] [WA8] [WA9] acknowledged writes survive a crash at any point: %i seeds",
+  (seeds) =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search(seeds))
     }),

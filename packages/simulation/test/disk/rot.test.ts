@@ -17,6 +17,7 @@ import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { Random } from "../../src/random/Random.ts"
 import { withBugs } from "../../../harness/mutants/withBugs.ts"
+import { long } from "../../../harness/tags.ts"
 
 const open = (image: DiskImage, build = DiskStorage) =>
   build
@@ -94,8 +95,8 @@ const outcomes = Effect.fnUntraced(function* (seeds: number, build = DiskStorage
   return counts
 })
 
-it.effect(
-  "[WA6] every flipped bit is either detected or harmless @long",
+long(it.effect)(
+  "[WA6] every flipped bit is either detected or harmless",
   () =>
     Effect.gen(function* () {
       const { same, anew, refused } = yield* outcomes(400)

@@ -70,5 +70,5 @@ const inKernel =
 
 describe("the simulated network keeps the contract of a transport", () => {
   contract(inKernel(1))
-  describe.each([2, 3])("with other delays @long", (seed) => contract(inKernel(seed)))
+  describe.each([2, 3])("with other delays", { tags: "long" }, (seed) => contract(inKernel(seed)))
 })

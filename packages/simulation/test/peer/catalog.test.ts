@@ -5,6 +5,7 @@ import { ListPeers, Publish } from "@distri/core/peer/Protocol"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import { long } from "../../../harness/tags.ts"
 import { DiskImage, Random, SimDisk } from "../../src/index.ts"
 import { peerNode } from "./node.ts"
 import { fails, granted, join, photo, story } from "./story.ts"
@@ -43,8 +44,8 @@ it.effect("[PE11] a request is deleted only once its resource is withdrawn", () 
   })
 )
 
-it.effect(
-  "[PE11] wherever the power fails while a peer publishes, each entry of the catalog can be read @long",
+long(it.effect)(
+  "[PE11] wherever the power fails while a peer publishes, each entry of the catalog can be read",
   () =>
     story(function* () {
       const ben = yield* join("ben")
@@ -74,7 +75,7 @@ it.effect(
     })
 )
 
-it.effect("[PE16] a catalog takes entries up to its limit, and is read page by page", () =>
+long(it.effect)("[PE16] a catalog takes entries up to its limit, and is read page by page", () =>
   story(
     function* () {
       const { ana, ben } = yield* granted(1)

@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
+import { long } from "../../../harness/tags.ts"
 import { joinRelay } from "../../../core/src/peer/device/rendezvous.ts"
 import { answering, fails, granted, join, Nodes, photo, story, wiretap } from "./story.ts"
 
@@ -56,7 +57,7 @@ const tracked = (open = new Set<Connection>()) => ({
 
 const nowhere = { advertise: ["127.0.0.1:9"] }
 
-it.effect.each([true, false])(
+long(it.effect.each([true, false]))(
   "peers call each other's services at once, and handlers know the caller; direct: %s",
   (direct) =>
     story(function* () {
@@ -112,7 +113,7 @@ it.effect.each([
   })
 )
 
-it.effect("the leader relays if the only other node has failed to", () =>
+long(it.effect)("the leader relays if the only other node has failed to", () =>
   story(
     function* () {
       yield* Effect.sleep("8 seconds")
@@ -130,7 +131,7 @@ it.effect("the leader relays if the only other node has failed to", () =>
   )
 )
 
-it.effect("the leader is not asked to relay while another node is ready", () =>
+long(it.effect)("the leader is not asked to relay while another node is ready", () =>
   story(
     function* () {
       const relays = new Set<Address.Address>()
@@ -223,7 +224,7 @@ it.effect(
     })
 )
 
-it.effect("[PE16] a node limits a peer's relays and calls, and evicts an idle relay", () =>
+long(it.effect)("[PE16] a node limits a peer's relays and calls, and evicts an idle relay", () =>
   story(
     function* () {
       const [ana, ben, cyd] = yield* Effect.forEach(["ana", "ben", "cyd"], (name) =>
@@ -246,7 +247,7 @@ it.effect("[PE16] a node limits a peer's relays and calls, and evicts an idle re
   )
 )
 
-it.effect("a node limits each peer's share of the pending calls", () =>
+long(it.effect)("a node limits each peer's share of the pending calls", () =>
   story(function* () {
     const eve = yield* join("eve")
     const { token } = yield* eve.cloud(FollowCalls, {})
@@ -288,7 +289,7 @@ it.effect("[PE9] a peer's rejection message cannot inject terminal control chara
   })
 )
 
-it.effect.each([true, false])(
+long(it.effect.each([true, false]))(
   "[PT3] a dial or a transfer that is interrupted leaves no connection; direct: %s",
   (direct) =>
     story(function* () {

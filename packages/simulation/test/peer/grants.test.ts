@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import { long } from "../../../harness/tags.ts"
 import { peerNode } from "./node.ts"
 import { answering, fails, granted, join, Nodes, photo, story } from "./story.ts"
 
@@ -91,7 +92,7 @@ it.effect("an option that would be ignored is refused", () =>
   })
 )
 
-it.effect.each([0, 15, 30, 60])(
+long(it.effect.each([0, 15, 30, 60]))(
   "[PE1] [PE2] 20 nonces, each sent three times, get the 2 views left; the leader is killed after %i ms",
   (afterMs) =>
     story(
@@ -150,20 +151,22 @@ it.effect.each([0, 15, 30, 60])(
     )
 )
 
-it.effect("[PE2] a viewer that lost the answer to its last view gets it after a restart", () =>
-  story(function* () {
-    const lost = new UnknownOutcome({ service: "TakeView", node: "n1" })
-    const { ana, ben, used, view } = yield* granted(1, {
-      ben: { swap: answering(TakeView, Effect.andThen(Effect.fail(lost))) }
+long(it.effect)(
+  "[PE2] a viewer that lost the answer to its last view gets it after a restart",
+  () =>
+    story(function* () {
+      const lost = new UnknownOutcome({ service: "TakeView", node: "n1" })
+      const { ana, ben, used, view } = yield* granted(1, {
+        ben: { swap: answering(TakeView, Effect.andThen(Effect.fail(lost))) }
+      })
+      yield* fails("UnknownOutcome", view)
+      assert.strictEqual(yield* used, 1)
+      yield* ben.stop
+      yield* Effect.sleep("100 seconds")
+      const again = (yield* join("ben")).accessResource(ana.id, "cat.jpg")
+      assert.deepStrictEqual((yield* again).bytes, photo().bytes)
+      yield* fails("Exhausted", again)
     })
-    yield* fails("UnknownOutcome", view)
-    assert.strictEqual(yield* used, 1)
-    yield* ben.stop
-    yield* Effect.sleep("100 seconds")
-    const again = (yield* join("ben")).accessResource(ana.id, "cat.jpg")
-    assert.deepStrictEqual((yield* again).bytes, photo().bytes)
-    yield* fails("Exhausted", again)
-  })
 )
 
 it.effect(
@@ -194,7 +197,7 @@ it.effect(
     })
 )
 
-it.effect(
+long(it.effect)(
   "[PE6] an exhausted, revoked, expired or replaced grant allows no view, and its share is deleted",
   () => {
     let database: Database["Service"]
@@ -261,8 +264,8 @@ it.effect("a resource that was replaced or withdrawn costs no view", () =>
   })
 )
 
-it.effect(
-  "[PE13] the stream of a list misses no change while all nodes restart in turn @long",
+long(it.effect)(
+  "[PE13] the stream of a list misses no change while all nodes restart in turn",
   () =>
     story(
       function* () {

@@ -1,3 +1,4 @@
+// @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { Sim } from "../../src/index.ts"
@@ -5,7 +6,7 @@ import { foundedMs } from "../cloud/cloud.ts"
 import { peerOptions } from "./search.ts"
 
 it.effect(
-  "[PE1] [PE2] [PE5] [PE6] views are counted right under revocations, partitions and crashes @long",
+  "[PE1] [PE2] [PE5] [PE6] views are counted right under revocations, partitions and crashes",
   () =>
     Effect.gen(function* () {
       const faults = { partitions: true, crashes: true, resets: true, fromMs: foundedMs }

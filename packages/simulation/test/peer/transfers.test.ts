@@ -6,6 +6,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
+import { long } from "../../../harness/tags.ts"
 import { fails, granted, join, photo, story, wiretap } from "./story.ts"
 
 const large = photo("cat.jpg", Envelope.contentMaxBytes)
@@ -33,8 +34,8 @@ describe.each([
   ["direct", true],
   ["relayed", false]
 ] as const)("[PE3] a download of 16 MiB, %s,", (path, direct) => {
-  it.effect(
-    "resumes after random disconnects, a stall and corrupt data, and costs one view @long",
+  long(it.effect)(
+    "resumes after random disconnects, a stall and corrupt data, and costs one view",
     () =>
       story(function* () {
         const cuts = yield* Effect.replicateEffect(Random.nextIntBetween(600_000, 2_000_000), 5)
@@ -86,7 +87,7 @@ it.effect.each([
   })
 )
 
-it.effect(
+long(it.effect)(
   "[PE3] an owner that is offline costs no view, and the download goes on after both have restarted",
   () =>
     story(function* () {
@@ -121,7 +122,7 @@ it.effect("[PE3] a file that was damaged on the viewer's disk is fetched anew", 
   })
 )
 
-it.effect("[PE16] the cache deletes the least recently used file, also after a restart", () =>
+long(it.effect)("[PE16] the cache deletes the least recently used file, also after a restart", () =>
   story(
     function* () {
       const [ana, ben] = [yield* join("ana"), yield* join("ben")]
@@ -139,7 +140,7 @@ it.effect("[PE16] the cache deletes the least recently used file, also after a r
   )
 )
 
-it.effect(
+long(it.effect)(
   "[PE16] a relay enforces its rate limit, and a download resumes past its byte limit",
   () =>
     story(
@@ -166,29 +167,31 @@ it.effect("a download gets through a link of 4 kB/s", () =>
   )
 )
 
-it.effect("a stalled viewer holds 32 of the owner's replies, and blocks no other viewer", () =>
-  story(function* () {
-    let held = 0
-    const stuck = Effect.suspend(() => (held++, Effect.never))
-    const swap = wiretap((connection) => {
-      const send: Connection["send"] = (head, body) =>
-        (body?.length ?? 0) > 1000 ? stuck : connection.send(head, body)
-      const isEve = connection.proof?._tag === "Client" && connection.proof.name === "eve"
-      return Effect.succeed(isEve ? { ...connection, send } : connection)
+long(it.effect)(
+  "a stalled viewer holds 32 of the owner's replies, and blocks no other viewer",
+  () =>
+    story(function* () {
+      let held = 0
+      const stuck = Effect.suspend(() => (held++, Effect.never))
+      const swap = wiretap((connection) => {
+        const send: Connection["send"] = (head, body) =>
+          (body?.length ?? 0) > 1000 ? stuck : connection.send(head, body)
+        const isEve = connection.proof?._tag === "Client" && connection.proof.name === "eve"
+        return Effect.succeed(isEve ? { ...connection, send } : connection)
+      })
+      const { ana, view } = yield* granted(1, { ana: { swap } }, medium)
+      const eve = yield* join("eve")
+      const { terms } = yield* eve.cloud(FindGrant, yield* ana.grantResource(eve.id, "cat.jpg", 1))
+      yield* Effect.replicateEffect(
+        Effect.forkScoped(eve.call(ana.id, ReadResource, { terms, offset: 0, length: 1 << 20 })),
+        300
+      )
+      yield* Effect.delay(view, "3 seconds")
+      assert.strictEqual(held, 32)
     })
-    const { ana, view } = yield* granted(1, { ana: { swap } }, medium)
-    const eve = yield* join("eve")
-    const { terms } = yield* eve.cloud(FindGrant, yield* ana.grantResource(eve.id, "cat.jpg", 1))
-    yield* Effect.replicateEffect(
-      Effect.forkScoped(eve.call(ana.id, ReadResource, { terms, offset: 0, length: 1 << 20 })),
-      300
-    )
-    yield* Effect.delay(view, "3 seconds")
-    assert.strictEqual(held, 32)
-  })
 )
 
-it.effect("a view follows what the owner changes during its download", () =>
+long(it.effect)("a view follows what the owner changes during its download", () =>
   story(
     function* () {
       const { ana, ben, view } = yield* granted(1, { ana: { direct: false } }, medium)

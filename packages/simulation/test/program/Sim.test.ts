@@ -6,6 +6,7 @@ import * as Clock from "effect/Clock"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { long } from "../../../harness/tags.ts"
 import type { Fault } from "../../src/program/Fault.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { type Input, node, options, type Output, type RegisterClient } from "./register.ts"
@@ -33,8 +34,8 @@ describe("Sim.run", () => {
     })
   )
 
-  it.effect(
-    "[SIM1] gives the same run for the same seeds, and a different run for other seeds @long",
+  long(it.effect)(
+    "[SIM1] gives the same run for the same seeds, and a different run for other seeds",
     () =>
       Effect.gen(function* () {
         const hashes = new Set<string>()
@@ -52,8 +53,8 @@ describe("Sim.run", () => {
     60_000
   )
 
-  it.effect(
-    "[SIM1] gives the same run in another process @long",
+  long(it.effect)(
+    "[SIM1] gives the same run in another process",
     () =>
       Effect.gen(function* () {
         const file = fileURLToPath(new URL("hash.ts", import.meta.url))
@@ -342,7 +343,7 @@ describe("Sim.search", () => {
     })
   )
 
-  it.effect(
+  long(it.effect)(
     "shrinks a failure to a minimal run",
     () =>
       Effect.gen(function* () {
@@ -361,8 +362,8 @@ describe("Sim.search", () => {
     60_000
   )
 
-  it.effect(
-    "[SIM9] prints a command that reproduces the failure @long",
+  long(it.effect)(
+    "[SIM9] prints a command that reproduces the failure",
     () =>
       Effect.gen(function* () {
         const { report, text } = (yield* search())!

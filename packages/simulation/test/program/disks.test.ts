@@ -3,11 +3,12 @@ import { zeros } from "@distri/core/log/storage/WriteAheadLog"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { long } from "../../../harness/tags.ts"
 import { SimFile } from "../../src/disk/SimFile.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { Random } from "../../src/random/Random.ts"
 
-it.effect("[SIM20] a node with data gets a disk", () =>
+long(it.effect)("[SIM20] a node with data gets a disk", () =>
   Sim.passes({
     seeds: [1],
     nodes: 1,

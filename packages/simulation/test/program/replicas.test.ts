@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { type Damage, damages, Tasks, victim } from "../../../harness/damage.ts"
+import { long } from "../../../harness/tags.ts"
 import * as Sim from "../../src/program/Sim.ts"
 
 const damageSoon = Effect.fnUntraced(function* (kind: Damage) {
@@ -46,7 +47,7 @@ it.effect("[DB56] a run fails for damage that a restart has hidden", () =>
   )
 )
 
-it.effect("[DB56] a run fails for a replica that was repaired @long", () =>
+long(it.effect)("[DB56] a run fails for a replica that was repaired", () =>
   Effect.map(run(3, "write", 15_000), (text) =>
     assert.match(text, /^ReplicaDiffers n1: .*have other data/)
   )

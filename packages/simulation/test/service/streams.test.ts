@@ -7,6 +7,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { long } from "../../../harness/tags.ts"
 import type { Fault } from "../../src/program/Fault.ts"
 import { join, story } from "../peer/story.ts"
 import { fails, type Offer, served } from "./story.ts"
@@ -208,7 +209,7 @@ it.effect(
   }
 )
 
-it.effect("[SR5] the timeout limits the time between items, and not the stream", () =>
+long(it.effect)("[SR5] the timeout limits the time between items, and not the stream", () =>
   served(
     () => [
       counting((ms) => Stream.concat(Stream.make(0), each(ms)(Stream.range(1, 5)))),
@@ -252,7 +253,7 @@ describe.each([
     ]
   }
 
-  it.effect("[SR6] a stream reports its progress, and resumes on another node", () =>
+  long(it.effect)("[SR6] a stream reports its progress, and resumes on another node", () =>
     served(
       () => [counting((from) => each(20)(Stream.range(from, 249)))],
       function* ({ stream }, [node]) {
@@ -265,7 +266,7 @@ describe.each([
     )
   )
 
-  it.effect("[SR4] [SR6] an upload reports how many items the handler has consumed", () => {
+  long(it.effect)("[SR4] [SR6] an upload reports how many items the handler has consumed", () => {
     let last = 0
     return served(
       () => [summing(Stream.map((number) => (last = number)))],

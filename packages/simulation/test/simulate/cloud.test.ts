@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { long } from "../../../harness/tags.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { type CloudRun, cloudOptions } from "../cloud/cloud.ts"
 import { repeatLine } from "./cloud.ts"
@@ -40,26 +41,30 @@ describe("simulate cloud", () => {
     }
   })
 
-  it("ends with 2 when it refuses @long", () => {
+  it("ends with 2 when it refuses", { tags: "long" }, () => {
     const stderr = "there is no option --sedes; --help lists all\n"
     assert.deepStrictEqual(simulate("--sedes", "3"), { status: 2, stdout: "", stderr })
   })
 
-  it("runs a seed, says how much happened, and exits with 0 @long", () => {
-    const { status, stdout } = simulate(
-      "--seed",
-      "3",
-      "--nodes",
-      "1",
-      "--seconds",
-      "2",
-      "--rounds",
-      "10"
-    )
-    assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
-    assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
-    assert.strictEqual(status, 0)
-  }, 120_000)
+  it(
+    "runs a seed, says how much happened, and exits with 0",
+    { tags: "long", timeout: 120_000 },
+    () => {
+      const { status, stdout } = simulate(
+        "--seed",
+        "3",
+        "--nodes",
+        "1",
+        "--seconds",
+        "2",
+        "--rounds",
+        "10"
+      )
+      assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
+      assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
+      assert.strictEqual(status, 0)
+    }
+  )
 
   const base = { nodes: 3, faults: { fromMs: 6_000 } }
   it.each<CloudRun>([
@@ -72,25 +77,29 @@ describe("simulate cloud", () => {
     assert.deepStrictEqual(again, expected)
   })
 
-  it("[SIM9] fails with the first broken rule, and its line repeats it @long", () => {
-    const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
-      " "
-    )
-    const search = ["--break", "readLocally", "--jobs", "1"]
-    const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
-    assert.strictEqual(status, 1)
-    const failure = stdout.slice(stdout.indexOf("npx -y pnpm@12 simulate cloud --seed"))
-    const [line, ...rest] = failure.split("\n")
-    const again = simulate(...line!.split(" ").slice(5))
-    assert.strictEqual(again.status, 1)
-    assert.include(again.stdout, `${line}\n${rest[0]}\n`)
-  }, 120_000)
+  it(
+    "[SIM9] fails with the first broken rule, and its line repeats it",
+    { tags: "long", timeout: 120_000 },
+    () => {
+      const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
+        " "
+      )
+      const search = ["--break", "readLocally", "--jobs", "1"]
+      const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
+      assert.strictEqual(status, 1)
+      const failure = stdout.slice(stdout.indexOf("npx -y pnpm@12 simulate cloud --seed"))
+      const [line, ...rest] = failure.split("\n")
+      const again = simulate(...line!.split(" ").slice(5))
+      assert.strictEqual(again.status, 1)
+      assert.include(again.stdout, `${line}\n${rest[0]}\n`)
+    }
+  )
 })
 
 describe("a simulated cloud", () => {
   const faults = { partitions: true, resets: true, crashes: true, pauses: true, fromMs: 3_000 }
 
-  it.effect.each([1, 2])(
+  long(it.effect.each([1, 2]))(
     "[SIM1] serves its clients correctly and deterministically under faults: seed %i",
     (seed) =>
       Effect.gen(function* () {
@@ -102,8 +111,8 @@ describe("a simulated cloud", () => {
     120_000
   )
 
-  it.effect(
-    "[LM6] keeps acknowledged writes when nodes lose their disks one after another @long",
+  long(it.effect)(
+    "[LM6] keeps acknowledged writes when nodes lose their disks one after another",
     () =>
       Effect.gen(function* () {
         const run = { seed: 4, nodes: 3, seconds: 25, clients: 2, hasDisk: true }

@@ -100,28 +100,32 @@ describe("advise", () => {
     assert.include(advice.reason, reason)
   })
 
-  it("[DB46] gives an index that can be created, and that serves the query @long", () => {
-    let served = 0
-    fc.assert(
-      fc.property(queries, (asked) => {
-        const before = run(things, asked)
-        if (!Tally.isSlow(before.examined, before.returned)) return
-        const { index, reason } = advise(before, things)
-        if (index === undefined) return assert.isDefined(reason)
-        assert.isUndefined(checkDefinition({ ...index, unique: false }))
-        const indexed = withIndex(things, index.keys)
-        const after = run(indexed, asked)
-        assert.strictEqual(after.returned, before.returned)
-        assert.isBelow(after.examined, before.examined, formatIndex(index))
-        assert.notDeepEqual(advise(after, indexed).index?.keys, index.keys)
-        if (reason !== undefined) return
-        assert.isFalse(Tally.isSlow(after.examined, after.returned), formatIndex(index))
-        served += 1
-      }),
-      { numRuns: Model.runs(100) }
-    )
-    assert.isAbove(served, 20)
-  })
+  it(
+    "[DB46] gives an index that can be created, and that serves the query",
+    { tags: "long" },
+    () => {
+      let served = 0
+      fc.assert(
+        fc.property(queries, (asked) => {
+          const before = run(things, asked)
+          if (!Tally.isSlow(before.examined, before.returned)) return
+          const { index, reason } = advise(before, things)
+          if (index === undefined) return assert.isDefined(reason)
+          assert.isUndefined(checkDefinition({ ...index, unique: false }))
+          const indexed = withIndex(things, index.keys)
+          const after = run(indexed, asked)
+          assert.strictEqual(after.returned, before.returned)
+          assert.isBelow(after.examined, before.examined, formatIndex(index))
+          assert.notDeepEqual(advise(after, indexed).index?.keys, index.keys)
+          if (reason !== undefined) return
+          assert.isFalse(Tally.isSlow(after.examined, after.returned), formatIndex(index))
+          served += 1
+        }),
+        { numRuns: Model.runs(100) }
+      )
+      assert.isAbove(served, 20)
+    }
+  )
 
   it("gives a name that is valid and free, and text that is valid JavaScript", () => {
     const path = `é"\u001b\u009b\n${"x".repeat(80)}`

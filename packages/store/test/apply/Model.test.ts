@@ -1,4 +1,5 @@
 /** Compares `apply` with a naive model on random logs. */
+// @module-tag long
 import { assert, describe, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { apply, applyBatch, applyInSteps, type Effects, type Entry } from "../../src/apply/apply.ts"
@@ -21,7 +22,7 @@ const runs = Number(RUNS ?? 150)
 
 describe("apply", () => {
   it(
-    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21][LI10] a naive model, batches of any size, and a node restored from a snapshot agree @long",
+    "[ST1][ST2][ST3][ST4][ST17][ST18][ST20][ST21][LI10] a naive model, batches of any size, and a node restored from a snapshot agree",
     { timeout: 60 * 60 * 1000 },
     () => {
       const sizes = fc.array(fc.nat({ max: 12 }), { minLength: 1 })

@@ -101,7 +101,7 @@ describe("apply", () => {
     for (const [state, text] of held) assert.strictEqual(Describe.describe(state), text)
   })
 
-  it("[ST2] commands of any shape have a result", () => {
+  it("[ST2] commands of any shape have a result", { tags: "long" }, () => {
     const node = new Node()
     node.run(create({ expires: "at", indexes: [{ name: "byName", keys: ["name"], unique: true }] }))
     node.run({ _tag: "OpenSession", session: "s1", owner: "o1" })

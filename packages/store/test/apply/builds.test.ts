@@ -101,50 +101,57 @@ describe("random writes between the steps", () => {
     .tuple(fc.subarray([email, tags]), fc.constantFrom({}, { expires: "at" }, { expires: "until" }))
     .map(([indexes, expiry]) => ({ indexes, ...expiry }))
 
-  it("[IB1][IB2][IB4] the result equals a collection built from nothing, and no write notices the build @long", () => {
-    const ends = { Failed: 0, whole: 0 }
-    const run = (from: object, to: object, before: Array<Op>, during: Array<Op>) => {
-      const node = new Node3(create(from), ...before, alter(to))
-      const without = new Node3(create(from), ...before, batch())
-      for (const op of during) {
-        if (node.build?._tag !== "Running") break
-        without.time = node.time += 3
-        assert.strictEqual(node.run(op)._tag, without.run(op)._tag)
-        assert.strictEqual(digest(restored(bytesOf(node.state))), digest(node.state))
+  it(
+    "[IB1][IB2][IB4] the result equals a collection built from nothing, and no write notices the build",
+    { tags: "long" },
+    () => {
+      const ends = { Failed: 0, whole: 0 }
+      const run = (from: object, to: object, before: Array<Op>, during: Array<Op>) => {
+        const node = new Node3(create(from), ...before, alter(to))
+        const without = new Node3(create(from), ...before, batch())
+        for (const op of during) {
+          if (node.build?._tag !== "Running") break
+          without.time = node.time += 3
+          assert.strictEqual(node.run(op)._tag, without.run(op)._tag)
+          assert.strictEqual(digest(restored(bytesOf(node.state))), digest(node.state))
+        }
+        const reason = node.finish()
+        ends[reason === undefined ? "whole" : "Failed"] += 1
+        assert.include([undefined, "DuplicateKey"], reason?._tag)
+        const expected = new Node3(create(reason === undefined ? to : from)).collection
+        const { collection, state, time } = node
+        assert.isTrue(
+          isSameDefinition(Builds.definitionOf(collection), Builds.definitionOf(expected))
+        )
+        assert.deepStrictEqual(contentsOf(collection), contentsOf(fromNothing(collection)))
+        assert.deepStrictEqual(
+          [state.bytes, state.documents],
+          [collection.bytes, collection.documents.size]
+        )
+        // No document is lost, and none that had expired is back.
+        const live = Array.from(Tree.entries(without.collection.documents))
+          .filter(([, { expiresMs }]) => expiresMs > time)
+          .map(([key]) => key)
+        const isExpiryKept = collection.options.expires === without.collection.options.expires
+        const kept = Array.from(Tree.entries(collection.documents))
+          .filter(([, { expiresMs }]) => !isExpiryKept || expiresMs > time)
+          .map(([key]) => key)
+        assert.deepStrictEqual(kept, live)
+        // Another node applies the log in one batch, with every pause that it can make.
+        const other = inSteps(() => applyInSteps({ ...State.empty, language: 3 }, node.log)).result
+        assert.strictEqual(digest(other.state), digest(state))
       }
-      const reason = node.finish()
-      ends[reason === undefined ? "whole" : "Failed"] += 1
-      assert.include([undefined, "DuplicateKey"], reason?._tag)
-      const expected = new Node3(create(reason === undefined ? to : from)).collection
-      const { collection, state, time } = node
-      assert.isTrue(
-        isSameDefinition(Builds.definitionOf(collection), Builds.definitionOf(expected))
+      const [before, during] = [put, operation].map((each) =>
+        fc.array(each, { maxLength: 30, size: "max" })
       )
-      assert.deepStrictEqual(contentsOf(collection), contentsOf(fromNothing(collection)))
-      assert.deepStrictEqual(
-        [state.bytes, state.documents],
-        [collection.bytes, collection.documents.size]
-      )
-      // No document is lost, and none that had expired is back.
-      const live = Array.from(Tree.entries(without.collection.documents))
-        .filter(([, { expiresMs }]) => expiresMs > time)
-        .map(([key]) => key)
-      const isExpiryKept = collection.options.expires === without.collection.options.expires
-      const kept = Array.from(Tree.entries(collection.documents))
-        .filter(([, { expiresMs }]) => !isExpiryKept || expiresMs > time)
-        .map(([key]) => key)
-      assert.deepStrictEqual(kept, live)
-      // Another node applies the log in one batch, with every pause that it can make.
-      const other = inSteps(() => applyInSteps({ ...State.empty, language: 3 }, node.log)).result
-      assert.strictEqual(digest(other.state), digest(state))
+      fc.assert(fc.property(definition, definition, before!, during!, run), {
+        numRuns: 150,
+        seed: 1
+      })
+      assert.isAbove(ends.whole, 100)
+      assert.isAbove(ends.Failed, 0)
     }
-    const [before, during] = [put, operation].map((each) =>
-      fc.array(each, { maxLength: 30, size: "max" })
-    )
-    fc.assert(fc.property(definition, definition, before!, during!, run), { numRuns: 150, seed: 1 })
-    assert.isAbove(ends.whole, 100)
-    assert.isAbove(ends.Failed, 0)
-  })
+  )
 })
 
 it("[IB1] an index is unknown until its last step", () => {

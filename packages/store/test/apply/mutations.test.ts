@@ -166,7 +166,7 @@ it("[ST25] only a large mutation exceeds a batch, and language 3 has none", () =
   })
 })
 
-it("[ST25] @long the work of a large mutation is bounded", () => {
+it("[ST25] the work of a large mutation is bounded", { tags: "long" }, () => {
   const grow = update("x", { set: { text: "x".repeat(500_000) } })
   const cases: ReadonlyArray<readonly [string, ...Array<object>]> = [
     ["large mutations in a command", asLarge("a", 1, []), asLarge("b", 1, [])],
@@ -193,7 +193,7 @@ it("[ST25] @long the work of a large mutation is bounded", () => {
   for (const [what, ...mutations] of cases) assert.equal(inLanguage4(start(), ...mutations), what)
 })
 
-it("[ST25] @long a large mutation changes at most 50,000 documents", () => {
+it("[ST25] a large mutation changes at most 50,000 documents", { tags: "long" }, () => {
   const node = start()
   for (let at = 0; at < 10; at += 1)
     node.run(batch(...times(100, (id) => add(`${at} ${id}`, { n: 0 }))))

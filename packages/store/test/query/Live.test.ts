@@ -45,39 +45,43 @@ const live = fc
   }))
 
 describe("live pages", () => {
-  it("[ST14] a live cursor returns every unchanged document exactly once @long", () => {
-    fc.assert(
-      fc.property(live, ({ documents, indexes, limit, query, steps }) => {
-        const first = collectionOf(documents, indexes, { expires: "until" })
-        const found: Array<Document> = []
-        const touched = new Set<string>()
-        let collection = first
-        let timeMs = 0
-        let resume: DecodedCursor | undefined
-        // After the last step, read the remaining pages.
-        const rest = Array.from({ length: 200 }, (): Step => ({ _tag: "Read" }))
-        for (const step of [...steps, ...rest]) {
-          if (step._tag === "Wait") timeMs += step.ms
-          else if (step._tag !== "Read") collection = change(collection, step, touched)
-          else {
-            const page = readPage(stateOf(collection, timeMs), query, { limit, resume })
-            found.push(...page.found.map(({ document }) => document as Document))
-            resume = page.next
-            if (resume === undefined) break
+  it(
+    "[ST14] a live cursor returns every unchanged document exactly once",
+    { tags: "long", timeout: 600_000 },
+    () => {
+      fc.assert(
+        fc.property(live, ({ documents, indexes, limit, query, steps }) => {
+          const first = collectionOf(documents, indexes, { expires: "until" })
+          const found: Array<Document> = []
+          const touched = new Set<string>()
+          let collection = first
+          let timeMs = 0
+          let resume: DecodedCursor | undefined
+          // After the last step, read the remaining pages.
+          const rest = Array.from({ length: 200 }, (): Step => ({ _tag: "Read" }))
+          for (const step of [...steps, ...rest]) {
+            if (step._tag === "Wait") timeMs += step.ms
+            else if (step._tag !== "Read") collection = change(collection, step, touched)
+            else {
+              const page = readPage(stateOf(collection, timeMs), query, { limit, resume })
+              found.push(...page.found.map(({ document }) => document as Document))
+              resume = page.next
+              if (resume === undefined) break
+            }
           }
-        }
-        assert.strictEqual(resume, undefined)
-        const order = Model.naiveOrder(query.sort ?? [])
-        for (let at = 1; at < found.length; at += 1)
-          assert.isBelow(order(found[at - 1]!, found[at]!), 0)
-        const isStill = (document: Document) =>
-          !touched.has(document["_id"]) && !isDue(document, timeMs)
-        const expected = naive(contents(first), query).filter(isStill)
-        assert.deepStrictEqual(found.filter(isStill), expected)
-      }),
-      { numRuns: Model.runs(250) }
-    )
-  }, 600_000)
+          assert.strictEqual(resume, undefined)
+          const order = Model.naiveOrder(query.sort ?? [])
+          for (let at = 1; at < found.length; at += 1)
+            assert.isBelow(order(found[at - 1]!, found[at]!), 0)
+          const isStill = (document: Document) =>
+            !touched.has(document["_id"]) && !isDue(document, timeMs)
+          const expected = naive(contents(first), query).filter(isStill)
+          assert.deepStrictEqual(found.filter(isStill), expected)
+        }),
+        { numRuns: Model.runs(250) }
+      )
+    }
+  )
 
   it("[ST15] the pages of one state add up to a single read, for any budget", () => {
     fc.assert(

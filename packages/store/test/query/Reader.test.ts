@@ -148,7 +148,7 @@ describe("a sort without an index", () => {
     assert.deepStrictEqual(ids(rest.found), ["00001"])
   })
 
-  it("reads an index on the sort instead, if there is one", () => {
+  it("reads an index on the sort instead, if there is one", { tags: "long" }, () => {
     const indexes = [
       { name: "by n", keys: ["n"], unique: false },
       { name: "by tag", keys: ["tag"], unique: false }

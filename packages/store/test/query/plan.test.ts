@@ -15,27 +15,31 @@ const asked = fc.record({
 })
 
 describe("plan", () => {
-  it("[ST11][LI10] an index, a full scan and a naive reader return the same documents @long", () => {
-    fc.assert(
-      fc.property(asked, ({ budget, documents, indexes, limit, queries }) => {
-        const collection = collectionOf(documents, indexes)
-        const state = stateOf(collection)
-        const bare = stateOf(withoutIndexes(collection))
-        for (const query of queries) {
-          const expected = naive(contents(collection), query)
-          assert.deepStrictEqual<unknown>(readAll(state, query, limit, budget), expected)
-          assert.deepStrictEqual<unknown>(readAll(bare, query, limit), expected)
-          const counted = finish(count(state, query), budget)
-          assert.deepStrictEqual<unknown>(counted, { _tag: "Counted", count: expected.length })
-          const explained = finish(explain(state, query), budget)
-          assert.ok(
-            explained._tag === "Explanation" && explained.explained.matched === expected.length
-          )
-        }
-      }),
-      { numRuns: Model.runs(120) }
-    )
-  }, 600_000)
+  it(
+    "[ST11][LI10] an index, a full scan and a naive reader return the same documents",
+    { tags: "long", timeout: 600_000 },
+    () => {
+      fc.assert(
+        fc.property(asked, ({ budget, documents, indexes, limit, queries }) => {
+          const collection = collectionOf(documents, indexes)
+          const state = stateOf(collection)
+          const bare = stateOf(withoutIndexes(collection))
+          for (const query of queries) {
+            const expected = naive(contents(collection), query)
+            assert.deepStrictEqual<unknown>(readAll(state, query, limit, budget), expected)
+            assert.deepStrictEqual<unknown>(readAll(bare, query, limit), expected)
+            const counted = finish(count(state, query), budget)
+            assert.deepStrictEqual<unknown>(counted, { _tag: "Counted", count: expected.length })
+            const explained = finish(explain(state, query), budget)
+            assert.ok(
+              explained._tag === "Explanation" && explained.explained.matched === expected.length
+            )
+          }
+        }),
+        { numRuns: Model.runs(120) }
+      )
+    }
+  )
 
   it("[ST11] find returns the lowest ids first, with any index", () => {
     fc.assert(

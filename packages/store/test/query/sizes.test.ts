@@ -26,71 +26,75 @@ const firstSeed = Number(process.env["SEED"] ?? 1)
 const nowMs = 100
 const collection = "things"
 
-it("[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan @long", () => {
-  const seen = new Set<string>()
-  forEachCase((state, query, live, random) => {
-    const expected = idsOf(naive(live, query))
-    const budget = random.pick([3, 1000])
-    assert.deepInclude(finish(count(state, query), budget), { count: expected.length })
-    assert.nestedInclude(finish(explain(state, query)), { "explained.matched": expected.length })
+it(
+  "[ST11] [QA11] [QA12] a page, its cursor, skip and count are those of a scan",
+  { tags: "long" },
+  () => {
+    const seen = new Set<string>()
+    forEachCase((state, query, live, random) => {
+      const expected = idsOf(naive(live, query))
+      const budget = random.pick([3, 1000])
+      assert.deepInclude(finish(count(state, query), budget), { count: expected.length })
+      assert.nestedInclude(finish(explain(state, query)), { "explained.matched": expected.length })
 
-    const [skip, limit] = [
-      random.pick([0, random.below(expected.length + 20)]),
-      1 + random.below(9)
-    ]
-    const first = readPage(state, query, { limit, skip, budget })
-    const second = first.next && readPage(state, query, { limit, resume: first.next, budget })
-    const paged = [...first.found, ...(second?.found ?? [])].map(({ document }) => document)
-    assert.deepStrictEqual(idsOf(paged), expected.slice(skip, skip + 2 * limit))
-
-    const { prepared, search } = locate(state, query) as Located
-    const { node } = Filter.parse(query.filter) as Filter.Filter
-    const found = inSteps(() =>
-      find(search.collection, node, state.time, limit, prepared.sort, first.next?.position)
-    ).result as ReadonlyArray<Stored>
-    const from = first.next === undefined ? 0 : skip + limit
-    assert.deepStrictEqual(
-      idsOf(found.map(({ document }) => document)),
-      expected.slice(from, from + limit)
-    )
-
-    const past = inSteps(() =>
-      findPast(search.collection, node, state.time, limit, prepared.sort, skip)
-    ).result as ReadonlyArray<Stored>
-    assert.deepStrictEqual(
-      idsOf(past.map(({ document }) => document)),
-      expected.slice(skip, skip + limit)
-    )
-
-    const { access } = plan(search.collection, search.clauses, prepared.sort)
-    if (!access.ordered || expected.length === 0) return
-    const kind = `${access.merged ? "merged" : "sequential"} ${access.reverse ? "down" : "up"}`
-    seen.add(
-      `${kind} ${access.repeats === "never" ? "once" : "twice"} ${access.index?.multi === true}`
-    )
-    if (!isCountable(access)) return
-    // A reader seeks only if `skip` is large.
-    const start = inSteps(() => Work.fn(seek)(search, access, prepared.sort, skip)).result
-    const rest = Work.finish(
-      find(search.collection, node, state.time, Infinity, prepared.sort, start.after)
-    ) as ReadonlyArray<Stored>
-    assert.deepStrictEqual(
-      idsOf(rest.slice(start.skip).map(({ document }) => document)),
-      expected.slice(skip)
-    )
-  })
-  for (const direction of ["up", "down"])
-    assert.includeMembers(
-      [...seen],
-      [
-        `sequential ${direction} once true`,
-        `merged ${direction} once false`,
-        `merged ${direction} twice true`
+      const [skip, limit] = [
+        random.pick([0, random.below(expected.length + 20)]),
+        1 + random.below(9)
       ]
-    )
-})
+      const first = readPage(state, query, { limit, skip, budget })
+      const second = first.next && readPage(state, query, { limit, resume: first.next, budget })
+      const paged = [...first.found, ...(second?.found ?? [])].map(({ document }) => document)
+      assert.deepStrictEqual(idsOf(paged), expected.slice(skip, skip + 2 * limit))
 
-it("[QA1] [QA13] distinct values and counts by group are those of a scan @long", () => {
+      const { prepared, search } = locate(state, query) as Located
+      const { node } = Filter.parse(query.filter) as Filter.Filter
+      const found = inSteps(() =>
+        find(search.collection, node, state.time, limit, prepared.sort, first.next?.position)
+      ).result as ReadonlyArray<Stored>
+      const from = first.next === undefined ? 0 : skip + limit
+      assert.deepStrictEqual(
+        idsOf(found.map(({ document }) => document)),
+        expected.slice(from, from + limit)
+      )
+
+      const past = inSteps(() =>
+        findPast(search.collection, node, state.time, limit, prepared.sort, skip)
+      ).result as ReadonlyArray<Stored>
+      assert.deepStrictEqual(
+        idsOf(past.map(({ document }) => document)),
+        expected.slice(skip, skip + limit)
+      )
+
+      const { access } = plan(search.collection, search.clauses, prepared.sort)
+      if (!access.ordered || expected.length === 0) return
+      const kind = `${access.merged ? "merged" : "sequential"} ${access.reverse ? "down" : "up"}`
+      seen.add(
+        `${kind} ${access.repeats === "never" ? "once" : "twice"} ${access.index?.multi === true}`
+      )
+      if (!isCountable(access)) return
+      // A reader seeks only if `skip` is large.
+      const start = inSteps(() => Work.fn(seek)(search, access, prepared.sort, skip)).result
+      const rest = Work.finish(
+        find(search.collection, node, state.time, Infinity, prepared.sort, start.after)
+      ) as ReadonlyArray<Stored>
+      assert.deepStrictEqual(
+        idsOf(rest.slice(start.skip).map(({ document }) => document)),
+        expected.slice(skip)
+      )
+    })
+    for (const direction of ["up", "down"])
+      assert.includeMembers(
+        [...seen],
+        [
+          `sequential ${direction} once true`,
+          `merged ${direction} once false`,
+          `merged ${direction} twice true`
+        ]
+      )
+  }
+)
+
+it("[QA1] [QA13] distinct values and counts by group are those of a scan", { tags: "long" }, () => {
   forEachCase((state, { filter }, live, random, paths) => {
     const bare = stateOf(collectionOf(live, []))
     const fields = { n: { $count: {} } }

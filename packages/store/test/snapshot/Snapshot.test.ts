@@ -21,27 +21,31 @@ const runs =
     : { numRuns: Number(process.env["RUNS"]) }
 
 describe("restoring", () => {
-  it("[ST18] a restored state behaves as the old one for all later commands, sessions included", () => {
-    fc.assert(
-      fc.property(steps, fc.nat(), (steps, cut) => {
-        const entries = entriesOf(steps)
-        const at = cut % (entries.length + 1)
-        let state = applyAll(entries.slice(0, at))
-        let other = restored(bytesOf(state))
-        assertSame(other, state)
-        for (const entry of entries.slice(at)) {
-          const { state: next, ...effect } = apply(state, entry)
-          const { state: otherNext, ...otherEffect } = apply(other, entry)
-          assert.deepStrictEqual(Describe.effect(otherEffect), Describe.effect(effect))
-          assert.deepStrictEqual(otherEffect.result, effect.result)
-          state = next
-          other = otherNext
-        }
-        assertSame(other, state)
-      }),
-      runs
-    )
-  })
+  it(
+    "[ST18] a restored state behaves as the old one for all later commands, sessions included",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(steps, fc.nat(), (steps, cut) => {
+          const entries = entriesOf(steps)
+          const at = cut % (entries.length + 1)
+          let state = applyAll(entries.slice(0, at))
+          let other = restored(bytesOf(state))
+          assertSame(other, state)
+          for (const entry of entries.slice(at)) {
+            const { state: next, ...effect } = apply(state, entry)
+            const { state: otherNext, ...otherEffect } = apply(other, entry)
+            assert.deepStrictEqual(Describe.effect(otherEffect), Describe.effect(effect))
+            assert.deepStrictEqual(otherEffect.result, effect.result)
+            state = next
+            other = otherNext
+          }
+          assertSame(other, state)
+        }),
+        runs
+      )
+    }
+  )
 
   it("[ST18] the header and every kind of record round-trip", () => {
     const loaded = decode(bytesOf(small))
@@ -65,7 +69,7 @@ describe("restoring", () => {
     assertSame(restored(bytesOf(State.empty)), State.empty)
   })
 
-  it("[ST18] documents at the limits round-trip", () => {
+  it("[ST18] documents at the limits round-trip", { tags: "long" }, () => {
     let deep: Value = 1
     for (let level = 1; level < depthMax; level += 1) deep = [deep]
     const bits = Array.from({ length: 29_000 }, (_, at) => new Uint8Array([at]))
@@ -130,25 +134,29 @@ describe("writing", () => {
     assert.notDeepEqual(bytesOf(one!), bytesOf(small))
   })
 
-  it("[ST3] encodes the original state while later entries are applied between chunks", () => {
-    const big = filled(3000)
-    const expected = bytesOf(big)
-    let state = big
-    let newest = 0
-    const chunks: Array<Uint8Array> = []
-    for (const chunk of Snapshot.encode(big, header)) {
-      chunks.push(chunk)
-      assert.isBelow(chunk.length, chunkBytes + 2048)
-      for (let count = 0; count < 100; count += 1) {
-        const id = idOf((newest = (newest + 31) % 3000))
-        state = after(state, [{ _tag: "UpdateDocument", collection: "c", id, set: { new: 1 } }])
+  it(
+    "[ST3] encodes the original state while later entries are applied between chunks",
+    { tags: "long" },
+    () => {
+      const big = filled(3000)
+      const expected = bytesOf(big)
+      let state = big
+      let newest = 0
+      const chunks: Array<Uint8Array> = []
+      for (const chunk of Snapshot.encode(big, header)) {
+        chunks.push(chunk)
+        assert.isBelow(chunk.length, chunkBytes + 2048)
+        for (let count = 0; count < 100; count += 1) {
+          const id = idOf((newest = (newest + 31) % 3000))
+          state = after(state, [{ _tag: "UpdateDocument", collection: "c", id, set: { new: 1 } }])
+        }
       }
+      assert.isAbove(chunks.length, 5)
+      assert.deepStrictEqual(decode(...chunks), decode(expected))
+      assertSame(restored(...chunks), big)
+      assert.notStrictEqual(digest(state), digest(big))
     }
-    assert.isAbove(chunks.length, 5)
-    assert.deepStrictEqual(decode(...chunks), decode(expected))
-    assertSame(restored(...chunks), big)
-    assert.notStrictEqual(digest(state), digest(big))
-  })
+  )
 
   it("encodes chunks lazily", () => {
     const big = filled(3000)
@@ -183,7 +191,7 @@ describe("damage", () => {
       assert.strictEqual(decode(bytes, more)._tag, "SnapshotRefused")
   })
 
-  it("[ST19] a snapshot with a chunk lost, doubled or moved is refused", () => {
+  it("[ST19] a snapshot with a chunk lost, doubled or moved is refused", { tags: "long" }, () => {
     const chunks = [...Snapshot.encode(filled(3000), header)]
     assert.strictEqual(decode(...chunks)._tag, "State")
     for (const [at, chunk] of chunks.entries()) {

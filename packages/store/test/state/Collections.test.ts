@@ -69,50 +69,61 @@ const anew = (collection: Collection): Collection =>
   collectionOf(finish(Collections.restore(collection, collection.version, allStored(collection))))
 
 describe("indexes", () => {
-  it("[ST12] [ST20] are the same whether maintained incrementally or rebuilt", () => {
-    fc.assert(
-      fc.property(steps, fc.boolean(), (steps, shared) => {
-        const collection = after(steps, shared)
-        assert.deepStrictEqual(contents(anew(collection)), contents(collection))
-        const plain = collection.indexes.reduce(
-          (left, { name }) => Collections.withoutIndex(left, name),
-          collection
-        )
-        const given = Collections.userIndexes(collection).reduce(
-          (left, { keys, name, unique }) => collectionOf(withIndex(left, { keys, name, unique })),
-          plain
-        )
-        assert.strictEqual(given.bytes, collection.bytes - expiresBytes(collection))
-        for (const index of given.indexes) {
-          const kept = collection.indexes.find(({ name }) => name === index.name)!
-          assert.deepStrictEqual([...Tree.entries(index.entries)], [...Tree.entries(kept.entries)])
-          assert.strictEqual(index.bytes, kept.bytes)
-          assert.isTrue(kept.multi || !index.multi)
-        }
-      }),
-      runs(300)
-    )
-  })
+  it(
+    "[ST12] [ST20] are the same whether maintained incrementally or rebuilt",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(steps, fc.boolean(), (steps, shared) => {
+          const collection = after(steps, shared)
+          assert.deepStrictEqual(contents(anew(collection)), contents(collection))
+          const plain = collection.indexes.reduce(
+            (left, { name }) => Collections.withoutIndex(left, name),
+            collection
+          )
+          const given = Collections.userIndexes(collection).reduce(
+            (left, { keys, name, unique }) => collectionOf(withIndex(left, { keys, name, unique })),
+            plain
+          )
+          assert.strictEqual(given.bytes, collection.bytes - expiresBytes(collection))
+          for (const index of given.indexes) {
+            const kept = collection.indexes.find(({ name }) => name === index.name)!
+            assert.deepStrictEqual(
+              [...Tree.entries(index.entries)],
+              [...Tree.entries(kept.entries)]
+            )
+            assert.strictEqual(index.bytes, kept.bytes)
+            assert.isTrue(kept.multi || !index.multi)
+          }
+        }),
+        runs(300)
+      )
+    }
+  )
 
-  it("[ST12] have exactly the keys of each document, with the document as it is now", () => {
-    fc.assert(
-      fc.property(steps, fc.boolean(), (steps, shared) => {
-        const collection = after(steps, shared)
-        for (const index of collection.indexes) {
-          const expected = allStored(collection).flatMap((stored) => {
-            const found = keysOf(index, stored.document)
-            return found._tag === "Keys"
-              ? found.keys.map((key) => [key, stored] as const)
-              : assert.fail(found._tag)
-          })
-          assert.strictEqual(index.entries.size, expected.length)
-          for (const [key, stored] of expected)
-            assert.strictEqual(Tree.get(index.entries, key), stored)
-        }
-      }),
-      runs(300)
-    )
-  })
+  it(
+    "[ST12] have exactly the keys of each document, with the document as it is now",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(steps, fc.boolean(), (steps, shared) => {
+          const collection = after(steps, shared)
+          for (const index of collection.indexes) {
+            const expected = allStored(collection).flatMap((stored) => {
+              const found = keysOf(index, stored.document)
+              return found._tag === "Keys"
+                ? found.keys.map((key) => [key, stored] as const)
+                : assert.fail(found._tag)
+            })
+            assert.strictEqual(index.entries.size, expected.length)
+            for (const [key, stored] of expected)
+              assert.strictEqual(Tree.get(index.entries, key), stored)
+          }
+        }),
+        runs(300)
+      )
+    }
+  )
 
   it("[ST12] that are unique hold every key once, except for nulls", () => {
     fc.assert(
@@ -375,7 +386,7 @@ describe("withIndex", () => {
     assert.strictEqual(bad._tag, "InvalidCommand")
   })
 
-  it("refuses to index a collection with too many documents", () => {
+  it("refuses to index a collection with too many documents", { tags: "long" }, () => {
     const template = Collections.toStored(make(), { _id: "1" }, at(4))
     if (template._tag !== "Stored") return assert.fail(template._tag)
     const stored = Array.from({ length: Limits.indexBuildMax + 1 }, (_, at) => ({

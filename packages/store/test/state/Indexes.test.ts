@@ -37,23 +37,27 @@ describe("build", () => {
     })
   })
 
-  it("refuses to build more than a million entries, but restores an index of that size @long", () => {
-    const a = Array.from({ length: 999 }, (_, at) => at)
-    const template = Collections.toStored(make([definition]), { _id: "1", a }, at(4))
-    if (template._tag !== "Stored") return assert.fail(template._tag)
-    // Each has an entry for each element, and one for the array.
-    const stored = Array.from({ length: 1001 }, (_, at) => ({
-      ...template.stored,
-      document: { _id: String(at).padStart(4, "0"), a }
-    }))
-    const shape = { uid: at(3), name: "things", options: {}, indexes: [] }
-    const collection = collectionOf(finish(Collections.restore(shape, at(4), stored)))
-    assert.deepStrictEqual(finish(Collections.withIndex(collection, definition)), {
-      _tag: "LimitReached",
-      what: "entries of an index that is built",
-      max: 1_000_000
-    })
-    const grown = finish(Collections.restore({ ...shape, indexes: [definition] }, at(4), stored))
-    assert.strictEqual(collectionOf(grown).indexes[0]!.entries.size, 1_001_000)
-  })
+  it(
+    "refuses to build more than a million entries, but restores an index of that size",
+    { tags: "long" },
+    () => {
+      const a = Array.from({ length: 999 }, (_, at) => at)
+      const template = Collections.toStored(make([definition]), { _id: "1", a }, at(4))
+      if (template._tag !== "Stored") return assert.fail(template._tag)
+      // Each has an entry for each element, and one for the array.
+      const stored = Array.from({ length: 1001 }, (_, at) => ({
+        ...template.stored,
+        document: { _id: String(at).padStart(4, "0"), a }
+      }))
+      const shape = { uid: at(3), name: "things", options: {}, indexes: [] }
+      const collection = collectionOf(finish(Collections.restore(shape, at(4), stored)))
+      assert.deepStrictEqual(finish(Collections.withIndex(collection, definition)), {
+        _tag: "LimitReached",
+        what: "entries of an index that is built",
+        max: 1_000_000
+      })
+      const grown = finish(Collections.restore({ ...shape, indexes: [definition] }, at(4), stored))
+      assert.strictEqual(collectionOf(grown).indexes[0]!.entries.size, 1_001_000)
+    }
+  )
 })

@@ -93,28 +93,32 @@ const assertHas = (postings: Postings.Postings, documents: Documents, asked: Arr
   }
 }
 
-it("[TX11] postings have the pairs that were written or built, also in earlier states", () => {
-  const property = fc.property(writes, words, fc.nat(400), (all, asked, builtAt) => {
-    const documents = new Map<string, Postings.Entries>()
-    const kept: Array<readonly [Postings.Postings, Documents]> = []
-    let postings = Postings.empty
-    for (const [at, [n, added]] of all.entries()) {
-      if (at === builtAt) postings = build(documents)
-      if (at === builtAt || at % 100 === 50) kept.push([postings, new Map(documents)])
-      postings = write(postings, `${n}`, documents.get(`${n}`), added)
-      if (added === undefined) documents.delete(`${n}`)
-      else documents.set(`${n}`, added)
-    }
-    for (const [state, had] of [...kept, [postings, documents] as const])
-      assertHas(state, had, asked)
-    for (const [id, removed] of documents) postings = write(postings, id, removed, undefined)
-    assert.deepStrictEqual({ ...postings, nextNumber: 0 }, Postings.empty)
-  })
-  // Shrinking hundreds of writes takes many minutes.
-  fc.assert(property, { ...runs(15), endOnFailure: true })
-})
+it(
+  "[TX11] postings have the pairs that were written or built, also in earlier states",
+  { tags: "long" },
+  () => {
+    const property = fc.property(writes, words, fc.nat(400), (all, asked, builtAt) => {
+      const documents = new Map<string, Postings.Entries>()
+      const kept: Array<readonly [Postings.Postings, Documents]> = []
+      let postings = Postings.empty
+      for (const [at, [n, added]] of all.entries()) {
+        if (at === builtAt) postings = build(documents)
+        if (at === builtAt || at % 100 === 50) kept.push([postings, new Map(documents)])
+        postings = write(postings, `${n}`, documents.get(`${n}`), added)
+        if (added === undefined) documents.delete(`${n}`)
+        else documents.set(`${n}`, added)
+      }
+      for (const [state, had] of [...kept, [postings, documents] as const])
+        assertHas(state, had, asked)
+      for (const [id, removed] of documents) postings = write(postings, id, removed, undefined)
+      assert.deepStrictEqual({ ...postings, nextNumber: 0 }, Postings.empty)
+    })
+    // Shrinking hundreds of writes takes many minutes.
+    fc.assert(property, { ...runs(15), endOnFailure: true })
+  }
+)
 
-it("[TX11] a build takes a group with more words than it holds at once @long", () => {
+it("[TX11] a build takes a group with more words than it holds at once", { tags: "long" }, () => {
   const wordsOf = (n: number) => ["all", ...times(2000, (at) => `w${n}x${at}`)]
   const documents = new Map(times(130, (n) => [`${n}`, { group: "g", words: wordsOf(n) }] as const))
   assertHas(build(documents), documents, ["a", "all", "w99x1", "a", "w9", "w0x0"])

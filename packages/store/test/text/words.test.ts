@@ -48,37 +48,46 @@ it.each([
   }
 })
 
-it("[TX1] on drawn texts, a search equals a plain scan, in pages and counts", () => {
-  const draw = drawer(7)
-  // Half of them replace another.
-  const drawn = times(160, (n) => draw.ticket(n % 80))
-  const [indexed, plain] = [stateOf(drawn), stateOf(drawn, [])]
-  let matches = 0
-  for (const query of times(Model.runs(80), draw.query)) {
-    const { $search, org } = query.filter
-    const expected = drawn
-      .slice(80)
-      .filter((each) => org.$in.includes(each.org) && hasAll(each, $search))
-    const found = idsOf(Model.readAll(indexed, query, 15, 7))
-    assert.sameMembers(found, idsOf(expected), $search.text)
-    assert.deepStrictEqual(found, idsOf(Model.readAll(plain, query)))
-    assert.include(Model.finish(count(indexed, query)), { count: found.length })
-    matches += found.length
+it(
+  "[TX1] on drawn texts, a search equals a plain scan, in pages and counts",
+  { tags: "long" },
+  () => {
+    const draw = drawer(7)
+    // Half of them replace another.
+    const drawn = times(160, (n) => draw.ticket(n % 80))
+    const [indexed, plain] = [stateOf(drawn), stateOf(drawn, [])]
+    let matches = 0
+    for (const query of times(Model.runs(80), draw.query)) {
+      const { $search, org } = query.filter
+      const expected = drawn
+        .slice(80)
+        .filter((each) => org.$in.includes(each.org) && hasAll(each, $search))
+      const found = idsOf(Model.readAll(indexed, query, 15, 7))
+      assert.sameMembers(found, idsOf(expected), $search.text)
+      assert.deepStrictEqual(found, idsOf(Model.readAll(plain, query)))
+      assert.include(Model.finish(count(indexed, query)), { count: found.length })
+      matches += found.length
+    }
+    assert.isAbove(matches, 300)
+    assert.isUndefined(Work.finish(findDamage(() => indexed)))
   }
-  assert.isAbove(matches, 300)
-  assert.isUndefined(Work.finish(findDamage(() => indexed)))
-})
+)
 
 const pinned = "f84d7bd5dadcef17"
 
-it("[TX2] [TX3] keys and scores are those of language 4", () =>
-  assert.strictEqual(indexHash(), pinned))
+it("[TX2] [TX3] keys and scores are those of language 4", { tags: "long" }, () =>
+  assert.strictEqual(indexHash(), pinned)
+)
 
-it("[TX2] Node.js 22, with an earlier Unicode, gives the same @long", () => {
-  const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/indexHash.ts`]
-  const printed = execFileSync("npx", args, { cwd: tmpdir(), encoding: "utf8" })
-  assert.strictEqual(printed.trim(), `${pinned} v22.19.0 16.0`)
-}, 120_000)
+it(
+  "[TX2] Node.js 22, with an earlier Unicode, gives the same",
+  { tags: "long", timeout: 120_000 },
+  () => {
+    const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/indexHash.ts`]
+    const printed = execFileSync("npx", args, { cwd: tmpdir(), encoding: "utf8" })
+    assert.strictEqual(printed.trim(), `${pinned} v22.19.0 16.0`)
+  }
+)
 
 it("[TX3] a short field, a repeat and a whole word each score more", () => {
   const filler = " and so on".repeat(30)

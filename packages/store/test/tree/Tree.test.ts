@@ -13,42 +13,46 @@ const runs =
     : { numRuns: Number(process.env["RUNS"]) }
 
 describe("against sorted-btree", () => {
-  it("[ST3] a tree holds what was put into it, and older roots stay as they were @long", () => {
-    fc.assert(
-      fc.property(start, fc.array(step, { maxLength: 60 }), (size, steps) => {
-        let tree = filled(size)
-        const oracle = new BTree(plain(tree), byNumber)
-        let edit = Tree.makeEdit()
-        const kept = [{ tree, holds: plain(tree) }]
-        for (const [at, { from, keep, length, newEdit, stride }] of steps.entries()) {
-          if (newEdit) edit = Tree.makeEdit()
-          for (let count = 0; count < length; count += 1) {
-            const key = from + count * stride
-            tree = keep ? Tree.set(tree, key, at, edit) : Tree.remove(tree, key, edit)
-            if (keep) oracle.set(key, at)
-            else oracle.delete(key)
+  it(
+    "[ST3] a tree holds what was put into it, and older roots stay as they were",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(start, fc.array(step, { maxLength: 60 }), (size, steps) => {
+          let tree = filled(size)
+          const oracle = new BTree(plain(tree), byNumber)
+          let edit = Tree.makeEdit()
+          const kept = [{ tree, holds: plain(tree) }]
+          for (const [at, { from, keep, length, newEdit, stride }] of steps.entries()) {
+            if (newEdit) edit = Tree.makeEdit()
+            for (let count = 0; count < length; count += 1) {
+              const key = from + count * stride
+              tree = keep ? Tree.set(tree, key, at, edit) : Tree.remove(tree, key, edit)
+              if (keep) oracle.set(key, at)
+              else oracle.delete(key)
+            }
+            if (newEdit) assertSound(tree)
+            if (steps[at + 1]?.newEdit === true) kept.push({ tree, holds: plain(tree) })
           }
-          if (newEdit) assertSound(tree)
-          if (steps[at + 1]?.newEdit === true) kept.push({ tree, holds: plain(tree) })
-        }
-        assertSound(tree)
-        const expected = oracle.toArray()
-        assert.deepStrictEqual(plain(tree), expected)
-        assert.strictEqual(tree.size, expected.length)
-        assert.deepStrictEqual(Tree.first(tree), expected[0])
-        assert.deepStrictEqual(Tree.last(tree), expected.at(-1))
-        for (let key = 0; key < 2 * span; key += 7) {
-          assert.strictEqual(Tree.get(tree, key), oracle.get(key))
-          assert.strictEqual(Tree.after(tree, key)?.[0], oracle.nextHigherKey(key))
-        }
-        for (const { holds, tree } of kept) {
-          assert.deepStrictEqual(plain(tree), holds)
           assertSound(tree)
-        }
-      }),
-      runs
-    )
-  })
+          const expected = oracle.toArray()
+          assert.deepStrictEqual(plain(tree), expected)
+          assert.strictEqual(tree.size, expected.length)
+          assert.deepStrictEqual(Tree.first(tree), expected[0])
+          assert.deepStrictEqual(Tree.last(tree), expected.at(-1))
+          for (let key = 0; key < 2 * span; key += 7) {
+            assert.strictEqual(Tree.get(tree, key), oracle.get(key))
+            assert.strictEqual(Tree.after(tree, key)?.[0], oracle.nextHigherKey(key))
+          }
+          for (const { holds, tree } of kept) {
+            assert.deepStrictEqual(plain(tree), holds)
+            assertSound(tree)
+          }
+        }),
+        runs
+      )
+    }
+  )
 
   it("[ST11] a scan returns the entries in its range, in both directions", () => {
     fc.assert(

@@ -49,7 +49,7 @@ const asked = fc.record(
 const turned = (all: Fields = {}) => Object.fromEntries(Object.entries(all).toReversed())
 
 describe("an update", () => {
-  it("[ST1] equals applying each path in turn, or is refused", () => {
+  it("[ST1] equals applying each path in turn, or is refused", { tags: "long" }, () => {
     const seen = { Updated: 0, InvalidDocument: 0, InvalidCommand: 0 }
     fc.assert(
       fc.property(fields, asked, (before, changes) => {
@@ -93,7 +93,7 @@ describe("an update", () => {
     assert.deepStrictEqual(before.changed, { kept: [1], n: 1 })
   })
 
-  it("[ST1] takes time linear in the number of paths", () => {
+  it("[ST1] takes time linear in the number of paths", { tags: "long" }, () => {
     const paths = Array.from({ length: 30_000 }, (_, at) => `a.b${at}.c`)
     const set = Object.fromEntries(paths.map((each) => [each, 1]))
     assert.strictEqual(Object.keys((run({}, { set }) as Fields)["a"]!).length, 30_000)

@@ -76,7 +76,7 @@ describe("canonical JSON", () => {
     )
   })
 
-  it("[ST6] is correct for strings longer than the buffer", () => {
+  it("[ST6] is correct for strings longer than the buffer", { tags: "long" }, () => {
     for (const unit of ["a", "é", "\n", "😀"]) {
       const long = { a: unit.repeat(600_000), b: [unit.repeat(500_000)], c: "d" }
       const text = slow(long)

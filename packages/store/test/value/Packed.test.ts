@@ -208,7 +208,7 @@ describe("packed", () => {
     assert.deepStrictEqual(Packed.decode(bytes), { _tag: "Issue", path, issue })
   })
 
-  it("[ST6] a depth bomb is an issue", () => {
+  it("[ST6] a depth bomb is an issue", { tags: "long" }, () => {
     for (const levels of [129, 1000, 400_000])
       for (const [open, close] of [["[", "]"] as const, ['{"a":', "}"] as const]) {
         const decoded = Packed.decode(packed(`${open.repeat(levels)}1${close.repeat(levels)}`))

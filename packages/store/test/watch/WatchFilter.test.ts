@@ -196,31 +196,35 @@ describe("WatchFilter", () => {
     )
   }, 120_000)
 
-  it("[ST16] every node returns the same events and tokens, and each token resumes with the rest", () => {
-    fc.assert(
-      fc.property(entries, ringLimits, lookLimits, range, (log, ring, limits, range) => {
-        const moments = play(log)
-        const remembers = all(moments)
-        const forgets = all(moments, ring)
-        for (const { moment, watcher } of beginnings(moments, matching(range))) {
-          const start = WatchPosition.after(moment.index)
-          const { end, seen } = seenFrom(remembers, watcher, start)
-          const places = [start, ...seen.map(({ next }) => next)]
-          for (const [nth, place] of places.entries()) {
-            const expected = { end, seen: seen.slice(nth) }
-            assert.deepStrictEqual(seenFrom(remembers, watcher, place, limits), expected)
-            const other = seenFrom(forgets, watcher, place, limits)
-            // The last changes of a dropped collection may have been evicted. The watch still ends.
-            if (other.end === "Dropped" && WatchPosition.isBefore(place, forgets.ring.oldest))
-              assert.deepStrictEqual(other, { end, seen: [] })
-            else if (other.end !== "Forgotten") assert.deepStrictEqual(other, expected)
-            else assert.isTrue(WatchPosition.isBefore(place, forgets.ring.oldest))
+  it(
+    "[ST16] every node returns the same events and tokens, and each token resumes with the rest",
+    { tags: "long", timeout: 120_000 },
+    () => {
+      fc.assert(
+        fc.property(entries, ringLimits, lookLimits, range, (log, ring, limits, range) => {
+          const moments = play(log)
+          const remembers = all(moments)
+          const forgets = all(moments, ring)
+          for (const { moment, watcher } of beginnings(moments, matching(range))) {
+            const start = WatchPosition.after(moment.index)
+            const { end, seen } = seenFrom(remembers, watcher, start)
+            const places = [start, ...seen.map(({ next }) => next)]
+            for (const [nth, place] of places.entries()) {
+              const expected = { end, seen: seen.slice(nth) }
+              assert.deepStrictEqual(seenFrom(remembers, watcher, place, limits), expected)
+              const other = seenFrom(forgets, watcher, place, limits)
+              // The last changes of a dropped collection may have been evicted. The watch still ends.
+              if (other.end === "Dropped" && WatchPosition.isBefore(place, forgets.ring.oldest))
+                assert.deepStrictEqual(other, { end, seen: [] })
+              else if (other.end !== "Forgotten") assert.deepStrictEqual(other, expected)
+              else assert.isTrue(WatchPosition.isBefore(place, forgets.ring.oldest))
+            }
           }
-        }
-      }),
-      { numRuns: Math.ceil(numRuns / 3) }
-    )
-  }, 120_000)
+        }),
+        { numRuns: Math.ceil(numRuns / 3) }
+      )
+    }
+  )
 
   it("[ST16] reports each change once, with the kind that follows from the documents before and after", () => {
     fc.assert(

@@ -5,6 +5,7 @@ import { bootstrapState } from "@distri/raft/Restored"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scheduler from "effect/Scheduler"
+import { long } from "../../../../harness/tags.ts"
 import { RaftNode } from "../../../src/log/raft/RaftNode.ts"
 import type { Outcome } from "../../../src/log/raft/internal/proposals.ts"
 import { LogClock } from "../../../src/log/raft/pure/LogClock.ts"
@@ -65,7 +66,7 @@ it.effect("[RA7] a node with an outdated folder stops and reports the missing en
   })
 )
 
-it.effect("[RA15] a follower with a hung disk buffers a bounded number of batches", () =>
+long(it.effect)("[RA15] a follower with a hung disk buffers a bounded number of batches", () =>
   Effect.gen(function* () {
     const { raftNode, receives } = yield* make("disk")
     for (let sent = 0; sent < 3000; sent += 1) yield* receives(append)

@@ -5,6 +5,7 @@ import * as Hex from "effect/encoding/Hex"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { execFileSync } from "node:child_process"
+import { long } from "../../../../harness/tags.ts"
 import * as CompactCodec from "../../../src/rpc/codec/CompactCodec.ts"
 import { generated, interpreted } from "../../../src/rpc/codec/structLayout.ts"
 import { compact, exitOf, failure, forEachValue, success } from "../codecs.ts"
@@ -28,7 +29,7 @@ describe("CompactCodec", () => {
     )
   })
 
-  it.effect("both forms decode to the same value", () =>
+  long(it.effect)("both forms decode to the same value", () =>
     forEachValue((schema, value) => {
       const [read, expected] = [compact(schema), CompactCodec.schemaBinary(schema)].map(
         ({ decode, encode }) => exitOf(decode(success(encode(value))))
@@ -59,7 +60,7 @@ describe("CompactCodec", () => {
     assert.match(failure(decode(Uint8Array.of(...bytes, 0))), /compact form/)
   })
 
-  it.effect("malformed messages decode to a valid value or fail with a SchemaError @long", () =>
+  long(it.effect)("malformed messages decode to a valid value or fail with a SchemaError", () =>
     forEachValue((schema, value) => {
       const { decode, encode } = compact(schema)
       const bytes = success(encode(value))
@@ -147,17 +148,21 @@ describe("CompactCodec", () => {
       assert.deepStrictEqual(success(decode(success(encode(texts)))), texts)
   })
 
-  it("without `Buffer` and generated code, the bytes and values are the same", () => {
-    const schema = Schema.Struct({ a: Schema.Array(Schema.String) })
-    const value = { a: ["a", "\ufeffä", "a".repeat(30), "ä".repeat(30)] }
-    const printed = execFileSync(process.execPath, [
-      "--disallow-code-generation-from-strings",
-      `${import.meta.dirname}/withoutBuffer.ts`,
-      JSON.stringify(value)
-    ])
-    const bytes = [...success(compact(schema).encode(value))]
-    assert.deepStrictEqual(JSON.parse(String(printed)), { bytes, read: value })
-  })
+  it(
+    "without `Buffer` and generated code, the bytes and values are the same",
+    { tags: "long" },
+    () => {
+      const schema = Schema.Struct({ a: Schema.Array(Schema.String) })
+      const value = { a: ["a", "\ufeffä", "a".repeat(30), "ä".repeat(30)] }
+      const printed = execFileSync(process.execPath, [
+        "--disallow-code-generation-from-strings",
+        `${import.meta.dirname}/withoutBuffer.ts`,
+        JSON.stringify(value)
+      ])
+      const bytes = [...success(compact(schema).encode(value))]
+      assert.deepStrictEqual(JSON.parse(String(printed)), { bytes, read: value })
+    }
+  )
 
   it("encoding a message does not change earlier ones, nor an outer one", () => {
     const { decode, encode } = compact(Schema.Array(Schema.String))

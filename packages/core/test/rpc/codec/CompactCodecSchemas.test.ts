@@ -5,6 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { ConditionFailed } from "@distri/store/command/Refusal"
+import { long } from "../../../../harness/tags.ts"
 import { ExecuteAll } from "../../../src/database/node/DatabaseServices.ts"
 import * as CompactLayout from "../../../src/rpc/codec/compactLayout.ts"
 import { structLayout } from "../../../src/rpc/codec/structLayout.ts"
@@ -75,7 +76,7 @@ describe("the schemas of CompactCodec", () => {
     }
   })
 
-  it.effect("a schema and its encoded side have the same layout @long", () =>
+  long(it.effect)("a schema and its encoded side have the same layout", () =>
     forEachValue((schema, value) => {
       const encoded = Schema.toEncoded(schema)
       const encodedValue = success(

@@ -6,6 +6,7 @@ import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as fc from "fast-check"
+import { long } from "../../../../harness/tags.ts"
 import { schemaBinary } from "../../../src/rpc/codec/CompactCodec.ts"
 import { tolerant } from "../../../src/rpc/codec/TolerantCodec.ts"
 import { compare } from "../../../src/rpc/codec/Compatibility.ts"
@@ -17,7 +18,7 @@ const codecOf = memoize((schema: Schema.Top) => tolerant(schema, "it"))
 const through = (written: Schema.Top, read: Schema.Top, value: unknown) =>
   Effect.flatMap(codecOf(written).encode(value), codecOf(read).decode)
 
-it.effect("[SC1] a value arrives as it does in the compact form", () =>
+long(it.effect)("[SC1] a value arrives as it does in the compact form", () =>
   forEachValue((schema, value) => {
     const { decode, encode } = compact(schema)
     // Both refuse keys that become equal in UTF-8.
@@ -95,8 +96,8 @@ const shapeOf = memoize((payload: Schema.Top) => Shape.of(Service.make("Any", { 
 const severities = (written: Schema.Top, read: Schema.Top) =>
   compare(shapeOf(written), shapeOf(read)).map(({ severity }) => severity)
 
-it.effect(
-  "[SC3] decoding agrees with `compare` when it reports that all or no values match @long",
+long(it.effect)(
+  "[SC3] decoding agrees with `compare` when it reports that all or no values match",
   () =>
     Effect.gen(function* () {
       const all = fc.sample(schemas, { numRuns: Number(process.env["RUNS"] ?? 40), seed: 1 })

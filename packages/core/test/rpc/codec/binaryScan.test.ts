@@ -7,6 +7,7 @@ import * as Exit from "effect/Exit"
 import { format } from "effect/Formatter"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { long } from "../../../../harness/tags.ts"
 import * as BinaryLayout from "../../../src/rpc/codec/binaryLayout.ts"
 import { measurerOf, Scan } from "../../../src/rpc/codec/binaryScan.ts"
 import { profileOf, tooManyDigits } from "../../../src/rpc/codec/ValueLimits.ts"
@@ -21,7 +22,7 @@ const assertFollows = (schema: Schema.Top, value: unknown) => {
   if (scan.isMalformed) assert.fail(`lost its way in ${format(value)}`)
 }
 
-it.effect("follows random values of random schemas", () => forEachValue(assertFollows))
+long(it.effect)("follows random values of random schemas", () => forEachValue(assertFollows))
 
 class Point extends Schema.Class<Point>("Point")({ x: Schema.Number, at: Schema.Date }) {}
 class Late extends Schema.TaggedError<Late>()("Late", { by: Schema.Duration }) {}

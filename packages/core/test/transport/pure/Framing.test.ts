@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
+import { long } from "../../../../harness/tags.ts"
 import * as Framing from "../../../src/transport/pure/Framing.ts"
 
 const limitBytes = 1000
@@ -80,8 +81,8 @@ it("[TR13] packs small parts into one buffer, and does not copy large ones", () 
   assert.strictEqual(pieces[1], large.body)
 })
 
-it.prop(
-  "[TR1] writes a large frame to the receiver's buffer, however it is split @long",
+long(it.prop)(
+  "[TR1] writes a large frame to the receiver's buffer, however it is split",
   [Schema.NonEmptyArray(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 50_000 })))],
   ([cuts]) => {
     const sent = Uint8Array.from({ length: 200_000 }, (_, index) => (index * 31) & 255)

@@ -1,4 +1,4 @@
-/** One node of the check, of either release. It tells its parent what the node of `check-upgrade` does. */
+/** One node of the check, of either release. It tells its parent what the node of `pnpm check upgrade` does. */
 import { ClusterDistri } from "@distri/cluster"
 import { CloudNode, Database } from "@distri/core"
 import { DistriNode } from "@distri/node"

@@ -232,37 +232,47 @@ describe("surplus voters", () => {
 })
 
 describe("from any initial state", () => {
-  it("[LM5] [LM8] [LM9] the changes keep a majority, re-add no node that left, and terminate", () => {
-    fc.assert(
-      fc.property(anyCloud, (cloud) => {
-        const changes = settle(cloud)
-        assert.isBelow(changes.length, 40, JSON.stringify(changes))
-      }),
-      { numRuns: 3000 }
-    )
-  })
+  it(
+    "[LM5] [LM8] [LM9] the changes keep a majority, re-add no node that left, and terminate",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(anyCloud, (cloud) => {
+          const changes = settle(cloud)
+          assert.isBelow(changes.length, 40, JSON.stringify(changes))
+        }),
+        { numRuns: 3000 }
+      )
+    }
+  )
 
-  it("[LM3] [LM9] the target number of voters is reached if enough nodes are live", () => {
-    fc.assert(
-      fc.property(anyCloud, (cloud) => {
-        settle(cloud)
-        const { learners, present, voters } = cloud
-        const candidates = seen(cloud).candidates.map(({ id }) => id)
-        const all = [...voters, ...learners, ...candidates, ...cloud.leaving]
-        const wanted = voterCountFor(new Set(all.map(nodeOf)).size, cloud.votersMax)
-        // A silent learner keeps its slot for a while.
-        const kept = learners.filter((id) => !present.has(id)).length
-        const able = new Set(
-          [...voters, ...all.filter((id) => present.has(id) && !cloud.leaving.has(id))].map(nodeOf)
-        )
-        assert.isAtLeast(voters.length + kept, Math.min(wanted, able.size))
-        // The leader stays, and so do the voters needed for a majority.
-        const isSure = answering(voters, present) * 2 > voters.length + 1
-        if (isSure) assert.isAtMost(voters.length, Math.max(wanted, Math.min(3, cloud.votersMax)))
-      }),
-      { numRuns: 3000 }
-    )
-  })
+  it(
+    "[LM3] [LM9] the target number of voters is reached if enough nodes are live",
+    { tags: "long" },
+    () => {
+      fc.assert(
+        fc.property(anyCloud, (cloud) => {
+          settle(cloud)
+          const { learners, present, voters } = cloud
+          const candidates = seen(cloud).candidates.map(({ id }) => id)
+          const all = [...voters, ...learners, ...candidates, ...cloud.leaving]
+          const wanted = voterCountFor(new Set(all.map(nodeOf)).size, cloud.votersMax)
+          // A silent learner keeps its slot for a while.
+          const kept = learners.filter((id) => !present.has(id)).length
+          const able = new Set(
+            [...voters, ...all.filter((id) => present.has(id) && !cloud.leaving.has(id))].map(
+              nodeOf
+            )
+          )
+          assert.isAtLeast(voters.length + kept, Math.min(wanted, able.size))
+          // The leader stays, and so do the voters needed for a majority.
+          const isSure = answering(voters, present) * 2 > voters.length + 1
+          if (isSure) assert.isAtMost(voters.length, Math.max(wanted, Math.min(3, cloud.votersMax)))
+        }),
+        { numRuns: 3000 }
+      )
+    }
+  )
 })
 
 const learn = (node: string): ConfChangeStep => ({ kind: "AddLearner", node })

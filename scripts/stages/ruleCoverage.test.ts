@@ -1,0 +1,36 @@
+import { assert, it } from "vitest"
+import { ruleCoverage, type Test } from "./ruleCoverage.ts"
+import type { Stage } from "./stages.ts"
+
+const aTest = (stage: Stage, outcome: Test["outcome"], name = "[AB1]"): Test => ({
+  name,
+  stage,
+  outcome
+})
+
+it.for<readonly [string, Stage, ReadonlyArray<Test>]>([
+  ["a quick test that passed", "first", [aTest("first", "passed")]],
+  ["only a slow test, in the first stage", "first", [aTest("second", "other")]],
+  ["a slow test that passed", "second", [aTest("second", "passed")]],
+  ["only a quick test, in the second stage", "second", [aTest("first", "other")]],
+  ["a test that lacks its program", "first", [aTest("first", "excused")]]
+])("accepts a rule with %s", ([, stage, tests]) =>
+  assert.isEmpty(ruleCoverage(["AB1"], tests, stage).problems)
+)
+
+it.for<readonly [string, Stage, ReadonlyArray<Test>]>([
+  ["no test", "first", []],
+  ["a quick test that did not pass", "first", [aTest("first", "other"), aTest("second", "other")]],
+  ["a slow test that did not pass", "second", [aTest("second", "other")]],
+  ["only a repeat, which CI leaves out", "first", [aTest("repeats", "other")]],
+  ["only a test of third-party data", "first", [aTest("first", "passed", "[AB1] DISTRI_DATA")]]
+])("rejects a rule with %s", ([, stage, tests]) =>
+  assert.deepEqual(ruleCoverage(["AB1"], tests, stage).problems, [
+    `AB1 has no test that ran and passed in the ${stage} stage`
+  ])
+)
+
+it.for(["slow @long", "[ab1] in lower case", "[AB1, AB2] a list", "[AB2] unknown"])(
+  "rejects the mistake in name %#",
+  (name) => assert.lengthOf(ruleCoverage([], [aTest("first", "passed", name)], "first").problems, 1)
+)

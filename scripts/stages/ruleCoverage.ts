@@ -1,0 +1,52 @@
+/** Decides which rules of SPEC.md a stage must prove, and whether its tests have done so. */
+import type { Stage } from "./stages.ts"
+
+export interface Test {
+  readonly name: string
+  readonly stage: Stage
+  /** `excused`: this machine lacks a program that the test needs. */
+  readonly outcome: "passed" | "excused" | "other"
+}
+
+/** The ids of SPEC.md in the names of tests. */
+const namedBy = (tests: ReadonlyArray<Test>): ReadonlySet<string> =>
+  new Set(tests.flatMap(({ name }) => name.match(/(?<=\[)[A-Z]{2,3}\d+(?=\])/g) ?? []))
+
+/** A tag or an id in a form that has no effect. */
+const mistake = /@(long|repeat)|\[[a-z]{2,3}\d+\]|\[[A-Z]{2,3}\d+,/
+
+/** A rule is due in the second stage if all its tests are slow. Any other is due in the first, even without a test. */
+export const ruleCoverage = (
+  rules: ReadonlyArray<string>,
+  tests: ReadonlyArray<Test>,
+  stage: Stage
+) => {
+  // Most machines lack the third-party data, so a rule must not depend on it.
+  const usable = tests.filter(({ name }) => !name.includes("DISTRI_DATA"))
+  const quick = namedBy(usable.filter((test) => test.stage === "first"))
+  const slow = namedBy(usable.filter((test) => test.stage === "second"))
+  const passed = namedBy(usable.filter(({ outcome }) => outcome === "passed"))
+  const excused = namedBy(usable.filter(({ outcome }) => outcome === "excused"))
+
+  const due = rules.filter((id) => stage === (slow.has(id) && !quick.has(id) ? "second" : "first"))
+  const unproven = due.filter((id) => !passed.has(id))
+  return {
+    proven: due.filter((id) => passed.has(id)),
+    unchecked: unproven.filter((id) => excused.has(id)),
+    problems: [
+      ...rules.filter((id, at) => rules.indexOf(id) < at).map((id) => `${id} names two rules`),
+      ...unproven
+        .filter((id) => !excused.has(id))
+        .map((id) => `${id} has no test that ran and passed in the ${stage} stage`),
+      ...[...namedBy(tests)]
+        .filter((id) => !rules.includes(id))
+        .map((id) => `${id} is not in SPEC.md`),
+      ...tests
+        .filter(({ name }) => mistake.test(name))
+        .map(
+          ({ name }) =>
+            `"${name}": write rules as in [CL1] [CL2], and tags as in packages/harness/tags.ts`
+        )
+    ]
+  }
+}

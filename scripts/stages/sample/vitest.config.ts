@@ -1,0 +1,9 @@
+/** The settings of a stage, for `cases.ts` alone. */
+import { defineConfig } from "vitest/config"
+import ofStage from "../vitest.config.ts"
+
+export default defineConfig((environment) => {
+  const { projects: _, ...common } = ofStage(environment).test!
+  const include = ["scripts/stages/sample/cases.ts"]
+  return { test: { ...common, include, reporters: ["./scripts/stages/summary.ts"] } }
+})
