@@ -8,7 +8,7 @@
  *   check         runs                                                             --all adds
  *   long          the tests of "pnpm test-long"                                    those of "pnpm test-repeats"
  *   postgres      the tests of the database, functions and workflows on it         the examples
- *   commands      the commands of the READMEs and installing.md, in fresh clones   the installations by pnpm
+ *   commands      the commands of the READMEs and installing.md, in a fresh clone  the installations by pnpm
  *   tutorial      the steps of the tutorial, with its page in Chromium
  *   packages      the separate packages, and the tarball                           the oldest and newest Effect
  *   template      the packed create-distri, and the PostgreSQL guide in it         the newest Effect
@@ -17,6 +17,10 @@
  *   upgrade       a rolling upgrade from the newest release, and its rollback      each release; in memory
  *   handover      only if named: a rolling upgrade from 0.1.0 with workflows       it
  *   proxy         two gateways behind nginx, restarted in turn under load
+ *   torture       a minute of kills, pauses and partitions of real processes
+ *   fuzz          a minute of bad and costly requests to a node and a gateway
+ *   limits        only if named: the steps of a node at its limits                 it
+ *   repair        only if named: the repair of damaged replicas                    it
  *   conformance   the suites of etcd, Porcupine, RealWorld and MongoDB, if DISTRI_DATA has them
  */
 import { spawn } from "node:child_process"
@@ -34,6 +38,14 @@ answerHelp()
 
 // The checks start hundreds of processes. Without the cache, each start takes twice as long.
 process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "../node_modules/.cache/compile")
+
+/** These start nodes from the sources, which the same hook as in the tests makes a third quicker. */
+const fromSources = new Set(["upgrade", "handover", "proxy", "torture", "fuzz", "conformance"])
+const resolveOnce = new URL("../packages/harness/resolveOnce.js", import.meta.url)
+const withHook = {
+  ...process.env,
+  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${resolveOnce}`
+}
 
 /** Runs a command, and tells whether it has passed. */
 type Run = (command: string, ...args: ReadonlyArray<string>) => Promise<boolean>
@@ -65,6 +77,7 @@ const runAs =
   (name: string): Run =>
   async (...command) => {
     const child = spawn("sh", ["-c", timed, "sh", ...command], {
+      env: fromSources.has(name) ? withHook : process.env,
       stdio: ["ignore", "pipe", "pipe", "pipe"]
     })
     const lines: Array<string> = []
@@ -92,29 +105,42 @@ const withData = async (name: string, check: (path: string) => Promise<boolean>)
 
 const smallHandover = ["--runs", "50", "--seconds", "1"]
 
+/** CI has a fixed seed, so that a failure points to the change under test. `--all` tries a new seed. */
+const oneMinute = ["--minutes", "1", ...(withRepeats ? [] : ["--seed", "1"])]
+
 const all = withRepeats ? ["--all"] : []
 
 const checks: Record<string, (run: Run) => Promise<boolean>> = {
   long: async (run) =>
     (await run("pnpm", "test-long")) && (!withRepeats || run("pnpm", "test-repeats")),
   postgres: (run) =>
-    run("pnpm", "check-on-postgres", ...(withRepeats ? [] : ["--exclude", "**/examples.check.ts"])),
+    run(
+      "pnpm",
+      "check",
+      "on-postgres",
+      ...(withRepeats ? [] : ["--exclude", "**/examples.check.ts"])
+    ),
   commands: (run) => run("node", "scripts/release/checkCommands.ts", ...all),
   tutorial: (run) => run("node", "scripts/release/checkTutorial.ts"),
-  packages: (run) => run("pnpm", "check-packages", ...all),
+  packages: (run) => run("pnpm", "check", "packages", ...all),
   template: (run) => run("node", "scripts/release/checkTemplate.ts", ...all),
   runtimes: (run) => run("node", "scripts/release/checkRuntimes.ts", ...all),
   releases: (run) => run("node", "scripts/release/checkReleases.ts", ...all),
   upgrade: (run) => run("node", "packages/node/test/upgrade/allReleases.ts", ...all),
   handover: async (run) =>
-    (await run("pnpm", "check-handover", ...smallHandover)) &&
-    run("pnpm", "check-handover", ...smallHandover, "--postgres"),
-  proxy: (run) => run("pnpm", "check-proxy"),
+    (await run("pnpm", "check", "handover", ...smallHandover)) &&
+    run("pnpm", "check", "handover", ...smallHandover, "--postgres"),
+  proxy: (run) => run("pnpm", "check", "proxy"),
+  torture: (run) => run("pnpm", "torture", ...oneMinute),
+  // On a shared machine, a slow reply must not look like a stalled node.
+  fuzz: (run) => run("pnpm", "fuzz", ...oneMinute, "--slow-ms", "5000"),
+  limits: (run) => run("pnpm", "check", "limits"),
+  repair: (run) => run("pnpm", "check", "repair"),
   conformance: async (run) =>
     (await withData("etcd-raft", (path) => run("pnpm", "conformance:raft", path))) &&
     (await withData("porcupine", () => run("pnpm", "unit", "Porcupine"))) &&
     (await withData("realworld/Conduit.postman_collection.json", (path) =>
-      run("pnpm", "check-conduit", path)
+      run("pnpm", "check", "conduit", path)
     )) &&
     withData("mongodb-crud", (path) => run("pnpm", "conformance:crud", path))
 }
@@ -127,11 +153,13 @@ const rounds = [
     ["packages", "template", "runtimes", "releases"]
   ],
   // These load real clouds, and need the machine.
-  [["upgrade", "long", "postgres", "handover", "proxy", "conformance"]]
+  [["upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],
+  // Each sends one request at a time, and so leaves a core free.
+  [["conformance"], ["fuzz"]]
 ]
 
-/** The handover is a rolling upgrade from a further release. */
-const usual = Object.keys(checks).filter((name) => withRepeats || name !== "handover")
+const onlyWithAll = ["handover", "limits", "repair"]
+const usual = Object.keys(checks).filter((name) => withRepeats || !onlyWithAll.includes(name))
 const names = named.length > 0 ? named : usual
 const unknown = names.find((name) => !Object.hasOwn(checks, name))
 if (unknown !== undefined) {

@@ -4,8 +4,8 @@
  *   node scripts/release/checkCommands.ts [--all] [PAGE...]
  *
  * Each `sh` block starts in an empty folder, unless it begins with a script of the project that the block
- * before it has made. Each pnpm command of the repository gets a fresh clone beside it, with the changes that are
- * not committed yet. The folder has the page's program as `shop.mjs`.
+ * before it has made. The folder has the page's program as `shop.mjs`. The pnpm commands of the repository run in
+ * one clone beside it, which is fresh for the first of them, and has the changes that are not committed yet.
  *
  * An installation that pnpm repeats after npm runs only with `--all`.
  */
@@ -14,8 +14,8 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
-import { env, origin, root } from "./newcomer.ts"
-import { run, start, type Terminal } from "./shell.ts"
+import { clone, env, origin, root } from "./newcomer.ts"
+import { start } from "./shell.ts"
 
 answerHelp()
 
@@ -23,10 +23,13 @@ answerHelp()
 const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: true }> = [
   {
     command: / demo$/,
-    prints: /Starting 3 servers[^]*rocket\.jpg.*\n.*identical[^]*All was right/
+    prints:
+      /Starting 3 servers[^]*rocket\.jpg.*\n.*identical[^]*killed the leader[^]*no request was lost\.\n$/
   },
+  { command: /shout\.ts$/, prints: /^HELLO$/m },
+  { command: / --mode server /, prints: /^ready /m, serves: true },
+  { command: / --mode client .*--report/, prints: /identical[^]*Requests Received/ },
   { command: / new /, prints: /its own Node\.js 24[^]*Created/ },
-  { command: /^npm run dev$/, prints: /open http/, serves: true },
   {
     command: /^npm run dev -- --nodes 3$/,
     prints: /^(?=[^]*the leader is node-\d)[^]*open http/,
@@ -42,12 +45,6 @@ const expectations: ReadonlyArray<{ command: RegExp; prints: RegExp; serves?: tr
   { command: / run client /, prints: /HELLO/ },
   { command: /shop\.mjs$/, prints: /THREE NODES\n[^]*1 note/ }
 ]
-
-const freshClone = async (): Promise<Terminal> => {
-  const cwd = mkdtempSync(join(root, "clone-"))
-  await run("git clone -q ../origin .", { cwd, env })
-  return { cwd, env }
-}
 
 const commandsOf = (block: string) =>
   block
@@ -74,14 +71,11 @@ const typeBlock = async (commands: ReadonlyArray<string>, program: string | unde
       continue
     }
     if (isRunByCi(command)) continue
-    const isDev = command.startsWith("npm run dev")
-    // The reader stops the one that runs, since both need the same ports.
-    if (isDev) await servers.pop()?.stop()
     const isForClone = /^npx -y pnpm@12 (?!add )/.test(command)
-    const running = start(command, isForClone ? await freshClone() : { cwd, env })
+    const running = start(command, { cwd: isForClone ? clone : cwd, env })
     const expected = expectations.find((one) => one.command.test(command))
     if (expected !== undefined) await running.printed(expected.prints)
-    if (isDev) await servesPage()
+    if (command.startsWith("npm run dev")) await servesPage()
     if (expected?.serves) servers.push(running)
     else await running.succeeded()
   }

@@ -10,7 +10,7 @@ import { join } from "node:path"
 import * as Hosts from "../../packages/harness/Hosts.ts"
 import { openPage, type Page } from "../../packages/harness/chromium.ts"
 import { answerHelp } from "../help.ts"
-import { env, origin, root } from "./newcomer.ts"
+import { cloneCommand, env, root as home } from "./newcomer.ts"
 import { start } from "./shell.ts"
 import { type Block, edit, sectionsOf } from "./tutorialPage.ts"
 
@@ -18,11 +18,10 @@ answerHelp()
 
 const sections = sectionsOf(readFileSync("docs/start/tutorial.md", "utf8"))
 if (sections.length !== 7) throw new Error("the tutorial has other steps than this check")
-const home = mkdtempSync(join(root, "tutorial-"))
 const project = join(home, "chat")
 
 const type = (code: string, cwd = project) =>
-  start(`set -e\n${code.replace("URL", origin)}`, { cwd, env })
+  start(`set -e\n${code.replace(cloneCommand, "")}`, { cwd, env })
 
 const run = async ({ code, prints }: Block, cwd = project) => {
   const command = type(code.includes("# fails") ? `! ${code}` : code, cwd)
