@@ -27,7 +27,8 @@ export type MigrationStatus = typeof MigrationStatus.Type
 
 /** With `count`, waits for up to 20 s until the node has counted. @category protocols */
 export class ListMigrations extends Service.make("distri/ListMigrations", {
-  callers: requireCloudKey,
+  // Before a migration, a node asks the others for their schemas.
+  callers: (caller) => (caller._tag === "Node" ? undefined : requireCloudKey(caller)),
   repeat: "read",
   payload: Schema.Struct({ count: Schema.Boolean }),
   success: Schema.Array(MigrationStatus)

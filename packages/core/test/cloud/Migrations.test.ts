@@ -1,10 +1,14 @@
 /** The leader migrates by itself. */
 // @module-tag long
 import { assert } from "@effect/vitest"
-import { Effect, Schedule, Schema, Stream } from "effect"
-import { Migrate } from "../../src/cloud/DataServices.ts"
+import { Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
+import { address } from "../../../harness/cloud.ts"
+import { ListMigrations, Migrate } from "../../src/cloud/DataServices.ts"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, test } from "../functions/mutations.ts"
+import * as Keyed from "../functions/users.ts"
 
 const InEuros = Schema.Struct({ _id: Schema.String, euros: Schema.Finite })
 class Before extends Collection.make("prices", { document: InEuros }) {}
@@ -104,3 +108,22 @@ test(
   },
   { ...before, collections: [OldInvoices] }
 )
+
+Keyed.test("[DB72] nodes with a cloud key agree on the schema, and migrate", function* () {
+  const ports = [7401, 7402]
+  const start = (port: number) =>
+    Keyed.startNode(RpcGroup.make(), Layer.empty, {
+      ...after,
+      listen: address(port),
+      seeds: ports.filter((other) => other !== port).map(address)
+    })
+  yield* Effect.forEach(ports, start, { concurrency: "unbounded" })
+  const client = yield* clientAs(cloudKey, ports)
+  yield* client.collection(Before).add({ euros: 1 })
+  yield* Effect.sleep("3 minutes")
+  assert.equal(yield* client.documents.count("prices", { cents: 100 }), 1)
+
+  const withClientKey = yield* clientAs(keyOf("web"), ports)
+  const listing = withClientKey.call(ListMigrations, { count: false })
+  assert.equal(yield* Keyed.tagOf(listing), "NotAuthorized")
+})
