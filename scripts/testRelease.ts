@@ -150,7 +150,7 @@ const rounds = [
   // The first lane needs the ports of the README. The second shares the projects of `projects.ts`.
   [
     ["commands", "tutorial"],
-    ["packages", "template", "runtimes", "releases"]
+    ["packages", "releases", "template", "runtimes"]
   ],
   // These load real clouds, and need the machine.
   [["upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],

@@ -38,7 +38,8 @@ const env = {
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
-const timeoutMs = 300_000
+/** Of a check that hangs. Beside the tutorial's nodes, the longest check can take half of this. */
+const timeoutMs = 600_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
 const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
