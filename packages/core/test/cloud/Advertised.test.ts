@@ -29,6 +29,15 @@ simulated("collectStats has one entry for each node, under the address that answ
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
+simulated("collectStats, as a client's first call, has the nodes that its seed reports", () =>
+  Effect.gen(function* () {
+    yield* startNode(7401)
+    yield* startNode(7402, [7401])
+    const stats = yield* (yield* startClient([7401])).collectStats
+    assert.sameMembers([...stats.keys()], [address(7401), address(7402)])
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
 simulated("[CL17] a client leaves a stopping node, whichever address it used as seed", () =>
   Effect.gen(function* () {
     const own = yield* Scope.make()

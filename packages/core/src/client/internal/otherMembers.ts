@@ -20,16 +20,27 @@ export const makeOthers = Effect.fnUntraced(function* ({
   const pool = yield* ConnectionPool
   const statsOf = (address: Address.Address) =>
     Effect.result(call(StatsService, undefined, { node: address, timeout: "5 seconds" }))
+  const statsOfAll = (addresses: Iterable<Address.Address>) =>
+    Effect.forEach(
+      addresses,
+      (address) => Effect.map(statsOf(address), (stats) => ({ address, stats })),
+      { concurrency: "unbounded" }
+    )
+
+  const collectStats = Effect.gen(function* () {
+    const known = yield* pool.addresses
+    const results = yield* statsOfAll(known)
+    // A new client knows only its seeds. They report the other nodes before their first reply.
+    const asked = new Set(Array.from(known, (address) => pool.nodeAt(address)))
+    const discovered = [...(yield* pool.addresses)].filter(
+      (address) => !known.has(address) && !asked.has(pool.nodeAt(address))
+    )
+    return deduplicateByNode([...results, ...(yield* statsOfAll(discovered))], pool.nodeAt)
+  })
 
   const members: OtherMembers = {
     ...ByName.make(runCall),
-    collectStats: Effect.flatMap(pool.addresses, (addresses) =>
-      Effect.forEach(
-        addresses,
-        (address) => Effect.map(statsOf(address), (stats) => ({ address, stats })),
-        { concurrency: "unbounded" }
-      )
-    ).pipe(Effect.map((results) => deduplicateByNode(results, pool.nodeAt))),
+    collectStats,
     registerNode: (address) =>
       Address.checked(address).pipe(
         Effect.flatMap(pool.register),
