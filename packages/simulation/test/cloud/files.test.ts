@@ -35,6 +35,8 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
         duration: "25 seconds",
         livenessPhase: "14 seconds",
         rounds: 70,
+        // A seed takes half of the default on an idle machine.
+        budget: { realMs: 240_000 },
         node: ({ address: listen, others: seeds }) =>
           CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
             Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])
@@ -57,7 +59,7 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
       assert.deepStrictEqual(violations, [])
       assert.isNotEmpty(uploaded)
     }),
-    120_000
+    300_000
   )
 
 const round = Effect.fnUntraced(function* (uploaded: Array<StoredFile>) {
