@@ -1,6 +1,6 @@
 import { Client, Envelope } from "distri"
 import { App } from "distri/app"
-import { Carrier, ImageServices, openImage } from "distri/image"
+import { Carrier, Encrypt, ImageServices, openImage } from "distri/image"
 import { Effect } from "effect"
 import { Aead } from "effect/crypto"
 import { availableParallelism } from "node:os"
@@ -9,6 +9,12 @@ export const app = App.make({
   name: "pictures",
   api: ImageServices,
   handlers: [ImageServices.layer({ concurrency: availableParallelism() })]
+})
+
+export const encrypt = Effect.fn(function* (photo: Uint8Array) {
+  const client = yield* Client
+  const { file, key } = yield* client.call(Encrypt, { data: photo })
+  return { key, file }
 })
 
 export const hide = Effect.fn(function* (photo: Uint8Array) {

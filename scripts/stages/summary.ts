@@ -44,7 +44,11 @@ export default class extends MinimalReporter {
       .filter(({ fullName }) => testNamePattern?.test(fullName) ?? true)
     const testsOf = (one: string) => tests.filter(({ tags }) => stageOf(tags) === one)
 
-    this.reportStage(stage, testsOf(stage))
+    if (testsOf(stage).length > 0) this.reportStage(stage, testsOf(stage))
+    else if (modules.every((module) => module.ok())) {
+      this.error(`No test of this stage was selected. "pnpm unit FILE" runs those of all stages`)
+      process.exitCode = 1
+    }
     for (const [other, { command, title }] of Object.entries(stages)) {
       const { length } = testsOf(other)
       if (other !== stage && length > 0) this.log(`${length} more run in ${title}: ${command}`)
@@ -55,12 +59,6 @@ export default class extends MinimalReporter {
   }
 
   private reportStage(stage: Stage, tests: ReadonlyArray<TestCase>) {
-    if (tests.length === 0) {
-      process.exitCode = 1
-      return this.error(
-        `No test of this stage was selected. "pnpm unit FILE" runs those of all stages`
-      )
-    }
     const withState = (state: string) => tests.filter((test) => test.result().state === state)
     this.log("\nThe slowest tests:")
     for (const test of tests.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, 5))
@@ -75,6 +73,6 @@ export default class extends MinimalReporter {
       (state) => `${withState(state).length} ${state}`
     )
     const seconds = Math.round((this.end - this.start) / 1000)
-    return this.log(`\nTests of ${stages[stage].title}: ${counts.join(", ")}, in ${seconds} s`)
+    this.log(`\nTests of ${stages[stage].title}: ${counts.join(", ")}, in ${seconds} s`)
   }
 }
