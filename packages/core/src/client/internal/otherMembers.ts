@@ -19,28 +19,21 @@ export const makeOthers = Effect.fnUntraced(function* ({
 }: Internals) {
   const pool = yield* ConnectionPool
   const statsOf = (address: Address.Address) =>
-    Effect.result(call(StatsService, undefined, { node: address, timeout: "5 seconds" }))
-  const statsOfAll = (addresses: Iterable<Address.Address>) =>
-    Effect.forEach(
-      addresses,
-      (address) => Effect.map(statsOf(address), (stats) => ({ address, stats })),
-      { concurrency: "unbounded" }
+    Effect.map(
+      Effect.result(call(StatsService, undefined, { node: address, timeout: "5 seconds" })),
+      (stats): StatsResult => [address, stats]
     )
-
-  const collectStats = Effect.gen(function* () {
-    const known = yield* pool.addresses
-    const results = yield* statsOfAll(known)
-    // A new client knows only its seeds. They report the other nodes before their first reply.
-    const asked = new Set(Array.from(known, (address) => pool.nodeAt(address)))
-    const discovered = [...(yield* pool.addresses)].filter(
-      (address) => !known.has(address) && !asked.has(pool.nodeAt(address))
-    )
-    return deduplicateByNode([...results, ...(yield* statsOfAll(discovered))], pool.nodeAt)
-  })
 
   const members: OtherMembers = {
     ...ByName.make(runCall),
-    collectStats,
+    collectStats: Effect.gen(function* () {
+      const known = yield* pool.addresses
+      const first = yield* Effect.forEach(known, statsOf, { concurrency: "unbounded" })
+      // A new client knows only its seeds. They report the other nodes before their first reply.
+      const discovered = [...(yield* pool.addresses)].filter((address) => !known.has(address))
+      const others = yield* Effect.forEach(discovered, statsOf, { concurrency: "unbounded" })
+      return deduplicateByNode([...first, ...others], pool.nodeAt)
+    }),
     registerNode: (address) =>
       Address.checked(address).pipe(
         Effect.flatMap(pool.register),
@@ -50,10 +43,7 @@ export const makeOthers = Effect.fnUntraced(function* ({
   return members
 })
 
-interface StatsResult {
-  readonly address: string
-  readonly stats: Result.Result<Stats, CallError>
-}
+type StatsResult = readonly [address: string, stats: Result.Result<Stats, CallError>]
 
 /**
  * Keeps one result per node, since a node may be known under several addresses, some of them outdated.
@@ -62,15 +52,15 @@ interface StatsResult {
 const deduplicateByNode = (
   results: ReadonlyArray<StatsResult>,
   nodeAt: ConnectionPool["Service"]["nodeAt"]
-): ReadonlyMap<string, StatsResult["stats"]> => {
-  const rank = ({ address, stats }: StatsResult) =>
+): ReadonlyMap<string, Result.Result<Stats, CallError>> => {
+  const rank = ([address, stats]: StatsResult) =>
     Result.isFailure(stats) ? 0 : stats.success.address === address ? 2 : 1
   const best = new Map<string, StatsResult>()
   for (const result of results) {
-    const { address, stats } = result
+    const [address, stats] = result
     const node = Result.isSuccess(stats) ? stats.success.node : (nodeAt(address) ?? address)
     const other = best.get(node)
     if (other === undefined || rank(result) > rank(other)) best.set(node, result)
   }
-  return new Map(Array.from(best.values(), ({ address, stats }) => [address, stats]))
+  return new Map(best.values())
 }
