@@ -14,6 +14,7 @@
  *   template      the packed create-distri, and the PostgreSQL guide in it         the newest Effect
  *   runtimes      an esbuild bundle                                                two more, Bun and Deno
  *   releases      the programs, names and archives of every release                the newest Effect
+ *   recorded      the part of "releases" that needs no real time: types and simulations
  *   upgrade       a rolling upgrade from the newest release, and its rollback      each release; in memory
  *   handover      only if named: a rolling upgrade from 0.1.0 with workflows       it
  *   proxy         two gateways behind nginx, restarted in turn under load
@@ -110,6 +111,9 @@ const oneMinute = ["--minutes", "1", ...(withRepeats ? [] : ["--seed", "1"])]
 
 const all = withRepeats ? ["--all"] : []
 
+const checkReleases = (kind: string) => (run: Run) =>
+  run("env", `RELEASE_CHECKS=${kind}`, "node", "scripts/release/checkReleases.ts", ...all)
+
 const checks: Record<string, (run: Run) => Promise<boolean>> = {
   long: async (run) =>
     (await run("pnpm", "test-long")) && (!withRepeats || run("pnpm", "test-repeats")),
@@ -125,7 +129,8 @@ const checks: Record<string, (run: Run) => Promise<boolean>> = {
   packages: (run) => run("pnpm", "check", "packages", ...all),
   template: (run) => run("node", "scripts/release/checkTemplate.ts", ...all),
   runtimes: (run) => run("node", "scripts/release/checkRuntimes.ts", ...all),
-  releases: (run) => run("node", "scripts/release/checkReleases.ts", ...all),
+  releases: checkReleases("timed"),
+  recorded: checkReleases("untimed"),
   upgrade: (run) => run("node", "packages/node/test/upgrade/allReleases.ts", ...all),
   handover: async (run) =>
     (await run("pnpm", "check", "handover", ...smallHandover)) &&
@@ -150,17 +155,18 @@ const rounds = [
   // The first lane needs the ports of the README. The second shares the projects of `projects.ts`.
   [
     ["commands", "tutorial"],
-    ["packages", "releases", "template", "runtimes"]
+    ["packages", "runtimes", "template", "recorded"]
   ],
   // These load real clouds, and need the machine.
-  [["upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],
+  [["releases", "upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]
 ]
 
 const onlyWithAll = ["handover", "limits", "repair"]
 const usual = Object.keys(checks).filter((name) => withRepeats || !onlyWithAll.includes(name))
-const names = named.length > 0 ? named : usual
+const withParts = named.includes("releases") ? [...named, "recorded"] : named
+const names = named.length > 0 ? withParts : usual
 const unknown = names.find((name) => !Object.hasOwn(checks, name))
 if (unknown !== undefined) {
   const known = Object.keys(checks).join(", ")

@@ -4,6 +4,9 @@
  *
  *   node scripts/release/checkReleases.ts [--all] [TEXT]      only the checks that have TEXT in their name
  *
+ * `RELEASE_CHECKS=timed` selects the checks that run real nodes. A node sheds requests when it gets too little CPU,
+ * and a recorded program cannot be changed to expect that, so they need the machine. `untimed` selects the others.
+ *
  * An archive whose server is not installed is left out, or fails if `CI` is set. The first record imports the
  * separate packages, so `pnpm test-long` runs it.
  */
@@ -38,7 +41,7 @@ const env = {
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
-/** Of a check that hangs. Beside the tutorial's nodes, the longest check can take half of this. */
+/** Of a check that hangs. */
 const timeoutMs = 600_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
@@ -57,12 +60,21 @@ const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
 const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
   lastLine(cwd, ...args).then(() => "ok")
 
+const selected = process.env["RELEASE_CHECKS"]
+/** Type checks, lists of names and flags, and simulations do not depend on real time. */
+const kindOf = (file: string) =>
+  /(tsconfig\.json|(names|-flags|-check|-simulator|app\.test)\.ts)$/.test(file)
+    ? "untimed"
+    : "timed"
+
 const checks = new Map<string, () => Promise<string>>()
 
 const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
   const [only = ""] = named
   const add = (file: string, check: () => Promise<string>) =>
-    file.includes(only) && checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
+    file.includes(only) &&
+    (selected === undefined || selected === kindOf(file)) &&
+    checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
   fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {
     recursive: true
   })
@@ -98,7 +110,8 @@ const work = async () => {
     console.log(`${name}: ${result}`)
   }
 }
-await Promise.all([work(), work()])
+// The untimed checks share the machine with others.
+await Promise.all(selected === "untimed" ? [work()] : [work(), work()])
 
 if (checks.size === 0) failed.push("no check has that name")
 console.log(failed.length === 0 ? `passed: ${checks.size} checks` : `FAILED: ${failed.join("; ")}`)

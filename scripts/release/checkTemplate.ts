@@ -13,7 +13,7 @@ import { join } from "node:path"
 import * as Postgres from "../../packages/harness/postgres/Postgres.ts"
 import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
-import { effectIn, packed, project, shared } from "./projects.ts"
+import { createProject, effectIn, packed, project, shared } from "./projects.ts"
 import { run, start, usersEnvironment as env } from "./shell.ts"
 
 answerHelp()
@@ -51,7 +51,9 @@ const followGuide = async () => {
   console.log(`the PostgreSQL guide works with Effect ${effect}`)
 }
 
-await run(`npx -y file:${packed().creator} my-app`, { cwd: shared, env })
+await createProject(terminal.cwd, (flags) =>
+  run(`npx -y file:${packed().creator} my-app${flags}`, { cwd: shared, env })
+)
 for (const file of ["postgres.ts", "services.ts", "client.ts"])
   cpSync(join("examples/hello", file), join(terminal.cwd, "hello", file))
 await followGuide()

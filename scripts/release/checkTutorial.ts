@@ -11,6 +11,7 @@ import * as Hosts from "../../packages/harness/Hosts.ts"
 import { openPage, type Page } from "../../packages/harness/chromium.ts"
 import { answerHelp } from "../help.ts"
 import { cloneCommand, env, root as home } from "./newcomer.ts"
+import { createProject } from "./projects.ts"
 import { start } from "./shell.ts"
 import { type Block, edit, sectionsOf } from "./tutorialPage.ts"
 
@@ -79,7 +80,9 @@ const devUrl = "http://127.0.0.1:8080"
 /** Steps 1 to 4, under `npm run dev`. */
 const develop = async (ada: Page, bob: Page) => {
   const [[create, runDev] = [], services = [], [livePage] = [], job = []] = sections
-  await run(create!, home)
+  await createProject(project, (flags) =>
+    run({ ...create!, code: create!.code.replace(/ new \S+/, `$&${flags}`) }, home)
+  )
   const dev = await serve(runDev!)
   /** Changes the files, waits until the change is in effect, and runs the commands. */
   const follow = async (blocks: ReadonlyArray<Block>) => {

@@ -6,10 +6,10 @@
  */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { shared } from "./projects.ts"
+import { newcomersFolder } from "./projects.ts"
 import { run, usersEnvironment } from "./shell.ts"
 
-export const root = join(shared, "newcomer")
+export const root = newcomersFolder
 mkdirSync(root, { recursive: true })
 process.on("SIGINT", () => process.exit(130))
 

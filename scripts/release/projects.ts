@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { withRepeats } from "../../packages/harness/repeats.ts"
 
 const repository = join(import.meta.dirname, "../..")
 const { devDependencies, peerDependencies, version } = JSON.parse(
@@ -24,10 +25,41 @@ export const run = (command: string, args: ReadonlyArray<string>, cwd = reposito
   return execFileSync(command, args, { cwd, stdio: [0, "pipe", 2], encoding: "utf8" })
 }
 
+/** Has the clone and the project that `checkCommands.ts` makes by following the README. */
+export const newcomersFolder = join(shared, "newcomer")
+
+/** `makeDist.js` keeps the copy only if it was built from the same sources. */
+const reuseBuild = () => {
+  const built = join(newcomersFolder, "distri/dist")
+  if (!fs.existsSync(join(built, "package.json"))) return
+  fs.rmSync(join(repository, "dist"), { recursive: true, force: true })
+  fs.cpSync(built, join(repository, "dist"), { recursive: true })
+}
+
+/**
+ * Creates a project in `folder`. `create` runs the user's command with further flags. If the README's project has
+ * installed the same packages, they are linked from there, which saves a minute. `--all` always installs.
+ */
+export const createProject = async (
+  folder: string,
+  create: (flags: string) => Promise<unknown>
+) => {
+  const installed = ["node_modules", "package-lock.json"].map((name) =>
+    join(newcomersFolder, "my-app", name)
+  )
+  if (withRepeats || !installed.every((path) => fs.existsSync(path))) return void (await create(""))
+  await create(" --no-install")
+  execFileSync("cp", ["-al", installed[0]!, folder])
+  for (const cache of [".cache", ".vite", ".vite-temp", ".package-lock.json"])
+    fs.rmSync(join(folder, "node_modules", cache), { recursive: true, force: true })
+  execFileSync("cp", [installed[1]!, folder])
+}
+
 /** The tarballs of `create-distri`, and of the `distri` in it. */
 export const packed = () => {
   const creator = join(shared, `create-distri-${version}.tgz`)
   if (!fs.existsSync(creator)) {
+    reuseBuild()
     run("pnpm", ["--filter", "create-distri", "pack", "--pack-destination", shared])
     run("tar", ["-xzf", creator], shared)
   }
