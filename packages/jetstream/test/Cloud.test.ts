@@ -88,3 +88,17 @@ withServer("[JS7] a node refuses a data folder, and a seed on another log", func
     assert.include(yield* refusal(3, [1], on(options)), "follows another log")
   }).pipe(Effect.scoped, Effect.provide(Base))
 })
+
+long(withServer)(
+  "[LM28] a compute-only node needs no seeds, and does not lead",
+  function* (options) {
+    yield* Effect.gen(function* () {
+      const first = yield* startNode(1, [], { ...on(options), voter: false })
+      const second = yield* startNode(2, [], on(options))
+      assert.deepEqual(
+        [(yield* first.stats).role, (yield* second.stats).role],
+        ["replica", "leader"]
+      )
+    }).pipe(Effect.scoped, Effect.provide(Base))
+  }
+)

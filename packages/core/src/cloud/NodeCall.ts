@@ -58,33 +58,35 @@ const toConnectFailure = (error: ConnectError) =>
 const mayHaveStarted = (refusal: RpcError): boolean =>
   refusal._tag === "ServiceFailed" || ("started" in refusal && refusal.started === true)
 
-/** Sends the log's messages over the node's existing connection pool. */
+/** Sends the log's messages over the node's existing connection pool. `isPolled` selects its `addresses`. */
+export const makeRaftTransport = (
+  pool: ConnectionPool["Service"],
+  isPolled: (address: Address) => boolean = () => true
+): RaftTransport["Service"] =>
+  RaftTransport.of({
+    addresses: Effect.map(pool.addresses, (addresses) => Array.from(addresses).filter(isPolled)),
+    callAddress: (address) => callNode(pool.connect(address as Address)),
+    nodeAt: pool.nodeAt,
+    call: (node) => callNode(pool.connectToNode(node)),
+    send: (node, frame) =>
+      pool.connectToNode(node).pipe(
+        Effect.mapError(() => new CallFailed({ started: false })),
+        Effect.flatMap((connection) =>
+          Effect.mapError(connection.sendRaft(frame), ({ started }) => new CallFailed({ started }))
+        )
+      ),
+    trySend: (node, frame) =>
+      pool
+        .connected()
+        .get(node as NodeId)
+        ?.trySendRaft(frame) === true,
+    isConnected: (node) => pool.connected().has(node as NodeId),
+    disconnect: (node) => keepOnly(pool, (other) => other !== node),
+    resetBackoff: (node) => pool.resetBackoff(node)
+  })
+
+/** `makeRaftTransport` with all addresses. */
 export const layerRaftTransport: Layer.Layer<RaftTransport, never, ConnectionPool> = Layer.effect(
   RaftTransport,
-  Effect.map(ConnectionPool, (pool) =>
-    RaftTransport.of({
-      addresses: Effect.map(pool.addresses, (addresses) => Array.from(addresses)),
-      callAddress: (address) => callNode(pool.connect(address as Address)),
-      nodeAt: pool.nodeAt,
-      call: (node) => callNode(pool.connectToNode(node)),
-      send: (node, frame) =>
-        pool.connectToNode(node).pipe(
-          Effect.mapError(() => new CallFailed({ started: false })),
-          Effect.flatMap((connection) =>
-            Effect.mapError(
-              connection.sendRaft(frame),
-              ({ started }) => new CallFailed({ started })
-            )
-          )
-        ),
-      trySend: (node, frame) =>
-        pool
-          .connected()
-          .get(node as NodeId)
-          ?.trySendRaft(frame) === true,
-      isConnected: (node) => pool.connected().has(node as NodeId),
-      disconnect: (node) => keepOnly(pool, (other) => other !== node),
-      resetBackoff: (node) => pool.resetBackoff(node)
-    })
-  )
+  Effect.map(ConnectionPool, (pool) => makeRaftTransport(pool))
 )

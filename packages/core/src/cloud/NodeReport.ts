@@ -218,6 +218,8 @@ export const make = Effect.fnUntraced(function* (options: {
   readonly self: UpdateInfo
   /** The node's relative weight in placement. Default: the number of cores. */
   readonly capacity: number | undefined
+  /** The services that reports omit. */
+  readonly unreported?: ReadonlySet<string>
 }): Effect.fn.Return<NodeReport, never, Database | ReplicatedLog | LogMember | Load | Server> {
   const database = yield* Database
   const log = yield* ReplicatedLog
@@ -257,7 +259,7 @@ export const make = Effect.fnUntraced(function* (options: {
       role: logStatus.role,
       version: digest.version,
       digest: { index: digest.version, value: digest.digest },
-      services: server.services(),
+      services: server.services().filter(({ name }) => !options.unreported?.has(name)),
       protocol,
       clock: yield* Clock.currentTimeMillis
     })

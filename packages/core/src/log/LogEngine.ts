@@ -82,6 +82,8 @@ export class EngineNode extends Context.Service<
     readonly resident?: ReadonlyArray<string>
     /** If the engine keeps the documents: how many one scan of a write may examine. */
     readonly scanMax?: number
+    /** If false, the node never takes the leadership. Default true. */
+    readonly mayLead?: boolean
   }
 >()("@distri/core/log/EngineNode, which CloudNode.layer provides to its option engine") {}
 

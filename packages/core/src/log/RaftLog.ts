@@ -52,6 +52,7 @@ import {
   replacedError
 } from "./membership/initialState.ts"
 import * as Member from "./membership/logMember.ts"
+import * as NonVoter from "./membership/pure/NonVoter.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
 import { nodeOf } from "./membership/pure/VoterPolicy.ts"
 import * as LogClient from "./raft/internal/logClient.ts"
@@ -74,6 +75,8 @@ export interface Options {
   readonly cluster: ClusterId
   /** The name of this node. */
   readonly node: string
+  /** If false, this node stays a replica, and never bootstraps a log. Default true. */
+  readonly voter?: boolean | undefined
   /**
    * The memory limit for committed entries, counting 64 bytes of overhead each. Default 64 MiB. A node that
    * needs entries no longer in memory gets a snapshot. At the limit, the leader rejects appends until the log
@@ -120,8 +123,9 @@ const heartbeatTicks = 3
 
 const make = Effect.fnUntraced(function* (options: Options) {
   refuseInjectedBugs(options.raft ?? {})
-  const { cluster, node } = options
+  const { cluster, node, voter } = options
   const storage = yield* LogStorage
+  if (voter === false) yield* refuseMemberFolder(storage)
   const transport = yield* RaftTransport
   const { guard } = yield* Halt
   const clock = yield* Clock.Clock
@@ -141,6 +145,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const shared = {
     cluster,
     durability: storage.durability,
+    voter,
     raftNode: () => state.raftNode,
     id,
     started: Effect.suspend(() => Deferred.await(state.started)),
@@ -170,15 +175,9 @@ const make = Effect.fnUntraced(function* (options: Options) {
       Effect.andThen(Effect.orDie(storage.begin(logId, restored)), start(logId, restored)),
     abandon
   })
-  const { discovery, isIsolated } = bootstrap
+  const { cloudDurability, discovery, isIsolated } = bootstrap
   const autopilot = new Autopilot(shared.raftNode, nowMs, limits)
-  yield* Effect.addFinalizer(() =>
-    Effect.suspend(() => {
-      state.isClosed = true
-      state.raftNode?.close("Stopping")
-      return Deferred.succeed(state.started, undefined)
-    })
-  )
+  yield* Effect.addFinalizer(() => close(state))
 
   const info = { engine: "RaftLog", cluster, durability: storage.durability }
   const local = Log.makeLocal({ ...shared, info, storage, guard, snapshotNeeded, compactionNeeded })
@@ -186,7 +185,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const setLeaving = (isLeaving: boolean) => void (state.isLeaving = isLeaving)
   const membership = { ...shared, discovery, autopilot, isIsolated, setLeaving, local }
   const health = new HealthMonitor(membership)
-  const member = { ...Member.make({ ...membership, health }), leaderChanges }
+  const member = { ...Member.make({ ...membership, health, cloudDurability }), leaderChanges }
 
   // `begun` is the log that the storage recovered. Without one, `bootstrap.run` creates or joins a log.
   if (storage.begun !== undefined) yield* start(storage.begun.log, storage.begun.restored)
@@ -195,6 +194,18 @@ const make = Effect.fnUntraced(function* (options: Options) {
   for (const { run } of [bootstrap, autopilot, health]) yield* Effect.forkScoped(guard(run))
   return Context.make(ReplicatedLog, log).pipe(Context.add(LogMember, member))
 })
+
+const refuseMemberFolder = ({ begun }: LogStorage["Service"]): Effect.Effect<void> =>
+  begun !== undefined && NonVoter.hasBeenMember(begun.restored)
+    ? Effect.die(new Error(NonVoter.memberFolderIssue))
+    : Effect.void
+
+const close = (state: MemberState) =>
+  Effect.suspend(() => {
+    state.isClosed = true
+    state.raftNode?.close("Stopping")
+    return Deferred.succeed(state.started, undefined)
+  })
 
 /** Mutable state that the components of the log share. */
 export interface MemberState {

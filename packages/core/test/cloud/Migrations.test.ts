@@ -127,3 +127,21 @@ Keyed.test("[DB72] nodes with a cloud key agree on the schema, and migrate", fun
   const listing = withClientKey.call(ListMigrations, { count: false })
   assert.equal(yield* Keyed.tagOf(listing), "NotAuthorized")
 })
+
+test(
+  "[LM32] a compute-only node delays a migration only while it runs and lists the collection",
+  function* (cloud) {
+    yield* cloud.start(7411, { voter: false })
+    const old = yield* cloud.start(7412, { voter: false, collections: [Before] })
+    yield* cloud.client.collection(Before).add({ euros: 1 })
+    const request = { collection: "prices", force: false }
+    const migrate = Stream.runDrain(cloud.client.stream(Migrate, request))
+    const { message } = yield* Effect.flip(migrate)
+    assert.include(message, "because 127.0.0.1:7412 has another schema;")
+    yield* old.crash
+    yield* Effect.sleep("4 seconds")
+    yield* migrate
+    assert.equal(yield* outdated(cloud), 0)
+  },
+  { collections: [After] }
+)

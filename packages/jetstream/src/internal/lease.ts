@@ -42,7 +42,7 @@ const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e
 export const start = Effect.fnUntraced(function* (
   streams: Streams,
   state: LogState,
-  { address, node }: EngineNode["Service"]
+  { address, mayLead = true, node }: EngineNode["Service"]
 ) {
   let lease = initialLease
   const { get, compareAndSet } = makeRegister(streams, "lease", Lease, lease)
@@ -51,7 +51,7 @@ export const start = Effect.fnUntraced(function* (
   /** The latest revision of the lease that this node has read, and when it first read that revision. */
   let seen = { revision: -1, sinceMs: 0 }
   let renewedAtMs = -Infinity
-  let hasResigned = false
+  let hasResigned = !mayLead
   /** A holder that is set aside stops renewing, so another node takes over after `leaseMs`. */
   let isAside = false
   const isHolder = () => lease.holder?.node === node && lease.holder.address === address

@@ -27,13 +27,13 @@ type Row = NonNullable<EngineStatus["leader"]> & { readonly term: number; readon
 
 export const start = Effect.fnUntraced(function* (
   { query, schema }: Server,
-  { address, node }: EngineNode["Service"]
+  { address, mayLead = true, node }: EngineNode["Service"]
 ) {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const sql = renewSql(schema)
   let lease = { holder: undefined as EngineStatus["leader"], term: 0, endMs: 0 }
-  let hasResigned = false
+  let hasResigned = !mayLead
 
   const renew = Effect.gen(function* () {
     // Counted from before the request, the lease ends here no later than on the server (PG17).

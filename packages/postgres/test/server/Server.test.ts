@@ -324,6 +324,14 @@ describe.concurrent("failures", { tags: "long" }, () => {
     assert.isBelow(Duration.toMillis(duration), 4000)
   })
 
+  test("[LM28] a compute-only node does not take a free lease", function* ({ url }) {
+    const server = yield* open(url)
+    const self = { cluster: ClusterId.make("distri"), address: Address.make("127.0.0.1:1") }
+    const a = yield* Lease.start(server, { ...self, node: "a", mayLead: false })
+    assert.deepStrictEqual([yield* a.leads, a.current().leader], [false, undefined])
+    assert.isTrue(yield* (yield* startLease(server, "b")).leads)
+  })
+
   test("[PG17] a node that cannot renew stops leading before another begins", function* ({
     postgres,
     schema,

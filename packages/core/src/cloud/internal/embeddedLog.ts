@@ -1,35 +1,61 @@
 /** Builds the log that the nodes keep themselves, on disk or in memory. `externalLog.ts` has the alternative. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as SubscriptionRef from "effect/SubscriptionRef"
 import * as RaftLog from "../../log/RaftLog.ts"
+import { RaftTransport } from "../../log/RaftTransport.ts"
 import type { ClusterId } from "../../log/ReplicatedLog.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import * as DiskStorage from "../../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../../log/storage/MemoryStorage.ts"
+import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
+import { NodeTable } from "../../nodes/NodeTable.ts"
 import { restartsOften } from "../../RestartsOften.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
-import { layerRaftTransport } from "../NodeCall.ts"
+import { makeRaftTransport } from "../NodeCall.ts"
 import { NoDisk } from "../NoDisk.ts"
+import { isComputeOnly } from "./computeOnly.ts"
 import { initialState } from "./restore.ts"
 
 /** Each start reads the last segment, writes a copy of it, and fills a spare one (DA24). */
 const segmentBytesFor = (logBytes: number) => (restartsOften() ? 1024 * 1024 : logBytes)
 
 export const embeddedLog = (
-  { data, log, restore }: CloudNodeOptions,
+  { data, log, restore, voter }: CloudNodeOptions,
   { cluster, node }: { readonly cluster: ClusterId; readonly node: NodeId },
-  logBytes: number
+  logBytes: number,
+  seeds: ReadonlyArray<string>
 ) => {
   const { retainedMaxBytes = logBytes, segmentBytes = segmentBytesFor(logBytes) } = log ?? {}
   return Effect.map(initialState(restore), (initial) =>
-    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial })
+    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial, voter })
   ).pipe(
     Layer.unwrap,
-    Layer.provide(layerRaftTransport),
+    Layer.provide(Layer.effect(RaftTransport, transportFor(seeds))),
     Layer.provide(Layer.unwrap(selectLogStorage(data, segmentBytes, node, cluster)))
   )
 }
+
+/** Omits the compute-only nodes that are no seeds, so that neither a bootstrap nor a sole voter waits for them (LM29). */
+const transportFor = (
+  seeds: ReadonlyArray<string>
+): Effect.Effect<RaftTransport["Service"], never, ConnectionPool | NodeTable> =>
+  Effect.map(ConnectionPool, (pool) => {
+    // One more step of the fiber would change the order of events in the simulator.
+    const { nodes } = Context.getUnsafe(Fiber.getCurrent()!.context, NodeTable)
+    /** The pool remembers an address for longer than the table remembers its node. */
+    const omitted = new Set<string>()
+    return makeRaftTransport(pool, (address) => {
+      const node = pool.nodeAt(address)
+      const view = node === undefined ? undefined : SubscriptionRef.getUnsafe(nodes).get(node)
+      if (view !== undefined && isComputeOnly(view.info)) omitted.add(address)
+      else if (view !== undefined) omitted.delete(address)
+      return !omitted.has(address) || seeds.includes(address)
+    })
+  })
 
 const selectLogStorage = Effect.fnUntraced(function* (
   data: string | undefined,

@@ -27,12 +27,14 @@ export const layer = <E>(engine: EngineLayer<E>, self: EngineNode["Service"], op
       Layer.succeed(EngineNode, {
         ...self,
         resident,
+        mayLead: options.voter !== false,
         scanMax: Math.max(options.databaseLimits?.maxScanned ?? 0, scanMaxDefault)
       })
     )
   )
 
 interface Options {
+  readonly voter?: boolean | undefined
   readonly language?: number | undefined
   readonly databaseLimits?: Pick<DatabaseOptions, "maxResultBytes" | "maxScanned"> | undefined
 }

@@ -7,7 +7,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
-import type * as Collection from "../../database/collection/Collection.ts"
 import { Database } from "../../database/node/Database.ts"
 import { Halt } from "../../Halt.ts"
 import { LogMember, noCloudMessage } from "../../log/LogMember.ts"
@@ -27,6 +26,7 @@ import { drain } from "../Drain.ts"
 import * as NodeReport from "../NodeReport.ts"
 import { catchUp } from "./catchUp.ts"
 import { createCollections } from "./collections.ts"
+import * as ComputeOnly from "./computeOnly.ts"
 import { registerMetrics } from "./nodeMetrics.ts"
 import { enforceDenyList } from "./denyList.ts"
 import { makeDiagnose } from "./diagnose.ts"
@@ -35,9 +35,8 @@ import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
 
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
-interface Options {
+interface Options extends ComputeOnly.Options {
   readonly capacity?: number
-  readonly collections?: ReadonlyArray<Collection.Any>
   readonly data?: string | undefined
   readonly drainTimeout?: Duration.Input
   readonly leaveOnStop?: boolean | undefined
@@ -58,7 +57,8 @@ export const startNode = Effect.fnUntraced(function* (
   const drainTimeout = Duration.millis(millisOf(options.drainTimeout ?? "25 seconds"))
   const report = yield* NodeReport.make({
     self: names.self,
-    capacity: options.capacity
+    capacity: options.capacity,
+    unreported: ComputeOnly.unreportedServices(options)
   })
   const { integrity } = yield* Database
   tellSimulator({ findReplicaProblem: integrity?.findProblem })

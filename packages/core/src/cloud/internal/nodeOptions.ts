@@ -26,6 +26,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       },
       raft: true
     },
+    voter: Options.boolean,
     leaveOnStop: Options.boolean,
     capacity: true,
     collections: true,
@@ -65,6 +66,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
       directory: "data",
       folder: "data",
       dbLimits: "databaseLimits",
+      computeOnly: "write voter: false",
       migrate: "migrateAfter",
       shutdownTimeout: "drainTimeout",
       callers: "give callers to each service, and database and backup to the node",

@@ -121,11 +121,14 @@ const CheckedOptions = Schema.Struct({
   database: OptionalCallers,
   backup: OptionalCallers,
   restore: Schema.optional(Schema.NonEmptyString),
-  // These two are declared only for the filter below.
+  // These three are declared only for the filter below.
+  voter: Schema.optional(Schema.Unknown),
   log: Schema.optional(Schema.Unknown),
   engine: Schema.optional(Schema.Unknown)
 }).check(
   Schema.makeFilter((options) => {
+    if (options.voter === false && options.restore !== undefined)
+      return "a node with voter: false starts no cloud, so it cannot restore a backup; give restore (DISTRI_RESTORE) only to the other nodes"
     if (options.engine === undefined) return true
     if (!Layer.isLayer(options.engine))
       return "engine must be a layer, such as JetStreamLog.layer({ servers })"
@@ -151,6 +154,17 @@ export const optionsIssue = (options: unknown): string | undefined => {
   return Result.isFailure(result)
     ? `a node cannot run with these options: ${result.failure.message}`
     : undefined
+}
+
+/** Throws if a compute-only node has no way to find its cloud. */
+export const requireSeeds = (
+  { engine, voter }: { readonly engine?: unknown; readonly voter?: boolean | undefined },
+  otherSeeds: ReadonlyArray<string>
+): void => {
+  if (voter === false && engine === undefined && otherSeeds.length === 0)
+    throw new Error(
+      "a node with voter: false starts no cloud, so it needs the address of another node; add one to seeds (DISTRI_NODES)"
+    )
 }
 
 /** Parses the option `advertise`, if it is set. */

@@ -24,6 +24,7 @@ import { type ClusterId, LogId } from "../ReplicatedLog.ts"
 import { type InitialState, initialStateIdOf, install, newLogId } from "./initialState.ts"
 import * as PollPeers from "./pollPeers.ts"
 import type { PollResult } from "./pollPeers.ts"
+import * as NonVoter from "./pure/NonVoter.ts"
 import { hasLogData, fullMeshMax } from "./pure/PollTargets.ts"
 import { nodeOf, voterCountFor } from "./pure/VoterPolicy.ts"
 
@@ -69,6 +70,8 @@ interface Options {
   readonly id: string
   readonly durability: JoinRequest["durability"]
   readonly votersMax: number
+  /** If false, this node only joins, and never as a member. */
+  readonly voter?: boolean | undefined
   /** The backup that a new cloud starts from. */
   readonly initial?: InitialState | undefined
   readonly transport: RaftTransport["Service"]
@@ -88,10 +91,12 @@ export interface Bootstrap {
   readonly discovery: () => Discovery
   /** Whether every known address has refused connections for `isolatedAfterMs`. */
   readonly isIsolated: () => boolean
+  /** Where the members keep the log. Only a node with `voter: false` may keep its own copy elsewhere. */
+  readonly cloudDurability: () => JoinRequest["durability"]
 }
 
 export const make = Effect.fnUntraced(function* (options: Options) {
-  const { raftNode, durability, abandon, id, isLeaving, nowMs, transport } = options
+  const { raftNode, abandon, id, isLeaving, nowMs, transport } = options
   const random = yield* SecureRandom.SecureRandom
   const warn = makeWarn(nowMs)
   const startedMs = nowMs()
@@ -107,6 +112,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   /** These logs are never rejoined: this node has forgotten its votes in them, and could vote twice. */
   const abandonedLogs = new Set<LogId>()
   let discovery: Discovery = toDiscovery([], [])
+  let { durability } = options
   /** The current period in which every address has refused connections, if there is one. */
   let outage: { readonly startMs: number; readonly endMs: number } | undefined
 
@@ -120,6 +126,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       members: membersOf(raftNode())
     })
     const { replies, isRefused: didAllRefuse, unreachable } = result
+    if (options.voter === false) durability = NonVoter.durabilityOfMembers(replies) ?? durability
     const raft = raftNode()
     // The log that this node has joined, if it has not received any data of it yet.
     const emptyLog = raft?.isEmpty === true ? LogId.make(raft.log) : undefined
@@ -135,7 +142,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     if (!isCloudRecreated && discovery.members.length > 0) lastMembers = discovery.members
     // Only refused connections count. A timeout, or time without polls, does not show that nodes are down.
     outage = didAllRefuse ? { startMs: outage?.startMs ?? nowMs(), endMs: nowMs() } : undefined
-    const abandonableLog = durability === "memory" ? emptyLog : undefined
+    const abandonableLog = options.durability === "memory" ? emptyLog : undefined
     if (abandonedLogDetector.isAbandoned(abandonableLog, result, nowMs())) {
       if (!(yield* abandon)) return undefined
       abandonedLogs.add(abandonableLog!)
@@ -143,14 +150,12 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     }
     if (raft !== undefined) {
       const other = replies.find(({ log }) => log !== undefined && log !== raft.log)
-      if (other !== undefined)
-        return yield* warn(
-          isCloudRecreated ? cloudRecreatedWarning(other) : foreignLogWarning(other)
-        )
+      const otherLogWarning = isCloudRecreated ? cloudRecreatedWarning : foreignLogWarning
+      if (other !== undefined) return yield* warn(otherLogWarning(other))
       const hasLeader = raft.isMemberWithLeader || discovery.leader !== undefined
       return yield* hasLeader
         ? Effect.void
-        : warn(noLeaderWarning(options, votersOf(raft, lastMembers), result))
+        : warn(noLeaderWarning({ durability, id }, votersOf(raft, lastMembers), result))
     }
     if (isLeaving()) return undefined
     yield* joinOrCreateCloud(options, random, warn, result, joinableLog)
@@ -169,18 +174,20 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   }).pipe(Effect.forever)
 
   const isIsolated = () => outage !== undefined && outage.endMs - outage.startMs >= isolatedAfterMs
-  return { run, discovery: () => discovery, isIsolated } satisfies Bootstrap
+  const cloudDurability = () => durability
+  return { run, discovery: () => discovery, isIsolated, cloudDurability } satisfies Bootstrap
 })
 
 /** Builds the poll request. A leaving node polls too, because it keeps serving for a while. */
 const buildRequest = (
-  { cluster, raftNode, durability, id, isLeaving }: Options,
+  { cluster, raftNode, durability, id, isLeaving, voter }: Options,
   isRejoining: boolean
 ): JoinRequest => ({
   cluster,
   id,
   durability,
   ...(raftNode()?.isEmpty === false && { log: LogId.make(raftNode()!.log) }),
+  ...(voter === false && { log: NonVoter.log }),
   // `false` withdraws an earlier request to leave.
   ...(isLeaving() ? { leaves: true } : isRejoining && { leaves: false })
 })
@@ -205,12 +212,12 @@ const joinOrCreateCloud = Effect.fnUntraced(function* (
   { replies, unreachable }: PollResult,
   joinableLog: LogId | undefined
 ) {
-  const { id, initialize } = options
-  const mismatch = mismatchWarning(options, replies, joinableLog)
+  const { id, initialize, voter = true } = options
+  const mismatch = voter ? mismatchWarning(options, replies, joinableLog) : undefined
   if (mismatch !== undefined) return yield* warn(mismatch)
   if (joinableLog !== undefined) return yield* initialize(joinableLog, joiningState)
   // Compare the names that the nodes report, because one node can have several addresses.
-  const isBootstrapNode = replies.every((other) => nodeOf(id) < nodeOf(other.id))
+  const isBootstrapNode = voter && replies.every((other) => nodeOf(id) < nodeOf(other.id))
   if (unreachable.length > 0)
     return yield* warn(
       isBootstrapNode ? bootstrapWarning(unreachable) : joiningWarning(unreachable)
@@ -302,7 +309,7 @@ const describeStorage = (durability: string) => (durability === "memory" ? "in m
 
 /** A voter that has lost its data replies with another id, so a slow election is not taken for a loss (LM27). */
 const noLeaderWarning = (
-  { durability, id }: Options,
+  { durability, id }: Pick<Options, "durability" | "id">,
   voters: ReadonlyArray<string>,
   { replies, unreachable }: PollResult
 ) => {

@@ -28,6 +28,8 @@ export interface Options {
   readonly cluster: ClusterId
   readonly durability: JoinRequest["durability"]
   readonly id: IncarnationId
+  /** If false, this node is never a member. */
+  readonly voter?: boolean | undefined
   /** Undefined while this node has not created or joined a log. */
   readonly raftNode: () => RaftNode | undefined
   /** The name of the leader, if known. */
@@ -85,6 +87,8 @@ export const leave = (options: Options): Effect.Effect<void, Unavailable> =>
 export const leaveForShutdown = (options: Options): Effect.Effect<void, Unavailable> =>
   Effect.suspend(() => {
     const { raftNode, id, setLeaving } = options
+    // An announcement would make it count towards the size of the cloud.
+    if (options.voter === false) return Effect.void
     const voters = raftNode()?.view.configuration.voters ?? []
     const isSoleVoter = voters.length === 1 && voters[0] === id
     const leavingSinceMs = options.nowMs()

@@ -15,6 +15,7 @@ import { type Discovery, leaderOf } from "./bootstrap.ts"
 import type { HealthMonitor } from "./healthMonitor.ts"
 import { transferLeadership, pollUntil } from "./leadershipTransfer.ts"
 import * as Leave from "./leave.ts"
+import * as NonVoter from "./pure/NonVoter.ts"
 import { nodeOf } from "./pure/VoterPolicy.ts"
 
 interface Options extends Omit<Leave.Options, "leader"> {
@@ -23,6 +24,8 @@ interface Options extends Omit<Leave.Options, "leader"> {
   /** This node's own log. It rejects what it cannot serve locally, instead of forwarding it. */
   readonly local: ReplicatedLog["Service"]
   readonly health: Pick<HealthMonitor, "answer" | "current">
+  /** `Bootstrap.cloudDurability`, with which a joining node compares its own. Default: `durability`. */
+  readonly cloudDurability?: () => JoinResponse["durability"]
 }
 
 export const make = (options: Options): LogMember["Service"] => {
@@ -31,6 +34,7 @@ export const make = (options: Options): LogMember["Service"] => {
   const hasRole = () => {
     const raft = raftNode()
     if (raft === undefined) return false
+    if (options.voter === false) return true
     const isVoter = raft.view.configuration.voters.includes(id)
     // A learner that follows a leader has no final role yet.
     return isVoter || (!raft.isMemberWithLeader && discovery().isNeeded === false)
@@ -92,13 +96,14 @@ const answerPoll = (options: Options, request: JoinRequest): JoinResponse => {
   }
   // The request shows that the caller is up, so the transport may redial it at once.
   transport.resetBackoff(nodeOf(request.id))
-  if (raft === undefined) return { id, durability, members: [] }
+  if (raft === undefined)
+    return options.voter === false ? NonVoter.abstain(request) : { id, durability, members: [] }
   const { learners, voters } = raft.view.configuration
   const leader = leaderOf(raft, discovery())
   const wanted = autopilot.needsMember(request.id)
   return {
     id,
-    durability,
+    durability: options.cloudDurability?.() ?? durability,
     log: LogId.make(raft.log),
     holds: !raft.isEmpty,
     members: raft.isMemberWithLeader ? [...voters, ...learners] : discovery().members,

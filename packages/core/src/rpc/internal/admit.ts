@@ -57,6 +57,8 @@ interface AdmitOptions {
   readonly endpoints: ReadonlyMap<string, Endpoint>
   readonly callers: (endpoint: Endpoint) => Callers
   readonly forOperator: ReadonlySet<string>
+  /** Refuses those of `forOperator` as not found: a client then tries another node, unlike after `NotAuthorized`. */
+  readonly defersAccess?: boolean
   /** Called if a service's `callers` function throws or returns an invalid value. */
   readonly onCallersDefect: (service: string, defect: unknown) => void
   readonly failures: FailureSink
@@ -93,7 +95,8 @@ export const makeAdmit = (
   const admit: Admit = (caller, head, respond, open) => {
     const { mode, service } = head.target
     const endpoint = endpoints.get(service)
-    if (endpoint === undefined) {
+    const isDeferred = options.defersAccess && options.forOperator.has(service)
+    if (endpoint === undefined || (isDeferred && !mayCall(service, caller))) {
       const names = advertisedEndpoints(endpoints)
         .filter((offered) => denialReasonFor(offered, caller) === undefined)
         .map(({ name }) => name)

@@ -85,7 +85,8 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
     voters: { present: voters.length - absentVoters.length, total: voters.length },
     version: mostUpToDate?.version,
     writesPerSecond: leader && byName.get(leader.node)!.rate(({ stats }) => stats.version),
-    durability: mostUpToDate?.durability,
+    // A compute-only node may keep its copy in memory, whatever the voters do.
+    durability: (leader ?? mostUpToDate)?.durability,
     servers: engine?.servers,
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),

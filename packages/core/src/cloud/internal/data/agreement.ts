@@ -10,8 +10,10 @@ import { LogMember } from "../../../log/LogMember.ts"
 import { ConnectionPool } from "../../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../../nodes/NodeTable.ts"
 import * as Shape from "../../../rpc/codec/Shape.ts"
+import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import { ListMigrations } from "../../DataServices.ts"
 import { callNode } from "../../NodeCall.ts"
+import { ComputeOnly, isComputeOnly } from "../computeOnly.ts"
 import { isRunning } from "../otherNodes.ts"
 
 /** A corrected upgrade counts as another schema. */
@@ -31,7 +33,7 @@ export const make = Effect.fnUntraced(function* (self: string) {
     const all = new Set([...voters, ...learners, ...running.map(({ info }) => info.node)])
     return [...all].filter((node) => node !== self).toSorted()
   })
-  const dissentOf = (definition: Any, node: string) =>
+  const compareSchemas = (definition: Any, node: string) =>
     callNode(pool.connectToNode(node))(ListMigrations, { count: false }).pipe(
       Effect.timeout("5 seconds"),
       Effect.match({
@@ -45,6 +47,20 @@ export const make = Effect.fnUntraced(function* (self: string) {
             : [`${node} does not answer`]
       })
     )
+  /** A compute-only node has a say only in the collections that it lists (LM32). */
+  const dissentOf = (definition: Any, node: string): Effect.Effect<ReadonlyArray<string>> => {
+    const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
+    if (view === undefined || !isComputeOnly(view.info)) return compareSchemas(definition, node)
+    return callNode(pool.connectToNode(node))(ComputeOnly, undefined).pipe(
+      Effect.timeout("5 seconds"),
+      Effect.map((names) => names.includes(definition.collection)),
+      // Such nodes are killed at any time, which must not restart the delay of a migration.
+      Effect.orElseSucceed(() => view.status === "up"),
+      Effect.flatMap((hasSay) =>
+        hasSay ? compareSchemas(definition, node) : Effect.succeed<Array<string>>([])
+      )
+    )
+  }
   const findDissent: FindDissent = (definition) =>
     Effect.flatMap(others, (all) =>
       Effect.map(

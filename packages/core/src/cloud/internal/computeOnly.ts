@@ -1,0 +1,62 @@
+/**
+ * Sets a node with `voter: false` apart, outside the log. `log/membership/pure/NonVoter.ts` has the log's side.
+ *
+ * Such a node may run a smaller program than the others. It then knows neither the schemas nor who may use the
+ * database, so it leaves the calls that depend on them to the other nodes (LM31).
+ */
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Schema from "effect/Schema"
+import { DatabaseServices, DescribeCollection } from "../../database/node/DatabaseServices.ts"
+import { languageOfService } from "../../database/node/DatabaseServicesV2.ts"
+import * as Service from "../../rpc/Service.ts"
+import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
+import type { CloudNodeOptions } from "../CloudNode.ts"
+import { ListMigrations } from "../DataServices.ts"
+import { editServices } from "../EditServices.ts"
+import { GateService } from "../GateService.ts"
+import type { NodePart } from "../NodePart.ts"
+
+export type Options = Pick<CloudNodeOptions, "collections" | "database" | "voter">
+
+/**
+ * Returns the names of the node's `collections`. By offering it, a node also reports that it never votes: older
+ * nodes would drop a new field from the reports that they forward.
+ */
+export class ComputeOnly extends Service.make("distri/ComputeOnly", {
+  // Reports omit a service whose callers are "nodes".
+  callers: Service.callersOf(Service.optionsOf(ListMigrations)),
+  repeat: "read",
+  always: true,
+  success: Schema.Array(Schema.String)
+}) {}
+
+export const isComputeOnly = memoize(({ services }: UpdateInfo): boolean =>
+  services.some(({ name }) => name === ComputeOnly._tag)
+)
+
+const collectionsOf = ({ collections }: Options) =>
+  [collections ?? []].flat().map(({ collection }) => collection)
+
+export const partsFor = (options: Options): Array<NodePart> => {
+  if (options.voter !== false) return []
+  const handlers = ComputeOnly.toLayer(() => Effect.succeed(collectionsOf(options))) as never
+  return [{ services: [ComputeOnly], collections: [], isPrivate: false, handlers }]
+}
+
+/** Whether the node admits no client to the database, and lets the other nodes decide about them. */
+export const defersAccess = ({ database, voter }: Options): boolean =>
+  voter === false && database === undefined
+
+/** The services that the node's reports omit, so that placement chooses other nodes for them. */
+export const unreportedServices = (options: Options): ReadonlySet<string> => {
+  if (options.voter !== false) return new Set()
+  const edits = editServices.map(({ _tag }) => _tag)
+  if (collectionsOf(options).length > 0) return new Set(edits)
+  const ofDatabase = defersAccess(options) ? [...DatabaseServices.requests.keys()] : []
+  return new Set([...edits, GateService._tag, ...ofDatabase.filter((name) => !showsRelease(name))])
+}
+
+/** Other nodes tell this node's release and language by these. */
+const showsRelease = (service: string) =>
+  service === DescribeCollection._tag || languageOfService(service) > 1
