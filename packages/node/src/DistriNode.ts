@@ -77,6 +77,7 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * - `DISTRI_NAME`: the node's name. Default: its address. If the node has moved, set it to the old address.
  * - `DISTRI_DATA`: the folder for its data. Default: none, so the data is only in memory.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
+ * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.
  * - `DISTRI_STORAGE`: where files and scheduled backups go: a folder, or `s3://BUCKET/PREFIX`. Default: none.
  *
  * The node listens on all interfaces, unless its address is a loopback address. If a setting is invalid, the

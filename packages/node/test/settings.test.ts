@@ -173,3 +173,19 @@ it.effect("[DA14] only a test runs without a real secret", () =>
     assert.strictEqual(yield* inTest, yield* inTest)
   })
 )
+
+const withVoter = (DISTRI_VOTER: string) =>
+  on({ DISTRI_VOTER, DISTRI_NODES: "a:7400", DISTRI_SELF: "b:7400" })(Settings.readForNode)
+
+it.effect("[LM30] DISTRI_VOTER is true or false, and the node need not be listed", () =>
+  Effect.gen(function* () {
+    for (const text of ["false", " False ", "0", "no", "OFF"])
+      assert.deepInclude(yield* withVoter(text), { voter: false, seeds: ["a:7400"] })
+    for (const text of ["true", "1", "yes", "on"]) assert.isTrue((yield* withVoter(text)).voter)
+    assert.notProperty(yield* withVoter(""), "voter")
+    assert.include(
+      (yield* Effect.flip(withVoter("never"))).message,
+      `DISTRI_VOTER: "never" is neither`
+    )
+  })
+)

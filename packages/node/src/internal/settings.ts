@@ -52,6 +52,8 @@ export interface Settings {
   readonly data: string | undefined
   /** The path of the backup that a new cloud starts from. Absent if `DISTRI_RESTORE` is unset or empty. */
   readonly restore?: string
+  /** False for a compute-only node. Absent if `DISTRI_VOTER` is unset or empty. */
+  readonly voter?: boolean
   /** Absent if `DISTRI_STORAGE` is unset or empty. */
   readonly storage?: Layer.Layer<Storage>
 }
@@ -91,10 +93,23 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
+    ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
+})
+
+const readVoter: Effect.Effect<Pick<Settings, "voter">, SettingRefused> = Effect.gen(function* () {
+  yield* warnOfMisspelt("DISTRI_VOTER")
+  const text = (yield* Environment).DISTRI_VOTER?.trim()
+  if (!text) return {}
+  if (/^(true|yes|on|1)$/i.test(text)) return { voter: true }
+  if (/^(false|no|off|0)$/i.test(text)) return { voter: false }
+  return yield* settingError(
+    "DISTRI_VOTER",
+    `"${text}" is neither true nor false; write false for a compute-only node, or unset it`
+  )
 })
 
 const readStorage = Effect.fnUntraced(
