@@ -43,6 +43,7 @@ test("[LM28] they join, serve, stop and crash, and the members stay the same", f
   assert.isBelow((yield* Clock.currentTimeMillis) - startedMs, 2000)
   yield* Effect.sleep("2 seconds")
   assert.equal(yield* roleOf(other), "replica")
+  assert.isTrue((yield* (yield* startClient([7401])).collectStats).has(address(7302)))
   yield* other.crash
   yield* Effect.sleep("12 seconds")
   assert.deepEqual((yield* cloud.leader.node.stats).voters, [address(7401)])
