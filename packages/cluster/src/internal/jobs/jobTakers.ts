@@ -1,10 +1,14 @@
 /**
  * Gives jobs to the workers of this node that wait for one, the _takers_. For each queue that has takers, one fiber
- * waits until the replica has a job that is due, and then claims one for each taker with a single write (WF25).
+ * waits until the replica has a job that is due, and then claims one for each taker with a single write (WF25),
+ * up to this node's share (`pure/JobShare.ts`).
  */
 import { tellSimulator } from "@distri/core/cloud/Simulator"
 import { Database } from "@distri/core/database/node/Database"
 import type { ReadError, WriteError } from "@distri/core/database/protocol/DatabaseError"
+import { pageMax } from "@distri/store/command/Limits"
+import * as Base from "@distri/store/state/Base"
+import * as Tree from "@distri/store/tree/Tree"
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -12,7 +16,9 @@ import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import * as Scope from "effect/Scope"
-import { fromLocalReplica, type Job, Jobs, retryTransient } from "../collections.ts"
+import { fromLocalReplica, type Job, Jobs, Leases, retryTransient } from "../collections.ts"
+import { dateOf } from "../envelopes.ts"
+import { JobShare } from "../pure/JobShare.ts"
 import * as Poison from "../pure/Poison.ts"
 import type { Trials } from "../trials.ts"
 import { noteTaken } from "./currentJob.ts"
@@ -36,6 +42,8 @@ const aheadPauseMs = 50
 interface Taker {
   readonly served: Deferred.Deferred<Held, ReadError | WriteError>
   held?: Held
+  /** Tells the share that the job has ended. */
+  onEnd?: () => void
 }
 
 /** The takers of one queue, in the order of their arrival. */
@@ -44,10 +52,15 @@ interface Desk {
   readonly changed: Latch.Latch
   /** A job that is due before this time opens `changed`. */
   sleepsUntilMs: number
+  readonly share: JobShare
+  /** Whether it waits for other nodes to claim. A new taker then opens `changed`. */
+  isHoldingBack?: boolean
 }
 
+const monotonicMsOf = (clock: Clock.Clock) => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
+
 /** Builds a function that waits, without writing, until a job seems due or the desk has no takers. */
-const makeAwaitDue = Effect.map(Database, ({ documents, host }) =>
+const makeAwaitDue = ({ documents, host }: Database["Service"]) =>
   Effect.fnUntraced(function* (queue: string, desk: Desk, wasEarly: boolean) {
     const query = { collection: Jobs.collection, filter: { state: "pending", queue } }
     for (let pauseMs = wasEarly ? aheadPauseMs : 0; desk.takers.size > 0; pauseMs = 0) {
@@ -68,29 +81,74 @@ const makeAwaitDue = Effect.map(Database, ({ documents, host }) =>
         : Effect.timeoutOption(desk.changed.await, Math.ceil(Math.min(leftMs, sleepMaxMs)))
     }
   })
-)
 
-const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
-  const awaitDue = yield* makeAwaitDue
-  const fork = yield* FiberSet.makeRuntime()
-  const desks = new Map<string, Desk>()
+/** Builds a function that tells how many jobs to claim at most. Before it returns 0, it gives the other nodes time. */
+const makeAwaitShare = ({ documents, host }: Database["Service"], clock: Clock.Clock) =>
+  Effect.fnUntraced(function* (queue: string, desk: Desk) {
+    const { collections, time } = host!.current()
+    const leases = Tree.get(collections, Leases.collection)
+    const runners = leases === undefined ? 1 : Base.size(leases)
+    const view = { runners, free: desk.takers.size, nowMs: monotonicMsOf(clock) }
+    const enough = desk.share.enough(view)
+    if (enough <= 1) return Infinity
+    const at = { $lte: dateOf(Math.max(time, clock.currentTimeMillisUnsafe())) }
+    const backlog = Math.min(enough + runners, pageMax)
+    const { found } = yield* documents.read(
+      { collection: Jobs.collection, filter: { state: "pending", queue, at }, sort: earliestFirst },
+      { ...fromLocalReplica, limit: backlog }
+    )
+    if (found.length === backlog) {
+      desk.share.sawBacklog(view.nowMs)
+      return Infinity
+    }
+    const due = found.map(({ document }) => (document as Job)._id)
+    const { limit, waitMs } = desk.share.decide(view, due)
+    desk.isHoldingBack = waitMs > 0
+    if (waitMs > 0) yield* Effect.timeoutOption(desk.changed.await, waitMs)
+    desk.isHoldingBack = false
+    return limit
+  })
+
+/** Tells the desks and the shares of the changes of their jobs. */
+const keepInformed = (desks: ReadonlyMap<string, Desk>, shares: ReadonlyMap<string, JobShare>) => {
   const wakeWorkers = () => desks.forEach(({ changed }) => changed.openUnsafe())
   tellSimulator({ wakeWorkers })
-  yield* followJobs({
-    onChange: ({ after }) => {
+  return followJobs({
+    onChange: ({ after, before, id }) => {
       const job = after?.document as Job | undefined
+      if (before !== undefined) shares.get((before.document as Job).queue)?.claimed.delete(id)
+      if (job?.claim !== undefined) shares.get(job.queue)?.claimed.add(id)
       // Release 0.1.0 adds a job without `at`, which the next change of the same entry sets (WF48).
       if (job?.state !== "pending" || job.at === undefined) return
       const desk = desks.get(job.queue)
       if (desk !== undefined && job.at.getTime() < desk.sleepsUntilMs) desk.changed.openUnsafe()
     },
-    onMissed: wakeWorkers
+    onMissed: () => {
+      shares.forEach(({ claimed }) => claimed.clear())
+      wakeWorkers()
+    }
   })
+}
+
+const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
+  const clock = yield* Clock.Clock
+  const database = yield* Database
+  const [awaitDue, awaitShare] = [makeAwaitDue(database), makeAwaitShare(database, clock)]
+  const fork = yield* FiberSet.makeRuntime()
+  const desks = new Map<string, Desk>()
+  /** A share outlives its desk, which ends when all workers are busy. */
+  const shares = new Map<string, JobShare>()
+  yield* keepInformed(desks, shares)
 
   /** Returns how many jobs it has claimed. Those whose takers have left meanwhile go back. */
-  const handOut = Effect.fnUntraced(function* (queue: string, { takers }: Desk) {
+  const handOut = Effect.fnUntraced(function* (
+    queue: string,
+    { share, takers }: Desk,
+    limit: number
+  ) {
     if (takers.size === 0) return 0
-    const all = yield* claims.claim(queue, Math.min(takers.size, jobsPerClaimMax))
+    const all = yield* claims.claim(queue, Math.min(takers.size, limit, jobsPerClaimMax))
+    const beganMs = monotonicMsOf(clock)
     const surplus: Array<Held> = []
     for (const held of all) {
       const [taker] = takers
@@ -98,6 +156,8 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
       else {
         takers.delete(taker)
         taker.held = held
+        share.began()
+        taker.onEnd = () => share.ended(beganMs, monotonicMsOf(clock))
         Deferred.doneUnsafe(taker.served, Exit.succeed(held))
       }
     }
@@ -109,8 +169,9 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
     let wasEarly = false
     const round = Effect.gen(function* () {
       yield* awaitDue(queue, desk, wasEarly)
+      const limit = yield* awaitShare(queue, desk)
       yield* trials.awaitOpen
-      wasEarly = (yield* handOut(queue, desk)) === 0
+      wasEarly = limit > 0 && (yield* handOut(queue, desk, limit)) === 0
     })
     while (desk.takers.size > 0) {
       // Lets the other workers arrive whose outcomes were stored by the same entry.
@@ -128,8 +189,12 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
   return {
     join: (queue: string, taker: Taker): void => {
       const known = desks.get(queue)
+      if (known?.isHoldingBack === true) known.changed.openUnsafe()
       if (known !== undefined) return void known.takers.add(taker)
-      const desk = { takers: new Set([taker]), changed: Latch.makeUnsafe(), sleepsUntilMs: 0 }
+      const share = shares.get(queue) ?? new JobShare()
+      shares.set(queue, share)
+      const takers = new Set([taker])
+      const desk = { takers, share, changed: Latch.makeUnsafe(), sleepsUntilMs: 0 }
       desks.set(queue, desk)
       fork(serve(queue, desk))
     },
@@ -148,6 +213,7 @@ export const makeTake = Effect.fnUntraced(function* (claims: Claims, trials: Tri
     const taker: Taker = { served: Deferred.makeUnsafe() }
     const finalizer = Scope.addFinalizerExit(scope, (exit) => {
       desks.leave(queue, taker)
+      taker.onEnd?.()
       return taker.held === undefined ? Effect.void : claims.finish(taker.held, exit, options)
     })
     return Effect.flatMap(finalizer, () => {
