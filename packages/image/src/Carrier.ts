@@ -148,7 +148,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
       Effect.suspend(() => {
         throwIfIssue(findInHideOptions(hideOptions))
         return hideOptions.carrier === "none"
-          ? Effect.sync(() => Envelope.toBytes(sealed))
+          ? toBareEnvelope(sealed)
           : admission.run(inputBytesOf(sealed, hideOptions), (reserve) =>
               hideInPicture(sealed, hideOptions, reserve)
             )
@@ -159,6 +159,10 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
         : admission.run(0, (reserve) => Find.extractBody(file, reserve))
   })
 })
+
+/** `Envelope.toBytes`, in slices. */
+const toBareEnvelope = ({ body, sealId }: Envelope.SealedBody) =>
+  Sliced.run(Sliced.concat(EnvelopeHeader.write(/* bits */ 0, sealId, body.length), body))
 
 interface ResolvedCover extends Cover.CoverInfo {
   readonly pixels: Effect.Effect<Cover.Pixels, CoverError>
@@ -185,7 +189,7 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
   ): Effect.fn.Return<ResolvedCover, CoverError> {
     if (file === undefined) return defaultCover
     const info = yield* Cover.inspect(file)
-    const hash = yield* digest.digestHex(Digest.sha256, file)
+    const hash = yield* Vips.withPoolThread(hashInPieces(digest, file))
     const cached = cache.get(hash)
     if (cached !== undefined) return fromPixels(cached)
     return {
@@ -193,6 +197,19 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
       pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
     }
   })
+})
+
+const hashPieceBytes = 1 << 20
+
+/** WebCrypto copies its input on the main thread, so each piece gets its own hash. */
+const hashInPieces = Effect.fnUntraced(function* (
+  digest: Digest.Digest["Service"],
+  file: Uint8Array
+) {
+  let hashes = ""
+  for (let from = 0; from < file.length; from += hashPieceBytes)
+    hashes += yield* digest.digestHex(Digest.sha256, file.subarray(from, from + hashPieceBytes))
+  return hashes
 })
 
 const generateLandscape: Effect.Effect<Cover.Pixels> = Effect.suspend(() => {

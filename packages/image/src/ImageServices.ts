@@ -13,6 +13,7 @@ import * as Aead from "effect/crypto/Aead"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
@@ -20,6 +21,7 @@ import { Carrier, type CarrierOptions } from "./Carrier.ts"
 import { HideOptions } from "./HideOptions.ts"
 import { type CoverError, ImageError } from "./ImageError.ts"
 import { findInHideOptions } from "./internal/options.ts"
+import * as Sliced from "./internal/sliced.ts"
 
 /**
  * The default content limit of `Encrypt` and `Hide`: 4 MiB. By default, each colour byte holds 2 bits of
@@ -98,7 +100,9 @@ export class Encrypt extends Service.make("Encrypt", {
   concurrency: "cores",
   bytes: {
     decode: decodeRequest,
-    encode: ({ file, key }) => Effect.sync(() => Envelope.join(key, file))
+    // `Envelope.join`, in slices.
+    encode: ({ file, key }) =>
+      Effect.suspend(() => Sliced.run(Sliced.concat(Redacted.value(key), file)))
   }
 }) {}
 
@@ -158,7 +162,11 @@ const handlers = ImageServices.toLayer(
       Encrypt: Effect.fnUntraced(function* ({ data, options }) {
         yield* checkContentSize(data.length, options)
         const { key, ...sealed } = yield* encryptionLock.withPermit(
-          Effect.provideContext(Envelope.seal(data), crypto)
+          // Keeps a large first copy out of the turn that has read the request, or ended the previous call.
+          Effect.andThen(
+            data.length > Sliced.sliceBytes ? Effect.yieldNow : Effect.void,
+            Effect.provideContext(Envelope.seal(data), crypto)
+          )
         )
         const file = yield* carrier.hide(sealed, options)
         return { file, key, sealId: sealed.sealId }

@@ -71,15 +71,14 @@ export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | 
   Effect.catchTag(decodePixels(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (error) =>
     // Some cameras leave out the JPEG end marker, so retry with one. If pixel data is missing too, the
     // decoder warns, and the retry fails on that warning.
-    formatOf(bytes) === "jpeg" ? decodePixels(withEndMarker(bytes), "warning") : Effect.fail(error)
+    formatOf(bytes) === "jpeg"
+      ? Effect.flatMap(Sliced.run(Sliced.concat(bytes, jpegEndMarker)), (repaired) =>
+          decodePixels(repaired, "warning")
+        )
+      : Effect.fail(error)
   )
 
-const withEndMarker = (jpeg: Uint8Array) => {
-  const repaired = new Uint8Array(jpeg.length + 2)
-  repaired.set(jpeg)
-  repaired.set([0xff, 0xd9], jpeg.length)
-  return repaired
-}
+const jpegEndMarker = Uint8Array.of(0xff, 0xd9)
 
 const decodePixels = (bytes: Uint8Array, failOn: "error" | "warning") =>
   Vips.run(
@@ -122,16 +121,16 @@ const resize = ({ height, samples, width }: Pixels, target: Size) =>
       .toBuffer()
   )
 
-/** Copies the centre of the cover, and yields after about every megabyte. */
+/** Copies the centre of the cover. */
 function* cropCentre(cover: Pixels, target: Size): Generator<void, Uint8Array> {
   const stride = target.width * 3
   const samples = new Uint8Array(stride * target.height)
   const leftSamples = ((cover.width - target.width) >> 1) * 3
   const top = (cover.height - target.height) >> 1
-  const sliceRows = Math.ceil((1 << 20) / stride)
+  const sliceRows = Math.min(Math.ceil(Sliced.sliceBytes / stride), Sliced.sliceItems)
   for (let y = 0; y < target.height; y++) {
     const offset = (top + y) * cover.width * 3 + leftSamples
-    samples.set(cover.samples.subarray(offset, offset + stride), y * stride)
+    yield* Sliced.copy(cover.samples.subarray(offset, offset + stride), samples, y * stride)
     if (y % sliceRows === sliceRows - 1) yield
   }
   return samples

@@ -2,7 +2,7 @@
  * An LRU cache of decoded covers (the pictures in which data is hidden), so that a cover sent with every call
  * is decoded only once.
  *
- * The key is the SHA-256 of the file, so a hit gives a caller only the pixels of a file that it has sent.
+ * The key has the SHA-256 of each MiB, so a hit gives a caller only the pixels of a file that it has sent.
  */
 import type { Pixels } from "./cover.ts"
 

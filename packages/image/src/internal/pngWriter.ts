@@ -9,9 +9,9 @@
  */
 import { crc32 } from "node:zlib"
 import type { Size } from "../pure/CoverSize.ts"
+import { sliceBytes, sliceItems } from "./sliced.ts"
 
 const blockMaxBytes = 65_535
-const yieldEveryBytes = 1 << 19
 const signature = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]
 const chunkOverheadBytes = 12 // length, type, checksum
 const ihdrBytes = 13
@@ -28,7 +28,7 @@ const zlibBytes = ({ height, width }: Size): number => {
 export const storedPngBytes = (size: Size): number =>
   zlibOffset + zlibBytes(size) + 4 + chunkOverheadBytes
 
-/** `samples`: 3 bytes per pixel, row after row, without padding. Yields every half MiB. */
+/** `samples`: 3 bytes per pixel, row after row, without padding. */
 export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void, Uint8Array> {
   const stride = size.width * 3
   const file = new Uint8Array(storedPngBytes(size))
@@ -55,6 +55,7 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
   }
 
   for (let y = 0; y < size.height; y++) {
+    if (y % sliceItems === sliceItems - 1) yield
     if (blockFreeBytes === 0) openBlock()
     // Each row starts with its filter type, 0 (none). The buffer is already zeroed.
     offset++
@@ -64,14 +65,14 @@ export function* writeStoredPng(samples: Uint8Array, size: Size): Generator<void
     const rowEnd = (y + 1) * stride
     for (let from = y * stride; from < rowEnd;) {
       if (blockFreeBytes === 0) openBlock()
-      const length = Math.min(blockFreeBytes, rowEnd - from, yieldEveryBytes)
+      const length = Math.min(blockFreeBytes, rowEnd - from)
       file.set(samples.subarray(from, from + length), offset)
       adler.add(samples, from, from + length)
       offset += length
       blockFreeBytes -= length
       remainingBytes -= length
       from += length
-      if (offset - crcEnd >= yieldEveryBytes) {
+      if (offset - crcEnd >= sliceBytes) {
         updateCrc()
         yield
       }

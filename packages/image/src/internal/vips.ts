@@ -27,6 +27,9 @@ export const limitThreadPoolUse = Config.Int("UV_THREADPOOL_SIZE").pipe(
   Effect.flatMap((size) => threadPermits.resize(Math.max(1, size - threadsForDisk)))
 )
 
+/** Runs work that occupies one thread of the pool (LI3). */
+export const withPoolThread = threadPermits.withPermits(1)
+
 /** HEIC needs a libvips with an HEVC decoder, which the build bundled with sharp lacks. */
 export const supportsHeic = sharp.format.heif.input.fileSuffix?.includes(".heic") === true
 
@@ -53,7 +56,7 @@ export const run = <A, E = never>(
       return onDamaged === undefined ? Effect.die(cause) : Effect.fail(onDamaged())
     }),
     Effect.uninterruptible,
-    threadPermits.withPermits(1)
+    withPoolThread
   )
 
 /** Creates a sharp pipeline with a timeout. */

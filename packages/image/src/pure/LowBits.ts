@@ -13,7 +13,7 @@
 import type { Bits } from "./CoverSize.ts"
 
 /** The number of samples between two yields. */
-const sliceSamples = 1 << 20
+const sliceSamples = 1 << 18
 
 /** The lookup table for one value of `Bits`. `keepMask` selects the bits of a word that stay unchanged. */
 interface EmbedTable {
@@ -108,8 +108,9 @@ export function* extract(
 
 /** Sets the low bits of all samples to 0. @category functions */
 export function* clear(samples: Uint8Array, bits: Bits): Generator<void, void> {
-  for (let position = 0; position < samples.length; position++) {
-    samples[position]! &= 0xff << bits
-    if (position % sliceSamples === sliceSamples - 1) yield
+  for (let start = 0; start < samples.length; start += sliceSamples) {
+    const end = Math.min(start + sliceSamples, samples.length)
+    for (let position = start; position < end; position++) samples[position]! &= 0xff << bits
+    yield
   }
 }
