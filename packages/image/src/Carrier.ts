@@ -164,11 +164,7 @@ const make = Effect.fnUntraced(function* (options: CarrierOptions) {
 const toBareEnvelope = ({ body, sealId }: Envelope.SealedBody) =>
   Sliced.run(Sliced.concat(EnvelopeHeader.write(/* bits */ 0, sealId, body.length), body))
 
-interface ResolvedCover extends Cover.CoverInfo {
-  readonly pixels: Effect.Effect<Cover.Pixels, CoverError>
-}
-
-const fromPixels = (pixels: Cover.Pixels): ResolvedCover => ({
+const fromPixels = (pixels: Cover.Pixels): Cover.CoverInfo => ({
   width: pixels.width,
   height: pixels.height,
   decodeBytes: 0,
@@ -182,11 +178,11 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
   const defaultCover = fromPixels(
     configuredFile === undefined
       ? yield* generateLandscape
-      : yield* Effect.andThen(Cover.inspect(configuredFile), Cover.decode(configuredFile))
+      : yield* (yield* Cover.inspect(configuredFile)).pixels
   )
   return Effect.fnUntraced(function* (
     file: Uint8Array | undefined
-  ): Effect.fn.Return<ResolvedCover, CoverError> {
+  ): Effect.fn.Return<Cover.CoverInfo, CoverError> {
     if (file === undefined) return defaultCover
     const info = yield* Cover.inspect(file)
     const hash = yield* Vips.withPoolThread(hashInPieces(digest, file))
@@ -194,7 +190,7 @@ const makeCoverResolver = Effect.fnUntraced(function* (configuredFile: Uint8Arra
     if (cached !== undefined) return fromPixels(cached)
     return {
       ...info,
-      pixels: Effect.tap(Cover.decode(file), (pixels) => Effect.sync(() => cache.set(hash, pixels)))
+      pixels: Effect.tap(info.pixels, (pixels) => Effect.sync(() => cache.set(hash, pixels)))
     }
   })
 })

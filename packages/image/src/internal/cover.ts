@@ -15,6 +15,7 @@ import {
 } from "../ImageError.ts"
 import { countPixels, type Size, type SizePolicy } from "../pure/CoverSize.ts"
 import { formatOf } from "../pure/MagicBytes.ts"
+import { withoutSurplusChunks } from "./metadata.ts"
 import * as Sliced from "./sliced.ts"
 import * as Vips from "./vips.ts"
 
@@ -37,6 +38,7 @@ const allowedFormats = [
 export interface CoverInfo extends Size {
   /** An estimate of the memory that decoding takes. */
   readonly decodeBytes: number
+  readonly pixels: Effect.Effect<Pixels, CoverError>
 }
 
 /** Validates a cover from its header alone, and returns its size after applying its orientation. */
@@ -48,11 +50,9 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     if (bytes.length > bytesMax) {
       return yield* new CoverTooLarge({ found: bytes.length, max: bytesMax, unit: "bytes" })
     }
+    const file = yield* Sliced.run(withoutSurplusChunks(bytes))
     // The pixel limit is checked below. An error from sharp's own limit would become `CoverDamaged`.
-    const header = yield* Vips.run(
-      () => Vips.open(bytes, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
-      () => new CoverDamaged()
-    )
+    const header = yield* Vips.readHeader(file, () => new CoverDamaged())
     const isHeif = format === "avif" || format === "heic"
     if (header.format !== (isHeif ? "heif" : format)) {
       return yield* new UnsupportedCover({ found: "something else", allowed: allowedFormats })
@@ -63,11 +63,11 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     // Besides the output, the HEIF decoder buffers the whole picture, the other decoders only some rows.
     const bytesPerPixel = isHeif ? 10 : 4
     const orientedSize = header.autoOrient
-    return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount }
+    return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount, pixels: decode(file) }
   })
 
 /** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */
-export const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
+const decode = (bytes: Uint8Array): Effect.Effect<Pixels, CoverDamaged | ImageTimedOut> =>
   Effect.catchTag(decodePixels(bytes, Vips.untrustedInput.failOn), "CoverDamaged", (error) =>
     // Some cameras leave out the JPEG end marker, so retry with one. If pixel data is missing too, the
     // decoder warns, and the retry fails on that warning.

@@ -15,6 +15,7 @@ import * as CoverSize from "../pure/CoverSize.ts"
 import * as LowBits from "../pure/LowBits.ts"
 import { formatOf } from "../pure/MagicBytes.ts"
 import type { Reserve } from "./admission.ts"
+import { withoutSurplusChunks } from "./metadata.ts"
 import * as Sliced from "./sliced.ts"
 import * as Vips from "./vips.ts"
 
@@ -33,11 +34,11 @@ export const extractBody = Effect.fnUntraced(function* (
   file: Uint8Array,
   reserve: Reserve
 ): Effect.fn.Return<SealedBody, ImageError> {
-  const size = yield* checkPicture(file)
+  const { picture, size } = yield* checkPicture(file)
   const pixelCount = CoverSize.countPixels(size)
   yield* reserve(reservedBytesPerPixel * pixelCount)
   const sampleCount = pixelCount * samplesPerPixel
-  const firstSamples = yield* decodeFirstSamples(file, size, CoverSize.headerSamples)
+  const firstSamples = yield* decodeFirstSamples(picture, size, CoverSize.headerSamples)
   const headerOrError = EnvelopeHeader.read(
     yield* Sliced.run(
       LowBits.extract(firstSamples, 0, EnvelopeHeader.headerBytes, headerBitsPerSample)
@@ -52,7 +53,7 @@ export const extractBody = Effect.fnUntraced(function* (
   // Only narrows the type: the check above has rejected 0, which means that the body is not in a picture.
   if (bits === 0) return yield* new HeaderDamaged()
   yield* reserve(2 * bodyBytes)
-  const samples = yield* decodeFirstSamples(file, size, CoverSize.samplesFor(bodyBytes, bits))
+  const samples = yield* decodeFirstSamples(picture, size, CoverSize.samplesFor(bodyBytes, bits))
   const body = yield* Sliced.run(LowBits.extract(samples, CoverSize.headerSamples, bodyBytes, bits))
   return { sealId, body }
 })
@@ -63,14 +64,12 @@ export const extractBody = Effect.fnUntraced(function* (
  */
 const checkPicture = Effect.fnUntraced(function* (
   file: Uint8Array
-): Effect.fn.Return<CoverSize.Size, ImageError> {
+): Effect.fn.Return<{ readonly picture: Uint8Array; readonly size: CoverSize.Size }, ImageError> {
   const format = formatOf(file)
   if (!losslessFormats.includes(format) || file.length > fileMaxBytes) return yield* new NotDistri()
+  const picture = yield* Sliced.run(withoutSurplusChunks(file))
   // Reading the metadata decodes no pixels. The pixel limit is checked below, to fail with `NotDistri`.
-  const metadata = yield* Vips.run(
-    () => Vips.open(file, { ...Vips.untrustedInput, limitInputPixels: false }).metadata(),
-    () => new ImageDamaged()
-  )
+  const metadata = yield* Vips.readHeader(picture, () => new ImageDamaged())
   const pixelCount = CoverSize.countPixels(metadata)
   const canHoldBody =
     metadata.format === format &&
@@ -81,7 +80,7 @@ const checkPicture = Effect.fnUntraced(function* (
   if (format === "png" && pixelCount * samplesPerPixel > file.length * deflateRatioMax) {
     return yield* new ImageDamaged()
   }
-  return metadata
+  return { picture, size: metadata }
 })
 
 /** Decodes the top rows that contain the first `count` samples, without colour conversion. */

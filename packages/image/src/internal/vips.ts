@@ -7,8 +7,10 @@
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
-import sharp, { type Sharp, type SharpOptions } from "sharp"
+import sharp, { type Metadata, type Sharp, type SharpOptions } from "sharp"
 import { ImageTimedOut } from "../ImageError.ts"
+import { withoutXmp } from "./metadata.ts"
+import * as Sliced from "./sliced.ts"
 
 const timeoutSeconds = 20
 
@@ -62,6 +64,17 @@ export const run = <A, E = never>(
 /** Creates a sharp pipeline with a timeout. */
 export const open = (input: Uint8Array, options: SharpOptions): Sharp =>
   sharp(input, options).timeout({ seconds: timeoutSeconds })
+
+/** Reads the header of an untrusted file. Decodes no pixels, and leaves their limit to the caller. */
+export const readHeader = <E>(
+  file: Uint8Array,
+  onDamaged: () => E
+): Effect.Effect<Metadata, E | ImageTimedOut> =>
+  Effect.flatMap(
+    Effect.suspend(() => Sliced.run(withoutXmp(file))),
+    (input) =>
+      run(() => open(input, { ...untrustedInput, limitInputPixels: false }).metadata(), onDamaged)
+  )
 
 /** A second run of `harden` would block all formats for a moment, while other threads may be decoding. */
 let isHardened = false
