@@ -14,12 +14,9 @@ import { Load } from "@distri/core/rpc/Load"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Result from "effect/Result"
-import * as fs from "node:fs"
-import * as os from "node:os"
 import * as perfHooks from "node:perf_hooks"
 import * as Memory from "./internal/memory.ts"
-import { usableCores } from "./internal/processLimits.ts"
+import { coresOfProcess } from "./internal/processLimits.ts"
 import * as ThreadTimes from "./internal/threadTimes.ts"
 
 const halfWindow = Duration.millis(2500)
@@ -37,12 +34,6 @@ const makeHistogram = Effect.acquireRelease(
 
 /** The process counts as busy once its event loop has been active for this long since the last reset. */
 const busyMinMs = 100
-
-const readOrEmpty = (file: string) =>
-  Result.getOrElse(
-    Result.try(() => fs.readFileSync(file, "utf8")),
-    () => ""
-  )
 
 const idleWindowMinMs = 200
 
@@ -87,7 +78,7 @@ const make = Effect.gen(function* () {
         heapRatio: heapRatio()
       }
     }),
-    cores: usableCores(os.availableParallelism(), readOrEmpty),
+    cores: coresOfProcess(),
     memory,
     thread: yield* ThreadTimes.make
   })

@@ -11,7 +11,7 @@ import {
 } from "node:perf_hooks"
 import * as v8 from "node:v8"
 import * as vm from "node:vm"
-import { findOldSpaceLimitBytes } from "./processLimits.ts"
+import { findOldSpaceLimitBytes, memoryLimitBytes } from "./processLimits.ts"
 
 /**
  * The fractions of each limit at which the headroom is zero, and the database rejects writes that grow it.
@@ -31,8 +31,7 @@ const gcMinIntervalMs = (heapLimitBytes: number) => heapLimitBytes / 50_000
 export const make = Effect.fnUntraced(function* (
   allocatedBytes: () => number = heap.allocatedBytes
 ) {
-  // Outside a container, the limit is the machine's memory.
-  const containerLimitBytes = Math.min(process.constrainedMemory() || Infinity, os.totalmem())
+  const containerLimitBytes = memoryLimitBytes()
   const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ")
   const oldSpaceLimitBytes = findOldSpaceLimitBytes(heap.limitBytes(), flags, containerLimitBytes)
   /** Each major GC replaces this object, which is how callers of `spare` detect a new measurement. */

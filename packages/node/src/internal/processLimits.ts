@@ -1,4 +1,7 @@
 /** Derives heap and CPU limits from Node.js flags and cgroups, where Node.js misreports them. */
+import * as Result from "effect/Result"
+import * as fs from "node:fs"
+import * as os from "node:os"
 import * as path from "node:path"
 
 const mebibyte = 1024 * 1024
@@ -52,6 +55,18 @@ export const usableCores = (reportedCores: number, read: (file: string) => strin
   }
   return cores
 }
+
+export const coresOfProcess = (): number => usableCores(os.availableParallelism(), readOrEmpty)
+
+/** Outside a container, the limit is the machine's memory. */
+export const memoryLimitBytes = (): number =>
+  Math.min(process.constrainedMemory() || Infinity, os.totalmem())
+
+const readOrEmpty = (file: string) =>
+  Result.getOrElse(
+    Result.try(() => fs.readFileSync(file, "utf8")),
+    () => ""
+  )
 
 const withAncestors = (folder: string): ReadonlyArray<string> =>
   folder === "/" ? [folder] : [folder, ...withAncestors(path.posix.dirname(folder))]

@@ -10,6 +10,12 @@ import { CurrentRequest, type Request } from "../../rpc/RequestContext.ts"
 import * as Sha256 from "../../sha256.ts"
 import { type CallSpec, repeatOf, type RunCall } from "./call.ts"
 
+/** An internal option. Calls that share its object are attempts of one call, and so get the same key. */
+export const sameCall = Symbol()
+export interface WithSameCall {
+  readonly [sameCall]?: { key?: string }
+}
+
 export const asNestedCall =
   (runCall: RunCall, { nodes }: NodeTable["Service"]): RunCall =>
   (context, given, options, decode) => {
@@ -25,12 +31,10 @@ export const asNestedCall =
       repeat === "keyed" &&
       options?.idempotencyKey === undefined &&
       outer.idempotencyKey !== undefined
-    return runCall(
-      context,
-      spec,
-      needsKey ? { ...options, idempotencyKey: deriveKey(outer, spec) } : options,
-      decode
-    )
+    if (!needsKey) return runCall(context, spec, options, decode)
+    const call = (options as WithSameCall | undefined)?.[sameCall] ?? {}
+    const idempotencyKey = (call.key ??= deriveKey(outer, spec))
+    return runCall(context, spec, { ...options, idempotencyKey }, decode)
   }
 
 /** For each request, how many calls with a given hash its handler has made. */

@@ -78,15 +78,21 @@ const toDialled = (address: Address) =>
  * calls as that node.
  */
 export const partsOf = (
-  { address, cluster, node, transport }: Home,
+  { address, cluster, node, placement, transport }: Home,
   table: NodeTable["Service"],
   hello: { readonly node?: NodeId }
 ) =>
-  Layer.mergeAll(
-    ConnectionPool.layer({ seeds: [address], hello: { cluster, ...hello } }),
-    Placement.layer,
-    Layer.succeed(OwnNode, hello.node)
+  Layer.effect(
+    Placement,
+    Effect.map(Effect.context<Placement>(), (context) =>
+      placement(Context.get(context, Placement), context)
+    )
   ).pipe(
+    Layer.provideMerge([
+      ConnectionPool.layer({ seeds: [address], hello: { cluster, ...hello } }),
+      Placement.layer,
+      Layer.succeed(OwnNode, hello.node)
+    ]),
     Layer.provideMerge([
       Layer.succeed(PreferredNode, { node, address }),
       // The node's own connections maintain its table. These only read it.

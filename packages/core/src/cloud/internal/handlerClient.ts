@@ -7,6 +7,7 @@ import type * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Layer from "effect/Layer"
 import type { Gate } from "../../database/caller/Gate.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
+import type { Placement } from "../../nodes/Placement.ts"
 import type { Callers } from "../../rpc/Access.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { Address } from "../../transport/Address.ts"
@@ -25,6 +26,11 @@ export interface Home {
   readonly platform: Transport["Service"]
   readonly database: Callers | undefined
   readonly gate: Gate
+  /** Adds the placement of threaded calls to that of a client, which is being built in `context`. */
+  readonly placement: (
+    fallback: Placement["Service"],
+    context: Context.Context<never>
+  ) => Placement["Service"]
   /** Whether the client is for background work, and not for handlers. */
   readonly isForWork?: boolean
 }

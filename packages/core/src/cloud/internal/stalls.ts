@@ -97,7 +97,7 @@ const makeLog = (startedMs: number) => {
     if (party === undefined) return Effect.logWarning(reason)
     // An id is the application's text, and may have line breaks.
     return Effect.logWarning(
-      `${reason}, for ${JSON.stringify(party).slice(1, -1)}. The node serves nobody meanwhile, and may lose the leadership. Split the work with Effect.yieldNow, or move it to a worker thread`
+      `${reason}, for ${JSON.stringify(party).slice(1, -1)}. The node serves nobody meanwhile, and may lose the leadership. Move the computation to a threaded service (Threads.layer), or split it with Effect.yieldNow`
     )
   }
 }

@@ -89,7 +89,10 @@ const withInput = (
 }
 
 /** As in Effect's `RpcServer`, a handler may return a stream or a queue. */
-const streamOf = ({ _tag }: Service.Any, result: unknown): Stream.Stream<unknown, unknown> => {
+export const streamOf = (
+  { _tag }: Service.Any,
+  result: unknown
+): Stream.Stream<unknown, unknown> => {
   if (Stream.isStream(result)) return result as Stream.Stream<unknown, unknown>
   if (Queue.isDequeue(result)) return Stream.fromQueue(result)
   throw new Error(

@@ -152,7 +152,8 @@ const decideSheddable = (state: State, bulkhead: Bulkhead, arrival: Arrival): De
     return overloaded("eventLoop")
   const mustWait = queue.size > 0 || !hasSlot
   // Long polls and streams do not queue: one that could answer at once would starve behind the blocked ones.
-  const queueMax = bulkhead.isLongLived ? 0 : limits.queueMax
+  // On threads they do, since the queued calls of other services would take every free slot.
+  const queueMax = bulkhead.isLongLived && bulkhead.slots === undefined ? 0 : limits.queueMax
   const isServiceQueueFull = mustWait && queue.size >= queueMax
   const isNodeQueueFull = state.queued >= limits.waitingMax
   if (isServiceQueueFull || isNodeQueueFull) return overloaded("queue")

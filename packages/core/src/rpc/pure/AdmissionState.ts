@@ -106,6 +106,14 @@ export interface ConnectionUsage {
   shares?: Shares
 }
 
+/** A concurrency limit that several services share: the threads of one pool. */
+export interface SharedSlots {
+  readonly size: number
+  running: number
+  /** In the order in which they get the next free slot. */
+  readonly bulkheads: Set<Bulkhead>
+}
+
 /** The queue, limits and counters of one service on this node. */
 export interface Bulkhead {
   readonly service: string
@@ -126,6 +134,8 @@ export interface Bulkhead {
    * limit their own memory and are therefore still served when the heap is nearly full.
    */
   readonly decodingBytesMax?: number | undefined
+  /** Applies in addition to `concurrency`. */
+  readonly slots?: SharedSlots | undefined
   runningBytes: number
   running: number
   /** What each party has of `running`. */
@@ -189,15 +199,15 @@ export const make = (
     readonly isStream?: boolean
     readonly bodyBytesMax?: number
     readonly decodingBytesMax?: number | undefined
+    readonly slots?: SharedSlots | undefined
   }>,
   limits: Limits
 ): State => ({
   mode: "starting",
   limits,
   bulkheads: new Map(
-    Array.from(services, (options) => [
-      options.service,
-      {
+    Array.from(services, (options) => {
+      const bulkhead: Bulkhead = {
         bodyBytesMax: Infinity,
         isLongLived: false,
         ...options,
@@ -208,7 +218,9 @@ export const make = (
         meanMs: 0,
         completed: 0
       }
-    ])
+      options.slots?.bulkheads.add(bulkhead)
+      return [options.service, bulkhead]
+    })
   ),
   requests: new Map(),
   usages: new Map(),
@@ -262,6 +274,7 @@ export const checkInvariants = (state: State): void => {
  */
 export const canStart = (bulkhead: Bulkhead, bytes: number): boolean =>
   bulkhead.running < bulkhead.concurrency &&
+  (bulkhead.slots === undefined || bulkhead.slots.running < bulkhead.slots.size) &&
   (bulkhead.running === 0 ||
     bulkhead.isLongLived ||
     bulkhead.runningBytes + bytes <= (bulkhead.decodingBytesMax ?? Infinity))

@@ -1,0 +1,93 @@
+/** Runs one task of a batch to its result, with the retries that `pure/TaskRetry.ts` allows. */
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import { CurrentHeaders } from "../../rpc/Claims.ts"
+import { RpcError } from "../../rpc/RpcError.ts"
+import * as Service from "../../rpc/Service.ts"
+import { runTimeoutHeader } from "../../threads/ThreadStats.ts"
+import type { Address } from "../../transport/Address.ts"
+import { type CallError, CloudUnreachable, UnknownOutcome } from "../CallError.ts"
+import type { CallOptions, FullClient } from "../Client.ts"
+import { sameCall, type WithSameCall } from "../internal/nestedCall.ts"
+import { timeoutOf } from "../timeouts.ts"
+import * as TaskRetry from "./pure/TaskRetry.ts"
+import type { Slot, Slots } from "./slots.ts"
+
+type TaskResult = Result.Result<unknown, unknown>
+
+/**
+ * The returned function starts in the slot `first`. It keeps its last slot until `deliver` has ended, so a slow consumer
+ * stops the batch. It fails only if the whole batch must.
+ */
+export const makeRunTask = Effect.fnUntraced(function* (
+  client: FullClient,
+  service: Service.Any,
+  { nowMs, take }: Slots,
+  timeout: Duration.Input | undefined
+) {
+  const { repeat } = Service.optionsOf(service)
+  const timeoutMs = timeoutOf(timeout)
+  const headers = {
+    ...Context.getOrUndefined(yield* Effect.context<never>(), CurrentHeaders),
+    [runTimeoutHeader]: String(timeoutMs)
+  }
+  const isCallError = Schema.is(Schema.Union([RpcError, CloudUnreachable, UnknownOutcome]))
+
+  /** A chosen node applies the timeout itself, once the call has a thread (TH9). */
+  const attempt = (payload: unknown, node: string | undefined, options: CallOptions) =>
+    node === undefined
+      ? client.call(service, payload, { ...options, timeout: timeoutMs })
+      : client
+          .call(service, payload, { ...options, node: node as Address, timeout: Infinity })
+          .pipe(Effect.provideService(CurrentHeaders, headers))
+
+  return Effect.fnUntraced(function* (
+    payload: unknown,
+    first: Slot,
+    deliver: (result: TaskResult) => Effect.Effect<unknown>
+  ): Effect.fn.Return<void, CallError> {
+    let state = TaskRetry.initial(repeat, nowMs())
+    let options: CallOptions & WithSameCall = repeat === "keyed" ? { [sameCall]: {} } : {}
+    let lost: UnknownOutcome | undefined
+    for (let slot = first; ; slot = yield* take) {
+      const load = TaskRetry.mayChooseNode(state) ? slot.load : undefined
+      const startMs = nowMs()
+      const result: TaskResult = yield* Effect.result(attempt(payload, load?.address, options))
+      const elapsedMs = nowMs() - startMs
+      if (Result.isSuccess(result) || !isCallError(result.failure))
+        return yield* Effect.map(deliver(result), () => slot.release(elapsedMs))
+
+      const error = result.failure
+      const [next, decision] = TaskRetry.step(state, error, { choseNode: !!load, nowMs: nowMs() })
+      if (decision._tag === "FailBatch") return yield* lost ?? error
+      if (decision._tag === "FailTask")
+        return yield* Effect.map(deliver(Result.fail(finalError(error, lost))), () =>
+          slot.release()
+        )
+      state = next
+      if (error._tag === "UnknownOutcome") lost = error
+      if (lost?.idempotencyKey !== undefined) options = { idempotencyKey: lost.idempotencyKey }
+      if (decision._tag === "Elsewhere") load!.threads = 0
+      else if (load === undefined) yield* Effect.sleep(decision.ms)
+      else load.overloadedUntilMs = nowMs() + decision.ms
+      slot.release()
+    }
+  })
+})
+
+/** After an attempt that may have run, a refusal would wrongly say that the task never has. */
+const finalError = (error: CallError, lost: UnknownOutcome | undefined): CallError => {
+  if (lost === undefined || error._tag === "ServiceFailed") return error
+  if (error._tag === "DeadlineExceeded" && error.started) return error
+  if (error._tag !== "UnknownOutcome") return lost
+  const { idempotencyKey, node, service } = error
+  return new UnknownOutcome({
+    service,
+    node,
+    before: lost.node,
+    ...(idempotencyKey && { idempotencyKey })
+  })
+}

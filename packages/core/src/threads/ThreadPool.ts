@@ -1,0 +1,83 @@
+/**
+ * Serves services from a pool of threads. Each service gets an ordinary handler, which borrows a thread and forwards
+ * the call, so users, limits, middleware and statistics stay on the main thread.
+ *
+ * A node admits only as many calls as the pool has threads (`NodeThreads.ts`). A call therefore waits here only while
+ * a thread starts.
+ */
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Pool from "effect/Pool"
+import type * as Scope from "effect/Scope"
+import * as Tracer from "effect/Tracer"
+import * as Tracing from "../rpc/Tracing.ts"
+import { makeForwardingHandler } from "./forwardingHandler.ts"
+import type { PoolInfo } from "./NodeThreads.ts"
+import * as Runner from "./runner.ts"
+import { type Spawn, Thread } from "./Thread.ts"
+
+export interface PoolOptions {
+  readonly threads: number
+  readonly threadsMin: number
+  readonly idleTimeout: Duration.Input
+}
+
+/** Is built once `threadsMin` threads are ready, so a module that cannot run there fails at startup (TH6). */
+export const layer = (
+  program: Runner.Program,
+  spawn: Spawn,
+  { idleTimeout, threads, threadsMin }: PoolOptions
+): Layer.Layer<never> =>
+  Effect.gen(function* () {
+    const context = yield* Effect.context<never>()
+    const info: PoolInfo = { threads, replaced: 0 }
+    const pool = yield* Pool.makeWithTTL({
+      acquire: Thread.start(program, spawn),
+      min: threadsMin,
+      max: threads,
+      timeToLive: idleTimeout
+    })
+    yield* Effect.scoped(Effect.replicateEffect(Pool.get(pool), Math.max(1, threadsMin)))
+
+    const replaceIfEnded = (thread: Thread) => {
+      if (!thread.hasEnded) return Effect.void
+      info.replaced++
+      return Pool.invalidate(pool, thread)
+    }
+    // A thread that fails while idle is replaced only when it is needed, so that it cannot fail in a loop.
+    const borrow: Effect.Effect<Thread, never, Scope.Scope> = Effect.flatMap(
+      Pool.get(pool),
+      (thread) =>
+        thread.hasEnded
+          ? Effect.andThen(replaceIfEnded(thread), borrow)
+          : Effect.acquireRelease(Effect.succeed(thread), () =>
+              Effect.flatMap(thread.endCall, () => replaceIfEnded(thread))
+            )
+    )
+    const registrations = program.services.map((service) => {
+      const handler = makeForwardingHandler(service, borrow, context)
+      return [service.key, { handler, context, pool: info }] as const
+    })
+    return Context.makeUnsafe<never>(new Map(registrations))
+  }).pipe(Layer.effectContext, Tracing.detach)
+
+/**
+ * For tests and the simulator: runs the program on this thread. It inherits Effect's own services, such as the
+ * clock, and nothing of the application, so a handler fails here as it would on a real thread (TH7).
+ */
+export const spawnInProcess =
+  (program: Runner.Program): Spawn =>
+  (listener) =>
+    Effect.acquireRelease(
+      Effect.map(Effect.context<never>(), ({ mapUnsafe }) => {
+        const inherited = new Map(Array.from(mapUnsafe).filter(([key]) => isInherited(key)))
+        return Runner.start(program, Context.makeUnsafe(inherited), (message) =>
+          listener.onMessage(message)
+        )
+      }),
+      (post) => Effect.sync(() => post({ _tag: "Close" }))
+    )
+
+const isInherited = (key: string) => key.startsWith("effect/") && key !== Tracer.Tracer.key

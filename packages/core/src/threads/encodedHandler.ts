@@ -1,0 +1,76 @@
+/** Wraps a thread's handler in its codecs, with the checks that `rpc/Endpoint.ts` makes of a result. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as Arr from "effect/Array"
+import { codecsByMode } from "../rpc/codec/bodies.ts"
+import * as Parts from "../rpc/codec/Parts.ts"
+import { makeInvoke } from "../rpc/internal/invoke.ts"
+import { withoutSlip } from "../rpc/internal/results.ts"
+import { makeLossWarning, toSchemaViolation } from "../rpc/internal/schemaViolations.ts"
+import { streamOf } from "../rpc/internal/streamHandler.ts"
+import { CurrentRequest } from "../rpc/RequestContext.ts"
+import type * as Service from "../rpc/Service.ts"
+import type { Outcome } from "./messages.ts"
+
+/** `sendItems` sends a part of a streamed result, and waits until the node asks for more. */
+export const makeEncodedHandler = (
+  service: Service.Any,
+  registration: Rpc.Handler<string>,
+  sendItems: (bytes: Uint8Array) => Effect.Effect<void>
+): ((payload: Uint8Array) => Effect.Effect<Outcome>) => {
+  const { failure, output, payload, success } = codecsByMode.compact(service)
+  const parts = Parts.of(service)
+  const invoke = makeInvoke(service, withoutWrappers(service, registration))
+  const warnOfLoss = makeLossWarning(service._tag, parts.success)
+  const warnOfItemLoss = makeLossWarning(service._tag, Schema.Array(parts.output ?? Schema.Never))
+  const orViolation = (schema: "success" | "error", value: unknown) =>
+    Effect.catch((issue: unknown) => Effect.die(toSchemaViolation(service, schema, value)(issue)))
+
+  const sendAll = (result: unknown, { encode, itemsMax }: NonNullable<typeof output>) =>
+    Stream.runForEachArray(streamOf(service, result), (chunk) =>
+      Effect.forEach(Arr.chunksOf(chunk, itemsMax), (items) =>
+        Effect.andThen(warnOfItemLoss(items), encode(items)).pipe(
+          orViolation("success", items[0]),
+          Effect.flatMap(sendItems)
+        )
+      )
+    )
+
+  const run = Effect.fnUntraced(function* (bytes: Uint8Array) {
+    const result = yield* invoke(yield* Effect.orDie(payload.decode(bytes)), yield* CurrentRequest)
+    if (output !== undefined) return yield* sendAll(result, output)
+    return Deferred.isDeferred(result) ? yield* Deferred.await(result) : result
+  }, Effect.scoped)
+
+  return (payloadBytes) =>
+    Effect.matchEffect(withoutSlip(service, "the handler", run(payloadBytes)), {
+      onSuccess: (value) =>
+        Effect.andThen(warnOfLoss(value), success.encode(value)).pipe(
+          orViolation("success", value),
+          Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes }))
+        ),
+      onFailure: (error) =>
+        failure.encode(error).pipe(
+          orViolation("error", error),
+          Effect.map((bytes): Outcome => ({ _tag: "Failed", bytes }))
+        )
+    })
+}
+
+/** A call always holds its thread, and can always be stopped, so neither wrapper could keep its promise (OP3). */
+const withoutWrappers = (
+  { _tag }: Service.Any,
+  registration: Rpc.Handler<string>
+): Rpc.Handler<string> => ({
+  ...registration,
+  handler: (payload, options) => {
+    const result = registration.handler(payload, options)
+    if (!Rpc.isWrapper(Object(result))) return result
+    throw new TypeError(
+      `the handler of ${_tag} runs on a thread, and cannot return Rpc.fork or Rpc.uninterruptible`
+    )
+  }
+})
