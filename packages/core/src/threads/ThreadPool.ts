@@ -14,6 +14,7 @@ import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Tracing from "../rpc/Tracing.ts"
 import { makeForwardingHandler } from "./forwardingHandler.ts"
+import { InProcessThread } from "./InProcessThread.ts"
 import type { PoolInfo } from "./NodeThreads.ts"
 import * as Runner from "./runner.ts"
 import { type Spawn, Thread } from "./Thread.ts"
@@ -73,6 +74,7 @@ export const spawnInProcess =
     Effect.acquireRelease(
       Effect.map(Effect.context<never>(), ({ mapUnsafe }) => {
         const inherited = new Map(Array.from(mapUnsafe).filter(([key]) => isInherited(key)))
+        inherited.set(InProcessThread.key, { clockMs: -Infinity })
         return Runner.start(program, Context.makeUnsafe(inherited), (message) =>
           listener.onMessage(message)
         )
