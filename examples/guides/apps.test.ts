@@ -6,6 +6,7 @@ import { Gateway } from "distri/gateway"
 import { TestCloud } from "distri/simulation"
 import { ConfigProvider, Context, Effect, Layer, Schedule, Schema } from "effect"
 import { createHmac } from "node:crypto"
+import { brotliDecompressSync } from "node:zlib"
 import { long } from "../../packages/harness/tags.ts"
 import * as Accounts from "./accounts.ts"
 import * as Caches from "./caches.ts"
@@ -25,6 +26,7 @@ import * as Rules from "./rules.ts"
 import * as Services from "./services.ts"
 import { Articles, Comments, Me, Products } from "./shop.ts"
 import * as Tenants from "./tenants.ts"
+import * as Threaded from "./threads/app.ts"
 import * as Webhook from "./webhook.ts"
 import * as Workflows from "./workflows.ts"
 
@@ -194,4 +196,19 @@ long(it.live)("the gateways of the page on layers reach their node", () =>
     const alone = Layers.alone(listen, [Context.get(both, CloudNode).address])
     assert.strictEqual((yield* Effect.provide(open, alone)).status, 200)
   })
+)
+
+it.effect("[TH7] a job and a batch call a threaded service, which needs no mock", () =>
+  Effect.gen(function* () {
+    const articles = yield* TestCloud.collection(Threaded.Articles)
+    yield* articles.add({ _id: "a", text: "tea" })
+    yield* Threaded.Archiving.offer("a")
+    const compressed = articles.get("a").pipe(
+      Effect.flatMap(Effect.fromOption),
+      Effect.map(({ document }) => document.compressed)
+    )
+    yield* eventually(Effect.map(compressed, Boolean))
+    assert.equal(String(brotliDecompressSync((yield* compressed)!)), "tea")
+    assert.deepEqual(yield* Threaded.compressAll(["tea", ""]), [7, 1])
+  }).pipe(Effect.provide(TestCloud.layer(Threaded.app)))
 )

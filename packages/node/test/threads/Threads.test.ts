@@ -105,7 +105,7 @@ const checks: Record<string, Check> = {
   }) {
     const sum = Stream.runSum(client.stream(Count, 1000))
     assert.deepEqual(yield* Effect.all([sum, sum], { concurrency: 2 }), [500_500, 500_500])
-    const withError = Stream.catch(client.stream(Count, 3), Stream.succeed)
+    const withError = client.stream(Count, 3).pipe(Stream.catch(Stream.succeed))
     assert.deepEqual(yield* Stream.runCollect(withError), [1, 2, 3, new Odd({ number: 3 })])
     assert.deepEqual(yield* Stream.runCollect(Stream.take(client.stream(Count, 1e12), 2)), [1, 2])
     assert.equal(yield* client.call(Halve, 2), 1)
