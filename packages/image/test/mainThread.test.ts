@@ -126,6 +126,47 @@ it.live.each([
   })
 )
 
+it.live.each([
+  [8193, "damaged", "CoverDamaged"],
+  [8193, "intact", "decoded"],
+  [8192, "damaged", "decoded"]
+] as const)("[IM15] a TIFF of %i %s strips: %s", ([rows, state, expected]) =>
+  Effect.gen(function* () {
+    const info = yield* Cover.inspect(tiffColumn(rows, state === "damaged"))
+    const outcome = yield* Effect.match(info.pixels, {
+      onSuccess: () => "decoded",
+      onFailure: ({ _tag }) => _tag
+    })
+    assert.strictEqual(outcome, expected)
+  })
+)
+
+/** Each pixel is a PackBits strip, and all strips share the two bytes at offset 8. A damaged one is too long. */
+const tiffColumn = (rows: number, isDamaged: boolean) => {
+  const head = Buffer.alloc(200)
+  const tags = [
+    [256, 1, 1], // width
+    [257, 1, rows], // height
+    [258, 1, 8], // bits per sample
+    [259, 1, 32_773], // PackBits
+    [262, 1, 1], // greyscale
+    [273, rows, head.length], // strip offsets
+    [278, 1, 1], // rows per strip
+    [279, rows, head.length + 2 * rows], // strip lengths
+    [55_000, 1, 1] // a private tag, which is no damage
+  ] as const
+  head.set([0x49, 0x49, 42, 0, 10, 0, 0, 0, isDamaged ? 0xf0 : 0, 0, tags.length])
+  for (const [index, [tag, count, value]] of tags.entries()) {
+    const at = 12 + 12 * index
+    head.writeUInt16LE(tag, at)
+    head.writeUInt16LE(/* SHORT */ 3, at + 2)
+    head.writeUInt32LE(count, at + 4)
+    head.writeUInt32LE(value, at + 8)
+  }
+  const forEachStrip = (value: number) => Buffer.alloc(2 * rows, Uint8Array.of(value, 0))
+  return Buffer.concat([head, forEachStrip(8), forEachStrip(2)])
+}
+
 const carrierOf = () =>
   Effect.flatMap(tinyCover, (file) =>
     Effect.provide(Effect.service(Carrier), Carrier.layer({ cover: file, concurrency: 6 }))

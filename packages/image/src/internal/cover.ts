@@ -26,6 +26,11 @@ export interface Pixels extends Size {
 
 const bytesMax = 16 * 1024 * 1024
 const pixelsMax = 24_000_000
+/**
+ * The TIFF decoder can warn for each row, even within one strip, and sharp reports each warning on the main thread.
+ * So a taller TIFF fails at its first warning (IM15). libvips does not apply that to tiles.
+ */
+const tolerantTiffRowsMax = 8192
 const allowedFormats = [
   "jpeg",
   "png",
@@ -63,7 +68,9 @@ export const inspect: (bytes: Uint8Array) => Effect.Effect<CoverInfo, CoverError
     // Besides the output, the HEIF decoder buffers the whole picture, the other decoders only some rows.
     const bytesPerPixel = isHeif ? 10 : 4
     const orientedSize = header.autoOrient
-    return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount, pixels: decode(file) }
+    const isTallTiff = format === "tiff" && header.height > tolerantTiffRowsMax
+    const pixels = isTallTiff ? decodePixels(file, "warning") : decode(file)
+    return { ...orientedSize, decodeBytes: bytesPerPixel * pixelCount, pixels }
   })
 
 /** Decodes a cover that `inspect` accepted. Transparency is flattened onto white. */
