@@ -1,6 +1,7 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
+import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -16,7 +17,7 @@ import {
   type Unreachable,
   withClient
 } from "./Connection.ts"
-import { field, renderDiagnosis, renderLeaderChanges } from "./diagnosis.ts"
+import { field, renderDiagnosis, renderLeaderChanges, renderPool } from "./diagnosis.ts"
 import { escapeControls } from "./escapeControls.ts"
 import { countFlag, durationFlag, optionalArgument, optionalFlag } from "./Flags.ts"
 import {
@@ -138,7 +139,9 @@ export const nodes = Command.make(
 )
 
 /** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
-const fetchFrom = <S extends typeof StorageStats | typeof Diagnosis>(service: S) =>
+const fetchFrom = <S extends typeof StorageStats | typeof Diagnosis | typeof ThreadStats>(
+  service: S
+) =>
   Effect.fnUntraced(function* ({ address, node }: Stats.Stats) {
     const { call } = yield* Client
     const view = (yield* currentViews).find(({ info }) => info.node === node)
@@ -170,13 +173,19 @@ const noDiagnosis = field(
 const inspect = Effect.fnUntraced(function* (one: NodeStatus) {
   if (!hasReplied(one)) return { json: one, text: `${one.node} (${one.error})`, diagnosed: [] }
   const [storage, diagnosis] = [yield* fetchStorage(one), yield* fetchFrom(Diagnosis)(one)]
+  const threadPools = yield* fetchFrom(ThreadStats)(one)
   const lines = [
     Stats.render(one),
+    ...(threadPools ?? []).map(renderPool),
     ...(diagnosis === undefined ? [noDiagnosis] : renderDiagnosis(one, diagnosis)),
     ...(storage === undefined ? [] : describeStorage(storage))
   ]
   return {
-    json: Object.assign({}, one, storage && { storage }, diagnosis && { diagnosis }),
+    json: Object.assign({}, one, {
+      ...(storage && { storage }),
+      ...(diagnosis && { diagnosis }),
+      ...(threadPools && { threadPools })
+    }),
     text: lines.join("\n"),
     diagnosed: diagnosis === undefined ? [] : [{ node: one.node, diagnosis }]
   }

@@ -1,5 +1,6 @@
 /** Formats what `distri stats` says of a node besides its counters, for a terminal of 100 columns. */
 import type { Diagnosis as Service, Stats } from "@distri/core"
+import type { PoolStats } from "@distri/core/unstable/threads/ThreadStats"
 import {
   type Columns,
   formatBytes,
@@ -45,6 +46,14 @@ export const renderDiagnosis = (stats: Stats.Stats, diagnosis: Diagnosis): Array
     .slice(-rowsMax)
     .map(({ agoMs, party, reason }) => event(agoMs, party ? `${reason}, for ${party}` : reason))
 ]
+
+export const renderPool = ({ busy, queued, replaced, services, threads }: PoolStats): string => {
+  const names = services.map(({ name }) => name).join(", ") || "internal services"
+  return field(
+    "Thread Pool",
+    `${names}: ${busy} of ${threads} busy, ${plural(queued, "call")} queued, ${plural(replaced, "thread")} replaced`
+  )
+}
 
 const renderDatabase = (database: NonNullable<Diagnosis["database"]>) => {
   const { bytes, cure, documents, largest, limit, resultBytes, utilization } = database

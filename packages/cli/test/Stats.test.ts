@@ -1,7 +1,9 @@
 /** The text and the JSON of `distri stats`. */
 import { Stats } from "@distri/core"
+import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { startBusyWorker } from "../../harness/busyThreads.ts"
 import { type Diagnosis, renderDiagnosis, renderLeaderChanges } from "../src/diagnosis.ts"
 import { startNode } from "./inProcess.ts"
 
@@ -36,6 +38,23 @@ it.live("[OB17] shows what takes a node's room and time, within 100 columns", ()
     assert.notInclude(lines, "\u001B")
     for (const line of `${text}\n${lines}`.split("\n")) assert.isAtMost(line.length, 100, line)
   }).pipe(Effect.scoped)
+)
+
+it.live("[TH13] shows the thread pools of the nodes that have some", () =>
+  Effect.gen(function* () {
+    const node = yield* startNode()
+    yield* startBusyWorker({ seeds: [node.address] })
+    assert.match(
+      yield* node.text("stats worker"),
+      /Thread Pool: +Parse: 2 of 2 busy, 3 calls queued, 0 threads replaced\n/
+    )
+    assert.notInclude(yield* node.text("stats alpha"), "Thread Pool")
+    const [alpha, worker] = yield* node.json("stats")
+    assert.notProperty(alpha, "threadPools")
+    assert.deepStrictEqual(worker.threadPools, [
+      { services: [{ name: "Parse", concurrency: 2 }], threads: 2, busy: 2, queued: 3, replaced: 0 }
+    ])
+  }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
 )
 
 const seen = (node: string, ...changes: Array<[number, string, string, string]>) => ({

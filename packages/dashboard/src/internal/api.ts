@@ -4,6 +4,7 @@ import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { CollectionInfo } from "@distri/core/rpc/UpdateInfo"
+import type { PoolStats } from "@distri/core/unstable/threads/ThreadStats"
 import type { SupervisorStatus } from "../Supervisor.ts"
 
 /** A value after `JSON.stringify` and `JSON.parse`: a date has become its ISO text. */
@@ -78,6 +79,10 @@ export interface SlowQueryRow extends SlowQuery {
   readonly nodes: ReadonlyArray<string>
 }
 
+export interface ThreadPoolRow extends PoolStats {
+  readonly node: string
+}
+
 /** The cloud's workflows, queues and cron jobs. */
 export interface Work {
   /** The latest summary, which is from `atMs`. Undefined if every request for one has failed. */
@@ -117,6 +122,8 @@ export interface Overview {
   /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */
   readonly hasLifetimeLatencies: boolean
   readonly nodes: ReadonlyArray<NodeRow>
+  /** Those of the nodes that answered this poll. */
+  readonly threadPools: ReadonlyArray<ThreadPoolRow>
   readonly services: ReadonlyArray<ServiceRow>
   readonly collections: ReadonlyArray<CollectionRow>
   /** Running and failed, as the most up-to-date node has them. */

@@ -9,6 +9,7 @@ import { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import { MissingIndexes } from "@distri/core/database/protocol/MissingIndexes"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
 import { Address } from "@distri/core/transport/Address"
+import { hasThreads, ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -96,6 +97,7 @@ const poll = Effect.fnUntraced(function* ({ call, nodes }: Client["Service"]) {
       storage: offers(StorageStats._tag)
         ? call(StorageStats, undefined, options)
         : Effect.undefined,
+      threadPools: hasThreads(info) ? call(ThreadStats, undefined, options) : Effect.undefined,
       missingIndexes: offers(MissingIndexes._tag)
         ? call(MissingIndexes, {}, options)
         : Effect.undefined,

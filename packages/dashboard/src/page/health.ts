@@ -7,11 +7,13 @@ import { live } from "./poll.ts"
 import type { OpenPage } from "./router.ts"
 import { serversSection } from "./servers.ts"
 import { eventsSection, faultsSection } from "./sidebar.ts"
+import { threadsSection } from "./threads.ts"
 
 export const openHealth: OpenPage = () => ({
   view: (status) => [
     keyFigures(status),
     nodesSection(status),
+    threadsSection(status),
     indexesBand(status),
     h(
       "div",

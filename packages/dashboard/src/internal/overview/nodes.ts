@@ -8,6 +8,7 @@ import type { IndexStats } from "@distri/core/database/protocol/IndexStats"
 import type { MissingIndex } from "@distri/core/database/protocol/MissingIndexes"
 import type { EngineServers } from "@distri/core/log/LogEngine"
 import type { UpdateInfo } from "@distri/core/rpc/UpdateInfo"
+import type { PoolStats } from "@distri/core/unstable/threads/ThreadStats"
 import { duration } from "../../page/format.ts"
 import { append } from "../../page/series.ts"
 import type { Level, Metric, NodeRow } from "../api.ts"
@@ -22,6 +23,7 @@ export type Reply = Partial<Stats.Detailed & Extras> & {
   readonly replica?: typeof ReplicaStats.successSchema.Type | undefined
   readonly storage?: typeof StorageStats.successSchema.Type | undefined
   readonly missingIndexes?: ReadonlyArray<MissingIndex> | undefined
+  readonly threadPools?: ReadonlyArray<PoolStats> | undefined
   readonly kinds?: ReadonlyArray<ServiceKind> | undefined
 }
 

@@ -6,7 +6,7 @@ import type { CloudEvent, Overview, Verdict, Work } from "../api.ts"
 import { nodeEvents } from "./events.ts"
 import { isSilent, type Reply, type Sample, track, type TrackedNode } from "./nodes.ts"
 import { slowQueryRows } from "./slowQueries.ts"
-import { collectionRows, serviceRows } from "./tables.ts"
+import { collectionRows, serviceRows, threadPoolRows } from "./tables.ts"
 import { type Facts, verdictOf } from "./verdict.ts"
 
 export interface Poll {
@@ -90,6 +90,7 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
     servers: engine?.servers,
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
+    threadPools: nodes.flatMap(threadPoolRows),
     services: serviceRows(previousOverview, nodes),
     collections: collectionRows(previousOverview, mostUpToDate, atMs),
     builds: replies.toSorted(byVersion).find(({ builds }) => builds)?.builds ?? [],

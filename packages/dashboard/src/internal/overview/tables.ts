@@ -1,11 +1,11 @@
-/** Combines the replies of all nodes into the rows of services and collections. */
+/** Combines the replies of all nodes into the rows of services, collections and thread pools. */
 import { isBuiltIn } from "@distri/core/cloud/PublicServices"
 import type { Stats } from "@distri/core/cloud/Stats"
 import { SummarizeWork } from "@distri/core/cloud/workflows/WorkflowServices"
 import { groupBy } from "effect/Array"
 import { memoize } from "effect/Function"
 import { append, max, sum } from "../../page/series.ts"
-import type { CollectionRow, Overview, ServiceRow } from "../api.ts"
+import type { CollectionRow, Overview, ServiceRow, ThreadPoolRow } from "../api.ts"
 import type { ErrorCount, Reply, TrackedNode } from "./nodes.ts"
 
 interface Named {
@@ -117,3 +117,6 @@ export const collectionRows = (
     return { ...collection, changedAtMs: hasChanged ? atMs : previousRow?.changedAtMs }
   })
 }
+
+export const threadPoolRows = ({ reply, row }: TrackedNode): ReadonlyArray<ThreadPoolRow> =>
+  Array.from(reply?.threadPools ?? [], (pool) => ({ ...pool, node: row.name }))
