@@ -136,6 +136,44 @@ it.live(
   240_000
 )
 
+it.live(
+  "[DA19] [DA21] threads follow a change, and keep the old code if the new one fails",
+  () =>
+    Effect.gen(function* () {
+      const { edit, folder } = yield* copyStarter
+      for (const [file, text] of Object.entries(threadedProgram))
+        fs.writeFileSync(join(folder, file), text)
+      const { printed } = yield* startDev(join(folder, "main.ts"), 1, "--dashboard=127.0.0.1:0")
+      const url = lastWord(yield* printed("open http"))
+      const say = Effect.map(post(url, "Say", null), String)
+      const pid = lastWord(yield* say)
+
+      edit("word.ts", '"one"', '"two"')
+      yield* printed("a thread has ended")
+      yield* printed("the change is in effect")
+      assert.strictEqual(yield* say, `two from ${pid}`)
+
+      edit("say.ts", "Effect.void", 'Effect.die(new Error("no model"))')
+      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      yield* printed("no model")
+      assert.strictEqual(yield* say, `two from ${pid}`)
+
+      edit("word.ts", '"two"', '"two')
+      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      yield* printed("word.ts:1")
+      assert.strictEqual(yield* say, `two from ${pid}`)
+
+      fs.writeFileSync(
+        join(folder, "say.ts"),
+        threadedProgram["say.ts"].replace('" from "', '" by "')
+      )
+      edit("word.ts", '"two', '"two"')
+      yield* printed("the change is in effect")
+      assert.strictEqual(yield* say, `two by ${pid}`)
+    }).pipe(Effect.scoped),
+  240_000
+)
+
 it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays", () =>
   Effect.gen(function* () {
     const [main, data] = [join(yield* newFolder, "main.mjs"), yield* newFolder]
@@ -165,6 +203,24 @@ it.live("in production, one process is the node and the gateway", () =>
     assert.strictEqual(yield* stop, "status 0")
   }).pipe(Effect.scoped)
 )
+
+const threadedProgram = {
+  "word.ts": `export const word: string = "one"`,
+  "say.ts": `
+    import { Service } from "distri"
+    import { Threads } from "distri/node"
+    import { Effect, Schema } from "effect"
+    import { word } from "./word.ts"
+    export class Say extends Service.make("Say", { success: Schema.String }) {}
+    const handler = () => Effect.succeed(word + " from " + process.pid)
+    export const say = Threads.layer(import.meta.url, [Say], Say.toLayer(Effect.as(Effect.void, handler)), { threads: 1 })`,
+  "main.ts": `
+    import { App } from "distri/app"
+    import { serve } from "distri/serve"
+    import { Say, say } from "./say.ts"
+    process.on("worker", (worker) => worker.on("exit", () => console.log("a thread has ended")))
+    serve(App.make({ name: "threaded", api: [Say], handlers: [say] }))`
+}
 
 const account = { name: "Earth", email: "earth@example.test", password: "blue marble" }
 const lastWord = (line: string) => line.split(" ").at(-1)!

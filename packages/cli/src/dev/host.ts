@@ -6,10 +6,17 @@ import { inspect } from "node:util"
 import { Leftovers } from "./leftovers.ts"
 import { agentSlot, type Command, type Program, type Reply } from "./messages.ts"
 import { type OwnModules, withoutGenerations } from "./ownModules.ts"
+import { shareSources, type Sources } from "./threadSources.ts"
 
 interface Loaded {
   readonly program: Program
   readonly generation: number
+  readonly sources: Sources
+}
+
+const startProgram = ({ program, sources }: Loaded) => {
+  shareSources(sources)
+  return program.start()
 }
 
 const framesMax = 3
@@ -55,7 +62,7 @@ export class Host {
     if (command === "stop") return this.#stop()
     if (command === "start") return this.#start()
     this.#dropNext()
-    return this.#current!.program.start()
+    return startProgram(this.#current!)
   }
 
   /** Node.js runs the first generation itself, as its main module. */
@@ -71,7 +78,7 @@ export class Host {
     // The rest of the module that has called `serve`.
     await nextTurn()
     this.#leftovers.isImporting = false
-    this.#next = { program, generation: 0 }
+    this.#next = { program, generation: 0, sources: this.#modules.sources }
     return { page: program.page, obstacle: await this.#findObstacle() }
   }
 
@@ -95,7 +102,7 @@ export class Host {
       if (!error && mayRetry) return sleep(rewriteMs).then(() => this.#loadAgain(false))
       return error ? { error } : { obstacle: `the program has not called "serve" on its import` }
     }
-    this.#next = { program, generation }
+    this.#next = { program, generation, sources: this.#modules.sources }
     return { page: program.page }
   }
 
@@ -106,7 +113,7 @@ export class Host {
   }
 
   async #start(): Promise<Reply> {
-    const { error, url } = await this.#next!.program.start()
+    const { error, url } = await startProgram(this.#next!)
     if (error !== undefined) return { error: withCure(this.#shorten(error)) }
     if (this.#current) this.#leftovers.end(this.#current.generation)
     // Node.js would write the cache at the exit, which a killed process does not reach.

@@ -12,6 +12,7 @@ import { fileURLToPath, pathToFileURL } from "node:url"
 import { isModuleNamespaceObject } from "node:util/types"
 import { versionOf } from "./fileVersion.ts"
 import type { Message } from "./messages.ts"
+import type { Sources } from "./threadSources.ts"
 
 /** The generation that is compiled and never runs. The first that runs is 0, and has no query. */
 const trial = -1
@@ -24,6 +25,8 @@ export const withoutGenerations = (text: string) => text.replaceAll(new RegExp(q
 export class OwnModules {
   /** The generation that was imported last. */
   latest = 0
+  /** The own modules of that generation. */
+  sources: Sources = new Map()
   /** The own file that was read last. After a syntax error, it is the faulty one. */
   lastRead: string | undefined
   /** Whether the program imports `distri/serve` statically. */
@@ -61,7 +64,10 @@ export class OwnModules {
       },
       load: (url, context, next) => {
         if (query.test(url)) this.lastRead = fileURLToPath(url)
-        return next(url, context)
+        const loaded = next(url, context)
+        if (loaded.source && this.generationOf(url) === this.latest)
+          this.sources.set(withoutGenerations(url), loaded.source)
+        return loaded
       }
     })
   }
@@ -80,6 +86,7 @@ export class OwnModules {
   /** Runs the program's modules as the next generation. */
   async importAgain(): Promise<void> {
     this.#forgetCommonJs()
+    this.sources = new Map()
     await import(this.#urlOfMain(++this.latest))
   }
 
