@@ -1,13 +1,13 @@
 /**
- * Runs nodes, a gateway and the dashboard from esbuild bundles, under Bun and under Deno.
+ * Runs nodes, threads, a gateway and the dashboard from esbuild bundles, under Bun and under Deno.
  *
- *   node scripts/release/checkRuntimes.ts          one bundle
+ *   node scripts/release/checkRuntimes.ts          the minified ESM bundles
  *   node scripts/release/checkRuntimes.ts --all    each bundle and runtime
  *
  * Exits with 1 if `runtimesProgram.ts` fails anywhere. Needs the npm registry, so it is not part of the tests.
  */
 import { execFileSync, spawnSync } from "node:child_process"
-import { copyFileSync, mkdirSync } from "node:fs"
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
@@ -34,12 +34,22 @@ const withoutPeers = [
   "react"
 ].map((name) => `--alias:${name}=not-installed`)
 
+/** With a gateway, `--splitting` loads `ws` at startup, through the transport's import of `NodeSocket`. */
+const withRequire =
+  '--banner:js=globalThis.require ??= process.getBuiltinModule("module").createRequire(import.meta.url);'
+
 const project = Projects.project(withRepeats ? "newest" : "recorded")
 /** Outside the project, so that a bundle cannot reach `node_modules`. */
 const deployed = join(Projects.shared, "deployed")
 const tool = (name: string) => join(project, "node_modules/.bin", name)
 
-const check = (name: string, cwd: string, command: string, args: ReadonlyArray<string>) => {
+const check = (
+  name: string,
+  cwd: string,
+  command: string,
+  args: ReadonlyArray<string>,
+  expected = { status: 0, output: /^passed$/m }
+) => {
   const startMs = performance.now()
   const { error, status, stderr, stdout } = spawnSync(command, args, {
     cwd,
@@ -48,7 +58,7 @@ const check = (name: string, cwd: string, command: string, args: ReadonlyArray<s
     timeout: 120_000,
     killSignal: "SIGKILL"
   })
-  const hasPassed = status === 0 && /^passed$/m.test(stdout)
+  const hasPassed = status === expected.status && expected.output.test(stdout + stderr)
   const seconds = Math.round((performance.now() - startMs) / 1000)
   console.log(`${name}: ${hasPassed ? "passed" : "FAILED"} in ${seconds} s`)
   if (hasPassed) return
@@ -56,15 +66,46 @@ const check = (name: string, cwd: string, command: string, args: ReadonlyArray<s
   process.exitCode = 1
 }
 
+const bundle = (args: ReadonlyArray<string>) => {
+  const common = [
+    "--bundle",
+    "--platform=node",
+    "--log-level=warning",
+    "--log-override:empty-import-meta=silent",
+    ...withoutPeers
+  ]
+  execFileSync(tool("esbuild"), ["main.ts", ...args, ...common], { cwd: project, stdio: "inherit" })
+}
+
+const handlers = "runtimesHandlers.ts"
 mkdirSync(deployed)
 copyFileSync(join(import.meta.dirname, "runtimesProgram.ts"), join(project, "main.ts"))
+copyFileSync(join(import.meta.dirname, handlers), join(project, handlers))
 for (const [file, flags] of Object.entries(bundles)) {
-  const common = ["--bundle", "--platform=node", "--log-level=warning", ...withoutPeers]
-  const args = ["main.ts", ...common, ...flags, `--outfile=${join(deployed, file)}`]
-  execFileSync(tool("esbuild"), args, { cwd: project, stdio: "inherit" })
+  bundle([...flags, `--outfile=${join(deployed, file)}`])
   check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
 }
-if (withRepeats) {
-  check("bun", project, tool("bun"), ["main.ts"])
-  check("deno", project, tool("deno"), ["run", "--allow-all", "main.ts"])
+
+check("threads", project, process.execPath, ["main.ts", "--threads"])
+check(
+  "threads in a single file are refused",
+  deployed,
+  process.execPath,
+  ["minified.mjs", "--threads"],
+  { status: 1, output: /TypeError: Threads\.layer for Square: .* a second entry point/ }
+)
+writeFileSync(join(deployed, "package.json"), '{ "type": "module" }')
+for (const minify of withRepeats ? [["--minify"], []] : [["--minify"]]) {
+  const flags = ["--splitting", "--format=esm", ...minify]
+  bundle([handlers, ...flags, withRequire, `--outdir=${join(deployed, "dist")}`])
+  check(`threads, esbuild ${flags.join(" ")}`, deployed, process.execPath, [
+    "dist/main.js",
+    "--threads"
+  ])
 }
+
+if (withRepeats)
+  for (const args of [["main.ts"], ["main.ts", "--threads"]]) {
+    check(`bun ${args.join(" ")}`, project, tool("bun"), args)
+    check(`deno ${args.join(" ")}`, project, tool("deno"), ["run", "--allow-all", ...args])
+  }

@@ -1,8 +1,9 @@
 /**
  * The program that `checkRuntimes.ts` runs. Three nodes with a key and data folders serve a gateway and the
  * dashboard, stop, and start again from their folders. It has no top-level `await`, which CommonJS lacks.
+ * With `--threads`, it only runs a batch on a node with a threaded service.
  */
-import { Client, CloudNode, Collection, Service } from "distri"
+import { Batch, Client, CloudNode, Collection, Service } from "distri"
 import { Dashboard } from "distri/dashboard"
 import { Gateway } from "distri/gateway"
 import * as GatewayClient from "distri/gateway/GatewayClient"
@@ -105,7 +106,20 @@ const checkRestart = Effect.gen(function* () {
   assert.deepEqual(yield* (yield* Client).collection(Notes).distinct("_id"), ["http", "websocket"])
 })
 
+const checkThreads = Effect.gen(function* () {
+  // Imported on demand, because CommonJS has no `import.meta.url`.
+  const { Square, square } = yield* Effect.promise(() => import("./runtimesHandlers.ts"))
+  const seeds = yield* Effect.promise(() => findFreeAddresses(1))
+  const client = Client.layer({ seeds }).pipe(
+    Layer.provide(CloudNode.layer(RpcGroup.make(Square), { listen: seeds[0]!, seeds })),
+    Layer.provide([square, platform])
+  )
+  assert.deepEqual(yield* Effect.provide(Batch.all(Square, [1, 2, 3]), client), [1, 4, 9])
+})
+
 Effect.gen(function* () {
+  if (process.argv.includes("--threads"))
+    return yield* Effect.andThen(checkThreads, Console.log("passed"))
   const seeds = yield* Effect.promise(() => findFreeAddresses(3))
   const folder = mkdtempSync(resolve("data-"))
   yield* Effect.provide(
