@@ -99,7 +99,9 @@ const optionsIssue = Options.issueFinder<ThreadsOptions>(
     threadsMin: wholeNumberFrom(0),
     idleTimeout: Options.duration,
     memoryLimit: (value) =>
-      (bytesOf(value) ?? 0) >= 64 * mebibyte || `a size of at least 64 MiB, such as "512 MiB"`
+      "bun" in process.versions || "deno" in process.versions
+        ? "left out under Bun and Deno, which cannot enforce it"
+        : (bytesOf(value) ?? 0) >= 64 * mebibyte || `a size of at least 64 MiB, such as "512 MiB"`
   },
   {
     synonyms: {

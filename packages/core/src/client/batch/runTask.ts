@@ -34,7 +34,11 @@ export const makeRunTask = Effect.fnUntraced(function* (
     ...Context.getOrUndefined(yield* Effect.context<never>(), CurrentHeaders),
     [runTimeoutHeader]: String(timeoutMs)
   }
-  const isCallError = Schema.is(Schema.Union([RpcError, CloudUnreachable, UnknownOutcome]))
+  const looksLikeCallError = Schema.is(Schema.Union([RpcError, CloudUnreachable, UnknownOutcome]))
+  const isDeclared = Schema.is(service.errorSchema)
+  // A handler may pass on the error of its own call, such as `Overloaded`, and has run then.
+  const isCallError = (error: unknown): error is CallError =>
+    looksLikeCallError(error) && !(repeat === "once" && isDeclared(error))
 
   /** A chosen node applies the timeout itself, once the call has a thread (TH9). */
   const attempt = (payload: unknown, node: string | undefined, options: CallOptions) =>

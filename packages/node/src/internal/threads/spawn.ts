@@ -67,7 +67,7 @@ export const makeSpawn = Effect.fnUntraced(function* (
 const startWorker = (data: ThreadData, limitBytes: number) =>
   new Worker(new URL(`data:text/javascript,${encodeURIComponent(bootstrap)}`), {
     name: data.names,
-    argv: process.argv.slice(2),
+    argv: process.argv.slice(1),
     workerData: { distriThread: data },
     transferList: [data.port],
     resourceLimits: resourceLimitsFor(limitBytes)
@@ -100,7 +100,7 @@ const checkedUrl = Effect.fnUntraced(function* (module: string, names: string) {
     return yield* refuse(`the module ${module} does not exist; pass import.meta.url`)
   if (path === (yield* pathOf(process.argv[1] ?? "")))
     return yield* refuse(
-      `${path} is the main program, which each thread would run again. Move the handlers to their own module. In a bundle, make that module a second entry point: esbuild main.ts handlers.ts --bundle --splitting --format=esm --platform=node --outdir=dist`
+      `${path} is the main program, which each thread would run again. Move the handlers to their own module. In a bundle, make that module a second entry point: esbuild main.ts handlers.ts --bundle --splitting --format=esm --platform=node --outdir=dist --banner:js='globalThis.require ??= process.getBuiltinModule("module").createRequire(import.meta.url);'`
     )
   return pathToFileURL(path).href
 })
