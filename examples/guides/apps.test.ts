@@ -1,6 +1,6 @@
 /** Runs the applications of the guides, which the compiler alone would not show to start. */
 import { assert, it } from "@effect/vitest"
-import { Client, CloudNode, Mutation, Query } from "distri"
+import { Batch, Client, CloudNode, Mutation, Query } from "distri"
 import { App } from "distri/app"
 import { Gateway } from "distri/gateway"
 import { TestCloud } from "distri/simulation"
@@ -26,6 +26,7 @@ import * as Rules from "./rules.ts"
 import * as Services from "./services.ts"
 import { Articles, Comments, Me, Products } from "./shop.ts"
 import * as Tenants from "./tenants.ts"
+import { Compress } from "./threads/api.ts"
 import * as Threaded from "./threads/app.ts"
 import * as Webhook from "./webhook.ts"
 import * as Workflows from "./workflows.ts"
@@ -209,6 +210,9 @@ it.effect("[TH7] a job and a batch call a threaded service, which needs no mock"
     )
     yield* eventually(Effect.map(compressed, Boolean))
     assert.equal(String(brotliDecompressSync((yield* compressed)!)), "tea")
-    assert.deepEqual(yield* Threaded.compressAll(["tea", ""]), [7, 1])
+    assert.deepEqual(
+      (yield* Batch.all(Compress, ["tea", ""])).map(({ length }) => length),
+      [7, 1]
+    )
   }).pipe(Effect.provide(TestCloud.layer(Threaded.app)))
 )

@@ -36,11 +36,6 @@ export const app = App.make({
   workers: [archive]
 })
 
-export const compressAll = Effect.fn(function* (texts: ReadonlyArray<string>) {
-  const archives = yield* Batch.all(Compress, texts)
-  return archives.map(({ length }) => length)
-})
-
 export const compressEach = Effect.fn(function* (texts: Iterable<string>) {
   yield* Batch.stream(Compress, texts, { timeout: "2 minutes" }).pipe(
     Stream.runForEach(({ index, result }) =>

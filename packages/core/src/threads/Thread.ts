@@ -85,7 +85,14 @@ export class Thread implements Listener {
     return Effect.repeat(this.#nextReply, { while: () => this.isBusy }).pipe(
       Effect.interruptible,
       Effect.timeoutOption(interruptTimeout),
-      Effect.map(() => this.#forgetCall())
+      Effect.map(() => this.#forgetCall()),
+      Effect.flatMap(() =>
+        this.isBusy
+          ? Effect.logWarning(
+              `a thread for ${this.#names} is replaced, because it was still computing after its call had timed out or was interrupted`
+            )
+          : Effect.void
+      )
     )
   })
 

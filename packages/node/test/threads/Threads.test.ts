@@ -236,6 +236,7 @@ describe("on a thread", { tags: "long", timeout: 300_000 }, () => {
     Effect.gen(function* () {
       const { act, client, logged } = yield* start
       yield* Effect.raceFirst(act("loop"), logged("message=started"))
+      yield* logged("is replaced, because it was still computing")
       assert.equal((yield* act("nothing")).calls, 1)
       assert.equal(
         (yield* Effect.flip(client.call(Act, "loop", { timeout: 1000 })))._tag,
