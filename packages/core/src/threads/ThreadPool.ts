@@ -10,7 +10,7 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Pool from "effect/Pool"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Tracing from "../rpc/Tracing.ts"
 import { makeForwardingHandler } from "./forwardingHandler.ts"
@@ -48,15 +48,16 @@ export const layer = (
       return Pool.invalidate(pool, thread)
     }
     // A thread that fails while idle is replaced only when it is needed, so that it cannot fail in a loop.
-    const borrow: Effect.Effect<Thread, never, Scope.Scope> = Effect.flatMap(
-      Pool.get(pool),
-      (thread) =>
-        thread.hasEnded
-          ? Effect.andThen(replaceIfEnded(thread), borrow)
-          : Effect.acquireRelease(Effect.succeed(thread), () =>
-              Effect.flatMap(thread.endCall, () => replaceIfEnded(thread))
-            )
-    )
+    const borrow: Effect.Effect<Thread, never, Scope.Scope> = Effect.gen(function* () {
+      const thread = yield* Pool.get(pool)
+      if (thread.hasEnded) return yield* Effect.andThen(replaceIfEnded(thread), borrow)
+      // `Effect.addFinalizer` would copy the request's context, a sixth of the main thread's work for a short call.
+      yield* Scope.addFinalizer(
+        yield* Effect.scope,
+        Effect.flatMap(thread.endCall, () => replaceIfEnded(thread))
+      )
+      return thread
+    })
     const registrations = program.services.map((service) => {
       const handler = makeForwardingHandler(service, borrow, context)
       return [service.key, { handler, context, pool: info }] as const

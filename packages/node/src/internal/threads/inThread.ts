@@ -58,11 +58,14 @@ const run = (program: Runner.Program, { logLevel, port, unread }: ThreadData) =>
   port.on("message", receive)
 }
 
+/** Below this size, a copy is cheaper than a transfer. */
+const transferMinBytes = 4096
+
 /** Encoded bytes may be a view of a larger buffer, all of which a plain `postMessage` would copy. */
 export const post = (port: MessagePort, message: FromThread | ToThread): void => {
   if (!("bytes" in message)) return port.postMessage(message, [])
   const bytes = new Uint8Array(message.bytes)
-  port.postMessage({ ...message, bytes }, [bytes.buffer])
+  port.postMessage({ ...message, bytes }, bytes.length < transferMinBytes ? [] : [bytes.buffer])
 }
 
 /**
