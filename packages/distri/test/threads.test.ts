@@ -17,6 +17,7 @@ class Search extends Service.make("Search", {
 const search = Search.toLayer((ms) =>
   Effect.sync(() => {
     let steps = 0
+    // oxlint-disable-next-line eslint/no-restricted-globals, eslint/no-restricted-properties -- the subject of the test
     for (const now of [() => performance.now(), () => Date.now()])
       for (const endMs = now() + ms; now() < endMs && steps < 10_000;) steps++
     return steps
