@@ -113,8 +113,8 @@ simulated(
       const { call } = yield* Client
       const run = call(RunBatch, [50, 50], { idempotencyKey: "k" })
       yield* run
-      yield* Effect.all([call(Work, 300), call(Work, 300), run], { concurrency: 3 })
-      const keys = runs.flatMap(({ key }) => key ?? [])
+      yield* Effect.all([call(WorkKeyed, 300), call(WorkKeyed, 300), run], { concurrency: 3 })
+      const keys = runs.filter(({ ms }) => ms === 50).map(({ key }) => key)
       assert.deepEqual([keys.length, new Set(keys).size], [4, 2])
     },
     { limits: { queueMax: 1 } }
