@@ -84,10 +84,12 @@ export interface Script extends Launched {
 export const startScript = async (
   name: string,
   args: ReadonlyArray<string>,
-  output: "pipe" | "inherit" = "pipe"
+  output: "pipe" | "inherit" = "pipe",
+  detached = true
 ): Promise<Script> => {
   const script = await start(process.execPath, [...process.execArgv, ...args], {
     name,
+    detached,
     stdio: ["ignore", output, "inherit", "ipc"]
   })
   return { ...script, greeting: await script.nextMessage() }

@@ -51,7 +51,10 @@ const latency: Benchmark = {
     extraMetric("busyThreads", "busy threads of 6"),
     extraMetric("taskRate", "tasks/s")
   ],
-  contenders: [["distri", url("latency")]]
+  contenders: [
+    ["distri, one scheduling group", url("latency")],
+    ["distri, a group per node", url("latency", { groups: "separate" })]
+  ]
 }
 
 const mixed: Benchmark = {

@@ -11,7 +11,18 @@ import { makeKeyGenerator, value } from "../log/writes.ts"
 import { Work } from "./handlers.ts"
 import { stepsPerMs } from "./tasks.ts"
 
-export const serve = () => Cloud.serve("disk", import.meta.url)
+/**
+ * Linux applies priorities only within a scheduling group, and may make one for each session. The threads of a
+ * detached node then compete with the other nodes' main threads, as those of containers on shared cores do.
+ */
+export const serve = async () => {
+  const detached = new URL(import.meta.url).searchParams.get("groups") === "separate"
+  const [first] = await Cloud.start(3, "disk", {
+    program: Cloud.programOf(import.meta.url),
+    detached
+  })
+  return Number(first!.address.split(":")[1])
+}
 
 export const connect: Contender["connect"] = async (port) => {
   const [writer, computer] = [await Cloud.connect(port), await Cloud.connect(port)]

@@ -35,13 +35,17 @@ export interface Node extends Programs.Script {
 export const start = async (
   count: number,
   storage: Programs.Storage,
-  { program = programOf(import.meta.url), running = [] as ReadonlyArray<Node> } = {}
+  {
+    program = programOf(import.meta.url),
+    running = [] as ReadonlyArray<Node>,
+    detached = true
+  } = {}
 ): Promise<Array<Node>> => {
   const addresses = (await freePorts(count)).map(addressOf)
   const seeds = [...running.map(({ address }) => address), ...addresses]
   return Promise.all(
     addresses.map((address) =>
-      startNode(address, [
+      startNode(address, detached, [
         ...program,
         `--listen=${address}`,
         ...seeds.filter((seed) => seed !== address).map((seed) => `--seeds=${seed}`),
@@ -51,10 +55,14 @@ export const start = async (
   )
 }
 
-const startNode = async (address: Address, args: ReadonlyArray<string>): Promise<Node> => ({
-  ...(await Programs.startScript(address, args)),
+const startNode = async (
+  address: Address,
+  detached: boolean,
+  args: ReadonlyArray<string>
+): Promise<Node> => ({
+  ...(await Programs.startScript(address, args, "pipe", detached)),
   address,
-  restart: () => startNode(address, args)
+  restart: () => startNode(address, detached, args)
 })
 
 /** Starts three nodes for the contender at `moduleUrl`, and resolves with the port of the first. */
