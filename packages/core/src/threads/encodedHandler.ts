@@ -5,7 +5,6 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Arr from "effect/Array"
-import { codecsByMode } from "../rpc/codec/bodies.ts"
 import * as Parts from "../rpc/codec/Parts.ts"
 import { makeInvoke } from "../rpc/internal/invoke.ts"
 import { withoutSlip } from "../rpc/internal/results.ts"
@@ -13,6 +12,7 @@ import { makeLossWarning, toSchemaViolation } from "../rpc/internal/schemaViolat
 import { streamOf } from "../rpc/internal/streamHandler.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
 import type * as Service from "../rpc/Service.ts"
+import { checkedCodecsOf } from "./checkedCodecs.ts"
 import type { Outcome } from "./messages.ts"
 
 /** `sendItems` sends a part of a streamed result, and waits until the node asks for more. */
@@ -21,7 +21,7 @@ export const makeEncodedHandler = (
   registration: Rpc.Handler<string>,
   sendItems: (bytes: Uint8Array) => Effect.Effect<void>
 ): ((payload: Uint8Array) => Effect.Effect<Outcome>) => {
-  const { failure, output, payload, success } = codecsByMode.compact(service)
+  const { failure, output, payload, success } = checkedCodecsOf(service)
   const parts = Parts.of(service)
   const invoke = makeInvoke(service, withoutWrappers(service, registration))
   const warnOfLoss = makeLossWarning(service._tag, parts.success)
