@@ -31,8 +31,8 @@ class Broken extends Schema.TaggedError<Broken>()("Broken", { cause: Schema.Defe
 it.each<[Schema.Top, unknown]>([
   [Schema.String.pipe(Schema.decode(SchemaTransformation.toLowerCase())), "Tea"],
   [
-    Schema.Struct({ at: Schema.DateFromString, any: Schema.Unknown }),
-    { at: new Date(0), any: { b: 1, a: [2] } }
+    Schema.Struct({ size: Schema.FiniteFromString, any: Schema.Unknown }),
+    { size: 1.5, any: { b: 1, a: [2] } }
   ],
   [Broken, new Broken({ cause: new RangeError("no", { cause: "why" }) })]
 ])("[TH14] a schema that converts or normalizes passes (%#)", (schema, value) => {
