@@ -5,16 +5,7 @@ import { Array, Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Killing from "./killing.ts"
 import { options } from "./simulation.ts"
-
-const countFlag = (name: string, description: string, byDefault: number) =>
-  Flag.Int(name).pipe(
-    Flag.filter(
-      (count) => count > 0,
-      () => "a number above 0"
-    ),
-    Flag.withDefault(byDefault),
-    Flag.withDescription(`${description}. Default: ${byDefault}`)
-  )
+import { countFlag } from "../database/countFlag.ts"
 
 const kill = Command.make(
   "kill",

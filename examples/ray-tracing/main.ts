@@ -7,16 +7,7 @@ import { resolve } from "node:path"
 import sharp from "sharp"
 import { startCloud } from "./cloud.ts"
 import { render, tilesOf } from "./render.ts"
-
-const countFlag = (name: string, description: string, byDefault: number) =>
-  Flag.Int(name).pipe(
-    Flag.filter(
-      (count) => count > 0,
-      () => "a number above 0"
-    ),
-    Flag.withDefault(byDefault),
-    Flag.withDescription(`${description}. Default: ${byDefault}`)
-  )
+import { countFlag } from "../database/countFlag.ts"
 
 const flags = {
   nodes: countFlag("nodes", "Node processes", 3),

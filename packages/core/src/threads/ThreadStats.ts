@@ -1,4 +1,5 @@
 /** Defines the service that reports a node's threads. It is apart, because `Stats` and `UpdateInfo` cannot gain fields. */
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as Service from "../rpc/Service.ts"
 import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
@@ -28,8 +29,9 @@ export class ThreadStats extends Service.make("distri/ThreadStats", {
 
 export type PoolStats = Service.Success<typeof ThreadStats>[number]
 
-export const hasThreads = ({ services }: Pick<UpdateInfo, "services">): boolean =>
+export const hasThreads = memoize(({ services }: Pick<UpdateInfo, "services">): boolean =>
   services.some(({ name }) => name === ThreadStats._tag)
+)
 
 /** A batch sets this header: the milliseconds that a call may run, from when it gets a thread. It is a wire format. */
 export const runTimeoutHeader = "distri-run-timeout"

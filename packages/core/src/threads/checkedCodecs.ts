@@ -33,7 +33,10 @@ export const checkedCodecsOf = (service: Service.Any): Omit<BodyCodecs, "input">
       Effect.flatMap(roundTrip(bytes), (again) => requireSame(bytes, again))
     return {
       ...codec,
-      decode: (bytes) => Effect.andThen(requireStable(bytes), codec.decode(bytes)),
+      decode: (bytes) =>
+        Effect.tap(codec.decode(bytes), (value) =>
+          Effect.flatMap(codec.encode(value), (again) => requireSame(bytes, again))
+        ),
       // The first decoding may normalize a result, as the caller's would.
       encode: (value) =>
         Effect.tap(codec.encode(value), (bytes) =>

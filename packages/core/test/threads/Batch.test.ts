@@ -142,7 +142,9 @@ simulated(
   "[TH2] without threads, a batch makes ordinary calls, and fails as they do",
   inCloud([0], function* () {
     assert.lengthOf(yield* Batch.all(CallEach, Stream.make([], [], [])), 3)
-    assert.equal((yield* Effect.flip(outcomes(Work, tasks(1000, 1))))._tag, "ServiceNotFound")
+    // The failure of the last task must not look like the end of the batch.
+    for (const count of [1, 1000])
+      assert.equal((yield* Effect.flip(outcomes(Work, tasks(count, 1))))._tag, "ServiceNotFound")
     assert.equal(
       (yield* Effect.flip((yield* Client).call(ThreadStats, undefined)))._tag,
       "ServiceNotFound"

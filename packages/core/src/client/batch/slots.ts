@@ -2,7 +2,7 @@
  * Hands the free threads of a cloud to the tasks of one batch, in the order in which they ask.
  *
  * If no node has threads for the service, a slot names no node, and its task is an ordinary call. So a batch also
- * works for other services and through a gateway, and fails with the client's usual errors if the cloud is gone.
+ * works for other services, and fails with the client's usual errors if the cloud is gone.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -19,7 +19,7 @@ import type { FullClient } from "../Client.ts"
 
 export interface Slot {
   readonly load: ThreadLoads.NodeLoad | undefined
-  /** Must be called once. `elapsedMs` is the duration of a call that has succeeded. */
+  /** Must be called once. `elapsedMs` is the duration of a call that its handler has answered. */
   readonly release: (elapsedMs?: number) => void
 }
 

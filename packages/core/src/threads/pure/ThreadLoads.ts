@@ -2,7 +2,7 @@
  * Chooses the node for a call of one threaded service, by the threads that each node has free.
  *
  * A caller counts its own calls exactly. It knows those of other callers from `ThreadStats`, which may be a moment
- * old. A batch keeps its tasks until a thread is free, so a fast node takes more of them, and no task waits behind a
+ * old. A batch keeps its tasks until a thread is free, so a fast node takes more of them, and tasks rarely wait behind a
  * long one while another node is idle.
  *
  * Source: Ousterhout et al., "Sparrow: distributed, low latency scheduling", on late binding.

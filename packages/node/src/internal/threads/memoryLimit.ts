@@ -15,7 +15,7 @@ const collectTimeout = "5 seconds"
 
 export const resourceLimitsFor = (limitBytes: number): ResourceLimits => ({
   maxOldGenerationSizeMb: Math.ceil((2 * limitBytes) / mebibyte) + 4096,
-  // By default, loading the modules alone would leave each thread with several times as much.
+  // Small, because each thread has its own.
   maxYoungGenerationSizeMb: 12
 })
 
