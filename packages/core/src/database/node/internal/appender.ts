@@ -10,7 +10,7 @@ import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
 import { Ambiguous, type AppendError, type ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { isExemptFromLimits, limitError, type Limits, mayAddDocument } from "./limits.ts"
-import type { Proposal } from "./propose.ts"
+import type { Batch, Proposal } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { type RetryPlan, retryRejected, retryUnknown } from "./retryPolicy.ts"
 
@@ -29,15 +29,11 @@ export const isSettled = (attempt: FirstAttempt): attempt is Result.Result<Appen
   Result.isResult(attempt)
 
 export interface Appender {
-  readonly one: (proposal: Proposal, plan: RetryPlan) => Effect.Effect<Appended, WriteError>
   /**
    * Makes the first attempt for all proposals in one append, if the log can. The wait ends at
-   * most one tick of the log's timer after the timeout.
+   * most one tick of the log's timer after the timeout. A single write is left to `retryRest`.
    */
-  readonly tryAll: (
-    proposals: ReadonlyArray<Proposal>,
-    timeoutMs: number
-  ) => Effect.Effect<ReadonlyArray<FirstAttempt>>
+  readonly tryAll: (batch: Batch, timeoutMs: number) => Effect.Effect<ReadonlyArray<FirstAttempt>>
   /** Appends individually the proposals that `tryAll` did not settle. */
   readonly retryRest: (
     proposals: ReadonlyArray<Proposal>,
@@ -53,22 +49,12 @@ export const makeAppender = (
 ): Appender => {
   const { documents } = log
 
-  const appendOne = (proposal: Proposal, known: Known, plan: RetryPlan) =>
-    known === undefined ? appendWithRetries(log, proposal, plan) : Effect.fromResult(known)
-
-  const one: Appender["one"] = (proposal, plan) => {
-    const known = knownResult(replica.current(), proposal, limits)
-    if (documents === undefined || !isRefused(known)) return appendOne(proposal, known, plan)
-    return Effect.flatMap(askEngine(documents, replica, proposal, limits), (answer) =>
-      appendOne(proposal, answer, plan)
-    )
-  }
-
   const appendAll = (
-    proposals: ReadonlyArray<Proposal>,
+    { kind, proposals }: Batch,
     known: ReadonlyArray<Known>,
     timeoutMs: number
   ): Effect.Effect<ReadonlyArray<FirstAttempt>> => {
+    if (kind === "single") return Effect.succeed(known)
     const toAppend = proposals.filter((_, at) => known[at] === undefined)
     const append = toAppend.length === 0 ? undefined : log.appendAll?.(toAppend, timeoutMs)
     if (append === undefined) return Effect.succeed(known)
@@ -84,14 +70,14 @@ export const makeAppender = (
     })
   }
 
-  const tryAll: Appender["tryAll"] = (proposals, timeoutMs) => {
+  const tryAll: Appender["tryAll"] = (batch, timeoutMs) => {
+    const { proposals } = batch
     const known = proposals.map((each) => knownResult(replica.current(), each, limits))
-    if (documents === undefined || !known.some(isRefused))
-      return appendAll(proposals, known, timeoutMs)
+    if (documents === undefined || !known.some(isRefused)) return appendAll(batch, known, timeoutMs)
     const ask = (each: Proposal, at: number) =>
       isRefused(known[at]) ? askEngine(documents, replica, each, limits) : Effect.succeed(known[at])
     return Effect.matchEffect(Effect.forEach(proposals, ask, { concurrency: 4 }), {
-      onSuccess: (answers) => appendAll(proposals, answers, timeoutMs),
+      onSuccess: (answers) => appendAll(batch, answers, timeoutMs),
       onFailure: (error) => Effect.succeed(proposals.map(() => Result.fail(error)))
     })
   }
@@ -103,9 +89,10 @@ export const makeAppender = (
         isSettled(first)
           ? Effect.succeed(first)
           : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
-      { concurrency: "unbounded" }
+      // One attempt needs no fiber of its own.
+      { concurrency: attempts.length }
     )
-  return { one, tryAll, retryRest }
+  return { tryAll, retryRest }
 }
 
 /** The result of a command that needs no append: the stored one of a retry, or the error of a limit. */

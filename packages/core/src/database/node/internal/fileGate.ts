@@ -13,13 +13,9 @@ import { Unavailable } from "../../../log/ReplicatedLog.ts"
 import { millisOf } from "../../../millisOf.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
 import { hold, type Reference, unknownFile, writtenBy } from "./fileRecords.ts"
-import { type Propose, proposeValid } from "./propose.ts"
+import { type Check, proposeValid } from "./propose.ts"
 
-export const withFiles = (
-  propose: Propose,
-  commit: FunctionHost["commit"],
-  newId: Effect.Effect<string>
-): Propose => {
+export const make = (commit: FunctionHost["commit"], newId: Effect.Effect<string>): Check => {
   const holdFile = Effect.fnUntraced(function* (
     single: SingleOperation,
     file: Reference,
@@ -57,22 +53,17 @@ export const withFiles = (
   }
 
   return {
-    one: (operation, sender, id, timeout, ...rest) => {
-      const write = () => propose.one(operation, sender, id, timeout, ...rest)
-      return hasFiles(operation) ? Effect.andThen(holdFiles(operation, timeout), write) : write()
-    },
-    all: (proposals, timeout) =>
-      proposals.some(({ command }) => hasFiles(command.operation))
-        ? Effect.forEach(
-            proposals,
-            (each) => Effect.result(Effect.as(holdFiles(each.command.operation, timeout), each)),
-            { concurrency: "unbounded" }
-          ).pipe(Effect.flatMap((held) => proposeValid(propose, held, timeout)))
-        : propose.all(proposals, timeout)
+    appliesTo: ({ kind, proposals }) =>
+      kind !== "commits" &&
+      proposals.some(({ command }) => writtenBy(command.operation).length > 0),
+    run: (batch, next) =>
+      Effect.forEach(
+        batch.proposals,
+        (each) => Effect.result(Effect.as(holdFiles(each.command.operation, batch.timeout), each)),
+        { concurrency: "unbounded" }
+      ).pipe(Effect.flatMap((held) => proposeValid(next, held, batch)))
   }
 }
-
-const hasFiles = (operation: Operation) => writtenBy(operation).length > 0
 
 const byFilter =
   "only a mutation can store a file by a filter; use db, or update each document by its id"

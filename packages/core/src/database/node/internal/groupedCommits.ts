@@ -27,10 +27,12 @@ export const make = Effect.fnUntraced(function* (replica: Replica, propose: Prop
   const proposeGroup = (group: ReadonlyArray<Waiting>) =>
     Effect.andThen(Effect.yieldNow, () => {
       gathering = undefined
-      return propose.all(
-        group.map(({ proposal }) => proposal),
-        group.reduce((longest, { timeoutMs }) => Math.max(longest, timeoutMs), 0)
-      )
+      return propose({
+        kind: "commits",
+        proposals: group.map(({ proposal }) => proposal),
+        timeout: group.reduce((longest, { timeoutMs }) => Math.max(longest, timeoutMs), 0),
+        caller: "remote"
+      })
     })
 
   const join = (waiting: Waiting) => {

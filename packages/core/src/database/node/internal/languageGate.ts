@@ -18,27 +18,28 @@ import type { FunctionHost } from "../FunctionHost.ts"
 import { requiredLanguage, upgradeNeeded } from "../../protocol/internal/language.ts"
 import { mayBeInexact } from "./legacy/language1.ts"
 import { OtherNodes, type OutdatedNode } from "./otherNodes.ts"
-import { type Proposal, type Propose, proposeValid } from "./propose.ts"
+import { type Check, type Proposal, proposeValid, type Single } from "./propose.ts"
 import type { Replica } from "./replica.ts"
 import { retryTransient } from "./retryPolicy.ts"
 
-export interface Gate extends Propose {
+export interface Gate {
+  readonly check: Check
   readonly enable: FunctionHost["enableLanguage"]
 }
 
 /**
- * Wraps `propose` to enable a language before a write that uses it. If outdated nodes prevent that, the
- * wrapper downgrades the write to language 1, or refuses it if language 1 cannot express it.
+ * Enables a language before a write that uses it. If outdated nodes prevent that, the
+ * check downgrades the write to language 1, or refuses it if language 1 cannot express it.
  */
-export const withLanguageGate = Effect.fnUntraced(function* (
-  propose: Propose,
+export const make = Effect.fnUntraced(function* (
+  append: Single,
   replica: Replica
 ): Effect.fn.Return<Gate, never, ReplicatedLog> {
   const log = yield* ReplicatedLog
   const nodes = yield* OtherNodes
   const enabled = () => replica.current().language
   /** Unlike `requiredLanguage`, this is also 2 if language 1 can run the command, but with fewer checks. */
-  const usedBy = ({ language, operation }: Omit<Command, "sender">) =>
+  const usedBy = ({ language, operation }: Command) =>
     language === 1 && enabled() === 1 && mayBeInexact(replica.current(), operation) ? 2 : language
 
   /**
@@ -56,7 +57,7 @@ export const withLanguageGate = Effect.fnUntraced(function* (
     if (language > enabled()) {
       const operation = { _tag: "SetLanguage", language } as const
       // With "remote", a node without a leader may give up before the timeout (`retryPolicy.ts`).
-      yield* propose.one(operation, { _tag: "System" }, `language/${language}`, timeout, "remote")
+      yield* append(operation, { _tag: "System" }, `language/${language}`, timeout, "remote")
     } else if (operations.some((operation) => requiredLanguage(operation) > enabled())) {
       // The write is about to be refused with "Nothing was written". But another node may have enabled the
       // language and run an earlier attempt of this write, so this node first catches up with the log.
@@ -88,26 +89,21 @@ export const withLanguageGate = Effect.fnUntraced(function* (
       Effect.map(tryEnableWithin([language], [], "5 seconds"), ({ outdated }) =>
         reasonsOf(outdated, language)
       ),
-    one: (operation, sender, id, timeout, caller, owner) => {
-      const used =
-        enabled() === Language.latest ? 1 : usedBy({ language: Language.of(operation), operation })
-      if (used <= enabled()) return propose.one(operation, sender, id, timeout, caller, owner)
-      return Effect.flatMap(
-        tryEnableWithin([used], [operation], timeout),
-        ({ remaining, outdated }) =>
-          Effect.flatMap(Effect.fromResult(downgrade(operation, outdated)), (downgraded) =>
-            propose.one(downgraded, sender, id, remaining, caller, owner)
-          )
-      )
-    },
-    all: (proposals, timeout) => {
-      if (proposals.every(({ command }) => usedBy(command) <= enabled()))
-        return propose.all(proposals, timeout)
-      const used = proposals.map(({ command }) => usedBy(command))
-      const operations = proposals.map(({ command }) => command.operation)
-      return Effect.flatMap(tryEnableWithin(used, operations, timeout), ({ remaining, outdated }) =>
-        proposeValid(propose, proposals.map(downgradeProposal(outdated)), remaining)
-      )
+    check: {
+      appliesTo: ({ proposals }) => proposals.some(({ command }) => usedBy(command) > enabled()),
+      run: (batch, next) => {
+        const { proposals, timeout } = batch
+        const used = proposals.map(({ command }) => usedBy(command))
+        const operations = proposals.map(({ command }) => command.operation)
+        return Effect.flatMap(
+          tryEnableWithin(used, operations, timeout),
+          ({ remaining, outdated }) =>
+            proposeValid(next, proposals.map(downgradeProposal(outdated)), {
+              ...batch,
+              timeout: remaining
+            })
+        )
+      }
     }
   }
 })

@@ -26,7 +26,7 @@ import * as Work from "@distri/store/Work"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
 import { Ambiguous, TooLarge, type Unavailable, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
-import { type Appended, type Appender, isSettled, makeAppender } from "./appender.ts"
+import { type Appended, isSettled, makeAppender } from "./appender.ts"
 import type { Limits } from "./limits.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import { reject } from "../../protocol/internal/refusals.ts"
@@ -49,91 +49,119 @@ export interface Proposal {
   readonly owner?: string | undefined
 }
 
-export interface Propose {
-  /** Proposes one operation. Fails with `Ambiguous` if its outcome is still unknown near the timeout. */
-  readonly one: (
-    operation: Operation,
-    sender: Sender,
-    id: string,
-    timeout: Duration.Input,
-    caller: Caller,
-    owner?: string
-  ) => Effect.Effect<Written, WriteError>
-  /** Proposes a remote caller's commands together, and returns their results in the same order. */
-  readonly all: (
-    proposals: ReadonlyArray<Proposal>,
-    timeout: Duration.Input
-  ) => Effect.Effect<Results, Unavailable>
+/** Commands that are proposed together. Each has a result of its own. */
+export interface Batch {
+  /** One write, the writes that a client sent in one request, or the calls of `FunctionHost.commit` in one tick. */
+  readonly kind: "single" | "request" | "commits"
+  readonly proposals: ReadonlyArray<Proposal>
+  readonly timeout: Duration.Input
+  readonly caller: Caller
+}
+
+type Results = ReadonlyArray<Result.Result<Written, WriteError>>
+
+/** Returns the results in the order of the proposals: `Ambiguous` for one that is still unknown near the timeout. */
+export type Propose = (batch: Batch) => Effect.Effect<Results, Unavailable>
+
+/** A stage before the append. `checks.ts` lists them. */
+export interface Check {
+  /** Runs for every write, so it must be cheap. If it is false, the check costs no step of the fiber. */
+  readonly appliesTo: (batch: Batch) => boolean
+  /** Passes the batch to `next`, or a part of it with `proposeValid`. */
+  readonly run: (batch: Batch, next: Propose) => Effect.Effect<Results, Unavailable>
 }
 
 export const make = Effect.fnUntraced(function* (
   replica: Replica,
-  limits: Limits,
-  pacer: Pacer
+  limits: Limits
 ): Effect.fn.Return<Propose, never, ReplicatedLog | Scope.Scope> {
   const within = yield* makeWithin
   const appender = makeAppender(yield* ReplicatedLog, replica, limits)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 
-  /** The result of the entry at `index`, which the replica has applied. */
-  const resultOf = (state: State, index: LogIndex, proposal: Proposal, mayBeDuplicate: boolean) =>
-    toResult(
-      replica.resultAt(index) ?? findStoredResult(state, proposal.command.sender),
-      proposal.id,
-      mayBeDuplicate
-    )
-
-  const proposeOne = Effect.fnUntraced(function* (
-    operation: Operation,
-    sender: Sender,
-    id: string,
+  const append = (
+    batch: Batch,
     plan: RetryPlan,
-    owner: string | undefined
-  ): Effect.fn.Return<Written, WriteError> {
-    yield* replica.ensureRunning
-    const encoded = yield* pacer.start(() =>
-      encode({ language: Language.of(operation), sender, operation }, id, replica)
-    )
-    const proposal = { ...(yield* Effect.fromResult(encoded)), owner }
-    const { mayBeDuplicate, indexOrResult } = yield* appender.one(proposal, plan)
-    if (typeof indexOrResult !== "number")
-      return yield* Effect.fromResult(toResult(indexOrResult, id))
-    // The command is in the log, so from here on any failure means that the outcome is unknown.
-    const state = yield* Effect.mapError(
-      awaitApplied(replica, within, indexOrResult, plan),
-      () => new Ambiguous({ id })
-    )
-    return yield* Effect.fromResult(resultOf(state, indexOrResult, proposal, mayBeDuplicate))
-  })
-
-  return {
-    one: (operation, sender, id, timeout, caller, owner) => {
-      const plan = makePlan(timeout, caller)
-      return within(proposeOne(operation, sender, id, plan, owner), plan.giveUpMs, () =>
-        Effect.fail(new Ambiguous({ id }))
+    withRetryTimeout: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
+  ): Effect.Effect<Results> =>
+    Effect.flatMap(appender.tryAll(batch, plan.giveUpMs), (attempts) => {
+      const { kind, proposals } = batch
+      // Fast path, usual on the leader: the entries are already applied when the append returns.
+      if (attempts.every(isSettled) && highestIndex(attempts) <= replica.current().index)
+        return Effect.succeed(resultsOf(replica, proposals, attempts))
+      return withRetryTimeout(
+        Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) => {
+          const index = highestIndex(appended)
+          const results = () => resultsOf(replica, proposals, appended)
+          return Effect.match(awaitApplied(replica, within, index, plan), {
+            onSuccess: results,
+            // Of several entries, the earlier ones may have been applied.
+            onFailure: () => (kind === "single" && index > 0 ? allAmbiguous(batch) : results())
+          })
+        })
       )
-    },
-    all: makeProposeAll(replica, appender, within, nowMs, resultOf)
+    })
+
+  return (batch) => {
+    const plan = makePlan(batch.timeout, batch.caller)
+    const startMs = nowMs()
+    const withTimeout = (results: Effect.Effect<Results>) =>
+      within(results, plan.giveUpMs - (nowMs() - startMs), () =>
+        Effect.succeed(allAmbiguous(batch))
+      )
+    // The log ends `appendAll` at `giveUpMs`, or up to one tick later. With a long timeout that is
+    // still in time, so only what follows that attempt needs a timer.
+    const reliesOnLogTimer = batch.kind !== "single" && plan.timeoutMs >= logTimerSufficesFromMs
+    return Effect.andThen(
+      replica.ensureRunning,
+      reliesOnLogTimer
+        ? append(batch, plan, withTimeout)
+        : withTimeout(append(batch, plan, identity))
+    )
   }
 })
 
-type Results = ReadonlyArray<Result.Result<Written, WriteError>>
+export type Single = (
+  operation: Operation,
+  sender: Sender,
+  id: string,
+  timeout: Duration.Input,
+  caller: Caller,
+  owner?: string
+) => Effect.Effect<Written, WriteError>
+
+/** Encodes an operation, and proposes it as a batch of one. */
+export const single =
+  (propose: Propose, replica: Replica, pacer: Pacer): Single =>
+  (operation, sender, id, timeout, caller, owner) => {
+    const command = { language: Language.of(operation), sender, operation }
+    return Effect.flatMap(
+      pacer.start(() => encode(command, replica)),
+      (encoded) => {
+        if (Result.isFailure(encoded)) return Effect.fail(encoded.failure)
+        const proposals = [{ id, command, data: encoded.success, owner }]
+        return Effect.flatMap(propose({ kind: "single", proposals, timeout, caller }), (results) =>
+          Effect.fromResult(results[0]!)
+        )
+      }
+    )
+  }
 
 /** Proposes the commands that passed validation. The others keep their error, and their position. */
 export const proposeValid = (
   propose: Propose,
   commands: ReadonlyArray<Result.Result<Proposal, WriteError>>,
-  timeout: Duration.Input
+  { caller, kind, timeout }: Omit<Batch, "proposals">
 ): Effect.Effect<Results, Unavailable> => {
   const proposals = commands.filter(Result.isSuccess).map(({ success }) => success)
-  return Effect.map(propose.all(proposals, timeout), (results) => {
+  return Effect.map(propose({ kind, proposals, timeout, caller }), (results) => {
     let next = 0
     return commands.map((command) => Result.flatMap(command, () => results[next++]!))
   })
 }
 
-/** A check before `Propose` lets a retry pass, so that it gets the result of its first attempt. */
+/** A `Check` lets a retry pass, so that it gets the result of its first attempt. */
 export const isRetry = Effect.fnUntraced(function* (
   documents: ExternalDocuments | undefined,
   state: State,
@@ -144,74 +172,25 @@ export const isRetry = Effect.fnUntraced(function* (
   return findStoredResult({ ...state, keys }, sender) !== undefined
 })
 
-const makeProposeAll = (
+const resultsOf = (
   replica: Replica,
-  appender: Appender,
-  within: Within,
-  nowMs: () => number,
-  resultOf: (
-    state: State,
-    index: LogIndex,
-    proposal: Proposal,
-    mayBeDuplicate: boolean
-  ) => Result.Result<Written, WriteError>
-) => {
-  const resultsOf = (
-    proposals: ReadonlyArray<Proposal>,
-    appended: ReadonlyArray<Result.Result<Appended, WriteError>>
-  ): Results => {
-    const state = replica.current()
-    return appended.map((each, at): Result.Result<Written, WriteError> => {
-      if (Result.isFailure(each)) return Result.fail(each.failure)
-      const { mayBeDuplicate, indexOrResult } = each.success
-      const proposal = proposals[at]!
-      if (typeof indexOrResult !== "number") return toResult(indexOrResult, proposal.id)
-      return indexOrResult <= state.index
-        ? resultOf(state, indexOrResult, proposal, mayBeDuplicate)
-        : Result.fail(new Ambiguous({ id: proposal.id }))
-    })
-  }
-
-  const proposeAll = (
-    proposals: ReadonlyArray<Proposal>,
-    plan: RetryPlan,
-    withRetryTimeout: (retries: Effect.Effect<Results>) => Effect.Effect<Results>
-  ): Effect.Effect<Results> =>
-    Effect.flatMap(appender.tryAll(proposals, plan.giveUpMs), (attempts) => {
-      // Fast path, usual on the leader: the entries are already applied when the append returns.
-      if (attempts.every(isSettled) && highestIndex(attempts) <= replica.current().index)
-        return Effect.succeed(resultsOf(proposals, attempts))
-      return withRetryTimeout(
-        Effect.flatMap(appender.retryRest(proposals, attempts, plan), (appended) =>
-          Effect.map(
-            Effect.ignore(awaitApplied(replica, within, highestIndex(appended), plan)),
-            () => resultsOf(proposals, appended)
-          )
-        )
-      )
-    })
-
-  return (
-    proposals: ReadonlyArray<Proposal>,
-    timeout: Duration.Input
-  ): Effect.Effect<Results, Unavailable> => {
-    const plan = makePlan(timeout, "remote")
-    const startMs = nowMs()
-    const withTimeout = (results: Effect.Effect<Results>) =>
-      within(results, plan.giveUpMs - (nowMs() - startMs), () =>
-        Effect.succeed(proposals.map(({ id }) => Result.fail(new Ambiguous({ id }))))
-      )
-    // The log ends the first attempt at `giveUpMs`, or up to one tick later. With a long timeout that is
-    // still in time, so only what follows that attempt needs a timer.
-    const reliesOnLogTimer = plan.timeoutMs >= logTimerSufficesFromMs
-    return Effect.andThen(
-      replica.ensureRunning,
-      reliesOnLogTimer
-        ? proposeAll(proposals, plan, withTimeout)
-        : withTimeout(proposeAll(proposals, plan, identity))
-    )
-  }
+  proposals: ReadonlyArray<Proposal>,
+  appended: ReadonlyArray<Result.Result<Appended, WriteError>>
+): Results => {
+  const state = replica.current()
+  return appended.map((each, at): Result.Result<Written, WriteError> => {
+    if (Result.isFailure(each)) return Result.fail(each.failure)
+    const { mayBeDuplicate, indexOrResult } = each.success
+    const { command, id } = proposals[at]!
+    if (typeof indexOrResult !== "number") return toResult(indexOrResult, id)
+    if (indexOrResult > state.index) return Result.fail(new Ambiguous({ id }))
+    const result = replica.resultAt(indexOrResult) ?? findStoredResult(state, command.sender)
+    return toResult(result, id, mayBeDuplicate)
+  })
 }
+
+const allAmbiguous = ({ proposals }: Batch): Results =>
+  proposals.map(({ id }) => Result.fail(new Ambiguous({ id })))
 
 /** From this value on, a timeout exceeds its `giveUpMs` by at least 200 ms: two default ticks of the log. */
 const logTimerSufficesFromMs = 4000
@@ -244,15 +223,14 @@ const awaitApplied = (
 
 const encode = (
   command: Command,
-  id: string,
   replica: Replica
-): Work.Work<Result.Result<Proposal, WriteError>> => {
+): Work.Work<Result.Result<Uint8Array, WriteError>> => {
   const data = CommandCodec.encode(command)
   // Verify that the bytes decode: an undecodable entry would stop every replica permanently.
   return Work.andThen(decode(data), (parsed) =>
     Result.map(parsed, (decoded) => {
       replica.cacheDecoded(data, decoded)
-      return { id, command, data }
+      return data
     })
   )
 }

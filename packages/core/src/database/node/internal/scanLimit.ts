@@ -22,20 +22,19 @@ import * as Work from "@distri/store/Work"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { Pacer } from "../../caller/internal/pacer.ts"
-import { isRetry, type Propose, proposeValid } from "./propose.ts"
+import { type Check, isRetry, proposeValid } from "./propose.ts"
 import { refuse } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
 import { isSystemCollection } from "./systemCollections.ts"
 import { selectionOf } from "../../collection/internal/transaction/validators.ts"
 
-export const withScanLimit = Effect.fnUntraced(function* (
-  propose: Propose,
+export const make = Effect.fnUntraced(function* (
   replica: Replica,
   pacer: Pacer,
-  max: number | undefined
-): Effect.fn.Return<Propose, never, ReplicatedLog> {
+  max: number = Infinity
+): Effect.fn.Return<Check, never, ReplicatedLog> {
   const { documents } = yield* ReplicatedLog
-  if (max === undefined || (documents !== undefined && max >= scanMaxDefault)) return propose
+  const isEnforced = max < (documents === undefined ? Infinity : scanMaxDefault)
   const run = documents?.run ?? pacer.run
 
   const isTooLong = Effect.fnUntraced(function* ({ operation, sender }: Omit<Command, "language">) {
@@ -50,12 +49,14 @@ export const withScanLimit = Effect.fnUntraced(function* (
       (is) => (is ? refuse(new ScanTooLong("documents", max).refusal) : Effect.void)
     )
   return {
-    one: (operation, sender, ...rest) =>
-      Effect.andThen(check({ operation, sender }), () => propose.one(operation, sender, ...rest)),
-    all: (proposals, timeout) =>
+    appliesTo: ({ proposals }) =>
+      isEnforced && proposals.some(({ command }) => stepsOf(command.operation).some(isSearch)),
+    run: (batch, next) =>
       Effect.flatMap(
-        Effect.forEach(proposals, (each) => Effect.result(Effect.as(check(each.command), each))),
-        (checked) => proposeValid(propose, checked, timeout)
+        Effect.forEach(batch.proposals, (each) =>
+          Effect.result(Effect.as(check(each.command), each))
+        ),
+        (checked) => proposeValid(next, checked, batch)
       )
   }
 })

@@ -1,6 +1,6 @@
 /**
- * The entry point for writes on a node. Validates each write, and passes it to `propose.ts`, which appends it
- * to the log.
+ * The entry point for writes on a node. Validates each write, and passes it through `checks.ts` to
+ * `propose.ts`, which appends it to the log.
  *
  * Every write carries an idempotency key or a sequence number in a session, so that retries take effect
  * once. A remote caller can use only its own keys and sessions, and cannot write to Distri's own collections
@@ -25,17 +25,13 @@ import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
-import { withEmptyLists } from "./emptyListGate.ts"
-import { withFiles } from "./fileGate.ts"
-import * as GroupedCommits from "./groupedCommits.ts"
-import { withLanguageGate } from "./languageGate.ts"
+import * as Checks from "./checks.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import * as Propose from "./propose.ts"
 import { refuse, reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
 import type { Caller } from "./retryPolicy.ts"
-import { withScanLimit } from "./scanLimit.ts"
 import { systemWriteError } from "./systemCollections.ts"
 import { withIds } from "../../caller/internal/withIds.ts"
 import * as WriteSession from "../../caller/internal/writeSession.ts"
@@ -65,11 +61,8 @@ export const make = Effect.fnUntraced(function* (
   const random = yield* SecureRandom.SecureRandom
 
   const pacer = yield* Pacer.make
-  const unlimited = yield* Propose.make(replica, limits, pacer)
-  const limited = yield* withScanLimit(unlimited, replica, pacer, maxScanned)
-  const gate = yield* withEmptyLists(yield* withLanguageGate(limited, replica), replica, pacer)
-  const commit = yield* GroupedCommits.make(replica, gate, pacer)
-  const propose = withFiles(gate, commit, random.ulid)
+  const { commit, enableLanguage, propose } = yield* Checks.make(replica, limits, pacer, maxScanned)
+  const proposeSingle = Propose.single(propose, replica, pacer)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
   const openSession = Effect.fnUntraced(function* (
@@ -82,11 +75,11 @@ export const make = Effect.fnUntraced(function* (
     const operation = { _tag: "OpenSession", owner, session } as const
     const refused = Validate.check(operation)
     if (refused !== undefined) return yield* refuse(refused)
-    yield* propose.one(operation, systemSender, session, timeout, caller)
+    yield* proposeSingle(operation, systemSender, session, timeout, caller)
     return session
   })
 
-  const write = makeWrite(random, propose, pacer)
+  const write = makeWrite(random, proposeSingle, pacer)
 
   const withTicket = WriteSession.make((timeout) => openSession(undefined, timeout, "local"))
   // A write without a key takes a ticket of this node's own session, or a random key if none is available.
@@ -122,7 +115,7 @@ export const make = Effect.fnUntraced(function* (
     executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
     commit,
-    enableLanguage: gate.enable,
+    enableLanguage,
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
       openSession(id, timeout, "remote")
   }
@@ -152,14 +145,14 @@ const makeExecuteAll =
         // The cache saves decoding the commands again when this node applies them.
         for (const each of parsed)
           if (Result.isSuccess(each)) replica.cacheDecoded(each.success.data, each.success.command)
-        return Propose.proposeValid(propose, parsed, timeout)
+        return Propose.proposeValid(propose, parsed, { kind: "request", timeout, caller: "remote" })
       })
     })
 
 /** Validates and proposes one write, identified by an idempotency key or a ticket. */
 const makeWrite = (
   random: SecureRandom.SecureRandom["Service"],
-  propose: Propose.Propose,
+  proposeSingle: Propose.Single,
   pacer: Pacer.Pacer
 ) =>
   Effect.fnUntraced(function* (
@@ -184,7 +177,7 @@ const makeWrite = (
     if (invalidSender !== undefined) return yield* refuse(invalidSender)
     const id = typeof keyOrTicket === "string" ? keyOrTicket : WriteSession.keyOf(keyOrTicket)
     const remoteOwner = caller === "remote" ? owner : undefined
-    return yield* propose.one(operationWithIds, sender, id, timeout, caller, remoteOwner)
+    return yield* proposeSingle(operationWithIds, sender, id, timeout, caller, remoteOwner)
   })
 
 const senderOf = (

@@ -1,0 +1,39 @@
+/** Lists the checks that a write passes before `propose.ts` appends it to the log. */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import type { Pacer } from "../../caller/internal/pacer.ts"
+import type { FunctionHost } from "../FunctionHost.ts"
+import * as EmptyListGate from "./emptyListGate.ts"
+import * as FileGate from "./fileGate.ts"
+import * as GroupedCommits from "./groupedCommits.ts"
+import * as LanguageGate from "./languageGate.ts"
+import type { Limits } from "./limits.ts"
+import * as Propose from "./propose.ts"
+import type { Replica } from "./replica.ts"
+import * as ScanLimit from "./scanLimit.ts"
+
+export const make = Effect.fnUntraced(function* (
+  replica: Replica,
+  limits: Limits,
+  pacer: Pacer,
+  maxScanned: number | undefined
+) {
+  const random = yield* SecureRandom.SecureRandom
+  const append = yield* Propose.make(replica, limits)
+  const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
+
+  // In the order in which they run.
+  const checks: ReadonlyArray<Propose.Check> = [
+    FileGate.make((holds) => commit(holds), random.ulid),
+    yield* EmptyListGate.make(language.enable, replica, pacer),
+    language.check,
+    yield* ScanLimit.make(replica, pacer, maxScanned)
+  ]
+
+  const propose: Propose.Propose = checks.reduceRight<Propose.Propose>(
+    (next, check) => (batch) => (check.appliesTo(batch) ? check.run(batch, next) : next(batch)),
+    append
+  )
+  const commit: FunctionHost["commit"] = yield* GroupedCommits.make(replica, propose, pacer)
+  return { propose, commit, enableLanguage: language.enable }
+})
