@@ -17,7 +17,7 @@
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
 import type { DbWrite } from "@distri/core/functions/DbWrite"
-import { witnessed, witnessedWrite } from "@distri/core/functions/Inspection"
+import { witnessed, witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
 import * as Options from "@distri/core/Options"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

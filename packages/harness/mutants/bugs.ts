@@ -288,17 +288,17 @@ export const storageBugs = {
 /** Each leaves out a copy between a program and Distri. */
 export const sharingBugs = {
   readNotCopied: bug("FN20", [
-    "core/src/functions/internal/ownRun.ts",
+    "core/src/functions/path/ownRun.ts",
     "copy(stored.document)",
     "{ ...stored.document }"
   ]),
   writeNotCopied: bug("FN20", [
-    "core/src/functions/internal/ownRun.ts",
+    "core/src/functions/path/ownRun.ts",
     "copy(operation)",
     "operation"
   ]),
   payloadNotCopied: bug("FN20", [
-    "core/src/functions/internal/fresh.ts",
+    "core/src/functions/access/fresh.ts",
     `if (typeof value !== "object" || value === null) return`,
     "return"
   ]),
@@ -331,7 +331,7 @@ export const pageBugs = {
   ]),
   /** A node commits a mutation that a later one has overtaken. */
   noFence: bug("UI6", [
-    "core/src/functions/internal/runMutation.ts",
+    "core/src/functions/mutations/runMutation.ts",
     "Fence.next(known, position)",
     "[]"
   ]),

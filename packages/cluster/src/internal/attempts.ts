@@ -1,5 +1,9 @@
 /** What the handlers of jobs and of cron runs share: their type, their names, and what counts as a failed attempt. */
-import { type Steps, toHandler, type WithoutSlip } from "@distri/core/functions/LocalMutations"
+import {
+  type Steps,
+  toHandler,
+  type WithoutSlip
+} from "@distri/core/unstable/functions/node/LocalMutations"
 import type * as Options from "@distri/core/Options"
 import * as Verdict from "@distri/core/Verdict"
 import { Sharding } from "effect/cluster/Sharding"

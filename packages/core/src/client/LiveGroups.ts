@@ -17,7 +17,7 @@ import {
   payloadMaxLength,
   payloadTooLong,
   streamSubscriptionsMax
-} from "../functions/LiveService.ts"
+} from "../functions/protocol/LiveService.ts"
 import { schemaMismatch } from "../rpc/codec/Compatibility.ts"
 import { InvalidPayload } from "../rpc/codec/JsonCodec.ts"
 import { jsonText } from "../rpc/codec/jsonText.ts"

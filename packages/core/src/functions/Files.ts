@@ -8,7 +8,7 @@ import type {
   StoredFile
 } from "../database/protocol/StoredFile.ts"
 import type { StreamedFile } from "../rpc/files.ts"
-import { FileHost } from "./files/FileHost.ts"
+import { FileHost } from "./FileHost.ts"
 
 /** Streams a file into the storage. It is deleted unless a document has the result within a day. @category constructors */
 export const put = <E = never, R = never>(

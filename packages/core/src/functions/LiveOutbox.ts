@@ -8,7 +8,7 @@ import type * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
-import type { Frame, Outcome, Sync, Update } from "./LiveService.ts"
+import type { Frame, Outcome, Sync, Update } from "./protocol/LiveService.ts"
 
 /** `version` is read when the frames are made: it is the latest at which all results of the group hold. */
 export interface Group {

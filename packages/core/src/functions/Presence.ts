@@ -23,7 +23,7 @@ import type { Limits } from "../rpc/Limit.ts"
 import * as Service from "../rpc/Service.ts"
 import * as User from "../rpc/User.ts"
 import { type Steps, toHandler, type WithoutSlip } from "./internal/definition.ts"
-import { Definition, Frame, type Payload, payloadOf, Serve } from "./PresenceService.ts"
+import { Definition, Frame, type Payload, payloadOf, Serve } from "./protocol/PresenceService.ts"
 import * as Query from "./Query.ts"
 
 /** The room has `max` entries that came earlier. @category errors */

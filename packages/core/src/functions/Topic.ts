@@ -33,7 +33,7 @@ import {
   type WithoutSlip
 } from "./internal/definition.ts"
 import { witnessed, witnessedWrite } from "./internal/witness.ts"
-import { type EventInfo, Topics } from "./topics/Topics.ts"
+import { type EventInfo, Topics } from "./Topics.ts"
 
 export type { EventInfo }
 

@@ -22,7 +22,7 @@ import { deny } from "../rpc/denial.ts"
 import { fileOf } from "../rpc/files.ts"
 import * as Service from "../rpc/Service.ts"
 import type * as User from "../rpc/User.ts"
-import { FileHost } from "./files/FileHost.ts"
+import { FileHost } from "./FileHost.ts"
 import {
   type Definition,
   type Options,

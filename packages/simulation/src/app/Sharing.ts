@@ -11,7 +11,7 @@
  *   its default value into both.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import type { Intermediary } from "@distri/core/functions/Inspection"
+import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"

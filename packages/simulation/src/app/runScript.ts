@@ -1,7 +1,7 @@
 /** One run of `Sim.check`: starts the application's nodes, and a client that plays drawn or given steps. */
 import { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import { Witness } from "@distri/core/functions/Inspection"
+import { Witness } from "@distri/core/unstable/functions/node/Inspection"
 import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type * as Service from "@distri/core/rpc/Service"

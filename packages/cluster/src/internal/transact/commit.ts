@@ -3,7 +3,7 @@
  * there is one already, or if this node no longer has the work. So after any doubt the block is simply tried again.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
-import { NotCommitted, type Run } from "@distri/core/functions/LocalMutations"
+import { NotCommitted, type Run } from "@distri/core/unstable/functions/node/LocalMutations"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"

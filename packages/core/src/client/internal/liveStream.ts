@@ -1,5 +1,5 @@
 /**
- * One stream of live queries to a node (`functions/LiveService.ts`), with the groups that it carries.
+ * One stream of live queries to a node (`functions/protocol/LiveService.ts`), with the groups that it carries.
  *
  * It opens again, on any node, for as long as it has a group. It moves if another node has a query or the
  * room that this one lacks, and repeats the subscriptions that the node has refused.
@@ -15,7 +15,7 @@ import {
   type Request,
   streamSubscriptionsMax,
   type Subscribe
-} from "../../functions/LiveService.ts"
+} from "../../functions/protocol/LiveService.ts"
 import type { NodeView } from "../../nodes/NodeTable.ts"
 import { ServiceNotFound } from "../../rpc/RpcError.ts"
 import type { Address } from "../../transport/Address.ts"

@@ -11,7 +11,7 @@ import { suppliedBy } from "../../database/collection/internal/upgrades/supplied
 import { Acting, type Named, type Place, type Resolved } from "../../rpc/Actor.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
-import type { Owner } from "../internal/ownRun.ts"
+import type { Owner } from "../path/ownRun.ts"
 import { kindOf, restrictionFor } from "./actors.ts"
 import { Permit, type VisibleIn } from "./permit.ts"
 import { byGate, type Kind } from "./policies.ts"

@@ -22,8 +22,8 @@ import type { DbRead } from "../DbRead.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
 import { type Orphans, orphansAt } from "../references/orphans.ts"
-import { type Correction, pathsOf, scan, type Scanned, type Source } from "./scan.ts"
-import { possibleIn, upgraded, upgradesFor } from "./upgraded.ts"
+import { type Correction, pathsOf, scan, type Scanned, type Source } from "../stored/scan.ts"
+import { possibleIn, upgraded, upgradesFor } from "../stored/upgraded.ts"
 
 type Reader = DbRead["Service"]
 

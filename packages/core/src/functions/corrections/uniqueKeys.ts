@@ -14,8 +14,8 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { Applied } from "../references/checks.ts"
-import { noCorrection, scan } from "./scan.ts"
-import { upgraded, upgradesFor } from "./upgraded.ts"
+import { noCorrection, scan } from "../stored/scan.ts"
+import { upgraded, upgradesFor } from "../stored/upgraded.ts"
 
 /** The steps of an attempt. Its commit validates what they read. */
 interface Steps {

@@ -7,7 +7,7 @@ import { selectionOf } from "../../database/collection/internal/transaction/vali
 import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import { collect, correctionFor, type Reading } from "./reads.ts"
-import { type Correction, getStored, pathsOf } from "./scan.ts"
+import { type Correction, getStored, pathsOf } from "../stored/scan.ts"
 
 /** The steps of an attempt. Its commit validates what they read. */
 export interface Steps extends Reading {

@@ -16,7 +16,7 @@ import {
 import { Acting, type Actor } from "../../rpc/Actor.ts"
 import { denialOf } from "../../rpc/denial.ts"
 import * as Service from "../../rpc/Service.ts"
-import { type FreshUser, snapshotOf } from "../internal/fresh.ts"
+import { type FreshUser, snapshotOf } from "../access/fresh.ts"
 
 /** What the caller of a mutation has sent. */
 export interface Sent {

@@ -6,7 +6,7 @@ import * as Store from "@distri/store/command/Limits"
 import { InvalidCommand } from "@distri/store/command/Refusal"
 import { reasonFor } from "../../rpc/refusedValues.ts"
 import { shownToCaller } from "../../rpc/RequestContext.ts"
-import { resultMaxBytes } from "../LiveService.ts"
+import { resultMaxBytes } from "../protocol/LiveService.ts"
 
 export interface Limit {
   readonly max: number

@@ -11,7 +11,7 @@
  * **Gotcha**: before `begin(version)`, every view whose latest run has ended and does not hold at `version`
  * must be invalidated.
  */
-import type { Outcome } from "../LiveService.ts"
+import type { Outcome } from "../protocol/LiveService.ts"
 
 /** Equal keys must mean equal outcomes. */
 export interface Job {

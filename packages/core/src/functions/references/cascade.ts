@@ -9,7 +9,7 @@ import type { Read, SingleOperation } from "@distri/store/command/Command"
 import type { Document } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
-import type { Source } from "../corrections/scan.ts"
+import type { Source } from "../stored/scan.ts"
 import { edgesTo, findReferrers, goneWith, referring, writeFor } from "./edges.ts"
 import { begin, Cascades, type Gone, valuesMax } from "./storage.ts"
 

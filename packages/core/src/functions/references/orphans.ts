@@ -13,8 +13,8 @@ import {
   varies
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
-import type { Source } from "../corrections/scan.ts"
-import { upgraded } from "../corrections/upgraded.ts"
+import type { Source } from "../stored/scan.ts"
+import { upgraded } from "../stored/upgraded.ts"
 import { cleared } from "./clearing.ts"
 import { getTarget, idsOf } from "./edges.ts"
 import { begunIn } from "./storage.ts"

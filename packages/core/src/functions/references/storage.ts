@@ -14,7 +14,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Collection from "../../database/collection/Collection.ts"
 import type { Edge, References } from "../../database/node/internal/references.ts"
 import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
-import { getStored, type Source } from "../corrections/scan.ts"
+import { getStored, type Source } from "../stored/scan.ts"
 
 export const markerId = "marker"
 

@@ -17,7 +17,7 @@ import { toWellFormed } from "@distri/store/value/Text"
 import type { Halt } from "../../Halt.ts"
 import { keepDefect } from "../../rpc/FailureSink.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
-import * as HotKeys from "../internal/hotKeys.ts"
+import * as HotKeys from "../mutations/hotKeys.ts"
 import * as Rules from "../pure/Consumer.ts"
 import * as Round from "./round.ts"
 import {

@@ -10,7 +10,7 @@ import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import type { Overloaded } from "../../rpc/RpcError.ts"
 import * as Rules from "../pure/Consumer.ts"
-import type { Host } from "./Host.ts"
+import type { Host } from "../Host.ts"
 import * as Storage from "./storage.ts"
 
 const checkEvery = "10 seconds"

@@ -6,7 +6,7 @@
  */
 import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Found } from "@distri/core/database/protocol/Documents"
-import { codecOf, type DocumentCodec } from "@distri/core/functions/Inspection"
+import { codecOf, type DocumentCodec } from "@distri/core/unstable/functions/node/Inspection"
 import { operatorNames, type UpdateDocument } from "@distri/store/command/Command"
 import {
   BatchRefused,

@@ -7,7 +7,7 @@
 import { Client } from "@distri/core/client/Client"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import { spreader } from "@distri/core/client/LiveSpreading"
-import type { Outcome } from "@distri/core/functions/LiveService"
+import type { Outcome } from "@distri/core/unstable/functions/protocol/LiveService"
 import type * as Query from "@distri/core/functions/Query"
 import * as Party from "@distri/core/rpc/Party"
 import * as Effect from "effect/Effect"

@@ -1,6 +1,10 @@
 /** What one caller may do with the documents at one state, by the program's own rules. */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
-import { type Caller, restrictionAt, type Restriction } from "@distri/core/functions/Inspection"
+import {
+  type Caller,
+  restrictionAt,
+  type Restriction
+} from "@distri/core/unstable/functions/node/Inspection"
 import type { State } from "@distri/store/state/State"
 import * as Effect from "effect/Effect"
 import type { Links, Located } from "./documents.ts"

@@ -4,7 +4,7 @@
  * A rule runs in a context of its own, which has no `Origin`. So what it reads is not taken for the call's.
  */
 import type { FunctionHost } from "@distri/core/database/node/FunctionHost"
-import type { Intermediary } from "@distri/core/functions/Inspection"
+import type { Intermediary } from "@distri/core/unstable/functions/node/Inspection"
 import { Acting, CurrentPlace } from "@distri/core/rpc/Actor"
 import * as Service from "@distri/core/rpc/Service"
 import type { State } from "@distri/store/state/State"

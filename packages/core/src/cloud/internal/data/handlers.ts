@@ -13,10 +13,10 @@ import * as Work from "@distri/store/Work"
 import * as Collection from "../../../database/collection/Collection.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import type { Edge } from "../../../database/node/internal/references.ts"
-import { noCorrection, scan, sourceOf } from "../../../functions/corrections/scan.ts"
+import { noCorrection, scan, sourceOf } from "../../../functions/stored/scan.ts"
 import { edgesTo, referring } from "../../../functions/references/edges.ts"
 import { type Remainder, remainders } from "../../../functions/references/storage.ts"
-import type * as Host from "../../../functions/topics/Host.ts"
+import type * as Host from "../../../functions/Host.ts"
 import { redirect } from "../../../rpc/RequestContext.ts"
 import {
   type CascadeStatus,

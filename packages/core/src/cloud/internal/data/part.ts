@@ -7,7 +7,7 @@ import { suppliedBy } from "../../../database/collection/internal/upgrades/suppl
 import type { References } from "../../../database/node/internal/references.ts"
 import { adopt } from "../../../functions/references/strays.ts"
 import { sweep } from "../../../functions/references/sweep.ts"
-import * as Host from "../../../functions/topics/Host.ts"
+import * as Host from "../../../functions/Host.ts"
 import { Halt } from "../../../Halt.ts"
 import { millisOf } from "../../../millisOf.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"

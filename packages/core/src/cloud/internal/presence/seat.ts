@@ -6,15 +6,15 @@ import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
-import { snapshotOf } from "../../../functions/internal/fresh.ts"
-import type * as Live from "../../../functions/LiveService.ts"
+import { snapshotOf } from "../../../functions/access/fresh.ts"
+import type * as Live from "../../../functions/protocol/LiveService.ts"
 import { RoomFull } from "../../../functions/Presence.ts"
 import {
   definitionOf,
   type Frame,
   type Payload,
   pingMs
-} from "../../../functions/PresenceService.ts"
+} from "../../../functions/protocol/PresenceService.ts"
 import { keyDigest } from "../../../keyDigest.ts"
 import { PeerIdentity } from "../../../rpc/Access.ts"
 import { InvalidPayload } from "../../../rpc/codec/JsonCodec.ts"

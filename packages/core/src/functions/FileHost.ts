@@ -1,0 +1,27 @@
+/** What a node does for `Files.ts`, `Upload.ts` and the downloads of a gateway. */
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
+import type {
+  FileNotFound,
+  StorageUnavailable,
+  StoredFile
+} from "../database/protocol/StoredFile.ts"
+import type { StreamedFile } from "../rpc/files.ts"
+
+/** A node with a storage provides this wherever it provides `Database`, which stands for both in types. */
+export class FileHost extends Context.Service<
+  FileHost,
+  {
+    readonly put: <E, R>(
+      file: StreamedFile<E, R>,
+      owner?: string
+    ) => Effect.Effect<StoredFile, E | StorageUnavailable, R>
+    readonly read: (
+      fileId: string,
+      range?: { readonly start: number; readonly end: number }
+    ) => Stream.Stream<Uint8Array, FileNotFound | StorageUnavailable>
+  }
+>()(
+  "@distri/core/Files, which the plain handlers and jobs of a node have if it has an Upload, or a StoredFile in its option collections"
+) {}

@@ -1,0 +1,94 @@
+/** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
+import * as Effect from "effect/Effect"
+import { copy } from "@distri/store/value/Copy"
+import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
+import type { DocumentCodec } from "../database/collection/internal/documentCodec.ts"
+import * as TypedOperations from "../database/collection/internal/typedOperations.ts"
+import {
+  dieWith,
+  guard,
+  ofAdd,
+  ofMutation,
+  ofOperations,
+  type Tables
+} from "../database/collection/internal/writeOptions.ts"
+import type { Found } from "../database/protocol/Documents.ts"
+import { decodeOrDie } from "./DbRead.ts"
+import {
+  type DbError,
+  type DbOperation,
+  DbWrite,
+  type DbWrites,
+  type DbWritten
+} from "./DbWrite.ts"
+
+/** A write with `returning` has `found`. */
+export type Returned = Partial<DbWritten> & { readonly found?: ReadonlyArray<Found> }
+
+const guardWrites = guard(
+  "a mutation's ",
+  {
+    ...({
+      ...ofMutation,
+      findOneAndUpdate: ofOperations.updateOne,
+      findOneAndDelete: ofMutation.deleteOne
+    } satisfies Tables<Omit<DbWrites<DocumentSchema>, "add" | "addAll">>),
+    ...ofAdd,
+    addAll: {}
+  },
+  dieWith
+)
+
+export const makeWrites = (
+  definition: Any,
+  codec: DocumentCodec<DocumentSchema["Type"]>
+): DbWrites<DocumentSchema> => {
+  const operations = TypedOperations.make(definition, codec)
+  // The casts to `never` narrow the result and the errors to those that the operation can have.
+  const write = (build: Effect.Effect<DbOperation, unknown>) =>
+    Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
+      DbWrite.use((execute) => execute(definition, operation))
+    )
+  const update =
+    (method: "update" | "updateOne" | "updateAll") =>
+    (target: unknown, changes: object, options?: object) =>
+      write(operations[method](target as never, changes, options))
+  const other =
+    (method: "replace" | "delete" | "deleteOne" | "deleteAll") =>
+    (target: unknown, options?: object) =>
+      write(operations[method](target as never, options))
+  const [updateById, replace, deleteById] = [update("update"), other("replace"), other("delete")]
+  const first = (writing: Effect.Effect<Returned, DbError, DbWrite>) =>
+    Effect.flatMap(writing, ({ found }) =>
+      found?.[0] === undefined ? Effect.succeedNone : Effect.asSome(decodeOrDie(codec, found[0]))
+    ) as never
+
+  return guardWrites<DbWrites<DocumentSchema>>({
+    add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
+    addAll: (documents) => {
+      // An iterator may go on to change what it has yielded.
+      const all = Array.from(documents, copy)
+      const batch = Effect.map(Effect.forEach(all, operations.add), (adds): DbOperation => ({
+        _tag: "Batch",
+        operations: adds
+      }))
+      return Effect.as(write(batch), all.length) as never
+    },
+    update: (...args) => Effect.asVoid(updateById(...args)),
+    updateOne: update("updateOne") as never,
+    updateAll: update("updateAll") as never,
+    findOneAndUpdate: (filter, changes, options) =>
+      first(
+        update("updateOne")(filter, changes, {
+          ...options,
+          returning: options?.returning ?? "before"
+        })
+      ),
+    findOneAndDelete: (filter, options) =>
+      first(other("deleteOne")(filter, { ...options, returning: "before" })),
+    replace: (...args) => Effect.asVoid(replace(...args)),
+    delete: (...args) => Effect.asVoid(deleteById(...args)) as never,
+    deleteOne: other("deleteOne") as never,
+    deleteAll: other("deleteAll") as never
+  })
+}

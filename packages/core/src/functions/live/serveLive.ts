@@ -1,0 +1,201 @@
+/** Serves the streams of live queries: takes their requests, and ends them if this node falls behind. */
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import * as Stream from "effect/Stream"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import * as Freshness from "../../database/node/internal/freshness.ts"
+import { memoryBudgets } from "../../memoryBudgets.ts"
+import { PeerIdentity, type Principal } from "../../rpc/Access.ts"
+import * as Instruments from "../../rpc/Instruments.ts"
+import { partyOfCaller } from "../../rpc/internal/task.ts"
+import { Load } from "../../rpc/Load.ts"
+import * as Party from "../../rpc/Party.ts"
+import { Shares } from "../../rpc/pure/Shares.ts"
+import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
+import { Overloaded, TooManyCalls } from "../../rpc/RpcError.ts"
+import type * as Service from "../../rpc/Service.ts"
+import { LiveOutbox } from "../LiveOutbox.ts"
+import { LiveService, refusal, type Request, type Subscribe } from "../protocol/LiveService.ts"
+import { Group, type Member } from "../pure/Subscribers.ts"
+import * as AdmitLive from "./admitLive.ts"
+import { LiveLimits } from "./liveLimits.ts"
+import { makeOutcomeOf } from "./liveOutcome.ts"
+import type { Job } from "./liveRunner.ts"
+import * as LiveRuns from "./liveRuns.ts"
+import { Queries } from "../queries/runQuery.ts"
+
+/** A request can have thousands of subscriptions. The event loop runs after each such time. */
+const burstSliceMs = 5
+
+/** What the streams of one node share. */
+interface Shared {
+  readonly host: FunctionHost
+  readonly limits: LiveLimits
+  readonly admit: AdmitLive.Admit
+  readonly runs: LiveRuns.LiveRuns
+  readonly failWhenBehind: Freshness.FailWhenBehind
+  streams: number
+  subscriptions: number
+  /** What is left of the budget for the payloads and users of the subscriptions. */
+  freeBytes: number
+  /** What each party has of the subscriptions, and of that budget. */
+  readonly countShares: Shares
+  readonly byteShares: Shares
+}
+
+export const serveLive = Effect.fnUntraced(function* (
+  queries: ReadonlyArray<Service.Any>,
+  node: string
+) {
+  const { host } = yield* Queries
+  const instruments = yield* Instruments.make(node)
+  const outcomeOf = yield* makeOutcomeOf(node)
+  const limits = yield* LiveLimits
+  const { memory } = yield* Load
+  const shared: Shared = {
+    host,
+    limits,
+    admit: yield* AdmitLive.make(queries, node, outcomeOf),
+    runs: yield* LiveRuns.make(host, outcomeOf, instruments),
+    failWhenBehind: yield* Freshness.make(host.stateFor, "its live queries move to another node"),
+    streams: 0,
+    subscriptions: 0,
+    countShares: host.subscriptions,
+    byteShares: new Shares(),
+    freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
+  }
+  instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams)
+  instruments.gauge("distri.live.subscriptions", "Live queries.", () => shared.subscriptions)
+  return LiveService.toLayer((requests) => Stream.unwrap(serveStream(shared, requests)))
+})
+
+const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
+  const { failWhenBehind, host, limits, runs } = shared
+  const outbox = new LiveOutbox()
+  const caller = {
+    identity: yield* PeerIdentity,
+    isLocal: (yield* CurrentRequest).isLocal === true
+  }
+  const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(
+    shared,
+    outbox,
+    caller
+  )
+  yield* Effect.acquireRelease(
+    Effect.sync(() => (shared.streams += 1)),
+    () =>
+      Effect.sync(() => {
+        shared.streams -= 1
+        unsubscribeAll()
+      })
+  )
+
+  const onRequest = Effect.fnUntraced(function* (request: Request) {
+    request.unsubscribe.forEach(unsubscribe)
+    if (request.subscribe.length + request.sync.length === 0) return
+    if (outbox.size > 4 * limits.streamSubscriptionsMax)
+      return yield* redirect("the caller reads no replies")
+    // So a first result has all acknowledged writes, and a client that moves here never goes back (FN7).
+    yield* host.latest.pipe(Effect.catch(({ message }) => redirect(message)))
+    const { nowMs } = host.timeshare
+    let pausedAtMs = nowMs()
+    for (const message of request.subscribe) {
+      yield* subscribe(message)
+      if (nowMs() - pausedAtMs >= burstSliceMs)
+        pausedAtMs = yield* Effect.map(Effect.yieldNow, nowMs)
+    }
+    for (const { group, token } of request.sync) runs.sync(groupOf(group), token)
+  })
+  return Stream.interruptWhen(
+    outbox.frames,
+    Effect.raceFirst(
+      Stream.runForEach(requests, onRequest),
+      failWhenBehind(/* graceMs */ 0).pipe(Effect.catch(({ message }) => redirect(message)))
+    )
+  )
+})
+
+interface Subscription {
+  readonly bytes: number
+  readonly party: string | undefined
+  /** While its middleware runs. */
+  admission: Fiber.Fiber<void> | undefined
+  member: Member<Job> | undefined
+}
+
+const overloaded = (reason: Overloaded["reason"]) => ({
+  ...refusal(new Overloaded({ reason, retryAfterMs: 1000 })),
+  ended: true
+})
+const [streamIsFull, nodeIsFull] = [overloaded("connection"), overloaded("queue")]
+
+/** Not `Overloaded`, at which a gateway would move the whole stream, with the pages of all others (FA23). */
+const beyondShare = (service: string) => ({
+  ...refusal(new TooManyCalls({ service, retryAfterMs: 1000 })),
+  ended: true
+})
+
+const count = (shared: Shared, { bytes, party }: Subscription, sign: 1 | -1) => {
+  shared.subscriptions += sign
+  shared.freeBytes -= sign * bytes
+  shared.countShares.add(party, sign)
+  shared.byteShares.add(party, sign * bytes)
+}
+
+/** The subscriptions of one stream. */
+const makeSubscriptions = (shared: Shared, outbox: LiveOutbox, caller: Principal) => {
+  const { admit, byteShares, countShares, limits, runs } = shared
+  const subscriptions = new Map<number, Subscription>()
+  /** Those that have members. */
+  const groups = new Map<number, Group<Job>>()
+  const groupOf = (id: number) => groups.get(id) ?? new Group<Job>(id, outbox)
+
+  const unsubscribe = (id: number) => {
+    outbox.delete(id)
+    const subscription = subscriptions.get(id)
+    if (subscription === undefined) return
+    subscriptions.delete(id)
+    count(shared, subscription, -1)
+    const { admission, member } = subscription
+    admission?.interruptUnsafe()
+    if (member === undefined) return
+    runs.leave(member)
+    if (member.group.size === 0) groups.delete(member.group.id)
+  }
+
+  const subscribe = (message: Subscribe) => {
+    const { id } = message
+    unsubscribe(id)
+    const isStreamFull = subscriptions.size >= limits.streamSubscriptionsMax
+    if (isStreamFull || shared.subscriptions >= limits.nodeSubscriptionsMax)
+      return Effect.sync(() => outbox.end(id, isStreamFull ? streamIsFull : nodeIsFull))
+    // Its guard and its handler each have the text in their key, and they share a third copy.
+    const bytes = 3 * (message.payload.length + (message.user?.length ?? 0))
+    if (bytes > shared.freeBytes) return Effect.sync(() => outbox.end(id, overloaded("memory")))
+    const party = Party.of(message, caller)
+    const free = limits.nodeSubscriptionsMax - shared.subscriptions
+    if (!countShares.allows(party, free) || !byteShares.allows(party, shared.freeBytes))
+      return Effect.sync(() => outbox.end(id, beyondShare(message.query)))
+    const subscription: Subscription = { bytes, party, admission: undefined, member: undefined }
+    subscriptions.set(id, subscription)
+    count(shared, subscription, 1)
+    const admission = Effect.map(Effect.result(admit(message)), (jobs) => {
+      subscription.admission = undefined
+      if (subscriptions.get(id) !== subscription) return
+      if (jobs._tag === "Failure") {
+        unsubscribe(id)
+        return outbox.end(id, jobs.failure)
+      }
+      const group = groupOf(message.group)
+      groups.set(group.id, group)
+      const payer = party ?? partyOfCaller(caller.identity)
+      subscription.member = runs.join(group, id, payer, jobs.success)
+    })
+    // In a fiber, so that slow middleware delays no other subscription (FN14).
+    return Effect.map(Effect.forkChild(admission, { startImmediately: true }), (fiber) => {
+      if (fiber.pollUnsafe() === undefined) subscription.admission = fiber
+    })
+  }
+  const unsubscribeAll = () => subscriptions.forEach((_, id) => unsubscribe(id))
+  return { groupOf, subscribe, unsubscribe, unsubscribeAll }
+}

@@ -1,0 +1,235 @@
+/**
+ * Stores how a mutation ended under its idempotency key, so that every retry ends in the same way (FN1).
+ *
+ * The commit carries the outcome (`store/apply/mutations.ts`), and `secrecy.ts` chooses its form. The keys, their
+ * fingerprints and the text of an outcome are stored formats.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
+import * as Mutations from "@distri/store/apply/mutations"
+import type { Batch, Mutation } from "@distri/store/command/Command"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { utf8Bytes } from "@distri/store/value/Canonical"
+import * as Fingerprint from "@distri/store/value/Fingerprint"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import * as Verdict from "../../Verdict.ts"
+import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
+import { slipOf } from "../../rpc/internal/results.ts"
+import { compiledJson } from "../../rpc/codec/compiledJson.ts"
+import { hasAmbiguity } from "../../rpc/codec/exactJson.ts"
+import { toWhiteSpace } from "../../rpc/codec/jsonMarks.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { reasonOf } from "../../rpc/refusedValues.ts"
+import { redirect, type Request, shownToCaller } from "../../rpc/RequestContext.ts"
+import * as Service from "../../rpc/Service.ts"
+import * as SlotKey from "../../rpc/SlotKey.ts"
+import { digestOf } from "../../keyDigest.ts"
+import type { Keyring } from "../Keyring.ts"
+import * as KeyedOutcomes from "./keyedOutcomes.ts"
+import * as ScratchOutcomes from "./legacy/scratchOutcomes.ts"
+import * as Limits from "../internal/limits.ts"
+import type { Form } from "./secrecy.ts"
+
+/** The result or the typed error as JSON. A defect may quote anything, so only the node's log has its cause. */
+export interface Outcome {
+  /** `sealed` is never stored: it stands for an outcome that this node cannot open. */
+  readonly kind: "success" | "failure" | "defect" | "sealed"
+  readonly json: string
+}
+
+/** An outcome, and the exit of this node's attempt that it was made from. */
+export interface Ending {
+  readonly outcome: Outcome
+  readonly exit: Exit.Exit<unknown, unknown>
+  readonly isTooLarge?: boolean
+}
+
+/** Names a call. Another service or payload has another `fingerprint`. */
+export interface CallId {
+  readonly service: string
+  readonly keyring: Keyring
+  readonly key: string
+  /** It confirms a guess of the payload, so only the form `plain` may store it, or what follows from it. */
+  readonly fingerprint: number
+  /**
+   * A hash of the payload's marks, as white space, or nothing if its schema needs none. It precedes the JSON of the
+   * outcome, because `fingerprint` must be that of release 0.1.0, which has no marks (FN32).
+   */
+  readonly marks: string
+  /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
+  readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
+}
+
+/** Of the 128 bytes of a key, the rest is for its number in the chain of `legacy/scratchOutcomes.ts`. */
+const keyMaxBytes = 120
+
+/** `userId`: the id of the call's user, if it has one. */
+export const callIdOf = (
+  service: Service.Any,
+  payload: unknown,
+  { idempotencyKey, sent }: Pick<Request, "sent"> & { readonly idempotencyKey: string },
+  userId: string | undefined,
+  keyring: Keyring
+): CallId => {
+  const user = userId === undefined ? undefined : Service.optionsOf(service).user
+  const sentKey = sent?.key ?? idempotencyKey
+  // A user's key is not scoped by its caller too, because the retry may come through another gateway (FN3).
+  const text = JSON.stringify(user === undefined ? [idempotencyKey] : [user.key, userId, sentKey])
+  const key = utf8Bytes(text) <= keyMaxBytes ? text : `#${digestOf(text)}`
+  const marked = Result.merge(compiledJson(service.payloadSchema).encode(payload))
+  const json = marked.trimEnd()
+  const marks = hasAmbiguity(service.payloadSchema)
+    ? toWhiteSpace(Fingerprint.of(marked.slice(json.length)) % 2 ** 24)
+    : ""
+  const fingerprint = Fingerprint.of(`${service._tag} ${json}`)
+  const inSlot = SlotKey.parse(sentKey)
+  // One slot serves all users of its client, so the user is a part of the fingerprint instead of the key.
+  const place =
+    inSlot === undefined
+      ? { key, seq: 0, fingerprint }
+      : {
+          key: `${inSlot.slot} ${user === undefined ? (sent?.owner ?? "") : ""}`,
+          seq: inSlot.seq,
+          fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
+        }
+  return { service: service._tag, keyring, key, fingerprint, marks, place }
+}
+
+export type Status =
+  | { readonly _tag: "Ended"; readonly outcome: Outcome }
+  | { readonly _tag: "KeyReused" }
+  /** As far as `state` knows. */
+  | { readonly _tag: "Open" }
+
+/** Whether mutations have committed below language 3. Their outcomes stay where `legacy/` has put them. */
+export const hasScratch = ({ collections }: State): boolean =>
+  Tree.get(collections, ScratchOutcomes.collection) !== undefined
+
+export const statusOf = (state: State, id: CallId): Status => {
+  const status = storedStatusOf(state, id)
+  if (status._tag !== "Ended" || id.marks === "") return status
+  const { json } = status.outcome
+  return json.startsWith(id.marks) || json === json.trimStart() ? status : { _tag: "KeyReused" }
+}
+
+const storedStatusOf = (state: State, id: CallId): Status => {
+  const { fingerprint, key, seq } = id.place
+  const stored = Mutations.find(state, key)
+  if (stored?.mutation === undefined || stored.mutation.seq < seq)
+    return hasScratch(state) ? ScratchOutcomes.statusOf(state, id) : { _tag: "Open" }
+  if (stored.mutation.seq > seq) return { _tag: "KeyReused" }
+  const text = stored.mutation.outcome
+  const kind = text.slice(0, text.indexOf(" ")) as Outcome["kind"]
+  const outcome = { kind, json: text.slice(kind.length + 1) }
+  if (stored.fingerprint === fingerprint) return { _tag: "Ended", outcome }
+  return stored.fingerprint === KeyedOutcomes.fingerprintOf(id)
+    ? KeyedOutcomes.read(id, outcome)
+    : { _tag: "KeyReused" }
+}
+
+/** `state`, with all that `statusOf` needs even if an engine keeps the keys. If that fails, the caller goes elsewhere. */
+export const recall = (
+  host: FunctionHost,
+  state: State,
+  id: CallId,
+  started = false,
+  otherKeys: ReadonlyArray<string> = []
+): Effect.Effect<State> => {
+  if (host.recall === undefined) return Effect.succeed(state)
+  const earlier = hasScratch(state) ? ScratchOutcomes.namesOf(id) : []
+  const names = [id.place.key, ...otherKeys].map(Mutations.nameOf)
+  return Effect.matchEffect(host.recall([...names, ...earlier]), {
+    onSuccess: (keys) => Effect.succeed({ ...state, keys }),
+    onFailure: ({ message }) => redirect(message, { started })
+  })
+}
+
+export const toStored = (id: CallId, form: Form, outcome: Outcome): Outcome =>
+  form === "plain" ? outcome : KeyedOutcomes.write(id, outcome, form === "sealed")
+
+export const toMutation = (
+  id: CallId,
+  form: Form,
+  batch: typeof Batch.Type,
+  outcome: Outcome
+): Mutation => {
+  const { json, kind } = toStored(id, form, outcome)
+  const fingerprint = form === "plain" ? id.place.fingerprint : KeyedOutcomes.fingerprintOf(id)
+  return { key: id.place.key, seq: id.place.seq, fingerprint, batch, outcome: `${kind} ${json}` }
+}
+
+/** Its JSON is what the caller may learn, so that a retry gets the same status (GW70). Release 0.1.0 ignores it. */
+export const ofDefect = (exit: Exit.Exit<unknown, unknown>): Ending => {
+  const reason = Exit.isFailure(exit) ? reasonOf(Cause.squash(exit.cause)) : undefined
+  return { outcome: { kind: "defect", json: JSON.stringify(reason ?? null) }, exit }
+}
+
+/** A value that cannot be stored makes the ending a defect. */
+export const encode = (
+  service: Service.Any,
+  { marks }: CallId,
+  exit: Exit.Exit<unknown, unknown>
+): Ending => {
+  const defect = (issue: string, cause?: unknown) =>
+    ofDefect(Exit.die(new Error(`${service._tag} ${issue}`, { cause })))
+  const within = (kind: Outcome["kind"], json: string, own: Ending["exit"]): Ending =>
+    json.trimEnd().length <= Limits.outcome.max
+      ? { outcome: { kind, json: marks + json }, exit: own }
+      : { ...ofDefect(Exit.die(Limits.errorOf(service._tag, Limits.outcome))), isTooLarge: true }
+  if (Exit.isSuccess(exit)) {
+    const slip = slipOf(service, exit.value)
+    if (slip) return ofDefect(Exit.die(Verdict.errorOf(`the handler of ${service._tag}`, slip)))
+    const json = compiledJson(service.successSchema).encode(exit.value)
+    return Result.isSuccess(json)
+      ? within("success", json.success, exit)
+      : ofDefect(
+          Exit.die(
+            errorAtHandler(
+              service,
+              `${service._tag} returned a value that its schema does not allow: ${json.failure}`
+            )
+          )
+        )
+  }
+  const { reasons } = exit.cause
+  const failure = reasons.find(Cause.isFailReason)
+  if (failure === undefined || reasons.some(Cause.isDieReason))
+    return ofDefect(
+      Exit.failCause(Cause.fromReasons(reasons.filter((each) => !Cause.isFailReason(each))))
+    )
+  const json = jsonText(service.errorSchema).encode(failure.error)
+  return Result.isSuccess(json)
+    ? within("failure", json.success, Exit.fail(failure.error))
+    : defect(`has to catch or declare "${String(failure.error)}"`, failure.error)
+}
+
+export const lacksSecret = (name: string): string =>
+  `${name} has ended, but its outcome is sealed with a secret that this node lacks; give all nodes the same DISTRI_KEY, or without one the same DISTRI_SECRET`
+
+/** Ends as another attempt did. */
+export const replay = (
+  { _tag: name, errorSchema, successSchema }: Service.Any,
+  { json, kind }: Outcome
+): Effect.Effect<unknown, unknown> => {
+  if (kind === "defect")
+    return Effect.die(
+      Object.assign(
+        new Error(
+          `an earlier call of ${name} with this idempotency key ended with a defect, and wrote nothing; call it with a new key`
+        ),
+        json.startsWith('"') && { [shownToCaller]: JSON.parse(json) }
+      )
+    )
+  if (kind === "sealed") return redirect(lacksSecret(name), { started: true })
+  const value = jsonText(kind === "success" ? successSchema : errorSchema).decodeStored(json)
+  if (Result.isSuccess(value))
+    return kind === "success" ? Effect.succeed(value.success) : Effect.fail(value.success)
+  // Not a defect, which would tell the caller that nothing was written. Another node may have that schema.
+  return redirect(
+    `${name} has ended with a ${kind} that the schema of this node cannot read: ${value.failure}`,
+    { started: true }
+  )
+}

@@ -1,0 +1,64 @@
+/** Lets the simulator and the gateway read stored documents from outside, as a query would. */
+import * as Effect from "effect/Effect"
+import type { State } from "@distri/store/state/State"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { restrictionFor } from "../access/actors.ts"
+import { byGate, type Kind } from "../access/policies.ts"
+import { Restriction } from "../access/restriction.ts"
+import { DbRead } from "../DbRead.ts"
+import { toHandler } from "../internal/definition.ts"
+import { ownRun } from "../path/ownRun.ts"
+import { readerOf } from "../queries/reader.ts"
+import { asSystem } from "../System.ts"
+
+export { collectionInfos } from "../../database/node/internal/descriptions.ts"
+export {
+  type DocumentCodec,
+  make as codecOf,
+  upgradeFailed
+} from "../../database/collection/internal/documentCodec.ts"
+export { Restriction }
+export type { Steps } from "../internal/definition.ts"
+export {
+  type Intermediary,
+  Witness,
+  witnessed,
+  witnessedWrite,
+  type WriteWitness
+} from "../internal/witness.ts"
+
+/** Runs `body`, a handler as `Query.toLayer` takes it, on what this node has applied, without rules. */
+export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>
+  ownRun({ host, name: "an inspection" }, (own) =>
+    Effect.provideService(asSystem(toHandler(body)(undefined)), DbRead, {
+      ...own.reading(readerOf(host, state, own.meter)),
+      skips: false
+    })
+  )
+
+/** `kind` is the key of a `User`. Without `user`, the call has none. */
+export interface Caller {
+  readonly kind: string | undefined
+  readonly user: unknown
+}
+
+/** What the rule of a collection allows a caller at `state`. Undefined if there is none for the caller, or it refuses. */
+export const restrictionAt = (
+  host: FunctionHost,
+  state: State,
+  { kind = "", user }: Caller,
+  [collection, use]: readonly [string, Kind]
+): Effect.Effect<Restriction | undefined> => {
+  const actor = { _tag: "Named", kind, user, lookup: "none" } as const
+  const policies = byGate.get(host.gate) ?? new Map()
+  const computing = DbRead.use(
+    (reader) => restrictionFor(actor, policies, collection, use, reader) ?? Effect.undefined
+  )
+  return Effect.matchCause(
+    query(host, () => computing, state),
+    {
+      onSuccess: (restriction) => (restriction instanceof Restriction ? restriction : undefined),
+      onFailure: () => undefined
+    }
+  )
+}

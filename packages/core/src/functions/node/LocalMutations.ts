@@ -1,0 +1,108 @@
+/**
+ * Runs a block of code as a mutation of this node, without a request. `transact` of `@distri/cluster` is built on it.
+ *
+ * Each run has an idempotency key of its own. So a caller that tries again after `NotCommitted` must make the block
+ * write something that a second commit cannot.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
+import { Database } from "../../database/node/Database.ts"
+import { Isolation } from "../../database/caller/internal/isolation.ts"
+import { WrappedRpcError } from "../../rpc/Endpoint.ts"
+import { CurrentRequest, Redirect } from "../../rpc/RequestContext.ts"
+import type * as Service from "../../rpc/Service.ts"
+import * as SlotKey from "../../rpc/SlotKey.ts"
+import { Mutations } from "../mutations/mutations.ts"
+import { serve } from "../mutations/runMutation.ts"
+import { queriesFor } from "./serve.ts"
+import * as Mutation from "../Mutation.ts"
+import { Topics } from "../Topics.ts"
+
+export type { Explained, Seen } from "../../rpc/internal/misfit.ts"
+export { type Bypass, type Steps, toHandler, type WithoutSlip } from "../internal/definition.ts"
+
+/** The cloud has a fault that may pass. The block may still commit. @category errors */
+export class NotCommitted extends Data.TaggedError("NotCommitted")<{ readonly message: string }> {}
+
+/**
+ * `block` gets the services of the calling fiber, and `db`. Its result and its error are texts, which the caller
+ * encodes. `name` appears in errors and metrics, so a node should have few.
+ *
+ * @category models
+ */
+export type Run = (
+  name: string,
+  block: Effect.Effect<string, string>
+) => Effect.Effect<string, string | NotCommitted>
+
+/** Whether this fiber runs a `"query"`, a `"mutation"` or a `"transaction"`. @category getters */
+export const enclosing = Effect.map(Isolation, ({ kind }) => kind)
+
+const commitTimeoutMs = 5000
+
+/** Needs the context of a node. @category constructors */
+export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.gen(function* () {
+  const topics = yield* Topics
+  const ofNode = Context.add(topics.context, Scope.Scope, yield* Effect.scope)
+  // Like a consumer, a block conflicts on any node, and the leader's mutations must learn of that.
+  const mutations = yield* Effect.setContext(Mutations.make("consumer"), ofNode as never)
+  const services = (yield* queriesFor("transact", topics.offered, ofNode)).pipe(
+    Context.add(Mutations, mutations),
+    Context.add(Topics, topics),
+    Context.add(Database, yield* Database)
+  )
+  const withSlot = makeSlots(yield* mutations.random.ulid)
+  const serviceOf = makeServices()
+
+  return ((name, block) =>
+    withSlot((idempotencyKey) =>
+      Effect.withFiber((fiber) => {
+        const request = {
+          idempotencyKey,
+          seen: 0,
+          log: "",
+          // Only each commit has a deadline. The block may take as long as it needs.
+          get deadlineMs() {
+            return mutations.nowMs() + commitTimeoutMs
+          }
+        }
+        const context = Context.add(Context.merge(fiber.context, services), CurrentRequest, request)
+        const definition = { service: serviceOf(name), context, handler: () => block }
+        return Effect.catchCause(serve(definition, undefined, { context }), orNotCommitted)
+      })
+    )) as Run
+}) as never
+
+/** A request would go to another node after these. */
+const orNotCommitted = (cause: Cause.Cause<unknown>) => {
+  const error = Cause.squash(cause)
+  if (error instanceof Redirect) return Effect.fail(new NotCommitted({ message: error.reason }))
+  return error instanceof WrappedRpcError
+    ? Effect.fail(new NotCommitted({ message: error.error.message }))
+    : Effect.failCause(cause)
+}
+
+/** The database keeps one outcome for each slot, and so for each block that runs at a time. */
+const makeSlots = (prefix: string) => {
+  const free: Array<SlotKey.SlotKey> = []
+  let count = 0
+  return <A, E>(use: (key: string) => Effect.Effect<A, E>) =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => free.pop() ?? { slot: `${prefix}-${++count}`, seq: 1 }),
+      (key) => use(SlotKey.format(key)),
+      ({ seq, slot }) => Effect.sync(() => free.push({ slot, seq: seq + 1 }))
+    )
+}
+
+const makeServices = () => {
+  const byName = new Map<string, unknown>()
+  return (name: string) => {
+    if (!byName.has(name))
+      byName.set(name, Mutation.make(name, { success: Schema.String, error: Schema.String }))
+    return byName.get(name) as Service.Any
+  }
+}

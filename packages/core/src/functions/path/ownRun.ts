@@ -1,0 +1,275 @@
+/**
+ * Keeps what a handler reads and writes within one of its runs.
+ *
+ * All values that pass through `db` are copied (FN20), and `db` is refused once the run has ended (FN21).
+ *
+ * A `Cache`, `Effect.cached` or a `RequestResolver` that outlives a run would give the reads of one run to another,
+ * whose commit does not validate them, and whose live result does not follow them (FN22). They work in a fiber of
+ * their own, but so does `Effect.forEach`. A *trial* tells them apart, when such a *side fiber* first uses `db`
+ * at a *site* of a handler: that run is dropped, and two start together. If both get there, they share nothing, and
+ * this node trusts the site from then on. No side fiber gets a result before, so no cache has one.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import { memoize } from "effect/Function"
+import * as Latch from "effect/Latch"
+import type { Stored } from "@distri/store/state/State"
+import { copy } from "@distri/store/value/Copy"
+import type { Any } from "../../database/collection/Collection.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import type { Holding } from "../../log/ExternalDocuments.ts"
+import { type Task, taskIn } from "../../rpc/internal/task.ts"
+import { isDeclared } from "../../rpc/Policy.ts"
+import { Ruled, type Write } from "../access/ruled.ts"
+import type { DbRead } from "../DbRead.ts"
+import type { DbWrite } from "../DbWrite.ts"
+import { Meter } from "../internal/meter.ts"
+
+/** The handler `name`, on the node of `host`. */
+export interface Owner {
+  readonly host: FunctionHost
+  readonly name: string
+  readonly pageMaxBytes?: number | undefined
+  /** If given, what a run has read counts there, and so beyond the end of the run. */
+  readonly holding?: Holding | undefined
+  /** A trial would repeat its effects outside the cloud, so plain concurrency starts none. */
+  readonly mayHaveEffects?: boolean
+  /** Default: that of the fiber which starts the run. */
+  readonly task?: Task
+  /** Whether it begins only in its turn, if its party is heavy. */
+  readonly takesTurns?: boolean
+}
+
+/** Makes a run of the handler, whose `db` must go through `run`. */
+type Begin<A, E> = (run: Run) => Effect.Effect<A, E>
+
+/** Calls `begin` once, and more often for a trial. A success is that of the last call. */
+export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effect.Effect<A, E> =>
+  Effect.withFiber(({ context }) => {
+    const { host, name, task = taskIn(context, name) } = owner
+    const run = new Run(owner, task)
+    const turn = owner.takesTurns ? host.timeshare.turnOf(task) : undefined
+    const starting = turn ? Effect.andThen(turn, run.start(begin)) : run.start(begin)
+    return Effect.flatMap(starting, (fiber) => {
+      const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
+      if (exit !== undefined) return exit
+      host.timeshare.follow(fiber, task)
+      return Effect.andThen(run.settled(fiber), () => {
+        if (run.held === undefined) return Fiber.join(fiber)
+        const next =
+          misses < missesMax
+            ? Effect.flatMap(trial(owner, task, begin), (hasPassed) =>
+                ownRun(owner, begin, hasPassed ? 0 : misses + 1)
+              )
+            : Effect.die(shared([...run.held.values()][0]!))
+        return Effect.andThen(run.drop(fiber), next)
+      })
+    })
+  })
+
+/** A right handler fails a trial too, if its random numbers take another branch. */
+const missesMax = 32
+
+/** Returns whether a site has passed. */
+const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, task: Task, begin: Begin<A, E>) {
+  const twins = [new Run(owner, task), new Run(owner, task)] as const
+  const fibers = [yield* twins[0].start(begin), yield* twins[1].start(begin)]
+  const settled = twins.map((twin, at) => twin.settled(fibers[at]!))
+  yield* Effect.raceAll(settled)
+  yield* Effect.yieldNow
+  // A twin that is late may wait for the read of the other, so that read has to fail.
+  if (twins.some(({ held }) => held === undefined)) for (const twin of twins) twin.release()
+  yield* Effect.all(settled)
+  const passed = [
+    ...reachedByBoth(twins[0].held, twins[1].held),
+    ...reachedByBoth(twins[1].held, twins[0].held)
+  ]
+  for (const site of passed) trustedOn(owner.host).add(site)
+  yield* Effect.forEach(twins, (twin, at) => twin.drop(fibers[at]!))
+  return passed.length > 0
+})
+
+/** A twin that has waited for a semaphore has other frames, so a site that only it has may be the same. */
+const reachedByBoth = (own: Run["held"] = new Map(), other: Run["held"] = new Map()) =>
+  [...own.keys()].filter(
+    (site) =>
+      other.has(site) || [...other].some(([each, use]) => !own.has(each) && use === own.get(site))
+  )
+
+const trustedOn = memoize<FunctionHost, Set<string>>(() => new Set())
+
+export class Run {
+  /** The sites at which side fibers wait for a trial, with what they do. If there is one, the run does not count. */
+  held: Map<string, string> | undefined
+  readonly meter: Meter
+
+  readonly #owner: Owner
+  #ruled: Ruled | undefined
+  #onHeld: (() => void) | undefined
+  #released: Latch.Latch | undefined
+  #hasEnded = false
+  #mayWrite = false
+  /** The writes of side fibers that have begun and not ended, or that came after the end. */
+  #unfinishedWrites = 0
+
+  constructor(owner: Owner, task: Task) {
+    this.#owner = owner
+    this.meter = new Meter(owner.host, owner.name, task, owner.pageMaxBytes)
+  }
+
+  reading(read: DbRead["Service"]): DbRead["Service"] {
+    const reader: DbRead["Service"] = {
+      meter: this.meter,
+      skips: read.skips === true,
+      get: (definition, id) =>
+        this.#refusal(definition, "get") ??
+        Effect.mapEager(read.get(definition, id), (stored) => stored && copyOf(stored)),
+      find: (definition, query) =>
+        this.#refusal(definition, "find") ??
+        Effect.mapEager(read.find(definition, copy(query)), (found) => found.map(copyOf)),
+      count: (definition, query) =>
+        this.#refusal(definition, "count") ?? read.count(definition, copy(query)),
+      group: (definition, query, grouping) =>
+        this.#refusal(definition, "grouping") ??
+        Effect.map(read.group(definition, copy(query), grouping), (groups) => groups.map(copy))
+    }
+    if (!this.#owner.host.gate.options.hasUsers) return reader
+    return (this.#ruled = new Ruled(this.#owner, reader)).reading()
+  }
+
+  /** Comes after `reading`, through which the rules read. */
+  writing(unruled: Write): DbWrite["Service"] {
+    this.#mayWrite = true
+    const write = this.#ruled?.writing(unruled) ?? unruled
+    return (definition, operation) => {
+      if (this.#hasEnded) this.#unfinishedWrites += 1
+      const refusal = this.#refusal(definition, "write")
+      if (refusal !== undefined) return refusal
+      const writing = write(definition, copy(operation))
+      if (Fiber.getCurrent() === this.meter.fiber) return writing
+      this.#unfinishedWrites += 1
+      return Effect.ensuring(
+        writing,
+        Effect.sync(() => (this.#unfinishedWrites -= 1))
+      )
+    }
+  }
+
+  start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
+    const running = Effect.withFiber((fiber) => {
+      this.meter.fiber = fiber
+      const { holding, host } = this.#owner
+      const own = holding === undefined ? host.memory?.hold() : undefined
+      if (own !== undefined) fiber.addObserver(() => own.release())
+      this.meter.holding = holding ?? own
+      return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
+    })
+    return Effect.forkChild(running, startImmediately)
+  }
+
+  /** Waits until the run has ended, or is held. */
+  settled(fiber: AnyFiber): Effect.Effect<void> {
+    return Effect.callback((resume) => {
+      if (this.held !== undefined) return resume(Effect.void)
+      // Not at once, because the side fiber is still running.
+      this.#onHeld = () => resume(Effect.yieldNow)
+      return Effect.sync(fiber.addObserver(() => resume(Effect.void)))
+    })
+  }
+
+  /** Fails the reads and writes that are held. */
+  release(): void {
+    ;(this.#released ??= Latch.makeUnsafe()).openUnsafe()
+  }
+
+  drop(fiber: AnyFiber): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      // The interruption comes first, so that only a fiber that the run does not own sees a failure.
+      fiber.interruptUnsafe()
+      this.release()
+      return Effect.asVoid(Fiber.await(fiber))
+    })
+  }
+
+  #end<A, E>(exit: Exit.Exit<A, E>, fiber: AnyFiber): Effect.Effect<A, E> {
+    this.#hasEnded = true
+    if (Exit.isFailure(exit) || !this.#mayWrite) return exit
+    const checked = () =>
+      this.#unfinishedWrites > 0 || hasChildren(fiber) ? Effect.die(unjoined(this.#owner)) : exit
+    // A child that was never joined has not begun yet. One that only logs ends at once.
+    return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
+  }
+
+  #refusal(definition: Any, method: string): Effect.Effect<never> | undefined {
+    const owner = this.#owner
+    if (isDeclared(definition) && !owner.host.gate.options.ruled.has(definition.collection))
+      return Effect.die(lacksRules(definition))
+    if (this.#hasEnded && this.held === undefined) {
+      // Nobody may be waiting for this fiber.
+      const error = outlived(owner)
+      return Effect.andThen(Effect.logError(error.message), Effect.die(error))
+    }
+    const fiber = Fiber.getCurrent()!
+    if (fiber === this.meter.fiber) return undefined
+    const frames = siteOf(fiber, this.meter.fiber!)
+    if (owner.mayHaveEffects && !mayBeKept(frames)) return undefined
+    const use = `${owner.name} makes a ${method} of ${definition.collection}`
+    const site = frames + use
+    if (trustedOn(owner.host).has(site)) return undefined
+    ;(this.held ??= new Map()).set(site, use)
+    this.#onHeld?.()
+    const released = (this.#released ??= Latch.makeUnsafe())
+    return Effect.andThen(released.await, Effect.die(shared(use)))
+  }
+}
+
+type AnyFiber = Fiber.Fiber<unknown, unknown>
+
+/** `Fiber` does not declare these. Should Effect drop them, fewer slips are found, and no right program is refused. */
+interface Internals {
+  readonly children?: () => ReadonlySet<unknown>
+  readonly _stack?: ReadonlyArray<Readonly<Record<string, unknown>>>
+}
+
+const hasChildren = (fiber: AnyFiber): boolean => ((fiber as Internals).children?.().size ?? 0) > 0
+
+/** A recursion must not have a new site at each depth. */
+const framesMax = 12
+
+/** Tells most places apart at which `side` may be, by the kinds of its outermost frames. `main` has started it. */
+const siteOf = (side: AnyFiber, main: AnyFiber): string => {
+  let site = side.context === main.context ? "" : "Context "
+  // oxlint-disable-next-line eslint/no-underscore-dangle -- the name is that of Effect
+  for (const frame of (side as Internals)._stack?.slice(0, framesMax) ?? [])
+    site += `${String(frame["~effect/Effect/identifier"])} `
+  return site
+}
+
+/** Whether a cache or a resolver may have started the fiber itself: each awaits its exit, or has a context for it. */
+const mayBeKept = (site: string): boolean => /^(Context|OnExit) /.test(site)
+
+const startImmediately = { startImmediately: true }
+
+const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
+
+/** The program has made rules for the collection, and has not given them to this node (AC9). */
+const lacksRules = ({ collection }: Any) =>
+  new Error(
+    `${collection} has rules, which this node lacks: provide the result of its rules(...) to the layer of the node (in an App: handlers)`
+  )
+
+const unjoined = ({ name }: Owner) =>
+  new Error(
+    `${name} has returned before a fiber that it forked, whose writes would be lost; join or interrupt that fiber, or offer a job`
+  )
+
+const outlived = ({ name }: Owner) =>
+  new Error(
+    `db was used after the run of ${name} had ended; join each fiber before the handler returns, and keep no context of a run in a variable`
+  )
+
+const shared = (use: string) =>
+  new Error(
+    `${use} through a Cache, Effect.cached or RequestResolver that several runs share, so a run would get what another has read; make it inside the handler, or use db directly`
+  )
