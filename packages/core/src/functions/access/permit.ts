@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import { DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
 import type { Stored } from "@distri/store/state/State"
 import type { Any } from "../../database/collection/Collection.ts"
-import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
 import { denialOf } from "../../rpc/denial.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Restriction } from "./restriction.ts"
@@ -11,6 +10,8 @@ import type { Restriction } from "./restriction.ts"
 /** The steps of an attempt. The commit validates what `get` has read. */
 interface Steps<A> {
   readonly get: (id: string) => Effect.Effect<Stored | undefined>
+  /** Default: `get`. Also finds a document that a cascade has yet to delete, which still holds its unique keys. */
+  readonly getHolder?: (id: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
   readonly deny: (error: Error) => Effect.Effect<never>
 }
@@ -40,7 +41,7 @@ export class Permit {
 
   /** The top-level fields that its rules test. */
   get fields(): ReadonlyArray<string> {
-    return fieldsIn([this.#visible.filter, this.#writable.filter])
+    return [...this.#visible.fields, ...this.#writable.fields]
   }
 
   narrow(operation: DbOperation): DbOperation {
@@ -60,16 +61,29 @@ export class Permit {
 
   /** Applies `operation` as if only the visible documents existed, apart from their unique keys. */
   apply<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
-    const applying =
-      "id" in operation ? this.#applyById(operation, steps) : steps.apply(this.narrow(operation))
-    return Effect.catchTag(applying, "DuplicateKey", (error) =>
-      Effect.flatMap(steps.get(error.id), (holder) => {
+    return Effect.catchTag(this.#applyVisible(operation, steps), "DuplicateKey", (error) =>
+      Effect.flatMap((steps.getHolder ?? steps.get)(error.id), (holder) => {
         const { collection, index } = error
         return index !== "_id" && this.#hides(holder)
           ? new DuplicateKey({ collection, index, id: "(hidden)" })
           : error
       })
     )
+  }
+
+  /** The access decision for each kind of write. A new kind without one does not compile. */
+  #applyVisible<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
+    switch (operation._tag) {
+      case "AddDocument":
+      case "Batch":
+        return steps.apply(operation)
+      case "UpdateDocument":
+      case "DeleteDocument":
+        return this.#applyById(operation, steps)
+      case "UpdateDocuments":
+      case "DeleteDocuments":
+        return steps.apply(this.narrow(operation))
+    }
   }
 
   #applyById<A>(operation: DbOperation & { readonly id: string }, { apply, deny, get }: Steps<A>) {

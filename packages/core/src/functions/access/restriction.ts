@@ -5,6 +5,7 @@ import { isPlain } from "@distri/store/value/Compare"
 import { copy } from "@distri/store/value/Copy"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
+import { fieldsIn } from "../../database/collection/internal/upgrades/differences.ts"
 import * as Verdict from "../../Verdict.ts"
 import { mistakeFinder } from "./filterCheck.ts"
 
@@ -21,6 +22,11 @@ export class Restriction {
       )
     this.filter = filter
     this.#node = parsed.node
+  }
+
+  /** The top-level fields that it tests. */
+  get fields(): ReadonlyArray<string> {
+    return fieldsIn(this.filter)
   }
 
   has({ document }: { readonly document: Fields }): boolean {

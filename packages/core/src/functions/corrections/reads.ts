@@ -21,6 +21,7 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { DbRead } from "../DbRead.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
+import { type Answer, perform, type ReadRequest } from "../ReadRequest.ts"
 import { type Orphans, orphansAt } from "../references/orphans.ts"
 import { type Correction, pathsOf, scan, type Scanned, type Source } from "../stored/scan.ts"
 import { possibleIn, upgraded, upgradesFor } from "../stored/upgraded.ts"
@@ -45,42 +46,55 @@ export interface Reading {
 export const mayNeed = ({ references }: FunctionHost, definition: Any): boolean =>
   suppliedBy(definition) !== undefined || references.from(definition.collection).length > 0
 
-export const correcting = (host: FunctionHost, plain: Reader, reading: Reading): Reader => ({
-  ...plain,
-  get: (definition, id) =>
-    host.references.from(definition.collection).length === 0
-      ? plain.get(definition, id)
-      : Effect.flatMapEager(plain.get(definition, id), (stored) =>
-          stored === undefined
-            ? Effect.undefined
-            : Effect.flatMapEager(orphansOf(reading, definition), (orphans) =>
-                orphans ? orphans.correct(definition, stored) : Effect.succeed(stored)
-              )
-        ),
-  find: (definition, read) => {
-    if (!mayNeed(host, definition)) return plain.find(definition, read)
-    const { limit, skip = 0, ...rest } = read
-    const window = limit === undefined ? rest : { ...rest, limit: skip + limit }
-    return answer(reading, plain, definition, window, pathsOf(read), (reader) =>
-      reader.find(definition, read)
+/** `readStored` answers the request from the stored documents. */
+export const readCorrected = (
+  reading: Reading,
+  request: ReadRequest,
+  readStored: () => Effect.Effect<Answer>
+): Effect.Effect<Answer> => {
+  const { definition } = request
+  // Decoding upgrades a single document.
+  if (request._tag === "get")
+    return Effect.flatMapEager(readStored(), (stored) =>
+      Effect.flatMapEager(
+        stored ? orphansOf(reading, definition) : Effect.undefined,
+        (orphans): Effect.Effect<Answer> =>
+          orphans ? orphans.correct(definition, stored as Stored) : Effect.succeed(stored)
+      )
     )
-  },
-  count: (definition, read) => {
-    if (!mayNeed(host, definition)) return plain.count(definition, read)
-    const { collection, filter } = read
-    return answer(reading, plain, definition, { collection, filter }, [], (reader) =>
-      reader.count(definition, read)
-    )
-  },
-  group: (definition, query, grouping) => {
-    if (!mayNeed(host, definition)) return plain.group(definition, query, grouping)
-    const { collection, filter = {} } = query
-    const paths = [grouping.by ?? [], grouping.fields.flatMap(({ path }) => path ?? [])].flat()
-    return answer(reading, plain, definition, { collection, filter }, paths, (reader) =>
-      reader.group(definition, query, grouping)
-    )
+  const { paths, read } = searchOf(request)
+  const tested = { filter: read.filter, paths }
+  if (reading.watchFor) watchForOutdated(reading, definition, tested)
+  return Effect.flatMapEager(correctionFor(reading, definition, tested), (correction) =>
+    correction === undefined
+      ? readStored()
+      : Effect.flatMap(
+          reading.meter.track(collect(reading, definition, correction, read, tested)),
+          (state) => (state ? perform(request, reading.readerOf(state)) : readStored())
+        )
+  )
+}
+
+/** The read for the documents that a request needs, and the paths that it uses besides its filter. */
+const searchOf = (
+  request: Exclude<ReadRequest, { readonly _tag: "get" }>
+): { readonly read: Read; readonly paths: ReadonlyArray<string> } => {
+  const { collection, filter = {} } = request.query
+  switch (request._tag) {
+    case "find": {
+      const { limit, skip = 0, ...rest } = request.query
+      const read = limit === undefined ? rest : { ...rest, limit: skip + limit }
+      return { read, paths: pathsOf(read) }
+    }
+    case "count":
+      return { read: { collection, filter }, paths: [] }
+    case "group": {
+      const { by, fields } = request.grouping
+      const paths = [by ?? [], fields.flatMap(({ path }) => path ?? [])].flat()
+      return { read: { collection, filter }, paths }
+    }
   }
-})
+}
 
 /** Undefined unless a cascade is under way that concerns this collection. */
 export const orphansOf = (
@@ -119,26 +133,6 @@ export const correctionFor = (
       })
   )
 
-const answer = <A>(
-  reading: Reading,
-  plain: Reader,
-  definition: Any,
-  read: Read,
-  paths: ReadonlyArray<string>,
-  use: (reader: Reader) => Effect.Effect<A>
-): Effect.Effect<A> => {
-  const tested = { filter: read.filter, paths }
-  if (reading.watchFor) watchForOutdated(reading, definition, tested)
-  return Effect.flatMapEager(correctionFor(reading, definition, tested), (correction) =>
-    correction === undefined
-      ? use(plain)
-      : Effect.flatMap(
-          reading.meter.track(collect(reading, definition, correction, read, tested)),
-          (state) => use(state === undefined ? plain : reading.readerOf(state))
-        )
-  )
-}
-
 /** An older release may yet write a document that matches only once it is upgraded. */
 const watchForOutdated = ({ source, watchFor }: Reading, definition: Any, tested: Tested) => {
   const possible = possibleIn(source(), definition)
@@ -165,8 +159,11 @@ export const collect = Effect.fnUntraced(function* (
   const scanned = yield* scan(source, correction, read, (match) => {
     if ((bytes += match.footprint) <= maxBytes) matches.push(match)
   })
-  if (scanned.corrected === 0) return undefined
-  noteSlow(reading, definition, tested, scanned)
+  // An older release may write a match before the commit, which notices that only among the candidates (DB70).
+  const needsValidation = source.isForLog && misread(tested, correction.differences).length > 0
+  const canValidate = scanned.examined <= Limits.corrected.max && bytes <= maxBytes
+  if (scanned.corrected === 0 && !(needsValidation && canValidate)) return undefined
+  if (scanned.corrected > 0) noteSlow(reading, definition, tested, scanned)
   if (bytes > maxBytes)
     return yield* Effect.die(Limits.tooLargeToCorrect(reading.meter.name, read.collection))
   yield* reading.dependOn(definition, scanned)

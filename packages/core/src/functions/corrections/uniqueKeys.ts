@@ -55,8 +55,9 @@ const withNewKeys = Effect.fnUntraced(function* ({ changes, definition }: Applie
   const written: Array<Document> = []
   for (const { after, before } of changes) {
     const earlier = before && (yield* upgraded(definition, before))
-    if (after && !(earlier && haveSameKeys(index, earlier.document, after.document)))
-      written.push(after.document)
+    const later = after && (yield* upgraded(definition, after))
+    if (later && !(earlier && haveSameKeys(index, earlier.document, later.document)))
+      written.push(later.document)
   }
   return written
 })

@@ -35,41 +35,37 @@ import type { Change } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { create } from "../../database/collection/internal/createCollection.ts"
-import { FileRecords, Holds, writtenBy } from "../../database/node/internal/fileRecords.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
-import {
-  emptyListsNeedLanguage4,
-  isLanguageTooOld
-} from "../../database/protocol/internal/language.ts"
+import { emptyListsNeedLanguage4 } from "../../database/protocol/internal/language.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import {
-  findPendingUpgrades,
   selectionOf,
-  validatorOf,
-  withChangesOf
+  validatorOf
 } from "../../database/collection/internal/transaction/validators.ts"
 import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
-import type { Permit } from "../access/permit.ts"
-import type { Write } from "../access/ruled.ts"
-import { correcting } from "../corrections/reads.ts"
-import { upgraded } from "../stored/upgraded.ts"
 import { DbRead } from "../DbRead.ts"
 import { type DbError, type DbOperation, DbWrite } from "../DbWrite.ts"
-import { attach, type Sent } from "../files/attach.ts"
-import { hasFiles, noting } from "../files/seen.ts"
-import { Cascades } from "../references/storage.ts"
 import type { Returned } from "../dbWrites.ts"
-import { copyOf, DraftReader, errorOf, outlived, type Stop } from "./draftReader.ts"
-import * as Integrity from "../internal/integrity.ts"
-import { isLarge, type RecordedWrite } from "./journal.ts"
+import type { Sent } from "../files/attach.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Run } from "../path/ownRun.ts"
+import type { Hooks, Writer, WriteRequest, Writing, WritingRun } from "../path/Stage.ts"
+import { Cascades } from "../references/storage.ts"
+import { Uncounted } from "../stored/uncounted.ts"
+import { copyOf, DraftReader, errorOf, outlived, type OwnDraft, type Stop } from "./draftReader.ts"
+import { isLarge, type RecordedWrite } from "./journal.ts"
 
 type Random = SecureRandom.SecureRandom["Service"]
 type Single = Exclude<DbOperation, { readonly _tag: "Batch" }>
-type Writing = Effect.Effect<Returned, DbError>
+
+/** A write that the store has accepted on `draft`, a copy of the attempt's. */
+interface Tried {
+  readonly draft: OwnDraft
+  readonly writes: ReadonlyArray<RecordedWrite>
+  readonly written: Returned
+}
 
 export class Attempt extends DraftReader {
   sent: Sent | undefined
@@ -78,13 +74,6 @@ export class Attempt extends DraftReader {
   private readonly lock = Semaphore.makeUnsafe(1)
   private readonly initial: State
   private readonly own: Run
-  /** What the handler has read, as far as that may be a file. */
-  private readonly seen: Array<unknown> = []
-  /** Of the write that has the lock. */
-  private permit: Permit | undefined
-  /** Set if that write concerns `integrity`. */
-  private intent: Integrity.Intent | undefined
-  private madeIntegrity: Integrity.Integrity | undefined
 
   constructor(host: FunctionHost, random: Random, draft: Draft.Draft, own: Run, stop?: Stop) {
     super(host, draft, own.meter, stop)
@@ -93,65 +82,15 @@ export class Attempt extends DraftReader {
     this.initial = draft.state
   }
 
-  private readonly write: Write = (definition, operation, permit, visibleIn) =>
-    this.lock.withPermit(
-      Effect.flatMap(withIds(this.random, operation) as Effect.Effect<DbOperation>, (complete) => {
-        this.permit = permit
-        this.intent = undefined
-        const apply = (allowed: DbOperation) =>
-          definition.upgrades === undefined
-            ? this.apply(allowed)
-            : Effect.andThen(this.upgrade(allowed), this.apply(allowed))
-        const applyUnderRules = () =>
-          permit?.apply(complete, {
-            apply,
-            get: (id) =>
-              Effect.flatMapEager(this.get(definition.collection, id), (stored) =>
-                stored ? upgraded(definition, stored) : Effect.undefined
-              ),
-            deny: (error) => this.deny(error)
-          }) ?? apply(complete)
-        const refusal = this.open(definition) ?? this.check(complete)
-        if (refusal !== undefined) return refusal
-        if (!Integrity.concerns(this.host, definition)) return applyUnderRules()
-        const preparing = this.integrity.prepare(
-          definition,
-          permit?.narrow(complete) ?? complete,
-          permit
-        )
-        return Effect.flatMap(preparing, () => {
-          this.intent = { definition, visibleIn }
-          return applyUnderRules()
-        })
-      })
-    )
-
-  private get integrity(): Integrity.Integrity {
-    return (this.madeIntegrity ??= new Integrity.Integrity({
-      ...this.reading,
-      sourceOf: (draft) => this.sourceOf(draft),
-      get: (collection, id) => this.get(collection, id),
-      select: (definition, read) => this.open(definition) ?? this.find(read, Limits.matches),
-      apply: (definition, operation) => this.open(definition) ?? this.applyOwn(operation),
-      abort: (error) => this.abort(error),
-      newId: this.random.ulid
-    }))
-  }
-
   /** Runs `handler` in `context`, with `db` on this attempt. */
   provide<A, E>(
     handler: Effect.Effect<A, E>,
     context: Context.Context<never>
   ): Effect.Effect<A, E> {
     const isolated = Context.add(context, Isolation, inMutation)
-    const read = this.own.reading(correcting(this.host, this.read, this.reading))
-    const write = this.own.writing(this.write)
-    const db =
-      this.sent && hasFiles(this.initial)
-        ? noting(this.seen, this.host.gate, read, write)
-        : { read, write }
-    const reading = Context.add(isolated, DbRead, db.read)
-    return Effect.setContext(handler, Context.add(reading, DbWrite, db.write))
+    const writer = this.makeWriter()
+    const reading = Context.add(isolated, DbRead, this.own.reading(writer))
+    return Effect.setContext(handler, Context.add(reading, DbWrite, this.own.writing(writer)))
   }
 
   /** Whether the cloud has the collections and the language that the commit needs. */
@@ -189,8 +128,33 @@ export class Attempt extends DraftReader {
     return after.bytes > before.bytes || after.documents > before.documents
   }
 
-  private deny(denial: Error): Effect.Effect<never> {
-    return this.permit?.mayBeRefused ? Effect.die(denial) : this.abort(denial)
+  private makeWriter(): Writer {
+    return {
+      ...this.reading,
+      stored: this.read,
+      sent: this.sent,
+      newId: this.random.ulid,
+      uncounted: (collection) => {
+        const { uncounted } = this.draft
+        if (!uncounted.has(collection)) uncounted.set(collection, new Uncounted())
+        return uncounted.get(collection)!
+      },
+      get: (collection, id) => this.get(collection, id),
+      select: (definition, read) => this.open(definition) ?? this.find(read, Limits.matches),
+      inTurn: (request, send) => this.lock.withPermit(this.validate(request, send)),
+      apply: (request, hooks) => Effect.suspend(() => this.apply(request, hooks)),
+      open: (definition) => this.open(definition),
+      abort: (error) => this.abort(error)
+    }
+  }
+
+  private validate(request: WriteRequest, send: (valid: WriteRequest) => Writing): Writing {
+    const { definition } = request
+    return Effect.flatMap(
+      withIds(this.random, request.operation) as Effect.Effect<DbOperation>,
+      (operation) =>
+        this.open(definition) ?? this.check(operation) ?? send({ definition, operation })
+    )
   }
 
   private check(operation: DbOperation): Effect.Effect<never> | undefined {
@@ -205,72 +169,35 @@ export class Attempt extends DraftReader {
       : undefined
   }
 
-  /** Stores the documents that `operation` would update under the current schema, which an update assumes. */
-  private upgrade(operation: DbOperation): Effect.Effect<unknown, DbError> {
-    const upgrading = Effect.flatMap(
-      findPendingUpgrades(operation, (query) =>
-        Effect.map(this.find(query, Limits.matches), (found) => found.map(copy))
-      ),
-      Effect.forEach((upgrade) => {
-        // It needs no `ifRev`, because the commit validates the read that found the document.
-        const { ifRev: _, ...replacement } = upgrade
-        return this.apply(withChangesOf(operation, replacement) ?? replacement)
-      })
-    )
-    // An upgraded document may no longer match, and then the next one moves within the limit.
-    return Effect.flatMap(upgrading, ({ length }) =>
-      length > 0 && "limit" in operation ? this.upgrade(operation) : Effect.void
-    )
-  }
-
-  private apply(operation: DbOperation): Writing {
-    if (writtenBy(operation).length === 0) return this.applyAlone(operation)
+  private apply(request: WriteRequest, hooks: Hooks | undefined): Writing {
+    const { hasFiles, operation } = request
     // An update has to read its document, to tell which files are new there.
-    const writing = "id" in operation ? this.applyToMatches(operation) : this.applyAlone(operation)
-    return Effect.uninterruptible(Effect.tap(writing, () => this.holdFiles()))
+    const readsMatches =
+      "filter" in operation || validatorOf(operation) || (hasFiles && "id" in operation)
+    const trying = readsMatches ? this.tryOnMatches(request, hooks) : this.tryUnread(operation)
+    return Effect.flatMapEager(trying, (tried) =>
+      hooks ? this.publishChecked(request, hooks, tried) : this.publish(tried)
+    )
   }
 
-  /** A write of the database itself, in the course of the handler's. */
-  private applyOwn(operation: DbOperation): Writing {
-    return Effect.suspend(() => {
-      const { intent, permit } = this
-      this.intent = this.permit = undefined
-      const restore = Effect.sync(() => Object.assign(this, { intent, permit }))
-      return Effect.ensuring(this.applyAlone(operation), restore)
+  private tryUnread(operation: DbOperation): Effect.Effect<Tried, DbError> {
+    const singles = singlesOf(operation)
+    const work = applyToCopy(this.draft, operation)
+    const applied =
+      singles.length > batchMax ? this.run(work) : this.runOn(singles[0]?.collection ?? "", work)
+    return Effect.flatMapEager(applied, ({ draft, result }) => {
+      if (result._tag !== "Written") return this.refuse(operation, result)
+      const writes = singles.map((single) => ({ operation: single }))
+      return Effect.succeed({ draft, writes, written: { id: result.id } })
     })
   }
 
-  private holdFiles(): Effect.Effect<void> {
-    const { draft, seen, sent } = this
-    return attach(draft, {
-      sent,
-      seen,
-      getRecord: (id) => this.open(Holds) ?? this.read.get(FileRecords, id),
-      apply: (operation) => this.applyOwn(operation)
-    }).pipe(Effect.catch((error) => this.abort(error)))
-  }
-
-  private applyAlone(operation: DbOperation): Writing {
-    return Effect.suspend(() => {
-      if ("filter" in operation || validatorOf(operation) !== undefined)
-        return this.applyToMatches(operation as Single)
-      const singles = singlesOf(operation)
-      const work = applyToCopy(this.draft, operation)
-      const applied =
-        singles.length > batchMax ? this.run(work) : this.runOn(singles[0]?.collection ?? "", work)
-      return Effect.flatMapEager(applied, ({ draft, result }) => {
-        if (result._tag !== "Written") return this.refuse(operation, result)
-        const writes = singles.map((single) => ({ operation: single }))
-        return this.publish(operation, draft, writes, { id: result.id })
-      })
-    })
-  }
-
-  private applyToMatches(operation: Single): Writing {
+  private tryOnMatches(request: WriteRequest, hooks?: Hooks): Effect.Effect<Tried, DbError> {
+    const operation = request.operation as Single
     return Effect.gen({ self: this }, function* () {
       const matches = yield* this.find(selectionOf(operation), Limits.matches)
-      const denial = this.permit?.check(matches)
-      if (denial !== undefined) return yield* this.deny(denial)
+      if (hooks && "filter" in operation)
+        yield* hooks.checkMatches({ ...request, matches }, this.own as WritingRun) ?? Effect.void
       const plain = yield* this.run(applyToCopy(this.draft, operation))
       const isCut =
         plain.result._tag === "Written"
@@ -294,26 +221,29 @@ export class Attempt extends DraftReader {
       const written = { matched, modified, ...pickDefined({ id, found: copy(found) }) }
       const { returning: _, ...recorded } = operation as typeof DeleteDocuments.Type
       const writes = [{ operation: recorded, deleted, isLarge: isCut }]
-      return yield* this.publish(operation, draft, writes, written)
+      return { draft, writes, written }
     })
   }
 
-  private publish(
-    operation: DbOperation,
-    draft: Draft.Draft,
-    writes: ReadonlyArray<RecordedWrite>,
-    written: Returned
-  ): Writing {
+  private publishChecked(request: WriteRequest, hooks: Hooks, tried: Tried): Writing {
+    const { draft } = tried
+    const run = this.own as WritingRun
+    const changes = draft.changes as ReadonlyArray<Change>
+    const applied = { ...request, draft, changes, after: this.sourceOf(draft) }
+    const publishing = Effect.suspend(() =>
+      Effect.flatMapEager(this.publish(tried), (written) =>
+        Effect.mapEager(hooks.follow(applied, run) ?? Effect.void, () => written)
+      )
+    ).pipe(Effect.uninterruptible)
+    const checking = request.isCorrection ? undefined : hooks.check(applied, run)
+    return checking ? Effect.andThen(checking, publishing) : publishing
+  }
+
+  private publish({ draft, writes, written }: Tried): Writing {
     if (this.hasEnded) return outlived()
-    const denial = this.permit?.check(draft.changes.map((each) => (each as Change).after))
-    if (denial !== undefined) return this.deny(denial)
-    const publish = () => {
-      if (this.hasEnded) return outlived()
-      this.draft = draft
-      const excess = this.addWrites(writes, draft)
-      return excess === undefined ? Effect.succeed(written) : this.abort(excess)
-    }
-    return this.intent ? this.integrity.around(this.intent, operation, draft, publish) : publish()
+    this.draft = draft
+    const excess = this.addWrites(writes, draft)
+    return excess === undefined ? Effect.succeed(written) : this.abort(excess)
   }
 
   /** Fails a write, and reads the documents that made it fail. Matches of a filter have been read. */
@@ -332,14 +262,6 @@ export class Attempt extends DraftReader {
   }
 }
 
-/** Whether a commit has failed for a fault of the cloud, so that another node or a later try may succeed. */
-export const isFault = (error: WriteError): boolean =>
-  error._tag === "Ambiguous" ||
-  error._tag === "Unavailable" ||
-  error._tag === "Overloaded" ||
-  // Language 2 is enabled at its first use, which has to wait until every member has reported its release.
-  isLanguageTooOld(error)
-
 /** Without the remainders of cascades, so that a full database lets a tenant be deleted. */
 const sizeOf = ({ bytes, collections, documents }: State) => {
   const kept = Tree.get(collections, Cascades.collection)
@@ -349,7 +271,7 @@ const sizeOf = ({ bytes, collections, documents }: State) => {
 }
 
 /** An engine may run the work several times, each on a copy of its own. */
-const applyToCopy = (original: Draft.Draft, operation: DbOperation) => () => {
+const applyToCopy = (original: OwnDraft, operation: DbOperation) => () => {
   const draft = copyOf(original)
   return Work.andThen(applyOperation(draft, operation), (result) => ({ draft, result }))
 }

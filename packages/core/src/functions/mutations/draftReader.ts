@@ -21,6 +21,7 @@ import { Redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 import type { Reading } from "../corrections/reads.ts"
 import type { Source } from "../stored/scan.ts"
+import type { Uncounted } from "../stored/uncounted.ts"
 import type { DbRead } from "../DbRead.ts"
 import { Cascades, markerId } from "../references/storage.ts"
 import { Journal } from "./journal.ts"
@@ -31,12 +32,15 @@ import { correctedIn } from "../queries/reader.ts"
 /** Ends a run early, at the first read for which it is true. */
 export type Stop = (read: Read) => boolean
 
+/** The mutations of one commit run on each other's drafts, and so share `uncounted`. */
+export type OwnDraft = Draft.Draft & { readonly uncounted: Map<string, Uncounted> }
+
 export class DraftReader extends Journal {
   /** The collections that exist only in the draft. No commit can validate a read of them. */
   readonly missing = new Set<Any>()
 
   /** Has the writes so far. Each write replaces it, and none changes it. */
-  draft: Draft.Draft
+  draft: OwnDraft
   stoppedAt: Read | undefined
   /** Whether an engine could not load documents for it. */
   isUnavailable = false
@@ -52,7 +56,8 @@ export class DraftReader extends Journal {
     super(meter)
     this.stop = stop
     this.host = host
-    this.draft = { ...draft, updatedBytes: 0, isLarge: false }
+    const { uncounted = new Map() } = draft as Partial<OwnDraft>
+    this.draft = { ...draft, updatedBytes: 0, isLarge: false, uncounted }
   }
 
   protected readonly reading: Reading = {
@@ -97,8 +102,8 @@ export class DraftReader extends Journal {
       )
   }
 
-  protected sourceOf({ state }: Draft.Draft): Source {
-    return { host: this.host, state, run: (begin) => this.run(begin), isForLog: true }
+  protected sourceOf({ state, uncounted }: OwnDraft): Source {
+    return { host: this.host, state, run: (begin) => this.run(begin), isForLog: true, uncounted }
   }
 
   protected abort(error: unknown): Effect.Effect<never> {
@@ -209,7 +214,7 @@ export const outlived = () =>
   Effect.die(new Error("the mutation has ended; do not use db in a fiber that outlives it"))
 
 /** Under a new edit, a write copies the tree nodes that it changes. */
-export const copyOf = (draft: Draft.Draft): Draft.Draft => ({
+export const copyOf = (draft: OwnDraft): OwnDraft => ({
   ...draft,
   state: { ...draft.state },
   edit: Tree.makeEdit(),

@@ -21,10 +21,13 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { type Task, taskIn } from "../../rpc/internal/task.ts"
 import { isDeclared } from "../../rpc/Policy.ts"
-import { Ruled, type Write } from "../access/ruled.ts"
+import { Rules } from "../access/rules.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
 import { Meter } from "../internal/meter.ts"
+import { type Answer, type ReadRequest, toReader } from "../ReadRequest.ts"
+import type { Reader, SendRead, Writer, WritingRun } from "./Stage.ts"
+import { type Path, pathsOn } from "./stages.ts"
 
 /** The handler `name`, on the node of `host`. */
 export interface Owner {
@@ -103,50 +106,53 @@ export class Run {
   /** The sites at which side fibers wait for a trial, with what they do. If there is one, the run does not count. */
   held: Map<string, string> | undefined
   readonly meter: Meter
+  readonly host: FunctionHost
+  reader!: Reader
+  writer: Writer | undefined
 
   readonly #owner: Owner
-  #ruled: Ruled | undefined
+  readonly #pathOf: (definition: Any) => Path
+  #rules: Rules | undefined
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #hasEnded = false
-  #mayWrite = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
 
   constructor(owner: Owner, task: Task) {
     this.#owner = owner
+    this.host = owner.host
+    this.#pathOf = pathsOn(owner.host)
     this.meter = new Meter(owner.host, owner.name, task, owner.pageMaxBytes)
   }
 
-  reading(read: DbRead["Service"]): DbRead["Service"] {
-    const reader: DbRead["Service"] = {
-      meter: this.meter,
-      skips: read.skips === true,
-      get: (definition, id) =>
-        this.#refusal(definition, "get") ??
-        Effect.mapEager(read.get(definition, id), (stored) => stored && copyOf(stored)),
-      find: (definition, query) =>
-        this.#refusal(definition, "find") ??
-        Effect.mapEager(read.find(definition, copy(query)), (found) => found.map(copyOf)),
-      count: (definition, query) =>
-        this.#refusal(definition, "count") ?? read.count(definition, copy(query)),
-      group: (definition, query, grouping) =>
-        this.#refusal(definition, "grouping") ??
-        Effect.map(read.group(definition, copy(query), grouping), (groups) => groups.map(copy))
+  get rules(): Rules {
+    return (this.#rules ??= new Rules(this.host, this.meter, (request) =>
+      this.#read(request, this.#pathOf(request.definition).readWithoutAccess)
+    ))
+  }
+
+  /** The reads of `db`, which pass the data path and end at `reader`. */
+  reading(reader: Reader): DbRead["Service"] {
+    this.reader = reader
+    const send = (request: ReadRequest) => {
+      const path = this.#pathOf(request.definition)
+      return this.#observed(path, this.#read(request, path.read))
     }
-    if (!this.#owner.host.gate.options.hasUsers) return reader
-    return (this.#ruled = new Ruled(this.#owner, reader)).reading()
+    return toReader(send, this.meter, reader.stored.skips === true)
   }
 
   /** Comes after `reading`, through which the rules read. */
-  writing(unruled: Write): DbWrite["Service"] {
-    this.#mayWrite = true
-    const write = this.#ruled?.writing(unruled) ?? unruled
+  writing(writer: Writer): DbWrite["Service"] {
+    this.writer = writer
     return (definition, operation) => {
       if (this.#hasEnded) this.#unfinishedWrites += 1
       const refusal = this.#refusal(definition, "write")
       if (refusal !== undefined) return refusal
-      const writing = write(definition, copy(operation))
+      const path = this.#pathOf(definition)
+      const writing = writer.inTurn({ definition, operation: copy(operation) }, (valid) =>
+        this.#observed(path, path.write(valid, this as WritingRun))
+      )
       if (Fiber.getCurrent() === this.meter.fiber) return writing
       this.#unfinishedWrites += 1
       return Effect.ensuring(
@@ -192,9 +198,25 @@ export class Run {
     })
   }
 
+  #read(request: ReadRequest, send: SendRead): Effect.Effect<Answer> {
+    const { _tag, definition } = request
+    const refusal = this.#refusal(definition, _tag === "group" ? "grouping" : _tag)
+    if (refusal !== undefined) return refusal
+    const own = request._tag === "get" ? request : { ...request, query: copy(request.query) }
+    return Effect.mapEager(send(own as ReadRequest, this), (answer) => copyAnswer(answer, request))
+  }
+
+  #observed<A, E>(path: Path, result: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (this.writer === undefined) return result
+    return Effect.mapEager(result, (value) => {
+      path.observe(value, this as WritingRun)
+      return value
+    })
+  }
+
   #end<A, E>(exit: Exit.Exit<A, E>, fiber: AnyFiber): Effect.Effect<A, E> {
     this.#hasEnded = true
-    if (Exit.isFailure(exit) || !this.#mayWrite) return exit
+    if (Exit.isFailure(exit) || this.writer === undefined) return exit
     const checked = () =>
       this.#unfinishedWrites > 0 || hasChildren(fiber) ? Effect.die(unjoined(this.#owner)) : exit
     // A child that was never joined has not begun yet. One that only logs ends at once.
@@ -250,6 +272,11 @@ const siteOf = (side: AnyFiber, main: AnyFiber): string => {
 const mayBeKept = (site: string): boolean => /^(Context|OnExit) /.test(site)
 
 const startImmediately = { startImmediately: true }
+
+const copyAnswer = (answer: Answer, { _tag }: ReadRequest): Answer => {
+  if (_tag === "get") return answer && copyOf(answer as Stored)
+  return _tag === "find" ? (answer as ReadonlyArray<Stored>).map(copyOf) : copy(answer)
+}
 
 const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
 

@@ -16,8 +16,8 @@ import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentTask } from "../../rpc/internal/task.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
-import { correcting } from "../corrections/reads.ts"
 import type { DbRead } from "../DbRead.ts"
+import type * as Stage from "../path/Stage.ts"
 import { Cascades, markerId } from "../references/storage.ts"
 import { die, type Mistake } from "../internal/die.ts"
 import * as Limits from "../internal/limits.ts"
@@ -34,7 +34,7 @@ const select = <A>(
   return selection._tag === "Selection" ? use(selection) : die(selection)
 }
 
-export type Reader = DbRead["Service"] & {
+export type Reader = Stage.Reader & {
   /** Set once an engine could not load documents: the run then has no outcome, even if it has caught this defect. */
   readonly redirected: () => Effect.Effect<never, WrappedRpcError> | undefined
 }
@@ -52,7 +52,9 @@ export const readerOf = (
     const selection = Selection.parseRead(read)
     if (selection._tag === "Selection") readSet?.addRange(read.collection, selection, [])
   }
-  const reader = correcting(host, storedIn(host, state, meter, readSet, failures), {
+  return {
+    stored: storedIn(host, state, meter, readSet, failures),
+    redirected: failures.redirected,
     meter,
     source: () => source,
     followCascades: () => Effect.succeed(readSet?.addId(Cascades.collection, markerId, undefined)),
@@ -66,8 +68,7 @@ export const readerOf = (
     },
     watchFor: readSet && watchFor,
     readerOf: (corrected) => correctedIn(host, corrected, meter)
-  })
-  return { ...reader, redirected: failures.redirected }
+  }
 }
 
 /** Reads a collection of corrected documents. It has no index, and no advice may ask for one. */

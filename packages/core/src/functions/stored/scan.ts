@@ -24,6 +24,7 @@ import {
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { die } from "../internal/die.ts"
+import type { Uncounted } from "./uncounted.ts"
 
 /** One state. No commit validates what is read from it, and no live query follows that. */
 export interface Source {
@@ -32,6 +33,8 @@ export interface Source {
   readonly run: <A>(begin: () => Work.Work<A>) => Effect.Effect<A>
   /** Whether it is read for a command, whose filters follow the rules of the log (TX10). */
   readonly isForLog: boolean
+  /** By collection. Only a draft has these. */
+  readonly uncounted?: ReadonlyMap<string, Uncounted> | undefined
 }
 
 /** For the work of the node itself, which no handler waits for. */

@@ -35,6 +35,18 @@ export const upgraded = (definition: Any, stored: Stored): Effect.Effect<Stored>
   })
 }
 
+/** A rule sees the fields that an upgrade or a default supplies (DB70). */
+export const asTestedBy = (
+  rule: { readonly fields: ReadonlyArray<string> },
+  definition: Any,
+  all: ReadonlyArray<Stored>
+): Effect.Effect<ReadonlyArray<Stored>> => {
+  const supplied = suppliedBy(definition)
+  return supplied && rule.fields.some((field) => supplied.differences(field))
+    ? Effect.forEach(all, (stored) => upgraded(definition, stored))
+    : Effect.succeed(all)
+}
+
 /** What may differ, before any census has been asked. */
 export const possibleIn = ({ host }: Source, definition: Any): Differences | undefined => {
   const supplied = suppliedBy(definition)
@@ -53,10 +65,15 @@ export const upgradesFor = (
   const census = source.host.censuses.of(definition)
   // A commit is validated against the latest documents, so an earlier version does not matter to it.
   const covering = census?.covers(source.isForLog ? Infinity : source.state.index)
-  return Effect.mapEager(covering ?? Effect.succeed(false), (isCovered) => {
+  const apply = (stored: Stored) => upgraded(definition, stored)
+  const finding = Effect.flatMapEager(covering ?? Effect.succeed(false), (isCovered) => {
+    if (!isCovered) return Effect.succeed(possible)
     // A copy, since the census goes on while this reads.
-    const differences = isCovered ? census!.snapshot() : possible
-    if (misread(tested, differences).length === 0) return undefined
-    return { differences, apply: (stored: Stored) => upgraded(definition, stored) }
+    const counted = census!.snapshot()
+    const uncounted = source.uncounted?.get(definition.collection)
+    return uncounted?.extend(counted, apply) ?? Effect.succeed(counted)
   })
+  return Effect.mapEager(finding, (differences) =>
+    misread(tested, differences).length === 0 ? undefined : { differences, apply }
+  )
 }
