@@ -1,6 +1,7 @@
 import { Collection } from "@distri/core"
 import { Load } from "@distri/core/rpc/Load"
 import { assert, it } from "@effect/vitest"
+import { ReplicatedLog } from "@distri/core/log/ReplicatedLog"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -8,7 +9,9 @@ import * as Stream from "effect/Stream"
 import { Base, startClient, startNode } from "../../harness/cloud.ts"
 import { skipOrFail } from "../../harness/missingProgram.ts"
 import { PostgresEngine } from "../src/index.ts"
-import { prune } from "../src/internal/pruner.ts"
+import { simulated } from "../../harness/simulated.ts"
+import * as Pruner from "../src/internal/pruner.ts"
+import { kinds } from "../src/internal/sql/prune.ts"
 import * as Server from "../src/internal/server.ts"
 import * as Postgres from "../../harness/postgres/Postgres.ts"
 import { long } from "../../harness/tags.ts"
@@ -160,7 +163,7 @@ long(withServer)("[PG7] builds an index beyond the budget of the heap", function
   }).pipe(Effect.scoped, Effect.provide(Base))
 })
 
-it.live("[PG74] a kind of pruning that fails, or never ends, holds up no other", () =>
+simulated("[PG74] a kind of pruning that fails, or never ends, holds up no other", () =>
   Effect.gen(function* () {
     const turns: Array<unknown> = []
     const send: Server.Send = ([, statement]) => {
@@ -169,10 +172,18 @@ it.live("[PG74] a kind of pruning that fails, or never ends, holds up no other",
       const isLeft = kind === "history" && !turns.includes("sessions")
       return kind === "dropped"
         ? Effect.fail(Server.unavailable)
-        : Effect.succeed([[], [{ prune_2: isLeft }]])
+        : Effect.delay(Effect.succeed([[], [{ prune_2: isLeft }]]), 10)
     }
-    yield* prune({ reserve: Effect.succeed(send) } as never, 0)
+    yield* Pruner.run({ reserve: Effect.succeed(send), historyMs: 1000 } as never).pipe(
+      Effect.provideService(ReplicatedLog, { leads: Effect.succeed(true) } as never),
+      Effect.timeoutOption(2500)
+    )
     const round = ["history", "dropped", "keys", "sessions"]
-    assert.deepEqual(turns, [...round, ...round])
+    assert.deepEqual(turns, [...round, ...round, "history"])
   })
 )
+
+const prune = (server: Server.Server, historyMs: number) =>
+  Effect.forEach(kinds, (kind) =>
+    Effect.repeat(Pruner.step(server, kind, historyMs), { while: (isLeft) => isLeft })
+  )

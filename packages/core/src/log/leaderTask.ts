@@ -14,6 +14,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import { monotonicMs } from "../monotonicMs.ts"
+import { coarseSleep } from "../sharedTimer.ts"
 import * as Agenda from "./pure/Agenda.ts"
 import { ReplicatedLog } from "./ReplicatedLog.ts"
 
@@ -56,7 +57,8 @@ const warnEveryMs = 60 * 60_000
 const warningsMax = 100
 /** While all items are delayed, a stream of changes lists them only this often. */
 const listEveryMs = 100
-const askEveryMs = 500
+/** Lets a new leader apply its log, and bounds the cost of an `elected` that completes too early. */
+const settleMs = 250
 /** The key under which a failure of `items` is delayed. */
 const listing = "\0"
 
@@ -74,10 +76,11 @@ export const leaderTask = Effect.fnUntraced(function* <R = never>(
   let isWorking = false
   task.onChange?.(() => void ((isWorking || hasWork()) && changed.openUnsafe()))
   const mayStep = Effect.map(log.leads, (leads) => leads && hasWork())
+  const elected = log.elected ? Effect.andThen(log.elected, Effect.sleep(settleMs)) : coarseSleep(0)
   for (;;) {
     changed.closeUnsafe()
     if (!hasWork()) yield* changed.await
-    else if (!(yield* log.leads)) yield* Effect.sleep(askEveryMs)
+    else if (!(yield* log.leads)) yield* elected
     else {
       isWorking = true
       const progress = makeProgress(task.progress)
@@ -114,7 +117,7 @@ const round = Effect.fnUntraced(function* <R>(run: Run<R>) {
   const listed = delayed.has(listing) ? [] : yield* attempt(run, listing, () => items(delayed))
   const due = Array.from(listed ?? []).filter((item) => !delayed.has(item))
   for (const item of due) if (yield* run.mayStep) yield* stepAndRest(run, item)
-  if (due.length > 0) return
+  if (due.length > 0 || !(yield* run.mayStep)) return
   const waitMs = Math.max(1, Math.ceil(Agenda.nextDueMs(agenda, startMs) - (yield* monotonicMs)))
   if (task.onChange === undefined) return yield* Effect.sleep(waitMs)
   const nextChange = Effect.andThen(changed.await, Effect.sleep(listEveryMs))
@@ -148,7 +151,7 @@ const attempt = Effect.fnUntraced(function* <A, R>(
   }
   const error = Object(Cause.squash(exit.cause))
   if (error.name === "InvariantViolation") return yield* Effect.die(error)
-  const isTransient = faults.has(error._tag) || task.isTransient?.(error) === true
+  const isTransient = isFault(error) || task.isTransient?.(error) === true
   const backoff = task.backoff ?? (isTransient ? Agenda.transientBackoff : Agenda.defaultBackoff)
   const nowMs = yield* monotonicMs
   agenda.set(item, Agenda.afterFailure(agenda.get(item), backoff, nowMs))
@@ -156,7 +159,9 @@ const attempt = Effect.fnUntraced(function* <A, R>(
   return undefined
 })
 
-const faults = new Set(["Ambiguous", "Unavailable", "Overloaded"])
+/** Whether the log has failed, and not the item. */
+export const isFault = ({ _tag }: { readonly _tag?: string }): boolean =>
+  _tag === "Ambiguous" || _tag === "Unavailable" || _tag === "Overloaded"
 
 /** Logs each reason once an hour. */
 const makeWarn = (name: string) => {

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Logger from "effect/Logger"
 import { simulated } from "../../../harness/simulated.ts"
 import { invariant } from "../../src/invariant.ts"
@@ -48,6 +49,21 @@ simulated("[LT2] a task sleeps until a change or a due time", () =>
     assert.deepStrictEqual([steps, node.asked], [["a", "b"], asked])
     yield* Effect.sleep(1500)
     assert.deepStrictEqual(steps, ["a", "b", "a"])
+  })
+)
+
+simulated("[LT2] a follower does not poll a log that announces elections", () =>
+  Effect.gen(function* () {
+    const elected = Latch.makeUnsafe()
+    const node = makeNode(elected.await)
+    let steps = 0
+    node.leads = false
+    yield* node.start({ step: () => Effect.sync(() => (steps++, { afterMs: 60_000 })) })
+    yield* Effect.sleep(60_000)
+    assert.strictEqual(node.asked, 1)
+    node.leads = true
+    yield* Effect.andThen(elected.open, Effect.sleep(500))
+    assert.strictEqual(steps, 1)
   })
 )
 
@@ -148,10 +164,10 @@ simulated("[LT5] logs the progress of long work, and its end", () =>
   })
 )
 
-const makeNode = () => {
+const makeNode = (elected?: Effect.Effect<void>) => {
   const lines: Array<string> = []
   const node = { leads: true, asked: 0, lines, wake: () => {} }
-  const log = { leads: Effect.sync(() => (node.asked++, node.leads)) }
+  const log = { elected, leads: Effect.sync(() => (node.asked++, node.leads)) }
   const start = (task: Omit<LeaderTask<never>, "name">) =>
     leaderTask({ name: "the work", onChange: (wake) => (node.wake = wake), ...task }).pipe(
       Effect.provideService(ReplicatedLog, log as ReplicatedLog["Service"]),

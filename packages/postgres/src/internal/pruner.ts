@@ -1,4 +1,5 @@
 /** Lets the leader delete old changes, dropped collections and indexes, idle sessions and old keys (`sql/prune.ts`). */
+import { leaderTask } from "@distri/core/unstable/log/leaderTask"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Server } from "./server.ts"
@@ -8,8 +9,8 @@ const restMaxMs = 10_000
 /** Turns go by time, because the steps of one kind may take far longer than those of another. */
 const turn = Schedule.upTo(Schedule.forever, { duration: "200 millis" })
 
-/** Returns whether more is left. A kind that fails must not hold up the others. */
-const step = ({ reserve, schema }: Server, kind: string, historyMs: number) =>
+/** Returns whether more is left. */
+export const step = ({ reserve, schema }: Server, kind: string, historyMs: number) =>
   Effect.flatMap(reserve, (send) =>
     send([
       // In another isolation level, the step would not see the commits that its lock has waited for.
@@ -20,18 +21,20 @@ const step = ({ reserve, schema }: Server, kind: string, historyMs: number) =>
   ).pipe(
     Effect.scoped,
     Effect.timeout("1 minute"),
-    Effect.match({ onSuccess: ([, rows]) => rows![0]!["prune_2"] === true, onFailure: () => false })
+    Effect.map(([, rows]) => rows![0]!["prune_2"] === true)
   )
 
-/** Lets the kinds take turns until nothing is left (PG74). Writes go on between the steps, and during most. */
-export const prune = (server: Server, historyMs: number) =>
-  Effect.forEach(kinds, (kind) =>
-    Effect.repeat(step(server, kind, historyMs), { schedule: turn, while: (isLeft) => isLeft })
-  ).pipe(Effect.repeat({ while: (areLeft) => areLeft.includes(true) }))
-
-export const start = (server: Server, leads: Effect.Effect<boolean>, historyMs: number) =>
-  Effect.when(prune(server, historyMs), leads).pipe(
-    Effect.delay(Math.min(historyMs, restMaxMs)),
-    Effect.forever,
-    Effect.forkScoped
-  )
+/** Never ends. The kinds take turns (PG74), without a rest: writes go on between the steps, and during most. */
+export const run = (server: Server) => {
+  const restMs = Math.max(1, Math.min(server.historyMs, restMaxMs))
+  return leaderTask({
+    name: "the pruning of PostgreSQL's tables",
+    items: () => Effect.succeed(kinds),
+    step: (kind) =>
+      step(server, kind, server.historyMs).pipe(
+        Effect.repeat({ schedule: turn, while: (isLeft) => isLeft }),
+        Effect.map((isLeft) => ({ weight: 0, afterMs: isLeft ? 0 : restMs }))
+      ),
+    backoff: { firstMs: restMs, maxMs: restMs }
+  }).pipe(Effect.delay(restMs))
+}

@@ -26,7 +26,7 @@ import {
 } from "../../database/node/internal/fileRecords.ts"
 import type { Documents, Found } from "../../database/protocol/Documents.ts"
 import { idLength } from "../../database/protocol/StoredFile.ts"
-import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { isFault, leaderTask } from "../../log/leaderTask.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
 import { mentionedIds } from "./mentionedIds.ts"
@@ -50,19 +50,30 @@ const notesOfFile = 6
 
 /** Never ends. */
 export const sweep = Effect.gen(function* () {
-  const [{ leads }, keepMs] = [yield* ReplicatedLog, yield* KeepFreeMs]
+  const keepMs = yield* KeepFreeMs
   const collect = collector(keepMs, yield* Mentions.make)
-  for (let hasMore = true; ;) {
-    yield* Effect.sleep(hasMore ? pauseMs(keepMs) : keepMs / 24)
-    hasMore = !(yield* leads) || (yield* orLater(round(keepMs, collect)))
-  }
+  const [soonMs, laterMs] = [pauseMs(keepMs), keepMs / 24]
+  yield* Effect.sleep(soonMs)
+  return yield* leaderTask({
+    name: "the deletion of unused files",
+    step: () =>
+      Effect.map(round(keepMs, collect), (hasMore) => ({ afterMs: hasMore ? soonMs : laterMs })),
+    backoff: { firstMs: soonMs, maxMs: laterMs }
+  })
 })
 
 const pauseMs = (keepMs: number) => Math.min(8000, keepMs / 24)
 
+/** A part of a round that fails does not hold up the rest. The next pass repeats it. */
 const orLater = Effect.catch(({ message }: { readonly message: string }) =>
-  Effect.as(Effect.logWarning(`unused files are deleted later: ${message}`), false)
+  Effect.logWarning(`unused files are deleted later: ${message}`)
 )
+
+/** An unavailable log would fail all other holds too, each after its timeout. */
+const resultOrFault = <A, E extends { readonly _tag: string }>(work: Effect.Effect<A, E>) =>
+  Effect.tap(Effect.result(work), (result) =>
+    Result.isFailure(result) && isFault(result.failure) ? Effect.fail(result.failure) : Effect.void
+  )
 
 /** Returns whether work is left. */
 const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<typeof collector>) {
@@ -91,11 +102,16 @@ const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<t
   )
   const stale = yield* Effect.forEach(
     Object.values(byDocument),
-    (holds) => staleOf(documents, holds),
+    (holds) => resultOrFault(staleOf(documents, holds)),
     { concurrency }
   )
   // In turn, since they may be of one file.
-  for (const hold of stale.flat()) yield* release(documents, hold)
+  const released = yield* Effect.forEach(
+    stale.flatMap((result) => (Result.isSuccess(result) ? result.success : [])),
+    (hold) => resultOrFault(release(documents, hold))
+  )
+  yield* orLater(Effect.fromResult(Result.all(stale)))
+  yield* orLater(Effect.fromResult(Result.all(released)))
   const id = page.next === undefined ? cursor.id : page.found.at(-1)!.document["_id"]!
   if (id !== last || isNoteDue) yield* documents.execute({ ...update, set: { id, noted } })
   yield* orLater(collect(nowMs, freeMs))

@@ -6,14 +6,15 @@ import * as Effect from "effect/Effect"
 import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
+import { leaderTask } from "../../log/leaderTask.ts"
+import type { Unavailable } from "../../log/ReplicatedLog.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import type { Overloaded } from "../../rpc/RpcError.ts"
 import * as Rules from "../pure/Consumer.ts"
 import type { Host } from "../Host.ts"
 import * as Storage from "./storage.ts"
 
-const checkEvery = "10 seconds"
+const sampleEveryMs = 10_000
 const warnEveryMs = 60 * 60_000
 /** The events of one log entry, so that other writes do not wait long. */
 const deletesMax = 1000
@@ -41,65 +42,117 @@ export const forget = (host: Host, { _id: id, rev }: Storage.StoredConsumer) =>
     Storage.updateConsumer(id, { ifRev: rev }, { isForgotten: true, holder: null, failure: null })
   )
 
-/** Never ends. */
+type OnSample = (listener: (statuses: ReadonlyArray<Status>) => void) => void
+
+/** Never ends. The samples for the metrics also wake the leader's tasks, so a write costs them nothing. */
 export const run = Effect.fnUntraced(function* (host: Host) {
-  const { leads } = yield* ReplicatedLog
-  const report = yield* makeMetrics(host)
-  const reportAbsent = makeAbsenceReport(host)
-  const check = Effect.gen(function* () {
-    const state = host.current()
-    const statuses = yield* statusesOf(host, state)
-    report(statuses)
-    const isLeader = yield* leads
-    yield* reportAbsent(isLeader ? statuses : [])
-    if (isLeader) yield* deleteOldEvents(host, state, statuses)
-  })
-  // After a failure, the next check finds the same work.
-  return yield* Effect.forever(Effect.andThen(Effect.ignore(check), Effect.sleep(checkEvery)))
+  const listeners = [yield* makeMetrics(host)]
+  const onSample: OnSample = (listener) => void listeners.push(listener)
+  const sample = Effect.suspend(() => statusesOf(host, host.current())).pipe(
+    Effect.map((statuses) => listeners.forEach((listener) => listener(statuses))),
+    Effect.ignore,
+    Effect.andThen(Effect.sleep(sampleEveryMs))
+  )
+  return yield* Effect.raceAllFirst([
+    deleteOldEvents(host, onSample),
+    reportAbsent(host, onSample),
+    Effect.forever(sample)
+  ])
 })
 
-const deleteOldEvents = Effect.fnUntraced(function* (
-  host: Host,
-  state: State,
-  statuses: ReadonlyArray<Status>
-) {
+const deleteOldEvents = (host: Host, onSample: OnSample) => {
+  let isStale = false
+  let deletable = new Map<string, number>()
+  return leaderTask({
+    name: "the deletion of old events",
+    onChange: (wake) =>
+      onSample(() => {
+        isStale = true
+        wake()
+      }),
+    hasWork: () => isStale || deletable.size > 0,
+    items: Effect.fnUntraced(function* () {
+      if (isStale) deletable = yield* findDeletable(host, host.current())
+      isStale = false
+      return deletable.keys()
+    }),
+    step: Effect.fnUntraced(function* (topic: string) {
+      const beforeMs = deletable.get(topic)!
+      // After a failure, the next search decides anew: a consumer may have been added by then.
+      deletable.delete(topic)
+      const { matched } = yield* host.write(Storage.deleteEvents(topic, beforeMs, deletesMax))
+      if (matched === deletesMax) deletable.set(topic, beforeMs)
+      // No rest, because the deletion has to keep up with the publishers.
+      return { weight: 0 }
+    }),
+    reset: () => deletable.clear()
+  })
+}
+
+/** For each topic that has old events, the log time before which they are deleted. */
+const findDeletable = Effect.fnUntraced(function* (host: Host, state: State) {
   const events = Tree.get(state.collections, Storage.Events.collection)
   const stored = { events: events ? Base.size(events) : 0, bytes: events?.bytes ?? 0 }
   const time = { nowMs: host.nowMs(), logMs: state.time }
+  const consumers = Storage.allConsumers(state)
+  const deletable = new Map<string, number>()
   for (const [topic, oldestMs] of yield* host.run(() => Storage.oldestEvents(state))) {
-    const ofTopic = statuses.filter(({ consumer }) => consumer.topic === topic)
-    const beforeMs = Rules.deletableBeforeMs(ofTopic, stored, time)
-    if (oldestMs < beforeMs)
-      yield* Effect.repeat(host.write(Storage.deleteEvents(topic, beforeMs, deletesMax)), {
-        while: ({ matched }) => matched === deletesMax
-      })
+    // Consumers can only keep events for longer.
+    if (oldestMs >= Rules.deletableBeforeMs([], stored, time)) continue
+    const progress = yield* Effect.forEach(
+      consumers.filter((consumer) => consumer.topic === topic),
+      (consumer) =>
+        Effect.map(
+          host.run(() => Storage.nextEvents(state, consumer, 1)),
+          ([next]) => ({ consumer, next })
+        )
+    )
+    const beforeMs = Rules.deletableBeforeMs(progress, stored, time)
+    if (oldestMs < beforeMs) deletable.set(topic, beforeMs)
   }
+  return deletable
 })
 
-const makeAbsenceReport = (host: Host) => {
-  let absences = new Map<string, { readonly sinceMs: number; warnAtMs: number }>()
-  return Effect.fnUntraced(function* (statuses: ReadonlyArray<Status>) {
-    const [nowMs, elapsedMs] = [host.nowMs(), host.elapsedMs()]
-    const absent = statuses.filter((status) => Rules.isAbsent(status, nowMs))
-    // The first warning waits for a check or two, because the nodes of a cloud do not start at once.
-    const noticed = () => ({ sinceMs: elapsedMs, warnAtMs: elapsedMs + 15_000 })
-    absences = new Map(absent.map(({ consumer: { _id } }) => [_id, absences.get(_id) ?? noticed()]))
-    for (const status of absent) {
-      const { backlog, consumer } = status
-      const { _id: id } = consumer
-      const absence = absences.get(id)!
-      if (Rules.shouldForget(status, nowMs, elapsedMs - absence.sinceMs)) {
-        yield* forget(host, consumer)
-        yield* Effect.logError(
-          `no node has run the consumer ${id} for ${Rules.forgetAfterDays} days, so it is forgotten, and misses ${backlog} events`
-        )
-      } else if (elapsedMs >= absence.warnAtMs) {
-        absence.warnAtMs = elapsedMs + warnEveryMs
-        yield* Effect.logWarning(
-          `no node runs the consumer ${id}, and ${backlog} events are kept for it, for up to ${Rules.forgetAfterDays} days; start a node that has it or, if the program no longer does, run: distri consumers forget ${id}`
-        )
-      }
+const reportAbsent = (host: Host, onSample: OnSample) => {
+  let absent = new Map<string, Status>()
+  /** Those that have had no step since the last sample. */
+  let unseen = new Set<string>()
+  const absences = new Map<string, { readonly sinceMs: number; warnAtMs: number }>()
+  const step = Effect.fnUntraced(function* (id: string) {
+    if (!unseen.delete(id)) return
+    const [status, elapsedMs] = [absent.get(id)!, host.elapsedMs()]
+    const { backlog, consumer } = status
+    // The first warning waits for a sample or two, because the nodes of a cloud do not start at once.
+    const absence = absences.get(id) ?? { sinceMs: elapsedMs, warnAtMs: elapsedMs + 15_000 }
+    absences.set(id, absence)
+    if (Rules.shouldForget(status, host.nowMs(), elapsedMs - absence.sinceMs)) {
+      yield* forget(host, consumer)
+      yield* Effect.logError(
+        `no node has run the consumer ${id} for ${Rules.forgetAfterDays} days, so it is forgotten, and misses ${backlog} events`
+      )
+    } else if (elapsedMs >= absence.warnAtMs) {
+      absence.warnAtMs = elapsedMs + warnEveryMs
+      yield* Effect.logWarning(
+        `no node runs the consumer ${id}, and ${backlog} events are kept for it, for up to ${Rules.forgetAfterDays} days; start a node that has it or, if the program no longer does, run: distri consumers forget ${id}`
+      )
     }
+  })
+  return leaderTask({
+    name: "the removal of an absent consumer",
+    onChange: (wake) =>
+      onSample((statuses) => {
+        const found = statuses.filter((status) => Rules.isAbsent(status, host.nowMs()))
+        absent = new Map(found.map((status) => [status.consumer._id, status]))
+        unseen = new Set(absent.keys())
+        for (const id of absences.keys()) if (!absent.has(id)) absences.delete(id)
+        wake()
+      }),
+    hasWork: () => absent.size > 0,
+    items: () => Effect.succeed(unseen),
+    step,
+    // The consumer has returned.
+    isTransient: ({ _tag }) => _tag === "BatchRefused",
+    reset: () => absences.clear()
   })
 }
 

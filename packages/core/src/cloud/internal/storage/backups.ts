@@ -8,10 +8,11 @@ import * as Clock from "effect/Clock"
 import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
 import { Database } from "../../../database/node/Database.ts"
-import { LogMember } from "../../../log/LogMember.ts"
+import { leaderTask } from "../../../log/leaderTask.ts"
 import type { History } from "../../../storage/History.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import type { Storage } from "../../../storage/Storage.ts"
@@ -34,12 +35,14 @@ export const make = Effect.fnUntraced(function* (
 ) {
   const clock = yield* Clock.Clock
   const cron = Cron.parseUnsafe(schedule.cron, schedule.zone)
-  const leads = Effect.map((yield* LogMember).status, ({ role }) => role === "leader")
   const startedMs = yield* monotonicMs
   let dates: StoredBackups.Dates = {}
   let taken: string | undefined
-  /** `retryAtMs` is monotonic time. */
-  let failure: { problem: string; count: number; retryAtMs: number } | undefined
+  let failure: string | undefined
+  let isDue = false
+  let wake: (() => void) | undefined
+  // A listing from before a backup must not replace its dates.
+  const lock = Semaphore.makeUnsafe(1)
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
@@ -52,17 +55,13 @@ export const make = Effect.fnUntraced(function* (
       taken = yield* take(storage, cloud, atMs)
       dates = { newestMs: atMs, ownMs: atMs }
       failure = undefined
+      isDue = false
       yield* remove(storage, StoredBackups.outdated(earlier, schedule.keep ?? 7))
     },
-    Effect.catchCause(
-      Effect.fnUntraced(function* (cause) {
-        const problem = `a backup has failed: ${Cause.prettyErrors(cause)[0]?.message}`
-        const count = (failure?.count ?? 0) + 1
-        const waitMs = Math.min(hourMs, minuteMs * 2 ** (count - 1))
-        failure = { problem, count, retryAtMs: (yield* monotonicMs) + waitMs }
-        yield* Effect.logWarning(problem)
-      })
-    )
+    Effect.catchCause((cause) => {
+      failure = `a backup has failed: ${Cause.prettyErrors(cause)[0]?.message}`
+      return Effect.fail(new Error(failure))
+    })
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
@@ -72,29 +71,40 @@ export const make = Effect.fnUntraced(function* (
     const seen = StoredBackups.datesOf(backups, cloud, taken, yield* Clock.currentTimeMillis)
     if (seen.ownMs !== dates.ownMs) failure = undefined
     dates = seen
-    const isDue = dueForMs() >= 0 && (yield* monotonicMs) >= (failure?.retryAtMs ?? -Infinity)
-    if (isDue && isOwner && (yield* leads)) yield* attempt(cloud, backups)
+    isDue = isOwner && dueForMs() >= 0
+    return { cloud, backups }
   })
-  const round = Effect.gen(function* () {
-    const led = yield* leads
+  /** Every node reports the age of the backups, and a storage announces no changes. */
+  const watch = Effect.gen(function* () {
     // The renewal of the claim reports a storage that cannot be used.
-    yield* Effect.ignore(look)
+    yield* Effect.ignore(lock.withPermit(look))
+    wake?.()
     const nowMs = yield* Clock.currentTimeMillis
-    yield* Effect.repeat(Effect.delay(leads, "1 second"), { until: (now) => now !== led }).pipe(
-      Effect.timeoutOption(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
-    )
+    yield* Effect.sleep(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
+  })
+  // It looks again, because the previous leader may have taken the backup.
+  const step = Effect.matchEffect(look, {
+    onFailure: () => Effect.sync(() => void (isDue = false)),
+    onSuccess: ({ backups, cloud }) => (isDue ? attempt(cloud, backups) : Effect.void)
+  })
+  const task = leaderTask({
+    name: "the backup schedule",
+    onChange: (listener) => (wake = listener),
+    hasWork: () => isDue,
+    step: () => lock.withPermit(step),
+    backoff: { firstMs: minuteMs, maxMs: hourMs }
   })
   return {
-    run: Effect.forever(round),
+    run: Effect.raceFirst(task, Effect.forever(watch)),
     status: () => ({
-      backupAgeMs:
-        dates.newestMs === undefined
-          ? null
-          : Math.max(0, clock.currentTimeMillisUnsafe() - dates.newestMs),
-      problem: failure?.problem ?? (dueForMs() > hourMs ? overdue : undefined)
+      backupAgeMs: ageMsOf(dates, clock.currentTimeMillisUnsafe()),
+      problem: failure ?? (dueForMs() > hourMs ? overdue : undefined)
     })
   }
 })
+
+const ageMsOf = ({ newestMs }: StoredBackups.Dates, nowMs: number) =>
+  newestMs === undefined ? null : Math.max(0, nowMs - newestMs)
 
 /** Stores a backup, and verifies what the storage gives back. Returns its name. */
 const take = Effect.fnUntraced(function* (

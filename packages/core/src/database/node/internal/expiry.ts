@@ -1,6 +1,6 @@
 /**
- * Expires documents, idle sessions and old idempotency keys. Once a second, the leader proposes (appends to
- * the log) commands that remove what has expired.
+ * Expires documents, idle sessions and old idempotency keys. The leader proposes (appends to the log) commands
+ * that remove what has expired. It searches after a change or a due time, and at most once a second.
  *
  * Only logged commands remove data, never a node's own clock, so all copies of the database stay equal. The
  * age of sessions and keys is measured on the leader's monotonic clock. A wall clock that jumps ahead
@@ -13,7 +13,9 @@ import type { Operation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { LogTime } from "@distri/store/value/LogIndex"
+import { leaderTask } from "../../../log/leaderTask.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { monotonicMs } from "../../../monotonicMs.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
 
@@ -31,30 +33,53 @@ const checkEveryMs = 1000
 /** The most rounds of proposals in one check. A round removes up to 1,000 documents. */
 const roundsMax = 50
 
-/** Forks the loop of checks into the scope. `sweep` is local cleanup, run before each check on every node. */
+/** Forks its work into the scope. `sweep` is local cleanup, which every node runs once a second. */
 export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
   const log = yield* ReplicatedLog
   const propose = yield* proposeAsLeader(replica)
   const history = makeLogTimeHistory(keyLifetimeMs)
+  /** The last search that found nothing. */
+  let settled: { index: number; cutoffs: string; untilMs: number } | undefined
+  let [tickMs, roundsLeft] = [0, 0]
+  let wake: (() => void) | undefined
+  const logTimeAgo = (ms: number) => history.timeBefore(tickMs - ms)
+  const cutoffs = () => [sessionIdleMs, shortKeyLifetimeMs, keyLifetimeMs].map(logTimeAgo).join()
 
-  const check = Effect.gen(function* () {
-    const monotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
-    history.record(monotonicMs, (yield* replica.state).time)
-    const logTimeAgo = (ms: number) => history.timeBefore(monotonicMs - ms)
-    // A command removes a bounded amount so as not to delay other writes, so several may be needed.
-    for (let round = 0; round < roundsMax; round += 1) {
-      if (!(yield* log.leads)) return
-      const [state, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
-      const findDue = () => dueOperations(state, nowMs, logTimeAgo)
-      const operations = log.documents ? yield* log.documents.run(findDue) : findDue()
-      if (operations.length === 0) return
-      for (const operation of operations) yield* propose(operation)
-      // The clock of an engine's server may be behind this node's.
-      if (log.documents && replica.current().documents === state.documents) return
-    }
+  /** A command removes a bounded amount so as not to delay other writes, so several may be needed. */
+  const round = Effect.gen(function* () {
+    const [state, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
+    const findDue = () => ({
+      operations: dueOperations(state, nowMs, logTimeAgo),
+      search: { index: state.index, cutoffs: cutoffs(), untilMs: dueMs(state) }
+    })
+    const { operations, search } = log.documents ? yield* log.documents.run(findDue) : findDue()
+    settled = operations.length === 0 ? search : undefined
+    for (const operation of operations) yield* propose(operation)
+    // The clock of an engine's server may be behind this node's.
+    const isEarly = log.documents && replica.current().documents === state.documents
+    roundsLeft = settled || isEarly ? 0 : roundsLeft - 1
+    // No rest, because expiry has to keep up with the writers.
+    return { weight: 0 }
   })
-  yield* Effect.andThen(sweep, check).pipe(
-    // After a failure, the next check finds the same work and retries.
+
+  /** No timer can wait for a time of the wall clock, which may jump. */
+  const tick = Effect.gen(function* () {
+    const [{ index, time }, nowMs] = [yield* replica.state, yield* Clock.currentTimeMillis]
+    tickMs = yield* monotonicMs
+    history.record(tickMs, time)
+    if (settled?.index === index && nowMs < settled.untilMs && settled.cutoffs === cutoffs()) return
+    roundsLeft = roundsMax
+    wake?.()
+  })
+
+  yield* leaderTask({
+    name: "expiry",
+    onChange: (listener) => (wake = listener),
+    hasWork: () => roundsLeft > 0,
+    step: () => round,
+    backoff: { firstMs: checkEveryMs, maxMs: checkEveryMs }
+  }).pipe(Effect.forkScoped)
+  yield* Effect.andThen(sweep, tick).pipe(
     Effect.ignore,
     Effect.andThen(Effect.sleep(checkEveryMs)),
     Effect.forever({ disableYield: true }),

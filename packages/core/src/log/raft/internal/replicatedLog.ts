@@ -262,7 +262,8 @@ export const makeLocal = (options: LocalOptions): Log => {
         )
       )
     ),
-    leads: Effect.sync(() => options.raftNode()?.isLeader ?? false)
+    leads: Effect.sync(() => options.raftNode()?.isLeader ?? false),
+    elected: Effect.suspend(() => elected(options.raftNode()))
   }
 }
 
@@ -347,6 +348,9 @@ const trim = (raftNode: RaftNode, through: LogIndex): Effect.Effect<void> => {
   if (latest === undefined) return Effect.void
   return compact(raftNode, latest, Math.min(through, latest.index) + 1)
 }
+
+const elected = (raftNode: RaftNode | undefined) =>
+  raftNode?.isLeader === false ? raftNode.leaderChanged : Effect.void
 
 const membership = ({ view: { configuration, leader } }: RaftNode) => ({
   voters: configuration.voters.map(nodeOf),
