@@ -184,10 +184,11 @@ it.live.each([
   )
 )
 
-it.live("[CM13] says what it inferred, and why a column stays text", () =>
+it.live("[CM13] [CM20] says what it inferred, and why a column stays text", () =>
   Effect.gen(function* () {
     const stdin = "Stock\nprice;sold;n;zip\n1,5;31.01.2026;1;01234\n2;01.02.2026;N/A;12345"
     assert.deepStrictEqual((yield* succeed("db import items", { stdin })).stderr.split("\n"), [
+      "the import may differ from this dry run, which lacks the schema: name a node with --address or DISTRI_NODES",
       "reading CSV in UTF-8",
       'columns in line 2, separated by ";": price (number, decimal comma), sold (date, dmy), n (string), zip (string)',
       'skipping the lines above the header, such as line 1: "Stock"; --header-line names another header',

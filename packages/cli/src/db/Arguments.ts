@@ -98,16 +98,24 @@ export const collections = Effect.gen(function* () {
 /** If a collection is not found, fails with a message that suggests the most similar name. */
 export const suggestCollection = <A, E, R>(command: Effect.Effect<A, E, R>) =>
   Effect.tapError(command, (error) =>
-    error instanceof CollectionNotFound
-      ? Effect.flatMap(collections, (all) =>
-          notFound(
-            "collection",
-            error.collection,
-            all.map(({ name }) => name)
-          )
-        )
-      : Effect.void
+    error instanceof CollectionNotFound ? explainMissing(error.collection) : Effect.void
   )
+
+/** A node lists these with their sizes, but answers a read as if they did not exist. */
+const isInternal = (name: string) => name.startsWith("distri--")
+
+const explainMissing = Effect.fnUntraced(function* (missing: string) {
+  if (isInternal(missing))
+    return yield* failCommand(
+      `collections that begin with distri-- are internal, so "distri db" cannot use "${missing}"; see "distri queues", "distri workflows", "distri consumers" and "distri db cascades"`
+    )
+  const names = (yield* collections).map(({ name }) => name)
+  return yield* notFound(
+    "collection",
+    missing,
+    names.filter((name) => name !== missing && !isInternal(name))
+  )
+})
 
 export const createIfMissing = Effect.fnUntraced(
   function* (collection: string) {

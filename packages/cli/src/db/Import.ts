@@ -5,6 +5,7 @@
  * collection untouched (CM5). A pipe is copied to a temporary file first.
  */
 import { bulkLoad, Client, type LoadOptions } from "@distri/core"
+import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import { Refusal } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
 import { isObject } from "@distri/store/value/Compare"
@@ -18,7 +19,7 @@ import * as Stream from "effect/Stream"
 import { clientLayer } from "../Connection.ts"
 import * as Files from "../Files.ts"
 import { booleanFlag, onConflict, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
-import { csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
+import { type ColumnSchema, csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { openText, type Text } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
@@ -26,6 +27,8 @@ import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
+import { columnTypeOf, pathOf, respell } from "./schema/fields.ts"
+import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<LocatedDocument, UserError>
@@ -35,6 +38,7 @@ interface ReadOptions {
   readonly encoding: string | undefined
   readonly format: string | undefined
   readonly idField: string | undefined
+  readonly unchecked: boolean
 }
 
 export const importCommand = Command.make(
@@ -48,7 +52,10 @@ export const importCommand = Command.make(
       "FIELD",
       "Copies this field to _id. A document without an _id gets a new one"
     ),
-    dryRun: booleanFlag("dry-run", "Prints the documents instead of writing them. Needs no cloud"),
+    dryRun: booleanFlag(
+      "dry-run",
+      "Prints the documents instead of writing them. Needs no cloud, but uses the schema of one that --address or DISTRI_NODES names"
+    ),
     format: optionalFlag(Flag.Literals("format", ["jsonl", "json", "csv"]), "Default: detected"),
     encoding: textFlag(
       "encoding",
@@ -75,10 +82,10 @@ export const importCommand = Command.make(
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
-    const { isCsv, parsed } = yield* openRecords(file, { csv, encoding, format, idField })
-    const records = Stream.mapArrayEffect(parsed, (batch) =>
-      Effect.forEach(batch, (record) => withId(record, idField))
-    )
+    const hasCloud = !dryRun || (yield* canPreview)
+    const types = hasCloud ? yield* fetchTypes(collection) : undefined
+    const options = { csv, encoding, format, idField, unchecked }
+    const { isCsv, records } = yield* readRecords(file, types, options)
     const inputCounts = yield* validateAndCount(records, onConflict === "fail")
     const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
     if (mayBeWrapper) yield* rejectWrapper(records)
@@ -87,6 +94,8 @@ export const importCommand = Command.make(
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
+    if (dryRun && hasCloud && !unchecked)
+      yield* Effect.provide(checkRecords(collection, records), clientLayer)
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
     const counts = yield* load(collection, records, inputCounts, { onConflict, unchecked })
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
@@ -102,9 +111,33 @@ export const importCommand = Command.make(
   )
 )
 
+/** The documents as they will be written. */
+const readRecords = Effect.fnUntraced(function* (
+  file: string,
+  types: StoredTypes | undefined,
+  options: ReadOptions
+) {
+  const { idField, unchecked } = options
+  const schema: ColumnSchema | undefined = types && {
+    pathOf: (path) => pathOf(types, path),
+    typeOf: (path, isExport) => columnTypeOf(types, path, isExport),
+    isLenient: unchecked
+  }
+  const { isCsv, parsed } = yield* openRecords(file, schema, options)
+  // A column already has the name of its field.
+  const renamedId = types && idField && respell(types.current, idField)
+  const identified: Records = Stream.mapArrayEffect(parsed, (batch) =>
+    Effect.forEach(batch, (record) =>
+      withId(record, renamedId && !Object.hasOwn(record.document, idField!) ? renamedId : idField)
+    )
+  )
+  return { isCsv, records: types ? yield* applySchema(identified, types, options) : identified }
+})
+
 /** Detects the encoding and the format, and says on stderr what it found (CM13). */
 const openRecords = Effect.fnUntraced(function* (
   file: string,
+  schema: ColumnSchema | undefined,
   { csv, encoding: givenEncoding, format, idField }: ReadOptions
 ) {
   const isRegularFile = (yield* Files.sizeOf(file)) !== undefined
@@ -129,7 +162,10 @@ const openRecords = Effect.fnUntraced(function* (
       "the input is JSON, so flags for CSV, such as --type, would have no effect; leave them out, or add --format csv"
     )
   yield* note(`reading ${isCsv ? "CSV" : "JSON"} in ${encoding.toUpperCase()}`)
-  return { isCsv, parsed: isCsv ? yield* fromCsv(text, start, csv, idField) : fromJson(text) }
+  return {
+    isCsv,
+    parsed: isCsv ? yield* fromCsv(text, start, csv, idField, schema) : fromJson(text)
+  }
 })
 
 const isBlank = (text: Text) =>

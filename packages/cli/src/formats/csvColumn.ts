@@ -107,7 +107,7 @@ export const looksLikeValue = (text: string): boolean =>
 
 const fractions = { point: /^[-−]?\d*\.(\d+)$/, comma: /^[-−]?\d*,(\d+)$/ }
 
-/** Collects the evidence of one column's cells. `declared` is the type from `--type` or the heading. */
+/** Collects the evidence of one column's cells. `declared` is the type from `--type`, the heading or the schema. */
 export class ColumnProfile {
   readonly #name: string
   readonly #locale: Locale
@@ -115,10 +115,12 @@ export class ColumnProfile {
   readonly #candidates: ReadonlyArray<Candidate>
   /** By type, the first cell that two of its parsers read differently. */
   readonly #disputed = new Map<Type, Cell>()
+  readonly #mayBeText: boolean
   #cellCount = 0
   #hasComma = false
 
-  constructor(name: string, locale: Locale, declared?: Type) {
+  constructor(name: string, locale: Locale, declared?: Type, mayBeText = true) {
+    this.#mayBeText = mayBeText
     this.#name = name
     this.#locale = locale
     this.#declared = declared
@@ -155,7 +157,7 @@ export class ColumnProfile {
     const atClockChange = this.#findClockChange()
     if (atClockChange !== undefined)
       return Result.fail(
-        `${this.#describe(atClockChange)} is skipped or repeated when the clocks change; write its offset, give a fixed --time-zone such as +01:00, ${this.#orAsText()}`
+        `${this.#describe(atClockChange)} is skipped or repeated when the clocks change; write its offset, give a fixed --time-zone such as +01:00${this.#orAsText()}`
       )
     const fitting = this.#candidates.filter(({ misfit }) => misfit === undefined)
     const { finalZero, parser: certain } = fitting.find(({ doubt }) => doubt === undefined) ?? {}
@@ -172,7 +174,7 @@ export class ColumnProfile {
     }
     if (disputed !== undefined)
       return Result.fail(
-        `${this.#describe(disputed)} is ambiguous; add ${flagsOf(rivals)}, ${this.#orAsText()}`
+        `${this.#describe(disputed)} is ambiguous; add ${flagsOf(rivals)}${this.#orAsText()}`
       )
     const showsNotation = notation && (rivals.length === 1 || this.#disputed.has(type))
     const label = showsNotation
@@ -216,7 +218,7 @@ export class ColumnProfile {
         .map(({ misfit }) => misfit!)
         .toSorted((a, b) => b.line - a.line)
       return Result.fail(
-        `${this.#describe(last!)} does not fit the column's type, ${this.#declared}; correct it, treat it as empty with --empty TEXT, ${this.#orAsText()}`
+        `${this.#describe(last!)} does not fit the column's type, ${this.#declared}; correct it, ${this.#mayBeText ? "" : "or "}treat it as empty with --empty TEXT${this.#orAsText()}`
       )
     }
     const asText = (cell: Cell, cure: string) =>
@@ -244,7 +246,9 @@ export class ColumnProfile {
   }
 
   #orAsText(): string {
-    return `or keep the column as text with ${typeFlag([this.#name], "string")}`
+    return this.#mayBeText
+      ? `, or keep the column as text with ${typeFlag([this.#name], "string")}`
+      : ""
   }
 }
 

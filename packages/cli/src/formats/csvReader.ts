@@ -30,7 +30,7 @@ export const csvFlags = {
   declared: repeatableFlag(
     "type",
     "FIELD=TYPE,...",
-    `CSV: ${types.join(", ")}; * is every field. Default: inferred`
+    `CSV: ${types.join(", ")}; * is every field. Default: from the schema, else inferred`
   ),
   empty: repeatableFlag("empty", "TEXT", "CSV: treats this text, such as N/A, as an empty cell"),
   decimal: optionalFlag(Flag.Literals("decimal", decimals), "CSV: how to read 1.234 and 1,234"),
@@ -49,8 +49,20 @@ export const csvFlags = {
 
 export type CsvOptions = Command.Command.Config.Infer<typeof csvFlags>
 
+type Path = Heading["path"]
+
+/** What the collection's schema says about the columns. */
+export interface ColumnSchema {
+  readonly pathOf: (written: Path) => Path
+  readonly typeOf: (path: Path, isExport: boolean) => Type | undefined
+  /** Whether a column that does not have its type is inferred instead. */
+  readonly isLenient: boolean
+}
+
 interface Column extends Heading, Reading {
   readonly index: number
+  readonly isRenamed: boolean
+  readonly isOfSchema: boolean
 }
 
 /**
@@ -61,30 +73,42 @@ export const fromCsv = Effect.fnUntraced(function* (
   text: Text,
   firstChunk: string,
   options: CsvOptions,
-  idField = "_id"
+  idField = "_id",
+  schema?: ColumnSchema
 ) {
   const table = yield* openTable(text, firstChunk, options)
   const { delimiter, header, isExport, title } = table
-  const profiled = yield* readHeader(table, options, idField)
+  const profiled = yield* readHeader(table, options, idField, schema)
   const shape = makeShapeCheck(table, new Set(profiled.map(({ index }) => index)), options)
   const cellsOf = makeCleaner(header, options)
   let firstRepeat: Row | undefined
   yield* Stream.runForEach(Progress.ofItems(table.rows, "reading"), (row) => {
     if (repeats(header, row)) return Effect.sync(() => (firstRepeat ??= row))
     const cells = cellsOf(row)
-    for (const { index, profile } of profiled) profile.add(cells[index] ?? "", row.line)
+    for (const { fallback, index, profile } of profiled) {
+      profile.add(cells[index] ?? "", row.line)
+      fallback?.add(cells[index] ?? "", row.line)
+    }
     return failIf(shape.add(row))
   })
   yield* failIf(shape.end())
-  const columns = yield* Effect.forEach(profiled, ({ profile, ...column }) =>
-    Result.match(profile.decide(delimiter), {
-      onFailure: failCommand,
-      onSuccess: (reading) => Effect.succeed<Column>({ ...column, ...reading })
-    })
+  const columns = yield* Effect.forEach(profiled, ({ fallback, profile, ...column }) =>
+    Result.match(
+      Result.orElse(
+        profile.decide(delimiter),
+        (issue) => fallback?.decide(delimiter) ?? Result.fail(issue)
+      ),
+      {
+        onFailure: failCommand,
+        onSuccess: (reading) => Effect.succeed<Column>({ ...column, ...reading })
+      }
+    )
   )
 
-  // Only a column of another type than text tells a header from data.
-  const isAllText = columns.every(({ parser }) => parser.type === "string")
+  // Only the schema, or a column of another type than text, tells a header from data.
+  const isAllText = columns.every(
+    ({ isOfSchema, parser }) => parser.type === "string" && !isOfSchema
+  )
   if (isAllText && title !== undefined)
     return yield* failCommand(
       `line ${title.line} may be a title or the header; add --header-line ${header.line} to skip it, or --header-line ${title.line}`
@@ -132,7 +156,10 @@ const explain = Effect.fnUntraced(function* (
   columns: ReadonlyArray<Column>,
   { timeZone }: CsvOptions
 ) {
-  const labels = columns.map(({ label, path }) => `${path.join(".")} (${label})`)
+  const labels = columns.map(
+    ({ isRenamed, label, name, path }) =>
+      `${isRenamed ? `"${name}" as ` : ""}${path.join(".")} (${label})`
+  )
   yield* note(
     `columns in line ${header.line}, separated by ${JSON.stringify(delimiter)}: ${labels.join(", ")}`
   )
@@ -162,7 +189,8 @@ const unnamedFirstColumn = "column1"
 const readHeader = Effect.fnUntraced(function* (
   { header: { cells, line }, isExport }: Table,
   options: CsvOptions,
-  idField: string
+  idField: string,
+  schema: ColumnSchema | undefined
 ) {
   const headings: Array<Heading & { readonly index: number }> = []
   const names = new Set<string>()
@@ -192,11 +220,20 @@ const readHeader = Effect.fnUntraced(function* (
       types.find((type) => type === typeName) ?? (yield* notFound("type", typeName, types))
     )
   }
+  const written = new Set(headings.map(({ path }) => path.join(".")))
   return headings.map((heading) => {
-    const { locale, name, path, type } = heading
-    const isId = ["_id", idField].includes(path.join("."))
+    const { name, type } = heading
+    const locale = { ...options, ...heading.locale }
+    const meant = schema?.pathOf(heading.path) ?? heading.path
+    const isRenamed = !written.has(meant.join("."))
+    const path = isRenamed ? meant : heading.path
+    const isId = [path, heading.path].some((each) => ["_id", idField].includes(each.join(".")))
     const declared = declaredTypes.get(name) ?? (isId ? "string" : (type ?? declaredTypes.get("*")))
-    return { ...heading, profile: new ColumnProfile(name, { ...options, ...locale }, declared) }
+    const ofSchema = declared === undefined ? schema?.typeOf(path, isExport) : undefined
+    const isOfSchema = ofSchema !== undefined
+    const profile = new ColumnProfile(name, locale, declared ?? ofSchema, !isOfSchema)
+    const fallback = isOfSchema && schema?.isLenient ? new ColumnProfile(name, locale) : undefined
+    return { ...heading, path, isRenamed, isOfSchema, profile, fallback }
   })
 })
 
@@ -207,10 +244,14 @@ const toDocument = (
   isExport: boolean
 ): Effect.Effect<LocatedDocument, UserError> => {
   const document: Record<string, Value> = {}
+  const empty: Array<Path> = []
   for (const column of columns) {
     const { path } = column
     const value = valueOf(cells[column.index] ?? "", column, isExport)
-    if (value === undefined) continue
+    if (value === undefined) {
+      empty.push(path)
+      continue
+    }
     let parent = document
     for (const [depth, name] of path.entries()) {
       const isLast = depth === path.length - 1
@@ -224,7 +265,7 @@ const toDocument = (
       parent = parent[name] as Record<string, Value>
     }
   }
-  return Effect.succeed({ document, line })
+  return Effect.succeed({ document, line, emptyCells: { paths: empty, isExport } })
 }
 
 /** Undefined for a missing field. Only an export has escaped formulas: elsewhere, an apostrophe is data. */

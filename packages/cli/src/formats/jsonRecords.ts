@@ -17,6 +17,11 @@ export interface LocatedDocument {
   readonly line: number
   /** The path of a number that stays text, because a double would lose some of its digits. */
   readonly numberAsText?: string | undefined
+  /** The columns of a CSV row that have given no field, and whether its file has the column `_id`. */
+  readonly emptyCells?: {
+    readonly paths: ReadonlyArray<ReadonlyArray<string>>
+    readonly isExport: boolean
+  }
 }
 
 export const toLines = <E, R>(documents: Stream.Stream<Fields, E, R>) =>

@@ -9,6 +9,7 @@ import * as Changes from "@distri/store/update/Changes"
 import { WriteError } from "../database/protocol/DatabaseError.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+import { DescribeDocuments } from "./StoredTypes.ts"
 
 /**
  * What a form needs to know of a value. `kind` is `text`, `number`, `boolean`, `choice`, `date`, `isoDate` (a date
@@ -135,4 +136,10 @@ export class NoteEdit extends Service.make("distri/NoteEdit", {
 }) {}
 
 /** Every node offers these. */
-export const editServices = [DescribeProgram, CheckDocuments, EditDocument, NoteEdit] as const
+export const editServices = [
+  DescribeProgram,
+  CheckDocuments,
+  EditDocument,
+  NoteEdit,
+  DescribeDocuments
+] as const

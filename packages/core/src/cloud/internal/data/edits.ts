@@ -34,6 +34,7 @@ import {
 } from "../../EditServices.ts"
 import { findIssues } from "./misfits.ts"
 import { describeProgram } from "./shapes.ts"
+import * as StoredTypes from "./storedTypes.ts"
 
 export const layer = (collections: ReadonlyArray<Collection.Any>) =>
   Layer.unwrap(
@@ -53,6 +54,7 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
           )
         ),
         CheckDocuments.toLayer((request) => checkAll(byName.get(request.collection), request)),
+        StoredTypes.layer(collections),
         NoteEdit.toLayer(({ action }) => audit(action)),
         EditDocument.toLayer(
           Effect.fnUntraced(function* ({ operation }) {

@@ -1,0 +1,102 @@
+/** Fetches the schema for an import, applies it to the file's records, and reports what does not match it. */
+import { Client } from "@distri/core"
+import { ifAvailable } from "@distri/core/client/editing"
+import { similarName } from "@distri/core/similarName"
+import {
+  DescribeDocuments,
+  type StoredType,
+  type StoredTypes
+} from "@distri/core/unstable/cloud/StoredTypes"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { AddressFlag, clientLayer, discover } from "../../Connection.ts"
+import type { LocatedDocument } from "../../formats/jsonRecords.ts"
+import { note, plural } from "../../Output.ts"
+import { failCommand, type UserError } from "../../Program.ts"
+import * as Progress from "../../Progress.ts"
+import { conform, type Observer } from "./conform.ts"
+import { namesOf } from "./fields.ts"
+
+/** A dry run needs no cloud, so it uses only one that is named, and says so if it has none (CM20). */
+export const canPreview = Effect.gen(function* () {
+  if ((yield* AddressFlag) === undefined && !process.env["DISTRI_NODES"])
+    return yield* without("name a node with --address or DISTRI_NODES")
+  return yield* discover.pipe(
+    Effect.provide(clientLayer),
+    Effect.as(true),
+    Effect.catch(({ message }) => without(message))
+  )
+})
+
+const without = (why: string) =>
+  Effect.as(note(`the import may differ from this dry run, which lacks the schema: ${why}`), false)
+
+/** Undefined if no node tells. */
+export const fetchTypes = Effect.fnUntraced(function* (collection: string) {
+  const client = yield* Client
+  const asking = client.call(DescribeDocuments, { collection })
+  return (yield* ifAvailable(client, DescribeDocuments, asking)) ?? undefined
+}, Effect.provide(clientLayer))
+
+const notesMax = 10
+
+/** The keys of a record may all differ. */
+const pathsMax = 10_000
+
+interface Undeclared {
+  readonly prefix: string
+  readonly name: string
+  readonly parent: StoredType
+  readonly record: LocatedDocument
+}
+
+/** Reads `records` once for the report. */
+export const applySchema = Effect.fnUntraced(function* (
+  records: Stream.Stream<LocatedDocument, UserError>,
+  types: StoredTypes,
+  { idField, unchecked }: { readonly idField: string | undefined; readonly unchecked: boolean }
+) {
+  if (types.earlier.some(({ kind }) => kind === "any"))
+    yield* note("an upgrade declares no schema, so field names are neither corrected nor checked")
+  const [present, renamed] = [new Set<string>(), new Set<string>()]
+  const undeclared = new Map<string, Undeclared>()
+  yield* Stream.runForEach(Progress.ofItems(records, "reading"), (record) => {
+    let firstIssue: string | undefined
+    const observer: Observer = {
+      declared: (prefix, name, spelled) => {
+        if (present.size < pathsMax) present.add(prefix + name)
+        if (name !== spelled && renamed.size < notesMax)
+          renamed.add(`"${spelled}" as ${prefix}${name}`)
+      },
+      undeclared: (prefix, name, parent) => {
+        const path = prefix + name
+        if (path !== idField && undeclared.size < pathsMax && !undeclared.has(path))
+          undeclared.set(path, { prefix, name, parent, record })
+      },
+      invalid: (issue) => void (firstIssue ??= issue)
+    }
+    conform(types, record, observer)
+    return firstIssue === undefined || unchecked
+      ? Effect.void
+      : failCommand(`line ${record.line}: ${firstIssue}`)
+  })
+  if (renamed.size > 0) yield* note(`reading ${[...renamed].join(", ")}`)
+  for (const [at, { name, parent, prefix, record }] of [...undeclared.values()].entries()) {
+    const meant = similarName(
+      name,
+      namesOf(parent).filter((other) => !present.has(prefix + other))
+    )
+    const issue = `line ${record.line}: the schema has no field "${prefix}${name}"`
+    const hint = meant === undefined ? "" : `; did you mean "${prefix}${meant}"?`
+    // An export may have the fields of another release (CM4). With ids, a second import also corrects the first.
+    if (meant !== undefined && !unchecked && !("_id" in record.document))
+      return yield* failCommand(`${issue}${hint} Rename it, or store it as it is with --unchecked`)
+    if (at < notesMax) yield* note(`${issue}, so the program will not see it${hint}`)
+  }
+  if (undeclared.size > notesMax)
+    yield* note(`the same holds for ${plural(undeclared.size - notesMax, "more field")}`)
+  return Stream.map(records, (record): LocatedDocument => ({
+    ...record,
+    document: conform(types, record)
+  }))
+})
