@@ -13,6 +13,7 @@ import * as Pool from "effect/Pool"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Tracing from "../rpc/Tracing.ts"
+import { keepBody } from "./callInput.ts"
 import { makeForwardingHandler } from "./forwardingHandler.ts"
 import { InProcessThread } from "./InProcessThread.ts"
 import type { PoolInfo } from "./NodeThreads.ts"
@@ -60,7 +61,7 @@ export const layer = (
     })
     const registrations = program.services.map((service) => {
       const handler = makeForwardingHandler(service, borrow, context)
-      return [service.key, { handler, context, pool: info }] as const
+      return [service.key, { handler, context, pool: info, onBody: keepBody }] as const
     })
     return Context.makeUnsafe<never>(new Map(registrations))
   }).pipe(Layer.effectContext, Tracing.detach)

@@ -12,16 +12,18 @@ import { makeLossWarning, toSchemaViolation } from "../rpc/internal/schemaViolat
 import { streamOf } from "../rpc/internal/streamHandler.ts"
 import { CurrentRequest } from "../rpc/RequestContext.ts"
 import type * as Service from "../rpc/Service.ts"
+import { makePayloadDecoder } from "./callInput.ts"
 import { checkedCodecsOf } from "./checkedCodecs.ts"
-import type { Outcome } from "./messages.ts"
+import type { Body, Outcome } from "./messages.ts"
 
 /** `sendItems` sends a part of a streamed result, and waits until the node asks for more. */
 export const makeEncodedHandler = (
   service: Service.Any,
   registration: Rpc.Handler<string>,
   sendItems: (bytes: Uint8Array) => Effect.Effect<void>
-): ((payload: Uint8Array) => Effect.Effect<Outcome>) => {
-  const { failure, output, payload, success } = checkedCodecsOf(service)
+): ((body: Body) => Effect.Effect<Outcome>) => {
+  const { failure, output, success } = checkedCodecsOf(service)
+  const decodePayload = makePayloadDecoder(service)
   const parts = Parts.of(service)
   const invoke = makeInvoke(service, withoutWrappers(service, registration))
   const warnOfLoss = makeLossWarning(service._tag, parts.success)
@@ -39,14 +41,14 @@ export const makeEncodedHandler = (
       )
     )
 
-  const run = Effect.fnUntraced(function* (bytes: Uint8Array) {
-    const result = yield* invoke(yield* Effect.orDie(payload.decode(bytes)), yield* CurrentRequest)
+  const run = Effect.fnUntraced(function* (body: Body) {
+    const result = yield* invoke(yield* decodePayload(body), yield* CurrentRequest)
     if (output !== undefined) return yield* sendAll(result, output)
     return Deferred.isDeferred(result) ? yield* Deferred.await(result) : result
   }, Effect.scoped)
 
-  return (payloadBytes) =>
-    Effect.matchEffect(withoutSlip(service, "the handler", run(payloadBytes)), {
+  return (body) =>
+    Effect.matchEffect(withoutSlip(service, "the handler", run(body)), {
       onSuccess: (value) =>
         Effect.andThen(warnOfLoss(value), success.encode(value)).pipe(
           orViolation("success", value),

@@ -1,24 +1,29 @@
-/** The handler that stands for a threaded one on the main thread: encodes the call, and decodes the replies. */
+/** The handler that stands for a threaded one on the main thread: passes the call on, and decodes the replies. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as References from "effect/References"
-import * as Result from "effect/Result"
+import type * as Rpc from "effect/rpc/Rpc"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { PeerIdentity } from "../rpc/Access.ts"
 import { codecsByMode } from "../rpc/codec/bodies.ts"
-import { jsonText } from "../rpc/codec/jsonText.ts"
 import { WrappedRpcError } from "../rpc/internal/serverCodecs.ts"
 import { CurrentRequest, redirect, type Request, shownToCaller } from "../rpc/RequestContext.ts"
 import { DeadlineExceeded } from "../rpc/RpcError.ts"
-import * as Service from "../rpc/Service.ts"
+import type * as Service from "../rpc/Service.ts"
 import { spanOf, toTraceparent } from "../rpc/Tracing.ts"
+import { bodyOf, userTextOf } from "./callInput.ts"
 import { isPlainData, restoreError } from "./cloning.ts"
-import type { Call, Reply } from "./messages.ts"
+import type { Body, Call, Reply } from "./messages.ts"
 import type { Thread } from "./Thread.ts"
 import { runTimeoutHeader } from "./ThreadStats.ts"
+
+interface HandlerOptions {
+  readonly rpc: Service.Any
+  readonly client: Rpc.ServerClient
+}
 
 /** `layerContext` tells the services of the program from those that a middleware has provided. */
 export const makeForwardingHandler = (
@@ -26,7 +31,7 @@ export const makeForwardingHandler = (
   borrow: Effect.Effect<Thread, never, Scope.Scope>,
   layerContext: Context.Context<never>
 ) => {
-  const { failure, output, payload: payloadCodec, success } = codecsByMode.compact(service)
+  const { failure, output, success } = codecsByMode.compact(service)
 
   const resultOf = (reply: Reply): Effect.Effect<unknown, unknown> => {
     switch (reply._tag) {
@@ -46,26 +51,33 @@ export const makeForwardingHandler = (
   const timeOut = () =>
     Effect.fail(new WrappedRpcError(new DeadlineExceeded({ service: service._tag, started: true })))
 
-  const send = Effect.fnUntraced(function* (thread: Thread, payload: unknown, served: Service.Any) {
-    const bytes = yield* Effect.orDie(payloadCodec.encode(payload))
+  const send = Effect.fnUntraced(function* (
+    thread: Thread,
+    payload: unknown,
+    options: HandlerOptions
+  ) {
+    const { client, rpc: served } = options
+    // The request in the fiber's context may be a middleware's copy.
+    const request = Context.get(client.annotations, CurrentRequest)
+    const body = yield* bodyOf(service, served, request, payload)
     const context = yield* Effect.context<never>()
     const provided = served.middlewares.size === 0 ? [] : providedIn(context, layerContext)
-    const reply = thread.call(callOf(service, bytes, provided, context), context)
+    const reply = thread.call(callOf(served, body, provided, context), context)
     const duration = runTimeoutMsOf(Context.get(context, CurrentRequest))
     return yield* duration === Infinity
       ? reply
       : Effect.timeoutOrElse(reply, { duration, orElse: timeOut })
   })
 
-  return (payload: unknown, { rpc }: { readonly rpc: Service.Any }) => {
+  return (payload: unknown, options: HandlerOptions) => {
     if (output === undefined)
-      return Effect.flatMap(borrow, (thread) => send(thread, payload, rpc)).pipe(
+      return Effect.flatMap(borrow, (thread) => send(thread, payload, options)).pipe(
         Effect.scoped,
         Effect.flatMap(resultOf)
       )
     const itemsFrom = (thread: Thread) =>
       Stream.paginate(
-        send(thread, payload, rpc),
+        send(thread, payload, options),
         Effect.fnUntraced(function* (nextReply) {
           const reply = yield* nextReply
           if (reply._tag !== "Items") return yield* Effect.as(resultOf(reply), endOfStream)
@@ -99,23 +111,20 @@ const providedIn = (context: Context.Context<never>, layerContext: Context.Conte
 
 const callOf = (
   service: Service.Any,
-  bytes: Uint8Array,
+  body: Body,
   provided: Call["provided"],
   context: Context.Context<never>
 ): Call => {
   const { admitted: _, ...request } = Context.get(context, CurrentRequest)
   const nowMs = Number(Context.get(context, Clock.Clock).monotonicTimeNanosUnsafe()) / 1e6
-  const { user: userKey } = Service.optionsOf(service)
-  const user: unknown = userKey && Context.getOrUndefined(context, userKey)
   return {
     _tag: "Call",
     service: service._tag,
-    bytes,
+    ...body,
     request,
     identity: Context.get(context, PeerIdentity),
     timeLeftMs: Math.min(request.deadlineMs - nowMs, runTimeoutMsOf(request)),
-    user:
-      user === undefined ? undefined : Result.getOrThrow(jsonText(userKey!.schema).encode(user)),
+    user: userTextOf(service, request, context),
     provided,
     logLevel: Context.get(context, References.MinimumLogLevel),
     traceparent: toTraceparent(spanOf(context))

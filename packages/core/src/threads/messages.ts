@@ -11,12 +11,21 @@ import type * as LogLevel from "effect/LogLevel"
 import type * as Tracer from "effect/Tracer"
 import type { Identity } from "../rpc/Access.ts"
 import type { Request } from "../rpc/RequestContext.ts"
+import type { Target } from "../rpc/Wire.ts"
 import type { ClonedError } from "./cloning.ts"
 
-export interface Call {
+/** A payload as its caller has sent it. */
+export interface Body {
+  readonly bytes: Uint8Array
+  readonly mode: Target["mode"]
+  readonly params: ReadonlyArray<string>
+  /** If the service has middleware: the encoding of the payload after that has run. */
+  readonly snapshot?: Uint8Array
+}
+
+export interface Call extends Body {
   readonly _tag: "Call"
   readonly service: string
-  readonly bytes: Uint8Array
   readonly request: Request
   readonly identity: Identity
   /** Replaces `request.deadlineMs`, because the clocks of two threads may have different origins. */

@@ -17,7 +17,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as Tracer from "effect/Tracer"
 import { PeerIdentity } from "../rpc/Access.ts"
 import * as Fingerprint from "../rpc/codec/Fingerprint.ts"
-import { jsonText } from "../rpc/codec/jsonText.ts"
+import { compiledJson } from "../rpc/codec/compiledJson.ts"
 import { reasonOf } from "../rpc/refusedValues.ts"
 import { CurrentRequest, Redirect } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
@@ -64,7 +64,7 @@ export const start = (
       const handler = makeEncodedHandler(service, registration, sendItems)
       const base = Context.merge(context, registration.context)
       startByService.set(service._tag, (call) =>
-        Effect.runForkWith(contextOf(base, service, call, tracer))(handler(call.bytes))
+        Effect.runForkWith(contextOf(base, service, call, tracer))(handler(call))
       )
     }
     post({ _tag: "Ready", schemas: schemasOf(program) })
@@ -115,7 +115,7 @@ const contextOf = (
     .set(References.MinimumLogLevel.key, call.logLevel)
   const { user } = Service.optionsOf(service)
   if (user !== undefined && call.user !== undefined)
-    entries.set(user.key, Result.getOrThrow(jsonText(user.schema).decode(call.user)))
+    entries.set(user.key, Result.getOrThrow(compiledJson(user.schema).decode(call.user)))
   if (call.traceparent !== undefined)
     entries
       .set(Tracer.Tracer.key, tracer)

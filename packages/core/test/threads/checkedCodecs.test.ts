@@ -20,10 +20,18 @@ it("[TH14] a value that a second decoding would change is an error", () => {
       })
     )
   )
-  const { ofNode, ofThread } = codecsOf(Schema.Struct({ text: Escaped }))
-  const send = Effect.flatMap(ofNode.payload.encode({ text: "&amp;" }), ofThread.payload.decode)
-  assert.throws(() => Effect.runSync(send), /the payload schema of Echo changes a value/)
+  const { ofThread } = codecsOf(Schema.Struct({ text: Escaped }))
   assert.throws(() => Effect.runSync(ofThread.success.encode({ text: "&" })), /the success schema/)
+})
+
+it("[TH14] a result of which a second encoding would drop more is an error", () => {
+  const Tail = Schema.String.pipe(
+    Schema.decode(
+      SchemaTransformation.transform({ decode: (text) => text, encode: (text) => text.slice(1) })
+    )
+  )
+  const { ofThread } = codecsOf(Tail)
+  assert.throws(() => Effect.runSync(ofThread.success.encode("ab")), /the success schema/)
 })
 
 class Broken extends Schema.TaggedError<Broken>()("Broken", { cause: Schema.Defect() }) {}
@@ -47,5 +55,5 @@ it("[TH14] a schema without transformations needs no check", () => {
   const { ofNode, ofThread } = codecsOf(
     Schema.Struct({ bytes: Schema.Uint8Array, sizes: Schema.Array(Schema.Int) })
   )
-  assert.strictEqual(ofThread.payload, ofNode.payload)
+  assert.strictEqual(ofThread.success, ofNode.success)
 })
