@@ -18,7 +18,7 @@ import { Client } from "@distri/core/client/Client"
 import { CloudNode, type CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import { Load } from "@distri/core/rpc/Load"
 import type { MiddlewareOf } from "@distri/core/rpc/Service"
@@ -91,7 +91,7 @@ export const collection = <S extends Collection.DocumentSchema>(
   definition: Collection.Collection<string, S>
 ) =>
   Database.use((database) => {
-    const stored = Collection.over(withoutGate(database).documents, definition)
+    const stored = Collection.over(rawOf(database).documents, definition)
     return Effect.as(Effect.orDie(stored.create), stored)
   })
 

@@ -7,7 +7,7 @@
 import type { SentMail } from "@distri/core/cloud/UserServices"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -33,7 +33,7 @@ const clipped = (text: unknown) => String(text ?? "").slice(0, textMaxLength)
 
 export const makeKeeper = (secrets: Secrets) =>
   Database.useSync((database) => {
-    const { documents } = withoutGate(database)
+    const { documents } = rawOf(database)
     let count = 0
     return Effect.fnUntraced(
       function* ({ kind, subject, text, to, url }: Mail) {

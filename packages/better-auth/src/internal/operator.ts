@@ -7,7 +7,7 @@ import { audit } from "@distri/core/cloud/audit"
 import * as Users from "@distri/core/cloud/UserServices"
 import { ActionRefused } from "@distri/core/cloud/workflows/WorkflowServices"
 import type { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Documents } from "@distri/core/database/protocol/Documents"
 import type { Fields } from "@distri/store/value/Value"
 import * as Clock from "effect/Clock"
@@ -29,7 +29,7 @@ interface Accounts {
 }
 
 export const handlers = (settings: Settings, call: Call, guarded: Database["Service"]) => {
-  const database = withoutGate(guarded)
+  const database = rawOf(guarded)
   const { documents } = database
   const accounts = { settings, documents, call }
   return Layer.mergeAll(

@@ -11,7 +11,7 @@ import * as OwnClient from "@distri/core/client/OwnClient"
 import { Simulator } from "@distri/core/cloud/Simulator"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { RawDatabase, rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import { inBackground } from "@distri/core/rpc/Actor"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -114,9 +114,7 @@ const makeStored = Effect.fnUntraced(function* (settings: Settings) {
   )
 })
 
-const mails = Database.useSync((database) =>
-  Collection.over(withoutGate(database).documents, Mails)
-)
+const mails = Database.useSync((database) => Collection.over(rawOf(database).documents, Mails))
 
 const store = (waiting: Waiting) =>
   Effect.flatMap(mails, ({ add }) => add(waiting)).pipe(
@@ -175,7 +173,7 @@ const retryWhenDue = (
   ) => Effect.Effect<Fiber.Fiber<unknown>, never, Database>
 ) =>
   Effect.gen(function* () {
-    const { documents } = withoutGate(yield* Database)
+    const { documents } = yield* RawDatabase
     const query = { collection: Mails.collection, sort: [["due", 1]] } as const
     const due = yield* documents.live(query, { limit: concurrency, consistency: "local" }).pipe(
       Stream.switchMap(({ found }) =>

@@ -6,7 +6,7 @@
  * until the commit.
  */
 import { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
@@ -39,7 +39,7 @@ export class RunEnded extends Error {
 
 export const make = Effect.gen(function* () {
   const mutate = yield* LocalMutations.make
-  const { documents } = withoutGate(yield* Database)
+  const { documents } = rawOf(yield* Database)
   const reads = Context.make(DbRead, readerOf(documents)).pipe(
     Context.add(ReadPage, ({ definition: { collection } }, filter, cursor) =>
       documents.read({ collection, filter, sort: [["_id", 1]] }, { cursor, limit: pageSize })

@@ -1,7 +1,7 @@
 /** Finds the user of a session or an API key, and tells whether that still holds (AC24, AC25). */
 import type { Gate } from "@distri/core/database/caller/Gate"
 import { Database } from "@distri/core/database/node/Database"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 import { DbRead } from "@distri/core/functions/DbRead"
 import type { Auth } from "better-auth"
 import * as DateTime from "effect/DateTime"
@@ -53,7 +53,7 @@ const isPast = (time: Date | number) => DateTime.isPastUnsafe(DateTime.makeUnsaf
 /** A linearizable read comes just before, so this node's own state is recent enough. */
 const isBanned = (id: string) =>
   Database.use((database) =>
-    withoutGate(database).documents.get("auth-user", id, { consistency: "local" })
+    rawOf(database).documents.get("auth-user", id, { consistency: "local" })
   ).pipe(Effect.map(Option.exists(({ document }) => document["banned"] === true)))
 
 const identifyKey = async (auth: Auth, gate: Gate, token: string) => {

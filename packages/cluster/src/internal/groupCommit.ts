@@ -2,13 +2,13 @@
  * Lets the writes of a busy runner share log entries. Much of the cost of a write is for each entry, and replies
  * also share the checks of their fence. A write that finds the runner idle goes at once.
  */
-import { Database } from "@distri/core/database/node/Database"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { isTransient } from "./collections.ts"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { Database } from "@distri/core/database/node/Database"
+import { rawOf } from "@distri/core/unstable/database/node/RawDatabase"
 
 export interface Write {
   /** Operations that change nothing, but can refuse the batch. Equal objects are sent once. */
@@ -31,7 +31,7 @@ const inFlightMax = 2
 export type Commit = (write: Write) => Effect.Effect<void, WriteError>
 
 export const make = Effect.gen(function* () {
-  const { documents } = withoutGate(yield* Database)
+  const { documents } = rawOf(yield* Database)
   const fork = yield* FiberSet.makeRuntime()
   const waiting: Array<Waiting> = []
   let inFlight = 0

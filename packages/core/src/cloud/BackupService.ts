@@ -7,7 +7,7 @@ import { Unavailable } from "../log/ReplicatedLog.ts"
 import type { Callers } from "../rpc/Access.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
-import { withoutGate } from "../database/node/internal/gatedDatabase.ts"
+import { rawOf } from "../database/node/RawDatabase.ts"
 
 /** When a cloud puts a backup into its storage. The first is taken at once. @category models */
 export interface BackupSchedule {
@@ -46,7 +46,7 @@ export class TakeBackup extends Service.make("distri/TakeBackup", {
 export const layer = TakeBackup.toLayer(({ local }) =>
   Stream.unwrap(
     Database.useSync((database) => {
-      const { backup, localBackup = backup } = withoutGate(database)
+      const { backup, localBackup = backup } = rawOf(database)
       return local ? localBackup : backup
     })
   ).pipe(

@@ -3,13 +3,13 @@ import * as Clock from "effect/Clock"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { SingleOperation } from "@distri/store/command/Command"
-import { Database } from "../database/node/Database.ts"
-import { withoutGate } from "../database/node/internal/gatedDatabase.ts"
+import type { Database } from "../database/node/Database.ts"
+import { RawDatabase } from "../database/node/RawDatabase.ts"
 
 export type Host = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (node: string) {
-  const { documents, host } = withoutGate(yield* Database)
+  const { documents, host } = yield* RawDatabase
   const random = yield* SecureRandom.SecureRandom
   const clock = yield* Clock.Clock
   const context = yield* Effect.context<Database>()

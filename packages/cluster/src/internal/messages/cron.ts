@@ -25,7 +25,7 @@ import { makeIsPassedOver } from "./cronOrder.ts"
 import * as CronZone from "./cronZone.ts"
 import { CurrentMessage, type Guard, type Handlers, type Message } from "./entities.ts"
 import { updateOf } from "./requestUpdates.ts"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { RawDatabase } from "@distri/core/unstable/database/node/RawDatabase"
 
 type Write = (operations: ReadonlyArray<SingleOperation>) => Effect.Effect<void, WriteError>
 
@@ -146,7 +146,7 @@ const describeTimes = (times: ReadonlyArray<Date>): string => {
 }
 
 const makeWriter = Effect.fnUntraced(function* ({ fence }: Ownership) {
-  const { documents } = withoutGate(yield* Database)
+  const { documents } = yield* RawDatabase
   const replies = yield* open(Replies)
   // A run may make the same write several times, so each takes a receipt that this attempt has not.
   return ({ id: request, shard, used: taken }: Message): Write =>

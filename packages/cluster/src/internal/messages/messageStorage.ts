@@ -40,7 +40,7 @@ import type { MessageReads } from "./messageReads.ts"
 import { troubleFields, updateOf } from "./requestUpdates.ts"
 import type * as Screening from "./screening.ts"
 import { guardReads } from "./unreadable.ts"
-import { withoutGate } from "@distri/core/database/node/guardWrite"
+import { RawDatabase } from "@distri/core/unstable/database/node/RawDatabase"
 import { CurrentReplay } from "../journal/replay.ts"
 
 const { Duplicate, Success } = MessageStorage.SaveResultEncoded
@@ -56,7 +56,7 @@ export type Messages = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { deletion, reads } = options
-  const { documents } = withoutGate(yield* Database)
+  const { documents } = yield* RawDatabase
   // An operator on another node may have ended it. A caller on this node then has to look into the storage.
   const onHeldEnded = (id: string): Effect.Effect<void> =>
     base.unregisterReplyHandler(Snowflake.Snowflake(id))

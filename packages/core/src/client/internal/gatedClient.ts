@@ -4,12 +4,14 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { CallRequest } from "../../database/caller/Gate.ts"
 import {
+  anyone,
   type Entrance,
   gatedDocuments,
   gatedTransaction,
   outside,
   passing
 } from "../../database/caller/internal/gated.ts"
+import { derive } from "../../database/caller/internal/memberTable.ts"
 import * as Collection from "../../database/collection/Collection.ts"
 import type { FullClient } from "../Client.ts"
 import { Link } from "./nodeLink.ts"
@@ -23,40 +25,46 @@ export const ofOwnClient: Entrance = {
 
 export const gatedClient = (entrance: Entrance, client: FullClient): FullClient => {
   /** `requestOf` takes the arguments of `method`. */
-  const gated = <F>(method: F, requestOf: RequestOf) =>
-    ((...args: Array<never>) =>
-      passing(
-        entrance,
-        (gate) => gate.options.usedBy(...requestOf(...args)),
-        () => (method as (...args: Array<never>) => Effect.Effect<unknown>)(...args)
-      )) as F
-  const streaming = <F>(method: F, requestOf: RequestOf) => {
-    const open = gated(
-      (...args: Array<never>) =>
-        Effect.succeed((method as (...args: Array<never>) => Stream.Stream<unknown>)(...args)),
-      requestOf
-    )
-    return ((...args: Array<never>) => Stream.unwrap(open(...args))) as F
-  }
+  const gated =
+    (requestOf: RequestOf) =>
+    <F>(method: F) =>
+      ((...args: Array<never>) =>
+        passing(
+          entrance,
+          (gate) => gate.options.usedBy(...requestOf(...args)),
+          () => (method as (...args: Array<never>) => Effect.Effect<unknown>)(...args)
+        )) as F
+  const streaming =
+    (requestOf: RequestOf) =>
+    <F>(method: F) => {
+      const open = gated(requestOf)((...args: Array<never>) =>
+        Effect.succeed((method as (...args: Array<never>) => Stream.Stream<unknown>)(...args))
+      )
+      return ((...args: Array<never>) => Stream.unwrap(open(...args))) as F
+    }
   const documents = gatedDocuments(entrance, client.documents)
-  return {
-    ...client,
-    documents,
-    collection: (collection) => Collection.over(documents, collection),
-    transaction: gatedTransaction(entrance, client.transaction),
-    call: gated(client.call, byType),
-    upload: gated(client.upload, byType),
-    stream: streaming(client.stream, byType),
-    sendData: gated(client.sendData, (data, service) => [service, { data, params: [] }]),
-    sendDataWithParams: gated(client.sendDataWithParams, (data, service, params) => [
-      service,
-      { data, params }
-    ]),
-    streamData: streaming(client.streamData, (data, service, options) => [
+  return derive(client, {
+    documents: () => documents,
+    collection: () => (collection) => Collection.over(documents, collection),
+    transaction: (run) => gatedTransaction(entrance, run),
+    call: gated(byType),
+    upload: gated(byType),
+    stream: streaming(byType),
+    sendData: gated((data, service) => [service, { data, params: [] }]),
+    sendDataWithParams: gated((data, service, params) => [service, { data, params }]),
+    streamData: streaming((data, service, options) => [
       service,
       { data, params: Object(options).params ?? [] }
-    ])
-  }
+    ]),
+    // A query passes the gate on the node that runs it.
+    live: anyone,
+    subscribe: anyone,
+    // These show no document.
+    synced: anyone,
+    collectStats: anyone,
+    registerNode: anyone,
+    nodes: anyone
+  })
 }
 
 type RequestOf = (...args: Array<never>) => [service: string, request: CallRequest]

@@ -4,7 +4,6 @@ import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Collection from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
-import { Database } from "../../database/node/Database.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
@@ -12,7 +11,7 @@ import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
 import { transportOf } from "../../transport/Transport.ts"
 import { DenyListEntries } from "../AccessServices.ts"
 import * as NodePart from "../NodePart.ts"
-import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 
 /** After this long, a node starts serving even if its collections are not created. */
 const createTimeout = "30 seconds"
@@ -33,7 +32,7 @@ export const createCollections = Effect.fnUntraced(function* (
   if (collections.length === 0) return
   const creation = yield* ensure(collections)
   if (!hasCaughtUp) return
-  const stage = creationStage(withoutGate(yield* Database).documents)
+  const stage = creationStage((yield* RawDatabase).documents)
   ;(yield* CurrentStart).stage = stage
   yield* Effect.timeoutOrElse(Fiber.join(creation), {
     duration: createTimeout,
@@ -59,7 +58,7 @@ const creationStage = (documents: Documents): Effect.Effect<Step> =>
 
 /** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
 export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
-  const { documents, host, missingIndexes } = withoutGate(yield* Database)
+  const { documents, host, missingIndexes } = yield* RawDatabase
   return yield* Effect.forEach(
     collections,
     (collection) =>

@@ -23,7 +23,7 @@ import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { layerRaftTransport } from "../NodeCall.ts"
 import { ReplicaStats } from "../ReplicaStats.ts"
 import { isRunning } from "./otherNodes.ts"
-import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 
 /**
  * Returns the next chunk of a snapshot for the node `reader`: an empty one if none is ready yet, and null once all
@@ -43,7 +43,7 @@ const readerTimeout = "5 minutes"
 const gone = new Unavailable({ reason: "SnapshotGone" })
 
 const copyHandler = Effect.gen(function* () {
-  const { backup, barrier, integrity } = withoutGate(yield* Database)
+  const { backup, barrier, integrity } = yield* RawDatabase
   const { status } = yield* LogMember
   const senders = yield* FiberMap.make<string>()
   const queues = new Map<string, Queue.Queue<Uint8Array | null, Unavailable>>()

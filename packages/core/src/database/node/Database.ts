@@ -40,7 +40,7 @@ import type { Integrity } from "./Integrity.ts"
 import * as Aggregations from "./internal/aggregations.ts"
 import * as BuildSteps from "./internal/buildSteps.ts"
 import * as Changes from "./internal/changes.ts"
-import { copying, withCopies } from "./internal/copies.ts"
+import { copying } from "./internal/copies.ts"
 import { checkedDocuments } from "../collection/internal/checkedDocuments.ts"
 import { usingInTransactions, withOnUse } from "../collection/internal/uses.ts"
 import { buildStatuses, collectionInfos, describeCollection } from "./internal/descriptions.ts"
@@ -68,7 +68,7 @@ import * as Watch from "./internal/watch.ts"
 import * as Writes from "./internal/writes.ts"
 import type { RunTransaction } from "../collection/Transaction.ts"
 import type { WatchPoll, WatchReply } from "../protocol/WatchPoll.ts"
-import { withGate } from "./internal/gatedDatabase.ts"
+import { publicDatabase } from "./internal/gatedDatabase.ts"
 
 /**
  * @category models
@@ -245,7 +245,7 @@ export class Database extends Context.Service<
   ): Layer.Layer<Database, never, ReplicatedLog | Halt | SecureRandom.SecureRandom> =>
     Layer.effect(
       Database,
-      make(options).pipe(Effect.flatMap(withSpans), Effect.map(withCopies), Effect.map(withGate))
+      make(options).pipe(Effect.flatMap(withSpans), Effect.map(publicDatabase))
     )
 }
 

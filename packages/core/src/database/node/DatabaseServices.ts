@@ -6,7 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { CollectionNotFound } from "@distri/store/command/Refusal"
 import type { UserOperation } from "@distri/store/command/Command"
 import type { Found } from "@distri/store/command/Result"
-import { Database } from "./Database.ts"
+import type { Database } from "./Database.ts"
 import { DatabaseServicesV2 } from "../protocol/DatabaseServicesV2.ts"
 import {
   AddDocument,
@@ -27,8 +27,7 @@ import {
 } from "../protocol/DocumentServices.ts"
 import { makeHandlersV2 } from "./DatabaseServicesV2.ts"
 import { makeHandlers as makeQueryHandlers } from "./QueryServices.ts"
-import { withoutCopies } from "./internal/copies.ts"
-import { withoutGate } from "./internal/gatedDatabase.ts"
+import { UncopiedDatabase } from "./RawDatabase.ts"
 import { isListed, isSystemCollection } from "./internal/systemCollections.ts"
 import { makeWriteHandlers } from "./internal/writeHandlers.ts"
 import type { Principal } from "../../rpc/Access.ts"
@@ -66,7 +65,7 @@ export class DatabaseServices extends RpcGroup.make(
   /** Serves this node's database. */
   static readonly layer = DatabaseServices.toLayer(
     Effect.gen(function* () {
-      const database = hideSystemCollections(withoutCopies(withoutGate(yield* Database)))
+      const database = hideSystemCollections(yield* UncopiedDatabase)
       const { documents, getAll, getNow, poll: pollWatch } = database
       const { execute, executeAll, openSession } = makeWriteHandlers(database)
 

@@ -15,7 +15,6 @@ import * as Semaphore from "effect/Semaphore"
 import * as Tree from "@distri/store/tree/Tree"
 import { date } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
-import { Database } from "../../database/node/Database.ts"
 import {
   FileRecords,
   freeNow,
@@ -23,7 +22,7 @@ import {
   Holds,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
-import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
 import type { Documents, Page } from "../../database/protocol/Documents.ts"
 import { StorageUnavailable } from "../../database/protocol/StoredFile.ts"
@@ -54,7 +53,7 @@ export type CatchUp = Effect.Success<ReturnType<SaveMentioned>>
  * that were mentioned since, for as long as the scope lasts. One search runs at a time.
  */
 export const make = Effect.gen(function* () {
-  const { documents, host } = withoutGate(yield* Database)
+  const { documents, host } = yield* RawDatabase
   let current: Search | undefined
   host!.onChanges({
     push: (_, changes) => {

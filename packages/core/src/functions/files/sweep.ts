@@ -28,7 +28,7 @@ import type { Documents, Found } from "../../database/protocol/Documents.ts"
 import { idLength } from "../../database/protocol/StoredFile.ts"
 import { isFault, leaderTask } from "../../log/leaderTask.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
-import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import { mentionedIds } from "./mentionedIds.ts"
 import * as Mentions from "./mentions.ts"
 
@@ -77,7 +77,7 @@ const resultOrFault = <A, E extends { readonly _tag: string }>(work: Effect.Effe
 
 /** Returns whether work is left. */
 const round = Effect.fnUntraced(function* (keepMs: number, collect: ReturnType<typeof collector>) {
-  const { documents } = withoutGate(yield* Database)
+  const { documents } = yield* RawDatabase
   const update = { _tag: "UpdateDocument", ...cursor, upsert: true } as const
   // Only a write tells the time of an idle log.
   const { found } = yield* documents.execute({

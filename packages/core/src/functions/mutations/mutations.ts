@@ -4,17 +4,16 @@ import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
-import { Database } from "../../database/node/Database.ts"
 import { Keyring } from "../Keyring.ts"
 import { Spread } from "../pure/Spread.ts"
 import * as HotKeys from "./hotKeys.ts"
 import * as Secrecy from "./secrecy.ts"
 import * as SharedCommits from "./sharedCommits.ts"
-import { withoutGate } from "../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../database/node/RawDatabase.ts"
 
 export class Mutations extends Context.Service<Mutations>()("@distri/core/functions/Mutations", {
   make: Effect.fnUntraced(function* (kind?: HotKeys.Kind) {
-    const database = withoutGate(yield* Database)
+    const database = yield* RawDatabase
     const host = database.host!
     const random = yield* SecureRandom.SecureRandom
     const clock = yield* Clock.Clock

@@ -12,13 +12,13 @@ import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
-import { Database } from "../../../database/node/Database.ts"
+import type { Database } from "../../../database/node/Database.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"
 import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { Topics } from "../../../functions/Topics.ts"
-import { withoutGate } from "../../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 import { Ambiguous } from "../../../log/ReplicatedLog.ts"
 import type * as Service from "../../../rpc/Service.ts"
 import * as Sha256 from "../../../sha256.ts"
@@ -41,7 +41,7 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
     Effect.gen(function* () {
       const byName = new Map(collections.map((each) => [each.collection, each]))
       const { offered } = yield* Topics
-      const database = withoutGate(yield* Database)
+      const database = yield* RawDatabase
       const context = yield* Effect.context<never>()
       // Most nodes never get an edit.
       const runner = yield* Effect.cached(

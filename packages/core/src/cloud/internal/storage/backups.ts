@@ -11,7 +11,6 @@ import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
-import { Database } from "../../../database/node/Database.ts"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import type { History } from "../../../storage/History.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
@@ -19,7 +18,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
 import { type Claim, monotonicMs } from "./claim.ts"
-import { withoutGate } from "../../../database/node/internal/gatedDatabase.ts"
+import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
@@ -115,7 +114,7 @@ const take = Effect.fnUntraced(function* (
   const name = StoredBackups.nameOf(DateTime.formatIso(DateTime.makeUnsafe(atMs)), cloud)
   const keys = StoredBackups.keysOf(name)
   yield* Effect.logInfo(`taking the backup ${name}`)
-  const { version } = yield* storage.put(keys.bytes, withoutGate(yield* Database).backup).pipe(
+  const { version } = yield* storage.put(keys.bytes, (yield* RawDatabase).backup).pipe(
     Effect.andThen(Backup.verify(storage.get(keys.bytes), keys.bytes)),
     Effect.tapError(() => Effect.ignore(storage.delete(keys.bytes)))
   )

@@ -8,6 +8,7 @@ import { Acting, CurrentPlace, type Named, type Place } from "../../../rpc/Actor
 import type { RunTransaction, Transaction } from "../../collection/Transaction.ts"
 import type { Documents, Queries } from "../../protocol/Documents.ts"
 import type { Gate, Used, Visible } from "../Gate.ts"
+import { derive } from "./memberTable.ts"
 
 /** How one client or database finds its gate. */
 export interface Entrance {
@@ -62,6 +63,15 @@ export const gatedMethod = <F extends Method>(entrance: Entrance, method: F, sub
       () => method(...args)
     )) as unknown as F
 
+/** The decision for a member that needs no gate. */
+export const anyone = <Member>(member: Member): Member => member
+
+/** The decision for a method that no rule can narrow: see `gatedMethod`. */
+export const wholeCollections =
+  (entrance: Entrance) =>
+  <F extends Method>(method: F) =>
+    gatedMethod(entrance, method)
+
 const gatedStream = <F extends (...args: Array<any>) => Stream.Stream<unknown, unknown>>(
   entrance: Entrance,
   method: F
@@ -94,32 +104,33 @@ export const gatedDocuments = <E>(
         read
       )
     })
-  return {
-    ...documents,
-    get: (collection, id, options) =>
+  return derive(documents, {
+    get: (get) => (collection, id, options) =>
       reading(collection, (visible) =>
         Effect.mapEager(
-          documents.get(collection, id, options),
+          get(collection, id, options),
           Option.filter((found) => visible.has(found))
         )
       ),
-    read: (query, options) =>
-      reading(query?.collection, (visible) => documents.read(visible.narrow(query), options)),
-    count: (collection, filter, options) =>
+    read: (read) => (query, options) =>
+      reading(query?.collection, (visible) => read(visible.narrow(query), options)),
+    count: (count) => (collection, filter, options) =>
       reading(collection, (visible) =>
-        documents.count(collection, visible.narrow({ filter }).filter, options)
+        count(collection, visible.narrow({ filter }).filter, options)
       ),
-    aggregate: (query, options) =>
-      reading(query?.collection, (visible) => documents.aggregate(visible.narrow(query), options)),
-    distinct: (collection, path, filter, options) =>
+    aggregate: (aggregate) => (query, options) =>
+      reading(query?.collection, (visible) => aggregate(visible.narrow(query), options)),
+    distinct: (distinct) => (collection, path, filter, options) =>
       reading(collection, (visible) =>
-        documents.distinct(collection, path, visible.narrow({ filter }).filter, options)
+        distinct(collection, path, visible.narrow({ filter }).filter, options)
       ),
-    explain: gatedMethod(entrance, documents.explain),
-    execute: gatedMethod(entrance, documents.execute),
-    watch: gatedStream(entrance, documents.watch),
-    live: gatedStream(entrance, documents.live)
-  }
+    explain: wholeCollections(entrance),
+    execute: wholeCollections(entrance),
+    watch: (watch) => gatedStream(entrance, watch),
+    live: (live) => gatedStream(entrance, live),
+    describe: anyone,
+    builds: anyone
+  })
 }
 
 /** Asks at each step, since the actor may change inside the body. */
@@ -128,7 +139,7 @@ export const gatedTransaction =
   (body, options) =>
     transaction((tx) => body(gatedSteps(entrance, tx)), options)
 
-const gatedSteps = (entrance: Entrance, tx: Transaction): Transaction => ({
+const gatedSteps = (entrance: Entrance, tx: Transaction): Required<Transaction> => ({
   collection: (definition) => {
     const methods = tx.collection(definition)
     const gated = Record.map(methods as unknown as Record<string, Method>, (method) =>

@@ -1,23 +1,102 @@
-/** Puts the node's `Gate` before the `Database` that its program gets (AC8). */
+/** Derives the `Database` that a program gets: who may use each member (AC8), and what it copies (DB49). */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Record from "effect/Record"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
+import { copy } from "@distri/store/value/Copy"
 import { anyCollection, type Gate } from "../../caller/Gate.ts"
 import {
+  anyone,
   type Entrance,
   gatedDocuments,
   gatedMethod,
   gatedTransaction,
-  outside
+  outside,
+  wholeCollections
 } from "../../caller/internal/gated.ts"
+import { derive, type Row, type Table } from "../../caller/internal/memberTable.ts"
 import type { Database } from "../Database.ts"
+import { rawOf, sources } from "../RawDatabase.ts"
+import { copiedDocuments, copying, mapping, needsNoCopy } from "./copies.ts"
 import { isSystemCollection } from "./systemCollections.ts"
 
 type Service = Database["Service"]
 
-const ungated = new WeakMap<Service, Service>()
+export type Decisions<S> = {
+  readonly [Name in keyof S]-?: {
+    readonly access: Row<NonNullable<S[Name]>>
+    readonly copy: Row<NonNullable<S[Name]>>
+  }
+}
 
-/** For the node's own parts, whose callers have passed the gate or the option `database`. */
-export const withoutGate = (database: Service): Service => ungated.get(database) ?? database
+export const publicDatabase = (uncopied: Service): Service => {
+  const { gate } = uncopied.host!
+  const decisions = decisionsOf(gate)
+  const column = (name: "access" | "copy") =>
+    Record.map(decisions, (row) => row[name]) as Table<Service>
+  const raw = derive(uncopied, column("copy"))
+  const database = gate.isGuarding ? derive(raw, column("access")) : raw
+  for (const each of [raw, database]) sources.set(each, { raw, uncopied })
+  return database
+}
+
+const decisionsOf = (gate: Gate): Decisions<Service> => {
+  const entrance = entranceOf(gate)
+  const usesDocuments = { access: wholeCollections(entrance), copy: copying }
+  const showsNoDocument = { access: anyone, copy: needsNoCopy }
+  const wholeDatabase = <A, E>(stream: Stream.Stream<A, E>) =>
+    Stream.unwrap(gatedMethod(entrance, () => Effect.succeed(stream), anyCollection)())
+  return {
+    documents: {
+      access: (documents) => gatedDocuments<never>(entrance, documents),
+      copy: copiedDocuments
+    },
+    transaction: { access: (run) => gatedTransaction<never>(entrance, run), copy: needsNoCopy },
+    executeForRemoteCaller: usesDocuments,
+    executeFromAfar: usesDocuments,
+    preview: usesDocuments,
+    getAll: usesDocuments,
+    poll: usesDocuments,
+    executeAll: {
+      // Its commands are encoded, so they may name any collection.
+      access: (executeAll) =>
+        gatedMethod(entrance, executeAll, { collection: [...gate.options.ruled, anyCollection] }),
+      copy: (executeAll) => mapping(executeAll, (results) => results.map(Result.map(copy)))
+    },
+    getNow: {
+      // Its caller then takes `documents.get`.
+      access:
+        (getNow) =>
+        (name, ...rest) =>
+          isSystemCollection(name) ? getNow(name, ...rest) : undefined,
+      copy:
+        (getNow) =>
+        (...args) =>
+          getNow(...args)?.pipe(Effect.mapEager(Option.map(copy)))
+    },
+    backup: { access: wholeDatabase, copy: needsNoCopy },
+    localBackup: { access: wholeDatabase, copy: needsNoCopy },
+    // The replica itself. `db`, which reads through it, asks the gate and copies.
+    host: { access: anyone, copy: needsNoCopy },
+    // Shows ids and revisions. It runs in no fiber, so it has no actor.
+    follow: { access: anyone, copy: needsNoCopy },
+    reserve: showsNoDocument,
+    openSession: showsNoDocument,
+    version: showsNoDocument,
+    versionNow: showsNoDocument,
+    time: showsNoDocument,
+    barrier: showsNoDocument,
+    running: showsNoDocument,
+    integrity: showsNoDocument,
+    usage: showsNoDocument,
+    fullness: showsNoDocument,
+    slowQueries: showsNoDocument,
+    missingIndexes: showsNoDocument,
+    collections: showsNoDocument,
+    digest: showsNoDocument
+  }
+}
 
 const entranceOf = (gate: Gate): Entrance => ({ gateIn: () => gate, place: outside, narrows: true })
 
@@ -27,32 +106,5 @@ export const mayWrite = ({ host }: Service, operations: ReadonlyArray<unknown>) 
     ? gatedMethod(entranceOf(host.gate), () => Effect.void, { operations })()
     : Effect.void
 
-export const withGate = (database: Service): Service => {
-  const { gate } = database.host!
-  if (!gate.isGuarding) return database
-  const entrance = entranceOf(gate)
-  const execute = gatedMethod(entrance, database.executeForRemoteCaller)
-  const whole = <A, E>(stream: Stream.Stream<A, E>) =>
-    Stream.unwrap(gatedMethod(entrance, () => Effect.succeed(stream), anyCollection)())
-  const { localBackup } = database
-  const gated: Service = {
-    ...database,
-    documents: gatedDocuments<never>(entrance, database.documents),
-    transaction: gatedTransaction<never>(entrance, database.transaction),
-    executeForRemoteCaller: execute,
-    executeFromAfar: execute,
-    executeAll: gatedMethod(entrance, database.executeAll, {
-      collection: [...gate.options.ruled, anyCollection]
-    }),
-    preview: gatedMethod(entrance, database.preview),
-    getAll: gatedMethod(entrance, database.getAll),
-    // Its caller then takes `documents.get`.
-    getNow: (name, ...rest) =>
-      isSystemCollection(name) ? database.getNow?.(name, ...rest) : undefined,
-    poll: gatedMethod(entrance, database.poll),
-    backup: whole(database.backup),
-    ...(localBackup && { localBackup: whole(localBackup) })
-  }
-  ungated.set(gated, database)
-  return gated
-}
+/** @deprecated Wrap the code in `asSystem`. Distri's own parts use `RawDatabase`. */
+export const withoutGate = rawOf
