@@ -39,8 +39,8 @@ export const openPage = Effect.gen(function* () {
     (browser) => Effect.promise(() => browser.close())
   )
   const page = yield* Effect.promise(async () => (await browser.newContext()).newPage())
-  // The test's own timeout applies.
-  page.setDefaultTimeout(0)
+  // Unlike the timeout of a test, this one names the step that hangs.
+  page.setDefaultTimeout(150_000)
   const problems: Array<string> = []
   page.on("pageerror", ({ message }) => problems.push(message))
   page.on("request", (request) => {

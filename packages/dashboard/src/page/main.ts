@@ -5,7 +5,7 @@ import { showInTab, statusTools, verdictBand } from "./header.ts"
 import { loginView, takeTokenFromLink } from "./login.ts"
 import { destinationOf, navigationBar } from "./navigation.ts"
 import { currentVerdict, live, needsLogin, pollUntilUnauthorized } from "./poll.ts"
-import { currentRoute, type Page, type Route } from "./router.ts"
+import { currentRoute, followAddress, type Page, type Route } from "./router.ts"
 import { errorMessage, preformatted } from "./widgets.ts"
 
 let open: { name: string; page: Page; controller: AbortController } | undefined
@@ -84,6 +84,7 @@ const markVisit = () => {
 const onAddressChanged = ({ oldURL }: HashChangeEvent) => {
   // If a link with a token is opened in this tab, only the fragment changes, and the browser does not reload.
   if (takeTokenFromLink(new URL(oldURL).hash)) return location.reload()
+  followAddress()
   const isNew = markVisit()
   const isOtherPage = open?.name !== currentRoute().page
   const focused = document.activeElement
@@ -95,6 +96,7 @@ const onAddressChanged = ({ oldURL }: HashChangeEvent) => {
 }
 
 takeTokenFromLink()
+followAddress()
 markVisit()
 addEventListener("hashchange", onAddressChanged)
 document.addEventListener("visibilitychange", redraw)

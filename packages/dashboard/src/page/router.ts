@@ -28,10 +28,21 @@ export const href = (segments: ReadonlyArray<string>, query: Query = {}) => {
 
 export const navigate = (...target: Parameters<typeof href>) => {
   location.hash = href(...target)
+  followAddress()
+}
+
+let fragment = ""
+
+/**
+ * Makes the address the current route. The browser changes it before it sends `hashchange`. A redraw in between must
+ * still show the old route, or the handler of that event could not tell that the focus has to move (DA26).
+ */
+export const followAddress = () => {
+  fragment = location.hash
 }
 
 export const currentRoute = (): Route => {
-  const [, pathText = "", queryText] = /^#\/([^?]*)\??(.*)/s.exec(location.hash) ?? []
+  const [, pathText = "", queryText] = /^#\/([^?]*)\??(.*)/s.exec(fragment) ?? []
   const [page, ...path] = pathText.split("/").map(decode)
   return { page: page || "health", path, query: new URLSearchParams(queryText) }
 }
