@@ -70,3 +70,35 @@ test("[RF8] a user names only what they may read, and their delete cascades past
   yield* call(Run, db(Tickets).delete("ada"))
   assert.equal(yield* call(Look, db(Replies).count(), "amy"), 0)
 })
+
+class Roles extends Collection.make("roles", {
+  document: Schema.Struct({
+    _id: Schema.String,
+    role: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("admin")))
+  })
+}) {}
+
+const notAdmin = () => Effect.succeed({ role: { $ne: "admin" } })
+
+test("[AC4] a rule sees the default that an unset brings back", function* () {
+  const rules = Roles.rules(Me, { read: notAdmin, write: notAdmin })
+  const { call, store } = yield* start(
+    Layer.mergeAll(lookup, Tickets.rules(Me, { read: inOrgs }), rules)
+  )
+  yield* store(db(Roles).add({ _id: "ada", role: "guest" }))
+  assert.equal(yield* call(Run, db(Roles).update("ada", { unset: ["role"] })), "NotAuthorized")
+})
+
+const ifHasReplied = ({ id }: { readonly id: string }) =>
+  Effect.map(db(Replies).count({ by: id }), (count) => count > 0 && {})
+
+test("[AC5] a rule sees what a cascade of its own run has deleted", function* () {
+  const policy = Layer.mergeAll(
+    lookup,
+    Tickets.rules(Me, { read: ifHasReplied, write: own }),
+    Replies.rules(Me, { read: own })
+  )
+  const { call, store } = yield* start(policy, { collections: [Sessions, Seats, Tickets, Replies] })
+  yield* store(db(Replies).add({ _id: "r", ticket: "ada", by: "ada" }))
+  assert.equal(yield* call(Run, Effect.andThen(db(Tickets).delete("ada"), db(Tickets).count())), 0)
+})
