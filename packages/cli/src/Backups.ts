@@ -10,6 +10,7 @@ import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import * as BackupSource from "./backupSource.ts"
 import { atNode, clientLayer, hasClientKey, withClient } from "./Connection.ts"
+import { unchecked } from "./db/checks.ts"
 import * as Files from "./Files.ts"
 import {
   argument,
@@ -34,6 +35,7 @@ import {
 import { print, StandardStreams, failCommand, type UserError, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
 import * as Filtered from "./restore/filtered.ts"
+import * as Whole from "./restore/whole.ts"
 
 const countDocuments = (collections: Backup.Summary["collections"]) =>
   sumAll(collections.map(({ count }) => count))
@@ -119,7 +121,12 @@ const restoreFlags = {
   drop: booleanFlag(
     "drop",
     "Also deletes the documents that the backup lacks: of each collection, or of the matches of --filter"
-  )
+  ),
+  restoreAccess: booleanFlag(
+    "restore-access",
+    "Lets a partial restore bring back memberships, roles, invitations, sessions, API keys and passwords, even revoked ones"
+  ),
+  unchecked
 }
 
 type RestoreFlags = Command.Command.Config.Infer<typeof restoreFlags>
@@ -171,15 +178,12 @@ export const restore = Command.make(
         if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
       const selected = collections.filter(({ name }) => all || names.includes(name))
       if (part !== undefined) {
-        const how = { ...part, yes, drop: options.drop, keeps: options.onConflict === "keep" }
-        return yield* Effect.provide(
-          Filtered.restore(collections, all ? known : names, how),
-          clientLayer
-        )
+        const how = { ...part, ...options, yes, keeps: options.onConflict === "keep" }
+        return yield* Effect.provide(Filtered.restore(collections, names, how), clientLayer)
       }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
-        options
+        { ...options, all }
       )
     },
     Effect.scoped,
@@ -268,14 +272,9 @@ export const prepareFolder = Effect.fnUntraced(function* <E, R>(
 
 const restoreIntoRunningCloud = Effect.fnUntraced(function* (
   collections: ReadonlyArray<Backup.Collection<UserError>>,
-  options: Backup.RestoreOptions
+  options: Whole.Options
 ) {
-  const { documents } = yield* Client
-  const results = yield* Progress.counter("restoring", countDocuments(collections)).pipe(
-    Effect.flatMap((onProgress) =>
-      Backup.restore(documents, collections, { ...options, onProgress })
-    ),
-    Effect.scoped,
+  const results = yield* Whole.restore(collections, options).pipe(
     Effect.catchTags({
       NotAuthorized: ({ message }) =>
         Effect.flatMap(hasClientKey, (isClient) =>

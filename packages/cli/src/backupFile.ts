@@ -2,10 +2,13 @@
 import { Backup } from "@distri/core"
 import { Load } from "@distri/core/rpc/Load"
 import * as Sha256 from "@distri/core/sha256"
+import { FileRecords } from "@distri/core/unstable/database/node/internal/fileRecords"
 import * as NodeLoad from "@distri/node/NodeLoad"
 import * as Chunks from "@distri/store/snapshot/Chunks"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import * as Base from "@distri/store/state/Base"
 import { uniqueValues } from "@distri/store/state/Indexes"
+import * as Tree from "@distri/store/tree/Tree"
 import * as Packed from "@distri/store/value/Packed"
 import type { Document } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
@@ -88,18 +91,17 @@ export const openCollections = Effect.fnUntraced(function* (file: string, source
   })
   const bytes = Progress.ofBytes(Files.read(path), "verifying", yield* Files.sizeOf(path))
   const verified = yield* Backup.decode(bytes, Files.inputNameOf(file), verifier)
+  const read = (name: string, count: number) => documentsOf(path, offsets.get(name)!, name, count)
+  const records = Tree.get(verified.state.collections, FileRecords.collection)
   return Backup.summaryOf(verified).collections.map((collection): Backup.Collection<UserError> => ({
     ...collection,
-    documents: documentsOf(path, offsets.get(collection.name)!, collection)
+    documents: read(collection.name, collection.count),
+    ...(records && { files: read(FileRecords.collection, Base.size(records)) })
   }))
 })
 
 /** The record of the collection is in the chunk at `offset`, and its documents follow it. */
-const documentsOf = (
-  file: string,
-  offset: number,
-  { count, name }: Backup.Summary["collections"][number]
-) =>
+const documentsOf = (file: string, offset: number, name: string, count: number) =>
   Stream.suspend(() => {
     const documents: Array<Document> = []
     let isInside = false

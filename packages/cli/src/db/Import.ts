@@ -4,7 +4,7 @@
  * The file is streamed once to check it and once to write it, so a mistake in its last line leaves the
  * collection untouched (CM5). A pipe is copied to a temporary file first.
  */
-import { bulkLoad, Client, type LoadOptions } from "@distri/core"
+import { bulkLoad, type LoadOptions } from "@distri/core"
 import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import { Refusal } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
@@ -29,6 +29,8 @@ import { collection, createIfMissing } from "./Arguments.ts"
 import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf, respell } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
+import { listChecked } from "./dataPath.ts"
+import * as Loading from "./loading.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<LocatedDocument, UserError>
@@ -248,9 +250,16 @@ const load = Effect.fnUntraced(
     { total, withoutId }: Effect.Success<ReturnType<typeof validateAndCount>>,
     { onConflict, unchecked }: Pick<LoadOptions, "onConflict"> & { readonly unchecked: boolean }
   ) {
-    const { documents } = yield* Client
-    if (!unchecked && (yield* hasSchema(collection))) yield* checkRecords(collection, records)
-    yield* createIfMissing(collection)
+    const checked = yield* listChecked([collection], unchecked)
+    const documents = yield* Loading.prepare(checked, [{ name: collection, items: records }], {
+      origin: "import",
+      onConflict: onConflict ?? "fail"
+    })
+    if (!checked.has(collection)) {
+      // Nodes of an earlier release can check only the schema.
+      if (!unchecked && (yield* hasSchema(collection))) yield* checkRecords(collection, records)
+      yield* createIfMissing(collection)
+    }
     yield* announce(`imports ${plural(total, "document")} into "${collection}"`)
     if (withoutId > 0)
       yield* note(

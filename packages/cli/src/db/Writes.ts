@@ -6,8 +6,6 @@ import {
   UpdateDocuments,
   type UserOperation
 } from "@distri/store/command/Command"
-import { matchesMax } from "@distri/store/command/Limits"
-import type { Written } from "@distri/store/command/Result"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import * as Command from "effect/cli/Command"
@@ -16,11 +14,13 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { withClient } from "../Connection.ts"
 import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../Flags.ts"
-import { describe, formatNumber, note, notFound, plural, report } from "../Output.ts"
+import { describe, formatNumber, notFound, plural, report } from "../Output.ts"
 import { failCommand } from "../Program.ts"
-import * as Progress from "../Progress.ts"
 import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
-import { announce, checkUpdates, edit, hasSchema, unchecked } from "./checks.ts"
+import { askForYes, editAll } from "./byFilter.ts"
+import { announce, edit, unchecked } from "./checks.ts"
+import { listChecked } from "./dataPath.ts"
+import { fetchReferences } from "./deletions.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
@@ -37,7 +37,7 @@ const ifRevFlag = countFlag(
 
 const yes = booleanFlag(
   "yes",
-  "Confirms a change to many documents. Without it, the command only counts the documents"
+  "Confirms a change to many documents. Without it, the command only shows what it would change"
 )
 
 export const add = Command.make(
@@ -121,8 +121,13 @@ export const update = Command.make(
         return yield* failCommand(
           "--replace, --upsert, --if and --if-rev need an ID instead of --filter"
         )
-      const changesArgument = id
-      const counts = yield* updateAll(collection, filter, changesArgument, { unchecked, yes })
+      const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
+        _tag: "UpdateDocuments",
+        collection,
+        filter: yield* readObject("--filter", filter),
+        ...(yield* toChangeFields(yield* readObject("CHANGES", id)))
+      })
+      const counts = yield* editAll(operation, { unchecked, yes })
       return yield* report(
         counts,
         `updated ${formatNumber(counts.modified)} of ${plural(counts.matched, "matching document")}`
@@ -151,7 +156,7 @@ export const update = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    `Changes one document, or all that match a filter. Writes in atomic batches of up to 10,000 documents or 4 MiB. The operators are ${operators.join(", ")}`,
+    `Changes one document, or all that match a filter. Writes in atomic batches. The operators are ${operators.join(", ")}`,
     `distri db update users u1 '{"address.city":"Cairo"}'`,
     `distri db update products lamp '{"$inc":{"stock":-1}}' --if '{"stock":{"$gt":0}}'`,
     `distri db update orders '{"status":"open"}' --filter '{"status":"new"}' --yes`
@@ -161,49 +166,6 @@ export const update = Command.make(
 
 /** Detects a filter that was given as the ID, as is usual in MongoDB's shell. */
 const looksLikeFilter = (id = "") => /^\{(\s*\}|.*:)/s.test(id)
-
-/**
- * Updates all matches in batches. Each batch starts at the cursor of the previous one, so a document that
- * still matches after its update is not updated again.
- */
-const updateAll = Effect.fnUntraced(function* (
-  collection: string,
-  filterArgument: string,
-  changesArgument: string,
-  { unchecked, yes }: { readonly unchecked: boolean; readonly yes: boolean }
-) {
-  const filter = yield* readObject("--filter", filterArgument)
-  const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
-    _tag: "UpdateDocuments",
-    collection,
-    filter,
-    limit: matchesMax,
-    ...(yield* toChangeFields(yield* readObject("CHANGES", changesArgument)))
-  })
-  const total = yield* requireConfirmation("update", collection, filter, yes)
-  if (!unchecked && (yield* hasSchema(collection))) yield* checkUpdates(operation)
-  yield* announce(`updates ${plural(total, "document")} of "${collection}"`)
-  const progress = yield* Progress.counter("updating", total)
-  const counts = { matched: 0, modified: 0 }
-  const noteIfPartial = () =>
-    counts.matched === 0
-      ? Effect.void
-      : note(
-          `at least ${plural(counts.matched, "document")} already got the update, in the order of _id; exclude them if you repeat it`
-        )
-  let cursorField: { readonly cursor?: string } = {}
-  while (true) {
-    const { matched, modified, next }: Omit<Written, "_tag"> = yield* Effect.onError(
-      execute({ ...operation, ...cursorField }),
-      noteIfPartial
-    )
-    counts.matched += matched
-    counts.modified += modified
-    if (next === undefined) return counts
-    cursorField = { cursor: next }
-    yield* progress(matched)
-  }
-}, Effect.scoped)
 
 export const deleteCommand = Command.make(
   "delete",
@@ -223,59 +185,34 @@ export const deleteCommand = Command.make(
       )
     if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
       return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
-    const modified = yield* deleteAll(collection, yield* readObject("--filter", filter), yes)
+    const { modified } = yield* editAll(
+      { _tag: "DeleteDocuments", collection, filter: yield* readObject("--filter", filter) },
+      { unchecked, yes }
+    )
     yield* report({ modified }, `deleted ${plural(modified, "document")}`)
   }, suggestCollection)
 ).pipe(
   describe(
-    "Deletes one document, or all that match a filter. Writes in atomic batches of up to 10,000 documents",
+    "Deletes one document, or all that match a filter. Writes in atomic batches",
     "distri db delete users u1",
     `distri db delete orders --filter '{"status":"cancelled"}' --yes`
   ),
   withClient
 )
 
-/** Returns the number of documents that match. Without --yes, fails with that number in the message. */
-const requireConfirmation = Effect.fnUntraced(function* (
-  action: "update" | "delete",
-  collection: string,
-  filter: Fields,
-  yes: boolean
-) {
-  const count = yield* (yield* Client).documents.count(collection, filter)
-  return yes
-    ? count
-    : yield* failCommand(
-        `this would ${action} ${plural(count, "document")} of ${collection}; confirm with --yes`
-      )
-})
-
-const deleteAll = Effect.fnUntraced(function* (collection: string, filter: Fields, yes: boolean) {
-  const total = yield* requireConfirmation("delete", collection, filter, yes)
-  yield* announce(`deletes ${plural(total, "document")} of "${collection}"`)
-  const progress = yield* Progress.counter("deleting", total)
-  let deleted = 0
-  while (true) {
-    const { modified } = yield* execute({
-      _tag: "DeleteDocuments",
-      collection,
-      filter,
-      limit: matchesMax
-    })
-    deleted += modified
-    // Unlike an update, a delete has no limit in bytes, so a short batch is the last.
-    if (modified < matchesMax) return deleted
-    yield* progress(modified)
-  }
-}, Effect.scoped)
-
 export const drop = Command.make(
   "drop",
-  { collection, yes },
-  Effect.fnUntraced(function* ({ collection, yes }) {
-    yield* requireConfirmation("delete", collection, {}, yes)
+  { collection, yes, unchecked },
+  Effect.fnUntraced(function* ({ collection, ...flags }) {
+    const total = yield* (yield* Client).documents.count(collection)
+    const cascades =
+      (yield* fetchReferences).some(({ from, to }) => to === collection && from !== to) &&
+      (yield* listChecked([collection], flags.unchecked)).has(collection)
+    if (cascades) yield* editAll({ _tag: "DeleteDocuments", collection, filter: {} }, flags)
+    else if (!flags.yes) return yield* askForYes("delete", collection, total)
     yield* announce(`drops "${collection}"`)
-    const written = yield* execute({ _tag: "DeleteCollection", collection })
+    const dropped = yield* execute({ _tag: "DeleteCollection", collection })
+    const written = cascades ? { ...dropped, matched: total, modified: total } : dropped
     yield* report(written, `dropped ${collection} with ${plural(written.modified, "document")}`)
   }, suggestCollection)
 ).pipe(

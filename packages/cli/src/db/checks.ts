@@ -2,23 +2,16 @@
 import { Client } from "@distri/core"
 import { checkDocuments, editDocument, fetchShapes, noteEdit } from "@distri/core/client/editing"
 import { type Edit, formatIssues } from "@distri/core/cloud/EditServices"
-import type { UpdateDocuments } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
-import { updateInSteps } from "@distri/store/update/Update"
-import type { Document, Fields } from "@distri/store/value/Value"
-import * as Work from "@distri/store/Work"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { booleanFlag } from "../Flags.ts"
 import type { LocatedDocument } from "../formats/jsonRecords.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { streamDocuments } from "./Arguments.ts"
 
 export const unchecked = booleanFlag(
   "unchecked",
-  "Stores what does not fit the program's schema or its references"
+  "Works on the stored documents, without the program's schema, upgrades and reference checks"
 )
 
 const cure = "nothing was written; --unchecked stores it all the same"
@@ -55,28 +48,6 @@ export const checkRecords = <E>(collection: string, records: Stream.Stream<Locat
       )
     })
   )
-
-/** Tries the update on a copy of each match. One that the database refuses is left to it. */
-export const checkUpdates = Effect.fnUntraced(function* (operation: typeof UpdateDocuments.Type) {
-  const { collection, filter } = operation
-  const nowMs = yield* Clock.currentTimeMillis
-  const tryOn = (document: Fields) => {
-    const environment = { nowMs, isInsert: false, language: Language.latest }
-    const result = Work.finish(updateInSteps(document as Document, operation, environment))
-    return result._tag === "Updated" ? result.document : document
-  }
-  const matches = streamDocuments({ collection, filter }, Infinity, {})
-  yield* Stream.runForEach(inBatches(matches), (before) =>
-    Effect.gen(function* () {
-      const [misfit] = yield* checkDocuments(yield* Client, collection, before.map(tryOn), before)
-      if (misfit === undefined) return
-      const id = JSON.stringify(before[misfit.position]!["_id"])
-      yield* failCommand(
-        `${id} would not fit the schema of "${collection}": ${formatIssues(misfit.issues)}\n${cure}`
-      )
-    })
-  )
-})
 
 const inBatches = <A, E, R>(items: Stream.Stream<A, E, R>) =>
   Stream.grouped(Progress.ofItems(items, "checking"), 1000)

@@ -1,21 +1,25 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
 import { cleared, idsAt } from "@distri/core/functions/references/clearing"
+import { editByFilter } from "@distri/core/unstable/client/bulkEditing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import * as Struct from "effect/Struct"
 import { readObject } from "../db/Arguments.ts"
 import { listCascades, listReferences } from "../db/Cascades.ts"
+import { announce } from "../db/checks.ts"
+import { type Checked, listChecked } from "../db/dataPath.ts"
+import * as Deletions from "../db/deletions.ts"
 import { noteHints } from "../operator/Operator.ts"
 import { note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import * as Plan from "./plan.ts"
 import * as Upgrading from "./upgrading.ts"
+import * as Whole from "./whole.ts"
 
 export interface Options {
   readonly filter: Fields
@@ -25,6 +29,8 @@ export interface Options {
   /** Deletes the matches that the backup lacks. */
   readonly drop: boolean
   readonly yes: boolean
+  readonly restoreAccess: boolean
+  readonly unchecked: boolean
 }
 
 /** Before the long work on the backup begins. */
@@ -44,9 +50,10 @@ const changesOf = (plan: Plan.Plan, { drop, keeps }: Options) => {
 }
 type Changes = ReturnType<typeof changesOf>
 
+/** Without `named`, the filter applies to all collections. */
 export const restore = Effect.fnUntraced(function* (
   stored: ReadonlyArray<Plan.Source>,
-  names: ReadonlyArray<string>,
+  named: ReadonlyArray<string>,
   options: Options
 ) {
   if ((yield* listCascades).length > 0)
@@ -55,8 +62,12 @@ export const restore = Effect.fnUntraced(function* (
     )
   const [references, upgrade] = [yield* listReferences, yield* Upgrading.make]
   const all = stored.map((each) => ({ ...each, documents: upgrade(each.name, each.documents) }))
-  const selected = all.filter(({ name }) => names.includes(name))
-  const plans = yield* Plan.make({ ...options, all, selected, references, upgrade })
+  const selected = all.filter(({ name }) => named.length === 0 || named.includes(name))
+  const checked = yield* listChecked(
+    selected.map(({ name }) => name),
+    options.unchecked
+  )
+  const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
   const concerned = plans
     .map((plan) => changesOf(plan, options))
     .filter((each) => each.count + each.same.size + leftIn(each) > 0)
@@ -64,30 +75,88 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
-  yield* show(concerned)
-  const total = concerned.reduce((sum, { count }) => sum + count, 0)
+  const { consequences, mustWait } = yield* Deletions.follow(
+    checked,
+    concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
+    (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id))
+  )
+  const total = yield* show(concerned, consequences)
   if (total === 0) return yield* note("there is nothing to change")
+  yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
+  const load = yield* prepareLoad(checked, concerned)
   if (!options.yes)
     return yield* failCommand(`this would change ${plural(total, "document")}; confirm with --yes`)
-  yield* apply(concerned, options.filter, total)
+  yield* announce(`restores ${plural(total, "document")}`)
+  yield* Effect.gen(function* () {
+    const direct = concerned.reduce((sum, { count }) => sum + count, 0)
+    const onProgress = yield* Progress.counter("restoring", direct)
+    const deleting = { checked, filter: options.filter, onProgress }
+    // Most deletes go first, since such a document may have a unique key of the backup's.
+    yield* deleteNewer(concerned, deleting, (name, id) => !mustWait(name, id))
+    yield* load(onProgress)
+    yield* deleteNewer(concerned, deleting, mustWait)
+  }).pipe(Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
 })
 
-const hasMatches = ({ changed, foreign, missing, orphaned, same }: Plan.Plan) =>
-  [changed, foreign, missing, orphaned, same].some(({ size }) => size > 0)
+const hasMatches = ({ changed, foreign, missing, orphaned, same, withheld }: Plan.Plan) =>
+  [changed, foreign, missing, orphaned, same, withheld].some(({ size }) => size > 0)
 
-const leftIn = ({ changed, foreign, newer, orphaned, remove, replace }: Changes) =>
-  changed.size - replace.size + newer.size - remove.size + foreign.size + orphaned.size
+const leftIn = ({ changed, foreign, newer, orphaned, remove, replace, withheld }: Changes) =>
+  changed.size -
+  replace.size +
+  newer.size -
+  remove.size +
+  foreign.size +
+  orphaned.size +
+  withheld.size
 
-const show = Effect.fnUntraced(function* (all: ReadonlyArray<Changes>) {
-  const rows = all.map((each) => ({
-    collection: each.source.name,
-    add: each.missing.size,
-    replace: each.replace.size,
-    delete: each.remove.size,
-    same: each.same.size,
-    leave: leftIn(each)
-  }))
+/** A restore deletes no document that the backup has, and none that a reference protects. */
+const refuseLoss = Effect.fnUntraced(function* (
+  backup: ReadonlyArray<Plan.Source>,
+  checked: Checked,
+  { ids, reference: { from, onDelete, path, to } }: Deletions.Consequence
+) {
+  const cure = "nothing was restored; restore or change such documents first, or leave out --drop"
+  if (onDelete === "refuse" && checked.has(to))
+    return yield* failCommand(
+      `--drop cannot delete a document of ${to}, because "${path}" of "${ids[0]}" of ${from} refers to it\n${cure}`
+    )
+  const [source, doomed] = [backup.find(({ name }) => name === from), new Set(ids)]
+  if (onDelete !== "cascade" || source === undefined) return
+  yield* Stream.runForEach(
+    Stream.filter(source.documents, ({ _id }) => doomed.has(_id)),
+    ({ _id }) =>
+      failCommand(
+        `--drop would also delete "${_id}" of ${from}, which the backup has, because its "${path}" now names a document of ${to} that is to be deleted\n${cure}`
+      )
+  )
+})
+
+/** Returns the number of documents that would change. One in which a reference is cleared counts as replaced. */
+const show = Effect.fnUntraced(function* (
+  all: ReadonlyArray<Changes>,
+  consequences: ReadonlyArray<Deletions.Consequence>
+) {
+  const byName = new Map(all.map((each) => [each.source.name, each]))
+  const names = new Set([...byName.keys(), ...consequences.map(({ reference }) => reference.from)])
+  const rows = Array.from(names, (collection) => {
+    const each = byName.get(collection)
+    const reachedBy = (action: string) =>
+      new Set(
+        consequences.flatMap(({ ids, reference: { from, onDelete } }) =>
+          from === collection && onDelete === action ? ids : []
+        )
+      ).size
+    return {
+      collection,
+      add: each?.missing.size ?? 0,
+      replace: (each?.replace.size ?? 0) + reachedBy("clear"),
+      delete: (each?.remove.size ?? 0) + reachedBy("cascade"),
+      same: each?.same.size ?? 0,
+      leave: each ? leftIn(each) : 0
+    }
+  })
   yield* reportAll(rows, {
     COLLECTION: (row) => row.collection,
     ADD: (row) => row.add,
@@ -96,10 +165,15 @@ const show = Effect.fnUntraced(function* (all: ReadonlyArray<Changes>) {
     SAME: (row) => row.same,
     LEAVE: (row) => row.leave
   })
-  yield* noteHints([...all.flatMap(hintsOf), ...all.flatMap(danglingIn)])
+  yield* noteHints([
+    ...all.flatMap(hintsOf),
+    ...all.flatMap(danglingIn),
+    ...consequences.map(Deletions.describe)
+  ])
+  return rows.reduce((sum, row) => sum + row.add + row.replace + row.delete, 0)
 })
 
-const hintsOf = ({ foreign, newer, orphaned, remove, replace, source }: Changes) =>
+const hintsOf = ({ foreign, newer, orphaned, remove, replace, source, withheld }: Changes) =>
   [
     {
       ids: replace,
@@ -109,6 +183,10 @@ const hintsOf = ({ foreign, newer, orphaned, remove, replace, source }: Changes)
     {
       ids: remove === newer ? none : newer,
       what: "leave, although the backup lacks them; --drop deletes them"
+    },
+    {
+      ids: withheld,
+      what: "leave, since access may have been revoked; --restore-access includes them"
     },
     { ids: foreign, what: "leave, since they no longer match the filter" },
     {
@@ -138,13 +216,11 @@ const withoutDangling = ({ dangling }: Changes, document: Document) =>
       : result
   }, document)
 
-const apply = Effect.fnUntraced(function* (
-  all: ReadonlyArray<Changes>,
-  filter: Fields,
-  total: number
-) {
+type OnProgress = (documents: number) => Effect.Effect<void>
+
+/** Tries the adds and replacements, and returns the function that writes them. */
+const prepareLoad = Effect.fnUntraced(function* (checked: Checked, all: ReadonlyArray<Changes>) {
   const { documents } = yield* Client
-  const onProgress = yield* Progress.counter("restoring", total)
   const collections = all
     .filter(({ missing, replace }) => missing.size + replace.size > 0)
     .map((changes) => ({
@@ -159,19 +235,37 @@ const apply = Effect.fnUntraced(function* (
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  // These go first, since one of them may have a unique key of the backup's.
-  for (const { remove, source } of all.toReversed())
-    for (const $in of Arr.chunksOf(remove, 100)) {
-      const selection = { collection: source.name, filter: { $and: [{ _id: { $in } }, filter] } }
-      yield* documents.execute({ _tag: "DeleteDocuments", ...selection })
-      yield* onProgress($in.length)
-    }
-  const checked = collections.map((each) => Struct.omit(each, ["mayHaveFiles"]))
-  yield* Backup.restore(documents, checked, { onConflict: "replace", onProgress }).pipe(
-    Effect.catchTag("AddAllFailed", ({ reason }) =>
-      failCommand(
-        `the restore is incomplete: ${reason.message.replace(", or drop the collection first", "")}\nfix that, then repeat the command`
-      )
+  const target = yield* Whole.prepare(checked, collections, "replace")
+  const sources = collections.map(Whole.withFilesChecked)
+  return (onProgress: OnProgress) =>
+    Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(
+      Effect.catchTag("AddAllFailed", ({ reason }) => incomplete(reason))
     )
+})
+
+const incomplete = ({ message }: { readonly message: string }) =>
+  failCommand(
+    `the restore is incomplete: ${message.replace(", or drop the collection first", "")}\nfix that, then repeat the command`
   )
-}, Effect.scoped)
+
+const deleteNewer = Effect.fnUntraced(function* (
+  all: ReadonlyArray<Changes>,
+  { checked, filter, onProgress }: { checked: Checked; filter: Fields; onProgress: OnProgress },
+  isDue: (collection: string, id: string) => boolean
+) {
+  const client = yield* Client
+  for (const { remove, source } of all.toReversed()) {
+    const edit = { _tag: "DeleteDocuments", collection: source.name, filter } as const
+    const ids = [...remove].filter((id) => isDue(source.name, id))
+    if (checked.has(source.name))
+      yield* editByFilter(client, edit, ids, false).pipe(
+        Stream.runForEach(({ matched }) => onProgress(matched)),
+        Effect.catchTag("EditRefused", incomplete)
+      )
+    else
+      for (const $in of Arr.chunksOf(ids, 100)) {
+        yield* client.documents.execute({ ...edit, filter: { $and: [{ _id: { $in } }, filter] } })
+        yield* onProgress($in.length)
+      }
+  }
+})

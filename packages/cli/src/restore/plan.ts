@@ -11,8 +11,10 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { streamDocuments } from "../db/Arguments.ts"
+import { type Checked, idsOf } from "../db/dataPath.ts"
 import type { UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
+import * as Access from "./access.ts"
 import type { Upgrade } from "./upgrading.ts"
 
 export type Source = Backup.Collection<UserError>
@@ -31,6 +33,8 @@ export interface Plan {
   readonly newer: Set<string>
   /** Nothing or another version, and it lacks the document whose delete would cascade to this one. */
   readonly orphaned: Set<string>
+  /** It differs from the backup, and stays so because it decides about access. */
+  readonly withheld: Set<string>
   /** By reference: the deleted documents that those to be written name, and that stay deleted. */
   readonly dangling: Map<ReferenceInfo, Set<string>>
 }
@@ -42,7 +46,13 @@ export interface Request {
   readonly matches: (document: Document) => boolean
   readonly references: ReadonlyArray<ReferenceInfo>
   readonly upgrade: Upgrade
+  readonly checked: Checked
+  /** Those that `--collection` names. */
+  readonly named: ReadonlyArray<string>
+  readonly restoreAccess: boolean
 }
+
+type Comparison = Pick<Request, "checked" | "filter" | "matches" | "upgrade">
 
 const idsAtOnce = 500
 
@@ -56,15 +66,19 @@ export const make = Effect.fnUntraced(function* (request: Request) {
   const cascades = references.filter(({ onDelete }) => onDelete === "cascade")
   const linksOf = makeLinksOf(plans)
   yield* addCascaded(request, plans, cascades, linksOf)
+  if (!request.restoreAccess)
+    yield* Access.withhold(request.checked, plans, request.named.includes(Access.users))
   yield* leaveOutOrphans(plans, cascades, linksOf)
   for (const reference of references.filter((each) => !cascades.includes(each)))
     yield* findDangling(plans, reference, linksOf)
   return inOrder(plans, request.references).filter(
-    (plan) => request.selected.includes(plan.source) || plan.missing.size + plan.orphaned.size > 0
+    (plan) =>
+      request.selected.includes(plan.source) ||
+      plan.missing.size + plan.orphaned.size + plan.withheld.size > 0
   )
 })
 
-const emptyPlan = (source: Source): Plan => ({
+export const emptyPlan = (source: Source): Plan => ({
   source,
   missing: new Set(),
   changed: new Set(),
@@ -72,31 +86,27 @@ const emptyPlan = (source: Source): Plan => ({
   foreign: new Set(),
   newer: new Set(),
   orphaned: new Set(),
+  withheld: new Set(),
   dangling: new Map()
 })
 
-const stored = (collection: string, filter: Fields, projection?: { include: Array<string> }) =>
-  streamDocuments({ collection, filter, ...(projection && { projection }) }, Infinity, {}).pipe(
+const stored = (collection: string, filter: Fields) =>
+  streamDocuments({ collection, filter }, Infinity, {}).pipe(
     Stream.catchTag("CollectionNotFound", () => Stream.empty)
-  )
-
-const storedIds = (collection: string, filter: Fields) =>
-  Stream.runCollect(
-    Stream.map(stored(collection, filter, { include: ["_id"] }), ({ _id }) => String(_id))
   )
 
 /** Those of `ids` that the cloud lacks. */
 const absent = Effect.fnUntraced(function* (collection: string, ids: Iterable<string>) {
   const left = new Set(ids)
   for (const $in of Arr.chunksOf(left, idsAtOnce))
-    for (const id of yield* storedIds(collection, { _id: { $in } })) left.delete(id)
+    for (const id of yield* idsOf(new Set(), collection, { _id: { $in } })) left.delete(id)
   return left
 })
 
 const documentsOf = ({ count, documents, name }: Source) =>
   Progress.ofItems(documents, `reading ${name}`, count)
 
-const getAll = ({ upgrade }: Request, collection: string, $in: ReadonlyArray<string>) =>
+const getAll = ({ upgrade }: Comparison, collection: string, $in: ReadonlyArray<string>) =>
   Effect.map(
     Stream.runCollect(
       upgrade(
@@ -107,10 +117,10 @@ const getAll = ({ upgrade }: Request, collection: string, $in: ReadonlyArray<str
     (found) => new Map(found.map((each) => [each._id, each]))
   )
 
-const compare = Effect.fnUntraced(function* (request: Request, plan: Plan) {
+export const compare = Effect.fnUntraced(function* (request: Comparison, plan: Plan) {
   const { filter, matches } = request
   const { name } = plan.source
-  for (const id of yield* storedIds(name, filter)) plan.newer.add(id)
+  for (const id of yield* idsOf(request.checked, name, filter)) plan.newer.add(id)
   const batches = documentsOf(plan.source).pipe(
     Stream.filter((document) => (plan.newer.delete(document._id), matches(document))),
     Stream.grouped(idsAtOnce)

@@ -4,7 +4,7 @@ import { UpgradeDocuments } from "@distri/core/cloud/DataServices"
 import { jsonBytes } from "@distri/store/value/Canonical"
 import type { Decoded } from "@distri/store/value/Json"
 import * as Packed from "@distri/store/value/Packed"
-import type { Document } from "@distri/store/value/Value"
+import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { listUpgraded } from "../db/Cascades.ts"
@@ -18,16 +18,16 @@ export type Upgrade = <E, R>(
 /** With one more document, and what the upgrades add, it still fits into a message. */
 const requestMaxBytes = 256 * 1024
 
-const inRequests = (documents: ReadonlyArray<Document>) => {
-  const requests: Array<Array<Document>> = []
+export const inRequests = <A>(items: ReadonlyArray<A>, documentOf: (item: A) => Fields) => {
+  const requests: Array<Array<A>> = []
   let bytes = Infinity
-  for (const document of documents) {
+  for (const item of items) {
     if (bytes > requestMaxBytes) {
       requests.push([])
       bytes = 0
     }
-    requests.at(-1)!.push(document)
-    bytes += jsonBytes(document)
+    requests.at(-1)!.push(item)
+    bytes += jsonBytes(documentOf(item))
   }
   return requests
 }
@@ -44,7 +44,7 @@ export const make = Effect.gen(function* () {
   const upgrade: Upgrade = (collection, documents) =>
     names.includes(collection)
       ? Stream.grouped(documents, 500).pipe(
-          Stream.flatMap((batch) => Stream.fromArray(inRequests(batch))),
+          Stream.flatMap((batch) => Stream.fromArray(inRequests(batch, (each) => each))),
           Stream.mapEffect((batch) => send(collection, batch)),
           Stream.flattenIterable
         )

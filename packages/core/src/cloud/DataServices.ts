@@ -6,6 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+import { bulkEditServices } from "./BulkEditServices.ts"
 import { editServices } from "./EditServices.ts"
 import { ActionRefused } from "./workflows/WorkflowServices.ts"
 
@@ -116,4 +117,8 @@ export const upkeepServices = [
 ] as const
 
 /** All of the operator's services for documents. */
-export class DataServices extends RpcGroup.make(...upkeepServices, ...editServices) {}
+export class DataServices extends RpcGroup.make(
+  ...upkeepServices,
+  ...editServices,
+  ...bulkEditServices
+) {}

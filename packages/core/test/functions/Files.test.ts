@@ -34,7 +34,7 @@ import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
-import { mentionedIds } from "../../src/functions/files/mentionedIds.ts"
+import { mentionedIds } from "../../src/database/node/internal/mentionedIds.ts"
 import {
   Backup,
   CloudNode,
@@ -363,6 +363,18 @@ test("[BK16] a restore that lacks a file changes nothing", function* () {
     yield* fails(restore(options), `"b" of ${Albums.collection} has a file`)
   yield* restore({ onConflict: "keep" })
   assert.deepStrictEqual(yield* read, before)
+})
+
+test("[BK16] a restore also needs a file whose id is inside a text, if the backup had it", function* () {
+  const { albums, client, node, send, stay } = yield* start()
+  const _id = `see /files/${(yield* send("goes")).fileId}`
+  yield* albums.add({ _id: `distri-${"0".repeat(36)} is no file`, photos: [] })
+  yield* albums.add({ _id, photos: [] })
+  const { collections } = yield* Backup.read(Context.get(node, Database).backup)
+  const restore = Backup.restore(client.documents, collections, { drop: true })
+  yield* Effect.andThen(restore, albums.delete(_id))
+  yield* stay()
+  yield* fails(restore, `"${_id}" of ${Albums.collection} has a file`)
 })
 
 const fails = <R>(effect: Effect.Effect<unknown, unknown, R>, words: string) =>

@@ -13,6 +13,7 @@ import * as Service from "../../rpc/Service.ts"
 import type { UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
 import { ListMigrations } from "../DataServices.ts"
+import { bulkEditServices } from "../BulkEditServices.ts"
 import { editServices } from "../EditServices.ts"
 import { GateService } from "../GateService.ts"
 import type { NodePart } from "../NodePart.ts"
@@ -51,7 +52,7 @@ export const defersAccess = ({ database, voter }: Options): boolean =>
 /** The services that the node's reports omit, so that placement chooses other nodes for them. */
 export const unreportedServices = (options: Options): ReadonlySet<string> => {
   if (options.voter !== false) return new Set()
-  const edits = editServices.map(({ _tag }) => _tag)
+  const edits = [...editServices, ...bulkEditServices].map(({ _tag }) => _tag)
   if (collectionsOf(options).length > 0) return new Set(edits)
   const ofDatabase = defersAccess(options) ? [...DatabaseServices.requests.keys()] : []
   return new Set([...edits, GateService._tag, ...ofDatabase.filter((name) => !showsRelease(name))])

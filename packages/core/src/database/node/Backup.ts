@@ -36,6 +36,7 @@ import { bulkLoad, type LoadOptions, loadOptions } from "../caller/BulkLoad.ts"
 import type { ReadError, WriteError } from "../protocol/DatabaseError.ts"
 import type { Documents } from "../protocol/Documents.ts"
 import { FileRecords, referencesIn } from "./internal/fileRecords.ts"
+import { mentionedIds } from "./internal/mentionedIds.ts"
 import { decodeAll } from "./internal/replica.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import { isSystemCollection } from "./internal/systemCollections.ts"
@@ -63,6 +64,8 @@ export interface Collection<E = never> {
   readonly count: number
   /** Set if its cloud had files. A restore then reads `documents` twice. */
   readonly mayHaveFiles?: true
+  /** The records of those files. With them, a restore also checks the ids of files inside texts and lists. */
+  readonly files?: Stream.Stream<Document, E>
   /** In the order of their ids. */
   readonly documents: Stream.Stream<Document, E>
 }
@@ -77,7 +80,7 @@ export interface Summary {
   /** The hash of the database's state at `version`, as the service `Stats` reports it. */
   readonly digest: string
   /** All collections except the system collections. */
-  readonly collections: ReadonlyArray<Omit<Collection, "documents">>
+  readonly collections: ReadonlyArray<Omit<Collection, "documents" | "files">>
 }
 
 /** A verified backup, in memory. @category models @since 0.1.0 */
@@ -175,7 +178,8 @@ const fromState = (state: State, cluster: string): Backup => {
     ...summary,
     collections: summary.collections.map((each) => ({
       ...each,
-      documents: documentsOf(each.name)
+      documents: documentsOf(each.name),
+      ...(each.mayHaveFiles && { files: documentsOf(FileRecords.collection) })
     })),
     // The format requires `term` and `members`, but a restore does not read them.
     bytes: Snapshots.encode(state, cluster),
@@ -286,10 +290,20 @@ export const checkFiles = Effect.fnUntraced(function* <E, E2>(
   collections: ReadonlyArray<Collection<E2>>,
   keepsStored: boolean
 ): Effect.fn.Return<void, BackupError | ReadError | WriteError | E | E2> {
-  for (const { documents, name } of collections.filter(({ mayHaveFiles }) => mayHaveFiles)) {
-    const check = (each: Document) => requireFiles(target, name, each, keepsStored)
-    yield* Stream.runDrain(
-      Stream.mapEffect(Stream.filter(documents, hasFile), check, { concurrency: 32 })
+  for (const { documents, files, name } of collections.filter(({ mayHaveFiles }) => mayHaveFiles)) {
+    // An id that the backup has no file for is only a text.
+    const known = new Set<string>()
+    if (files !== undefined)
+      yield* Stream.runForEach(files, ({ _id, state }) =>
+        Effect.succeed(state === "stored" && known.add(_id))
+      )
+    yield* documents.pipe(
+      Stream.map((document) => filesOf(document, known)),
+      Stream.filter((probe) => probe.files.length > 0),
+      Stream.mapEffect((probe) => requireFiles(target, name, probe, keepsStored), {
+        concurrency: 32
+      }),
+      Stream.runDrain
     )
   }
 })
@@ -310,7 +324,14 @@ const requireEmpty = Effect.fnUntraced(function* <E>(
     })
 })
 
-const hasFile = (document: Document) => referencesIn(document).some(({ isBare }) => !isBare)
+/** A document with the same id, which has each file of `document` as a value. */
+const filesOf = (document: Document, known: ReadonlySet<string>) => {
+  const values = referencesIn(document).filter(({ isBare }) => !isBare)
+  const others = mentionedIds(document)
+  for (const { fileId } of values) others.delete(fileId)
+  const mentions = [...others].filter((id) => known.has(id)).map((fileId) => ({ fileId }))
+  return { _id: document._id, files: [...values, ...mentions].map((file) => ({ ...file })) }
+}
 
 const isUnchanged = Schema.is(
   Schema.Union([CollectionNotFound, DocumentNotFound, RevisionMismatch])

@@ -26,7 +26,7 @@ import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
 import type { Documents, Page } from "../../database/protocol/Documents.ts"
 import { StorageUnavailable } from "../../database/protocol/StoredFile.ts"
-import { mentionedIds } from "./mentionedIds.ts"
+import { mentionedIds } from "../../database/node/internal/mentionedIds.ts"
 
 interface Place {
   readonly collection: string

@@ -29,7 +29,7 @@ import { idLength } from "../../database/protocol/StoredFile.ts"
 import { isFault, leaderTask } from "../../log/leaderTask.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { RawDatabase } from "../../database/node/RawDatabase.ts"
-import { mentionedIds } from "./mentionedIds.ts"
+import { mentionedIds } from "../../database/node/internal/mentionedIds.ts"
 import * as Mentions from "./mentions.ts"
 
 export const keyOf = (fileId: string) => `files/${fileId}`

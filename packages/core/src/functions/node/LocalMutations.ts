@@ -1,7 +1,7 @@
 /**
  * Runs a block of code as a mutation of this node, without a request. `transact` of `@distri/cluster` is built on it.
  *
- * Each run has an idempotency key of its own. So a caller that tries again after `NotCommitted` must make the block
+ * By default each run has an idempotency key of its own. So a caller that tries again after `NotCommitted` must make the block
  * write something that a second commit cannot.
  */
 import * as Cause from "effect/Cause"
@@ -30,13 +30,15 @@ export class NotCommitted extends Data.TaggedError("NotCommitted")<{ readonly me
 
 /**
  * `block` gets the services of the calling fiber, and `db`. Its result and its error are texts, which the caller
- * encodes. `name` appears in errors and metrics, so a node should have few.
+ * encodes. `name` appears in errors and metrics, so a node should have few. Of the runs with one
+ * `idempotencyKey`, on any nodes, one takes effect.
  *
  * @category models
  */
 export type Run = (
   name: string,
-  block: Effect.Effect<string, string>
+  block: Effect.Effect<string, string>,
+  idempotencyKey?: string
 ) => Effect.Effect<string, string | NotCommitted>
 
 /** Whether this fiber runs a `"query"`, a `"mutation"` or a `"transaction"`. @category getters */
@@ -58,11 +60,11 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
   const withSlot = makeSlots(yield* mutations.random.ulid)
   const serviceOf = makeServices()
 
-  return ((name, block) =>
-    withSlot((idempotencyKey) =>
+  return ((name, block, idempotencyKey) =>
+    withSlot((ownKey) =>
       Effect.withFiber((fiber) => {
         const request = {
-          idempotencyKey,
+          idempotencyKey: idempotencyKey ?? ownKey,
           seen: 0,
           log: "",
           // Only each commit has a deadline. The block may take as long as it needs.

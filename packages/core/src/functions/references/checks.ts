@@ -15,6 +15,7 @@ import type { Restriction } from "../access/restriction.ts"
 import { noCorrection, scan, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import type { DbOperation } from "../DbWrite.ts"
+import { IsAwaited } from "./awaited.ts"
 import { edgesTo, getTarget, goneWith, idsOf, visitReferrers } from "./edges.ts"
 import { Orphans } from "./orphans.ts"
 import { begunIn, remainders, valuesMax } from "./storage.ts"
@@ -85,7 +86,7 @@ const requireAll = Effect.fnUntraced(function* (
       target !== undefined &&
       !(orphans.concern(to) && (yield* orphans.isGone(edge, id))) &&
       (visible === undefined || visible.has(yield* upgraded(to, target)))
-    if (exists) continue
+    if (exists || (yield* IsAwaited)(to.collection, id)) continue
     yield* steps.get(to.collection, id)
     return yield* new DocumentNotFound({ collection: to.collection, id })
   }

@@ -3,19 +3,17 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { InvalidCommand, RevisionMismatch } from "@distri/store/command/Refusal"
+import { InvalidCommand } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import * as Base64 from "@distri/store/value/Base64"
-import { equals, isObject } from "@distri/store/value/Compare"
-import * as LogIndex from "@distri/store/value/LogIndex"
+import { isObject } from "@distri/store/value/Compare"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
-import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import type { Database } from "../../../database/node/Database.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
-import { DbWrite } from "../../../functions/DbWrite.ts"
 import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
+import * as LocalQueries from "../../../functions/node/LocalQueries.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { Topics } from "../../../functions/Topics.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
@@ -27,14 +25,16 @@ import {
   CheckDocuments,
   describeEdit,
   DescribeProgram,
-  DocumentMisfit,
   Edit,
   EditDocument,
   NoteEdit
 } from "../../EditServices.ts"
+import * as BulkEdits from "./bulkEdits.ts"
 import { findIssues } from "./misfits.ts"
+import { editOne } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
+import { placeholderId, upgraded } from "./wholeDocuments.ts"
 
 export const layer = (collections: ReadonlyArray<Collection.Any>) =>
   Layer.unwrap(
@@ -44,10 +44,12 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
       const database = yield* RawDatabase
       const context = yield* Effect.context<never>()
       // Most nodes never get an edit.
-      const runner = yield* Effect.cached(
-        Effect.uninterruptible(Effect.setContext(LocalMutations.make, context as never))
-      )
+      const onDemand = <A, R>(make: Effect.Effect<A, never, R>) =>
+        Effect.cached(Effect.uninterruptible(Effect.setContext(make, context as never)))
+      const mutations = yield* onDemand(LocalMutations.make)
+      const queries = yield* onDemand(LocalQueries.make)
       return Layer.mergeAll(
+        BulkEdits.layer({ host: database.host!, byName, mutations, queries }),
         DescribeProgram.toLayer(() =>
           Effect.succeed(
             describeProgram(byName.values(), offered.values() as Iterable<Service.Any>)
@@ -61,7 +63,7 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
             const edit = yield* decodeEdit(operation)
             const definition = byName.get(edit.collection)
             if (definition === undefined) return null
-            const { hash, ...counts } = yield* commit(yield* runner, definition, edit)
+            const { hash, ...counts } = yield* commit(yield* mutations, definition, edit)
             yield* audit(describeEdit(edit, counts.id))
             const version = yield* versionOf(database, edit.collection, counts.id, hash)
             const written: Written = { _tag: "Written", ...counts, version }
@@ -116,12 +118,6 @@ const checkAll = Effect.fnUntraced(function* (
   return found.filter(({ issues }) => issues.length > 0)
 })
 
-/** Stands for an id that the database will make. */
-const placeholderId = "0".repeat(26)
-
-const upgraded = (definition: Collection.Any, document: Fields) =>
-  currentForm(definition, { document, rev: LogIndex.start })
-
 const decodeEdit = (bytes: Uint8Array) =>
   Effect.mapError(
     Schema.decodeUnknownEffect(Edit)(unpack(bytes)),
@@ -163,30 +159,8 @@ const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit)
     Effect.catchDefect((defect) => (isEditError(defect) ? Effect.fail(defect) : Effect.die(defect)))
   )
 
-const apply = Effect.fnUntraced(function* (definition: Collection.Any, given: Edit) {
-  const [{ get }, write] = [yield* DbRead, yield* DbWrite]
-  const { collection } = definition
-  const { ifRev, ...edit } = given as Edit & { readonly ifRev?: LogIndex.LogIndex }
-  const stored = "id" in edit ? yield* get(definition, edit.id) : undefined
-  if (stored !== undefined && ifRev !== undefined && stored.rev !== ifRev) {
-    const { document, rev: actual } = stored
-    return yield* new RevisionMismatch({ collection, id: document._id, expected: ifRev, actual })
-  }
-  if (edit._tag === "DeleteDocument")
-    return yield* Effect.as(write(definition, edit), { matched: 1, modified: 1, id: edit.id })
-
-  // The changes are meant for the document as the program reads it.
-  const before = stored && (yield* upgraded(definition, stored.document))
-  const replaceWith = (id: string, replace: Fields) =>
-    write(definition, { _tag: "UpdateDocument", collection, id, replace })
-  if (stored && !equals(before, stored.document)) yield* replaceWith(stored.document._id, before!)
-  const written = yield* write(definition, edit)
-  const id = "id" in edit ? edit.id : written.id!
-  const result = (yield* get(definition, id))!.document
-  // A whole document may be of an earlier schema, as that of an export is.
-  const after = before && !("replace" in edit) ? result : yield* upgraded(definition, result)
-  const issues = yield* findIssues(definition, after, before ?? {})
-  if (issues.length > 0) return yield* new DocumentMisfit({ collection, issues })
-  const modified = Number(!equals(before, result))
-  return { matched: Number(before !== undefined), modified, id, hash: hashOf(result) }
+const apply = Effect.fnUntraced(function* (definition: Collection.Any, edit: Edit) {
+  const counts = yield* editOne(definition, edit, "operator")
+  const result = yield* (yield* DbRead).get(definition, counts.id)
+  return { ...counts, ...(result && { hash: hashOf(result.document) }) }
 })

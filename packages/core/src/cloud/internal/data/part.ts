@@ -12,6 +12,7 @@ import { Halt } from "../../../Halt.ts"
 import { millisOf } from "../../../millisOf.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { upkeepServices } from "../../DataServices.ts"
+import { bulkEditServices } from "../../BulkEditServices.ts"
 import { editServices } from "../../EditServices.ts"
 import { type NodePart, provided } from "../../NodePart.ts"
 import * as Agreement from "./agreement.ts"
@@ -30,7 +31,7 @@ export const partsFor = (
   const listed = [options.collections ?? []].flat().filter((each) => each?.document?.ast)
   const changing = listed.filter((each) => suppliedBy(each) !== undefined)
   const all = [...provided().flatMap(({ collections }) => collections), ...listed]
-  const edits = partOf(editServices, Edits.layer(all))
+  const edits = partOf([...editServices, ...bulkEditServices], Edits.layer(all))
   if (changing.length + references.edges.length === 0) return [edits]
   return [partOf(upkeepServices, Layer.unwrap(start(options, listed, changing, node))), edits]
 }

@@ -149,7 +149,7 @@ const enforceSchema = Effect.fnUntraced(function* (
 })
 
 /** Gives the document that an upsert adds the fields that can have only one value, as `version` (DB69). */
-const withTags = (update: Update, { ast }: DocumentSchema): Update => {
+export const withTags = (update: Update, { ast }: DocumentSchema): Update => {
   const encoded = SchemaAST.toEncoded(ast)
   if (encoded._tag !== "Objects") return update
   const named = [

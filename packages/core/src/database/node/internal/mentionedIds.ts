@@ -5,7 +5,7 @@
  * again after each level of escapes is undone. That is a fixed number of passes, so the time is linear in its size.
  */
 import * as Base64 from "@distri/store/value/Base64"
-import { idLength } from "../../database/protocol/StoredFile.ts"
+import { idLength } from "../../protocol/StoredFile.ts"
 
 /** Looks ahead, since the last `d` of what only resembles an id may be the first of a real one. */
 const ids = /distri-(?=([0-9a-f-]{36}))/gi

@@ -1,0 +1,66 @@
+/** Chooses between the data path of `db` and raw access, for the commands that change many documents (DA44). */
+import { Client } from "@distri/core"
+import { fetchShapes, isOffered } from "@distri/core/client/editing"
+import { formatIssues } from "@distri/core/cloud/EditServices"
+import { findMatches } from "@distri/core/unstable/client/bulkEditing"
+import { EditDocuments, type EditRefused } from "@distri/core/unstable/cloud/BulkEditServices"
+import type { Document, Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { note } from "../Output.ts"
+import { streamDocuments } from "./Arguments.ts"
+
+/** The collections that a command uses through the data path. */
+export type Checked = ReadonlySet<string>
+
+/** `written` are the collections that the command changes. */
+export const listChecked = Effect.fnUntraced(function* (
+  written: ReadonlyArray<string>,
+  isUnchecked: boolean
+) {
+  const client = yield* Client
+  const shapes = isUnchecked ? [] : (yield* fetchShapes(client)).collections
+  const names: Checked = new Set(
+    shapes.map(({ name }) => name).filter((name) => !name.startsWith("distri--"))
+  )
+  if (names.size === 0 || (yield* isOffered(client, EditDocuments))) return names
+  if (written.some((name) => names.has(name)))
+    yield* note(
+      "the nodes run an earlier release, so this command works on the stored documents, and does not check its results; upgrade the nodes, or run distri migrate first"
+    )
+  return new Set() as Checked
+})
+
+/** Each match has only `_id` and the top-level `fields`. A missing collection is empty. */
+export const matchesOf = Effect.fnUntraced(function* (
+  checked: Checked,
+  collection: string,
+  filter: Fields,
+  fields: ReadonlyArray<string> = []
+) {
+  if (checked.has(collection))
+    return yield* Stream.runCollect(findMatches(yield* Client, collection, filter, fields))
+  const projection = { include: [...new Set(["_id", ...fields])] }
+  return yield* streamDocuments({ collection, filter, projection }, Infinity, {}).pipe(
+    Stream.catchTag("CollectionNotFound", () => Stream.empty),
+    Stream.map((found) => found as Document),
+    Stream.runCollect
+  )
+})
+
+export const idsOf = (checked: Checked, collection: string, filter: Fields) =>
+  Effect.map(matchesOf(checked, collection, filter), (all) => all.map(({ _id }) => _id))
+
+/** Words the refusal of a dry run. `subject` names the document. */
+export const explainRefusal = (
+  reason: EditRefused["reason"],
+  subject: string | undefined,
+  verb: "does" | "would"
+) => {
+  const issue =
+    reason._tag === "DocumentMisfit"
+      ? `${subject} ${verb} not fit the schema of "${reason.collection}": ${formatIssues(reason.issues)}`
+      : `${subject === undefined ? "" : `${subject}: `}${reason.message}`
+  const isOfCheck = ["DocumentMisfit", "DocumentNotFound", "ConditionFailed"].includes(reason._tag)
+  return `${issue}\nnothing was written${isOfCheck ? "; --unchecked skips this check" : ""}`
+}

@@ -1,0 +1,147 @@
+/** Takes the documents of an import or a restore through the data path: first as a dry run, then by `bulkLoad` (DA44). */
+import { Client } from "@distri/core"
+import { formatIssues } from "@distri/core/cloud/EditServices"
+import { inBatches, sendBatch } from "@distri/core/unstable/client/bulkEditing"
+import { EditRefused, type Load } from "@distri/core/unstable/cloud/BulkEditServices"
+import { batchMax } from "@distri/store/command/Limits"
+import {
+  BatchRefused,
+  DocumentNotFound,
+  InvalidDocument,
+  OperationRefusal
+} from "@distri/store/command/Refusal"
+import * as LogIndex from "@distri/store/value/LogIndex"
+import type { Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import { failCommand, type UserError } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import { inRequests } from "../restore/upgrading.ts"
+import { type Checked, explainRefusal } from "./dataPath.ts"
+
+/** A document without a `line` has an id. */
+interface Item {
+  readonly document: Fields
+  readonly line?: number
+}
+
+export interface Input {
+  readonly name: string
+  readonly items: Stream.Stream<Item, UserError>
+}
+
+type How = Pick<Load, "onConflict" | "origin">
+type Documents = Client["Service"]["documents"]
+
+/** Fails at the first document that `db` would refuse. Returns the target for loading `inputs` in their order. */
+export const prepare = Effect.fnUntraced(function* (
+  checked: Checked,
+  all: ReadonlyArray<Input>,
+  how: How
+) {
+  const inputs = all.filter(({ name }) => checked.has(name))
+  /** By collection and id: the first document that refers to a missing one. */
+  const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
+  for (const input of inputs) yield* dryRun(input, how, needed)
+  for (const { items, name: collection } of inputs) {
+    const missing = needed.get(collection)!
+    yield* Stream.runForEachWhile(items, ({ document }) => {
+      missing.delete(document["_id"] as string)
+      return Effect.succeed(missing.size > 0)
+    })
+    for (const [id, subject] of missing)
+      yield* failCommand(explainRefusal(new DocumentNotFound({ collection, id }), subject, "does"))
+  }
+  return targetFor(yield* Client, [...needed.keys()], how)
+})
+
+const dryRun = Effect.fnUntraced(function* (
+  { items, name: collection }: Input,
+  how: How,
+  needed: ReadonlyMap<string, Map<string, string>>
+) {
+  const client = yield* Client
+  const replaces = how.onConflict === "replace"
+  const operationOf = ({ document }: Item): Load["operations"][number] =>
+    replaces && typeof document["_id"] === "string"
+      ? { _tag: "UpdateDocument", collection, id: document["_id"], replace: document, upsert: true }
+      : { _tag: "AddDocument", collection, document }
+  const subjectOf = ({ document, line }: Item) =>
+    line === undefined ? `"${document["_id"]}" of ${collection}` : `line ${line}`
+  const load = { _tag: "Load", collection, awaited: [...needed.keys()], ...how } as const
+  const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
+    const sending = send(client, { ...load, operations: batch.map(operationOf) }, true)
+    const replies = yield* Effect.catchTag(sending, "EditRefused", ({ position, reason }) => {
+      // A later document may make room.
+      if (replaces && reason._tag === "CollectionFull") return Effect.succeed([])
+      const subject = position === undefined ? undefined : subjectOf(batch[position]!)
+      const isTaken = reason._tag === "DuplicateKey" && reason.index === "_id"
+      const advice = isTaken ? "; choose --on-conflict keep or replace" : ""
+      return failCommand(explainRefusal(reason, subject, "does") + advice)
+    })
+    for (const { absent, start } of replies)
+      for (const { collection: target, id, position } of absent)
+        if (needed.get(target)?.has(id) === false)
+          needed.get(target)!.set(id, subjectOf(batch[start + position]!))
+  })
+  yield* Stream.runForEach(Stream.grouped(Progress.ofItems(items, "checking"), batchMax), (group) =>
+    Effect.forEach(
+      inRequests(group, ({ document }) => document),
+      check
+    )
+  )
+})
+
+/** A refusal has a `position` only if the whole batch may be sent again. */
+const send = (client: Client["Service"], load: Load, isDryRun: boolean) =>
+  Stream.runCollect(
+    inBatches(load.operations, (operations, start) =>
+      sendBatch(client, { ...load, operations }, isDryRun).pipe(
+        Effect.map((reply) => ({ ...reply, start })),
+        Effect.catchTag("EditRefused", ({ position, reason }) => {
+          const done = isDryRun ? [] : load.operations.slice(0, start)
+          return position === undefined || done.some(({ _tag }) => _tag === "AddDocument")
+            ? Effect.fail(new EditRefused({ reason }))
+            : Effect.fail(new EditRefused({ reason, position: start + position }))
+        })
+      )
+    )
+  )
+
+/** Sends the batches of documents for `names` to the data path. Nothing reads the `version` of their results. */
+const targetFor = (client: Client["Service"], names: ReadonlyArray<string>, how: How) => {
+  const { documents } = client
+  const execute: Documents["execute"] = (batch, options) => {
+    const [first] = batch._tag === "Batch" ? batch.operations : []
+    const at = first?._tag.endsWith("Document") ? names.indexOf(first.collection) : -1
+    if (batch._tag !== "Batch" || at < 0) return documents.execute(batch, options)
+    const operations = batch.operations as Load["operations"]
+    const load = { collection: names[at]!, operations, awaited: names.slice(at), ...how }
+    return send(client, { _tag: "Load", ...load }, false).pipe(
+      Effect.map((replies) => ({
+        _tag: "Written" as const,
+        version: LogIndex.start,
+        matched: replies.reduce((sum, { matched }) => sum + matched, 0),
+        modified: replies.reduce((sum, { modified }) => sum + modified, 0)
+      })),
+      Effect.catchTag("EditRefused", (refused) => Effect.fail(toWriteError(refused)))
+    )
+  }
+  // The first write creates a missing collection, with the indexes that the program declares.
+  const get: Documents["get"] = (...request) =>
+    Effect.catchTag(documents.get(...request), "CollectionNotFound", () => Effect.succeedNone)
+  return names.length === 0 ? documents : { ...documents, execute, get }
+}
+
+const toWriteError = ({ position, reason: given }: EditRefused) => {
+  const issue = given._tag === "DocumentMisfit" ? formatIssues(given.issues) : given.message
+  // `bulkLoad` would skip a document after `DocumentNotFound`, which here is about the target of a reference.
+  const reason =
+    given._tag === "DocumentMisfit" || given._tag === "DocumentNotFound"
+      ? new InvalidDocument({ path: "", issue })
+      : given
+  return position !== undefined && Schema.is(OperationRefusal)(reason)
+    ? new BatchRefused({ position, reason })
+    : reason
+}

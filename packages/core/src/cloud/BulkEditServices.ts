@@ -1,0 +1,76 @@
+/**
+ * The services with which a tool selects and changes many documents as `db` does, one batch for each call (DA44).
+ * Callers need the cloud key. Bytes are encoded by `Packed` of the store. A node without the schema redirects the call.
+ */
+import * as Schema from "effect/Schema"
+import { DeleteDocuments, UpdateDocuments } from "@distri/store/command/Command"
+import { pageMax } from "@distri/store/command/Limits"
+import { WriteError } from "../database/protocol/DatabaseError.ts"
+import * as Service from "../rpc/Service.ts"
+import { requireCloudKey } from "./AccessServices.ts"
+import { DocumentMisfit, Edit } from "./EditServices.ts"
+
+/** The batch has changed nothing. `position` is that of an operation of a load, and `id` that of a match. */
+export class EditRefused extends Schema.TaggedError<EditRefused>()("EditRefused", {
+  reason: Schema.Union([DocumentMisfit, ...WriteError.members]),
+  position: Schema.optionalKey(Schema.Natural),
+  id: Schema.optionalKey(Schema.String)
+}) {
+  override get message() {
+    return this.reason.message
+  }
+}
+
+/** One page of matches in their current form, in the order of `_id`. Each has only `_id` and the top-level `fields`. */
+export class FindMatches extends Service.make("distri/FindMatches", {
+  callers: requireCloudKey,
+  repeat: "read",
+  payload: Schema.Struct({
+    collection: Schema.String,
+    filter: Schema.Uint8Array,
+    fields: Schema.Array(Schema.String),
+    limit: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: pageMax })),
+    cursor: Schema.optionalKey(Schema.String)
+  }),
+  success: Schema.Struct({ documents: Schema.Uint8Array, next: Schema.optionalKey(Schema.String) }),
+  error: EditRefused
+}) {}
+
+/** A batch of `bulkLoad`. */
+export const Load = Schema.TaggedStruct("Load", {
+  collection: Schema.String,
+  operations: Schema.Array(Edit),
+  origin: Schema.Literals(["import", "backup"]),
+  onConflict: Schema.Literals(["fail", "keep", "replace"]),
+  /** The collections that are still being loaded. A reference to them may come before its target. */
+  awaited: Schema.Array(Schema.String)
+})
+export type Load = typeof Load.Type
+
+export const BulkEdit = Schema.Union([UpdateDocuments, DeleteDocuments, Load])
+export type BulkEdit = typeof BulkEdit.Type
+export type EditByFilter = Exclude<BulkEdit, Load>
+
+/** A target that the operation at `position` refers to, and that an `awaited` collection lacks. */
+const Absent = Schema.Struct({
+  collection: Schema.String,
+  id: Schema.String,
+  position: Schema.Natural
+})
+export type Absent = typeof Absent.Type
+
+/** Runs a `BulkEdit` as one mutation. A dry run discards the writes, and is the only one that lists `absent`. */
+export class EditDocuments extends Service.make("distri/EditDocuments", {
+  callers: requireCloudKey,
+  repeat: "keyed",
+  payload: Schema.Struct({ edit: Schema.Uint8Array, isDryRun: Schema.Boolean }),
+  success: Schema.Struct({
+    matched: Schema.Natural,
+    modified: Schema.Natural,
+    absent: Schema.Array(Absent)
+  }),
+  error: EditRefused
+}) {}
+
+/** Every node offers these. */
+export const bulkEditServices = [FindMatches, EditDocuments] as const

@@ -1,0 +1,195 @@
+/** Serves `bulkEditServices`. A batch commits under the key of its request, so any node may get its retry. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Struct from "effect/Struct"
+import { FieldsSchema } from "@distri/store/command/Command"
+import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
+import * as Selection from "@distri/store/query/Selection"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Packed from "@distri/store/value/Packed"
+import type { Fields, Value } from "@distri/store/value/Value"
+import * as Work from "@distri/store/Work"
+import type * as Collection from "../../../database/collection/Collection.ts"
+import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
+import { unknownFile } from "../../../database/node/internal/fileRecords.ts"
+import { isSystemCollection } from "../../../database/node/internal/systemCollections.ts"
+import { DbRead } from "../../../functions/DbRead.ts"
+import { DbWrite } from "../../../functions/DbWrite.ts"
+import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
+import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
+import { IsAwaited } from "../../../functions/references/awaited.ts"
+import { asSystem } from "../../../functions/System.ts"
+import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
+import {
+  type Absent,
+  BulkEdit,
+  EditDocuments,
+  EditRefused,
+  FindMatches,
+  type Load
+} from "../../BulkEditServices.ts"
+import { editMatches, editOne } from "./operatorWrites.ts"
+import { upgraded } from "./wholeDocuments.ts"
+
+interface Node {
+  readonly host: FunctionHost
+  readonly byName: ReadonlyMap<string, Collection.Any>
+  readonly mutations: Effect.Effect<LocalMutations.Run>
+  readonly queries: Effect.Effect<LocalQueries.Run>
+}
+
+export const layer = (node: Node) =>
+  Layer.mergeAll(
+    FindMatches.toLayer((request) => findMatches(node, request)),
+    EditDocuments.toLayer(({ edit, isDryRun }) =>
+      Effect.flatMap(unpack(BulkEdit, edit), (decoded) => editDocuments(node, decoded, isDryRun))
+    )
+  )
+
+const invalid = (issue: string) =>
+  new EditRefused({ reason: new InvalidCommand({ path: "", issue }) })
+
+const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) => {
+  const decoded = Packed.decode(bytes)
+  return Effect.mapError(
+    Schema.decodeUnknownEffect(schema)(decoded._tag === "Value" ? decoded.value : undefined),
+    ({ message }) => invalid(message)
+  )
+}
+
+const definitionOf = ({ byName }: Node, collection: string) =>
+  byName.has(collection) && !isSystemCollection(collection)
+    ? Effect.succeed(byName.get(collection)!)
+    : redirect(`it has no schema of "${collection}"`)
+
+const isReason = Schema.is(EditRefused.fields.reason)
+
+/** To `db`, its limits and most refusals of the database are defects. */
+const refuse = (defect: unknown, place: { readonly position?: number } = {}) => {
+  if (isReason(defect)) return Effect.fail(new EditRefused({ ...place, reason: defect }))
+  if (!(defect instanceof Error)) return Effect.die(defect)
+  const { message: issue } = defect
+  if (issue === unknownFile) {
+    const reason = new InvalidDocument({ path: "fileId", issue })
+    return Effect.fail(new EditRefused({ ...place, reason }))
+  }
+  const isLimit = [FindMatches, EditDocuments].some(({ _tag }) => issue.startsWith(_tag))
+  return isLimit || "path" in defect ? Effect.fail(invalid(issue)) : Effect.die(defect)
+}
+
+const findMatches = Effect.fnUntraced(function* (
+  node: Node,
+  { fields, filter, ...page }: (typeof FindMatches.payloadSchema)["Type"]
+) {
+  const { collection, limit } = page
+  const definition = yield* definitionOf(node, collection)
+  const read = { ...page, filter: yield* unpack(FieldsSchema, filter) }
+  const finding = asSystem(DbRead.use(({ find }) => find(definition, read)))
+  const found = yield* Effect.catchDefect((yield* node.queries)(FindMatches._tag, finding), refuse)
+  const shown = yield* Effect.forEach(found, ({ document }): Effect.Effect<Fields> =>
+    fields.length === 0 ? Effect.succeed(document) : upgraded(definition, document)
+  )
+  const documents = Packed.encode(shown.map((each) => Struct.pick(each, ["_id", ...fields])))
+  if (found.length < limit) return { documents }
+  const byId = Selection.parseRead({ collection, filter: {} }) as Selection.Selection
+  return { documents, next: Work.finish(Selection.cursorAfter(byId, found.at(-1)!)) }
+})
+
+/** What the last run of a block has met. The stored outcome has no room for it. */
+interface Trace {
+  place: { readonly position?: number }
+  absent: Array<Absent>
+}
+
+const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
+const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
+
+const editDocuments = Effect.fnUntraced(function* (node: Node, edit: BulkEdit, isDryRun: boolean) {
+  const definition = yield* definitionOf(node, edit.collection)
+  const trace: Trace = { place: {}, absent: [] }
+  const writing = Effect.gen(function* () {
+    return edit._tag === "Load"
+      ? yield* load(node, definition, edit, isDryRun, trace)
+      : yield* editMatches(definition, edit)
+  })
+  const block = asSystem(writing).pipe(
+    Effect.mapError((reason) =>
+      reason instanceof EditRefused ? reason : new EditRefused({ ...trace.place, reason })
+    ),
+    // A mutation that fails writes nothing.
+    Effect.flatMap((counts) => (isDryRun ? Effect.fail(counts) : Effect.succeed(counts))),
+    Effect.mapBoth({ onSuccess: Schema.encodeSync(Outcome), onFailure: Schema.encodeSync(Outcome) })
+  ) as Effect.Effect<string, string>
+  const key = isDryRun ? undefined : (yield* CurrentRequest).idempotencyKey
+  const text = yield* (yield* node.mutations)(EditDocuments._tag, block, key).pipe(
+    Effect.catchDefect((defect) => refuse(defect, trace.place)),
+    Effect.catch((error) => {
+      if (typeof error === "string") return Effect.succeed(error)
+      return error._tag === "NotCommitted"
+        ? redirect(error.message, { started: !isDryRun })
+        : Effect.fail(error)
+    })
+  )
+  const outcome = Schema.decodeSync(Outcome)(text)
+  if (outcome instanceof EditRefused) return yield* outcome
+  return { ...outcome, absent: isDryRun ? trace.absent : [] }
+})
+
+const load = Effect.fnUntraced(function* (
+  { host }: Node,
+  definition: Collection.Any,
+  { awaited, onConflict, operations, origin }: Load,
+  isDryRun: boolean,
+  trace: Trace
+) {
+  const counts = { matched: 0, modified: 0 }
+  trace.absent = []
+  for (const [position, operation] of operations.entries()) {
+    trace.place = { position }
+    if (operation._tag === "DeleteDocument") {
+      yield* giveWay(host, definition, operation.id)
+      continue
+    }
+    const { matched, modified } = yield* editOne(definition, operation, origin).pipe(
+      Effect.provideService(IsAwaited, (collection, id) => {
+        trace.absent.push({ collection, id, position })
+        return awaited.includes(collection)
+      }),
+      Effect.catchTag("DuplicateKey", (error) =>
+        // `bulkLoad` skips such a document, or looks for an order in which its key is free.
+        isDryRun && (onConflict === "replace" || (onConflict === "keep" && error.index === "_id"))
+          ? Effect.succeed({ matched: 0, modified: 0 })
+          : Effect.fail(error)
+      )
+    )
+    counts.matched += matched
+    counts.modified += modified
+  }
+  trace.place = {}
+  return counts
+})
+
+/**
+ * Frees the unique keys and the bytes of a document that the load will write again. A delete would cascade, so a
+ * document that others may refer to stays, with keys that no other has.
+ */
+const giveWay = (host: FunctionHost, definition: Collection.Any, id: string) => {
+  const { collection } = definition
+  const own = new TextEncoder().encode(id)
+  const replace: Record<string, Value> = {}
+  const indexes = Tree.get(host.current().collections, collection)?.indexes ?? []
+  for (const path of indexes.flatMap(({ keys, unique }) => (unique ? keys : []))) {
+    const names = path.split(".")
+    const last = names.pop()!
+    names.reduce((inner, name) => (inner[name] ??= {}) as typeof replace, replace)[last] = own
+  }
+  return DbWrite.use((write) =>
+    write(
+      definition,
+      host.references.to(collection).length === 0
+        ? { _tag: "DeleteDocument", collection, id }
+        : { _tag: "UpdateDocument", collection, id, replace: { ...replace, _id: id } }
+    )
+  ).pipe(Effect.catchTag("DocumentNotFound", () => Effect.void))
+}

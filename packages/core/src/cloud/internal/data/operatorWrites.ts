@@ -1,0 +1,101 @@
+/**
+ * An operator's writes, as blocks of a mutation. They use `db` as the system. The types of a program keep its writes
+ * within the schema, so these check their results instead (DA44).
+ */
+import * as Effect from "effect/Effect"
+import type { UpdateDocument } from "@distri/store/command/Command"
+import { RevisionMismatch } from "@distri/store/command/Refusal"
+import { equals } from "@distri/store/value/Compare"
+import type { LogIndex } from "@distri/store/value/LogIndex"
+import type { Fields } from "@distri/store/value/Value"
+import type * as Collection from "../../../database/collection/Collection.ts"
+import { withTags } from "../../../database/collection/internal/typedOperations.ts"
+import { DbRead } from "../../../functions/DbRead.ts"
+import { DbWrite } from "../../../functions/DbWrite.ts"
+import { type EditByFilter, EditRefused } from "../../BulkEditServices.ts"
+import { DocumentMisfit, type Edit } from "../../EditServices.ts"
+import { findIssues } from "./misfits.ts"
+import { type Origin, placeholderId, toStored, upgraded } from "./wholeDocuments.ts"
+
+export const editOne = Effect.fnUntraced(function* (
+  definition: Collection.Any,
+  given: Edit,
+  origin: Origin
+) {
+  const [{ get }, write] = [yield* DbRead, yield* DbWrite]
+  const { collection } = definition
+  // An export or a backup may have the fields of another release.
+  const known = (before: Fields = {}) => (origin === "operator" ? before : undefined)
+  if (given._tag === "AddDocument") {
+    const whole = yield* toStored(
+      definition,
+      { _id: placeholderId, ...given.document },
+      origin,
+      known()
+    )
+    const { _id, ...withoutId } = whole
+    const document = "_id" in given.document ? whole : withoutId
+    const { id } = yield* write(definition, { ...given, collection, document })
+    return { matched: 0, modified: 1, id: id! }
+  }
+  const { ifRev, ...edit } = { ...given, collection } as typeof given & { ifRev?: LogIndex }
+  const { id } = edit
+  const stored = yield* get(definition, id)
+  if (stored !== undefined && ifRev !== undefined && stored.rev !== ifRev)
+    return yield* new RevisionMismatch({ collection, id, expected: ifRev, actual: stored.rev })
+  if (edit._tag === "DeleteDocument")
+    return yield* Effect.as(write(definition, edit), { matched: 1, modified: 1, id })
+
+  const before = stored && (yield* upgraded(definition, stored.document))
+  const matched = Number(stored !== undefined)
+  if (edit.replace !== undefined) {
+    // The operator may have edited what `distri db get` printed.
+    const mayBeOld = origin === "operator" && !equals(before, stored?.document)
+    const whole = { _id: id, ...edit.replace }
+    const replace = yield* toStored(definition, whole, mayBeOld ? "import" : origin, known(before))
+    yield* write(definition, { ...edit, replace })
+    return { matched, modified: Number(!equals(before, replace)), id }
+  }
+  const update = edit.upsert ? withTags(edit, definition.document) : edit
+  yield* write(definition, update as typeof UpdateDocument.Type)
+  const result = yield* get(definition, id)
+  return { matched, modified: yield* checkUpdate(definition, before, result?.document), id }
+})
+
+export const editMatches = Effect.fnUntraced(function* (
+  definition: Collection.Any,
+  edit: EditByFilter
+) {
+  const [{ find }, write] = [yield* DbRead, yield* DbWrite]
+  const { collection, filter } = edit
+  const matches = yield* find(definition, { collection, filter })
+  const matched = matches.length
+  yield* write(definition, edit)
+  if (edit._tag === "DeleteDocuments" || matched === 0) return { matched, modified: matched }
+  const $in = matches.map(({ document }) => document._id)
+  const found = yield* find(definition, { collection, filter: { _id: { $in } } })
+  const results = new Map(found.map(({ document }) => [document._id, document]))
+  let modified = 0
+  for (const { document } of matches)
+    modified += yield* Effect.mapError(
+      checkUpdate(definition, yield* upgraded(definition, document), results.get(document._id)),
+      (reason) => new EditRefused({ reason, id: document._id })
+    )
+  return { matched, modified }
+})
+
+/** Returns 1 if the program reads another document now. There is no `result` if the update has let it expire. */
+const checkUpdate = Effect.fnUntraced(function* (
+  definition: Collection.Any,
+  before: Fields | undefined,
+  result: Fields | undefined
+) {
+  if (result === undefined) return 1
+  const after = yield* upgraded(definition, result)
+  // The result must fit as it is, or reads would upgrade its values again.
+  const unfit = after === result ? [] : yield* findIssues(definition, result, undefined)
+  const issues = unfit.length > 0 ? unfit : yield* findIssues(definition, after, before ?? {})
+  if (issues.length > 0)
+    return yield* new DocumentMisfit({ collection: definition.collection, issues })
+  return Number(!equals(before, after))
+})
