@@ -19,3 +19,14 @@ it.each([
     .ImportDeclaration({ source: { value } })
   assert.strictEqual(isAllowed, expected)
 })
+
+it("no-effect-internals reports private ids and members", () => {
+  const reported: Array<unknown> = []
+  const rule = plugin.rules["no-effect-internals"].create({
+    report: ({ node }) => reported.push(node.value ?? node.property?.name)
+  })
+  for (const value of ["~effect/Effect", "effect/schema/Date", "effect/rpc/Rpc", 1])
+    rule.Literal({ value })
+  for (const name of ["recur", "recurs"]) rule.MemberExpression({ property: { name } })
+  assert.deepEqual(reported, ["~effect/Effect", "effect/schema/Date", "recur"])
+})

@@ -2,11 +2,12 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import type { Caller } from "./caller.ts"
 import { type AnyLayer, merged, type Parts } from "./parts.ts"
 
 /** Effect keeps the handler of a service under this, followed by its name. */
-const handlerPrefix = "effect/rpc/Rpc/"
+const handlerPrefix = Rpc.make("").key
 
 /** The keys of what exists only once the node runs. */
 const ofNode =

@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as DurableDeferred from "effect/workflow/DurableDeferred"
 import type * as DurableQueue from "effect/workflow/DurableQueue"
 import type * as Workflow from "effect/workflow/Workflow"
+import { hasTypeId } from "./effectInternals.ts"
 
 export interface Release {
   readonly services: ReadonlyMap<string, Service.Any>
@@ -110,12 +111,6 @@ const outcomeOf = (step: Omit<Step, "name">) => ({
   result: step.successSchema,
   error: step.errorSchema
 })
-
-/** By type id, so that the command starts without loading Effect's cluster. */
-const hasTypeId =
-  <A>(id: string) =>
-  (value: unknown): value is A =>
-    Predicate.hasProperty(value, `~effect/${id}`)
 
 const isWorkflow = hasTypeId<Workflow.AnyWithProps>("workflow/Workflow")
 const isActivity = hasTypeId<Step & { readonly execute: unknown }>("workflow/Activity")

@@ -5,7 +5,7 @@
  * accepts no other value, a date is a string, and `unknown` accepts objects.
  */
 import { compare } from "@distri/core/rpc/codec/Compatibility"
-import { mapChildren } from "@distri/core/rpc/codec/Parts"
+import { builtInName, mapChildren } from "@distri/core/unstable/effectInternals"
 import * as Shape from "@distri/core/rpc/codec/Shape"
 import { memoize } from "effect/Function"
 import * as Predicate from "effect/Predicate"
@@ -89,8 +89,7 @@ const AnyJson: Schema.Top = Schema.Union([
   )
 ])
 
-const isIntegerCheck = (check: SchemaAST.Check<unknown>) =>
-  Shape.representationOf(check).id === "effect/schema/isInt"
+const isIntegerCheck = (check: SchemaAST.Check<unknown>) => builtInName(check) === "isInt"
 
 /** The union of one member keeps the checks of `ast`, and whether it is optional. */
 const replace = ({ checks, context }: SchemaAST.AST, type: SchemaAST.AST) =>

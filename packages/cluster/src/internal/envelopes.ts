@@ -1,4 +1,4 @@
-/** The hashes, names and texts by which work is stored and shown. The prefixes are Effect's. */
+/** The hashes, names and texts by which work is stored and shown. */
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
 import { toWellFormed } from "@distri/store/value/Text"
@@ -9,6 +9,7 @@ import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
 import type { Request } from "./collections.ts"
+import { workflowPrefix } from "./effectInternals.ts"
 
 export const hashOf = (...names: ReadonlyArray<string>): string =>
   Hex.encode(Sha256.of(JSON.stringify(names)).subarray(0, 16))
@@ -30,22 +31,6 @@ export const compareIds = (one: string, other: string): number =>
   one.length - other.length || (one < other ? -1 : Number(one > other))
 
 export const dateOf = (ms: number): Date => DateTime.toDateUtc(DateTime.makeUnsafe(ms))
-
-/** To Effect, a run is an entity of the type `Workflow/NAME`. */
-export const workflowPrefix = "Workflow/"
-export const cronPrefix = "ClusterCron/"
-/** Effect names the activity of a short sleep, and the deferred of a long one, with this. */
-export const sleepPrefix = "DurableClock/"
-/** `Activity.retry` reads the time in an activity with this prefix. */
-export const retryPrefix = "Activity.retry/"
-
-/** The deferred that gets the result of a job of a `DurableQueue` has this. */
-export const jobPrefix = "DurableQueue/"
-
-/** The deferred that cancels a run. */
-export const interruptSignal = "Workflow/InterruptSignal"
-/** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
-export const racePrefix = "raceAll/"
 
 export const entityOfRun = (workflow: string, executionId: string): string =>
   hashOf(workflowPrefix + workflow, executionId)

@@ -12,7 +12,7 @@ import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
-import { workflowPrefix } from "./envelopes.ts"
+import { workflowPrefix } from "./effectInternals.ts"
 import { withCurrentJob } from "./jobs/currentJob.ts"
 
 export const copy = <A extends object>(definition: A, changes: object): A =>

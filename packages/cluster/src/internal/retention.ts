@@ -20,7 +20,7 @@ import {
   valuesOf
 } from "./collections.ts"
 import type { EntityEngine, Retention } from "./entityEngine/seam.ts"
-import { cronPrefix, workflowPrefix } from "./envelopes.ts"
+import { cronPrefix, workflowPrefix } from "./effectInternals.ts"
 import type { JobRetention } from "./jobs/jobRetention.ts"
 import type { Deletion } from "./messages/deletion.ts"
 import { makeMeasure } from "./quota.ts"

@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { PersistedQueueFactory } from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
-import { cronPrefix } from "./envelopes.ts"
+import { cronPrefix } from "./effectInternals.ts"
 
 /** Run it before the runner is built, so that the client is open until all work has stopped. */
 export const makeLayer = Effect.map(OwnClient.makeForWork, ({ client, link }) =>

@@ -1,6 +1,7 @@
 /** What a caller says about a request beside its payload: the end user, and headers. Both ends check the limits. */
 import * as Context from "effect/Context"
 import { InvalidPayload } from "./codec/JsonCodec.ts"
+import { currentHeadersKey } from "../effectInternals.ts"
 
 /** @category models */
 export interface Claims {
@@ -11,9 +12,7 @@ export interface Claims {
 }
 
 /** The key of `RpcClient.CurrentHeaders`. Importing that module would load all of Effect's RPC client. */
-export const CurrentHeaders = Context.Service<Claims["headers"]>(
-  "effect/rpc/RpcClient/CurrentHeaders"
-)
+export const CurrentHeaders = Context.Service<Claims["headers"]>(currentHeadersKey)
 
 /** In UTF-16 units. Together, the two limits keep a head below its 64 KiB. */
 export const userMaxLength = 4096

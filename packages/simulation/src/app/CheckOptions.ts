@@ -8,7 +8,7 @@ import type { Steps } from "@distri/core/unstable/functions/node/Inspection"
 import { callback, issueFinder, type Rule } from "@distri/core/Options"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as Service from "@distri/core/rpc/Service"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Option from "effect/Option"
 import type { Services } from "../program/Program.ts"
@@ -132,7 +132,7 @@ const findInOptions = issueFinder<CheckOptions>(
         Object.values(value!).every((each) => callback(each) === true)) ||
       `an object of generator functions: { "no stock is negative": function* () { ... } }`,
     setup: (value) =>
-      "~effect/Effect" in Object(value) ||
+      Effect.isEffect(value) ||
       typeof value === "function" ||
       "an Effect, which may use Client, or a function from the users to one",
     exposures: (value) =>

@@ -2,6 +2,7 @@
  * Finds stalled nodes and clients (SIM2). A fiber that waits for something outside the simulation never
  * runs again: the kernel drops a task that arrives from there.
  */
+import { childrenOf } from "@distri/core/unstable/effectInternals"
 import type * as Fiber from "effect/Fiber"
 import { fiberName, unnamedFiber } from "../kernel/fiberName.ts"
 import type { Machine } from "./Machine.ts"
@@ -40,16 +41,9 @@ const describeClientStall = ({ kernel, recorder }: World, client: Machine): stri
   return `${name} waits for something outside of the simulation, ${location}`
 }
 
-/** Every fiber has `children` at run time, but Effect's public type omits it. */
-interface ParentFiber extends Fiber.Fiber<unknown, unknown> {
-  readonly children: () => Iterable<ParentFiber>
-}
-
 /** The name of the innermost named fiber, following the first running child at each level. */
 const innermostName = (fiber: Fiber.Fiber<unknown, unknown>): string => {
-  const [child] = [...(fiber as ParentFiber).children()].filter(
-    (candidate) => candidate.pollUnsafe() === undefined
-  )
+  const [child] = [...childrenOf(fiber)].filter((candidate) => candidate.pollUnsafe() === undefined)
   const inner = child === undefined ? unnamedFiber : innermostName(child)
   return inner === unnamedFiber ? fiberName(fiber) : inner
 }

@@ -6,16 +6,10 @@ import type { Found } from "@distri/core/database/protocol/Documents"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import type * as Reply from "effect/cluster/Reply"
 import type { Request } from "../collections.ts"
-import {
-  entityOfRun,
-  envelopeOf,
-  interruptSignal,
-  receiptKeyOf,
-  sleepPrefix,
-  timeOf
-} from "../envelopes.ts"
+import { interruptSignal, parentKey, sleepPrefix, timerType } from "../effectInternals.ts"
+import { entityOfRun, envelopeOf, receiptKeyOf, timeOf } from "../envelopes.ts"
 import * as Store from "../journal/store.ts"
-import { hasEnded, outcomeOf, parentKey, timerType } from "./envelopes.ts"
+import { hasEnded, outcomeOf } from "./envelopes.ts"
 import { type Entry, movingCause } from "./runTable.ts"
 
 /** A request with its reply. */

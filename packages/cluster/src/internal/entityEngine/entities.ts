@@ -1,7 +1,8 @@
 /** How the entity of a run differs from other entities. Its steps and signals are messages to it. */
 import * as Entity from "effect/cluster/Entity"
 import * as Effect from "effect/Effect"
-import { envelopeOf, hashOfEntity, workflowPrefix } from "../envelopes.ts"
+import { workflowPrefix } from "../effectInternals.ts"
+import { envelopeOf, hashOfEntity } from "../envelopes.ts"
 import { type Entities, type Guard, type Obstacle, withMessage } from "../messages/entities.ts"
 import { isOfWorkflow } from "./envelopes.ts"
 import type { Switch } from "./handover.ts"

@@ -2,14 +2,10 @@
 import type { RunState } from "@distri/core/cloud/workflows/Work"
 import type * as Reply from "effect/cluster/Reply"
 import type { Request } from "../collections.ts"
-import { describeRequest, envelopeOf, interruptSignal, workflowPrefix } from "../envelopes.ts"
+import { interruptSignal, timerType, workflowPrefix } from "../effectInternals.ts"
+import { describeRequest, envelopeOf } from "../envelopes.ts"
 import { type Outcome, outcomeOfExit, outcomeOfResult } from "../journal/outcomes.ts"
 import type { Delivery } from "../pure/Inbox.ts"
-
-/** The durable sleeps of a run are requests to the entity of this type that has the run's id. */
-export const timerType = "Workflow/-/DurableClock"
-/** The field of a run's payload that names its first parent. */
-export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
 export const isOfWorkflow = (entityType: string): boolean =>
   entityType.startsWith(workflowPrefix) && entityType !== timerType

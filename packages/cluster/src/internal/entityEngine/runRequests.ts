@@ -9,7 +9,8 @@ import * as Stream from "effect/Stream"
 import { fromLocalReplica, idsPerFilterMax, open, type Request, Requests } from "../collections.ts"
 import { hashOf } from "../envelopes.ts"
 import { deleteAll, deletePage, type Group, requestsPerBatchMax } from "../messages/deletion.ts"
-import { isRun, timerType } from "./envelopes.ts"
+import { timerType } from "../effectInternals.ts"
+import { isRun } from "./envelopes.ts"
 import type { Entry } from "./runTable.ts"
 
 /** A run and its timers are two entities. */

@@ -4,8 +4,9 @@
  */
 import type { RunState } from "@distri/core/cloud/workflows/Work"
 import type { Request } from "../collections.ts"
-import { entityOfRun, envelopeOf, timeOf, workflowPrefix } from "../envelopes.ts"
-import { hasEnded, isOfWorkflow, parentKey } from "./envelopes.ts"
+import { parentKey, workflowPrefix } from "../effectInternals.ts"
+import { entityOfRun, envelopeOf, timeOf } from "../envelopes.ts"
+import { hasEnded, isOfWorkflow } from "./envelopes.ts"
 
 /** The requests to one entity of a workflow. Without `run`, it is an orphan, such as a late signal. */
 export interface Entry {

@@ -14,7 +14,7 @@ import * as Layer from "effect/Layer"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type { Request } from "../collections.ts"
 import { entityOfInstance, type Instance } from "../currentRun.ts"
-import { interruptSignal, workflowPrefix } from "../envelopes.ts"
+import { interruptSignal, isClosed, workflowPrefix } from "../effectInternals.ts"
 import type * as JournalOperator from "../journal/operator.ts"
 import type * as JournalRetention from "../journal/retention.ts"
 import type { Store } from "../journal/store.ts"
@@ -100,7 +100,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 const traitsOf = (envelope: Envelope.PartialRequestEncoded, sender: Instance | undefined) => {
   const { address, payload, tag } = envelope
   if (!address.entityType.startsWith(workflowPrefix)) return undefined
-  const isCompensation = tag === "activity" && sender?.scope.state._tag === "Closed"
+  const isCompensation = tag === "activity" && isClosed(sender?.scope)
   return {
     // What goes to a run is deleted with that run, and not with its sender.
     fields: { run: null, ...(isCompensation && { isCompensation }) },

@@ -2,17 +2,10 @@
 import type { Step } from "@distri/core/cloud/workflows/Work"
 import type * as Reply from "effect/cluster/Reply"
 import type { Request } from "../collections.ts"
-import {
-  asText,
-  dateOf,
-  envelopeOf,
-  interruptSignal,
-  retryPrefix,
-  sleepPrefix,
-  timeOf
-} from "../envelopes.ts"
+import { interruptSignal, retryPrefix, sleepPrefix, timerType } from "../effectInternals.ts"
+import { asText, dateOf, envelopeOf, timeOf } from "../envelopes.ts"
 import { type Exit, type Outcome, outcomeOfExit } from "../journal/outcomes.ts"
-import { hasEnded, outcomeOf, timerType } from "./envelopes.ts"
+import { hasEnded, outcomeOf } from "./envelopes.ts"
 
 interface Payload {
   readonly name: string

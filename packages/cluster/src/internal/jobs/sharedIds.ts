@@ -3,7 +3,8 @@ import type { Database } from "@distri/core/database/node/Database"
 import * as Effect from "effect/Effect"
 import { getLocal, type Job, Jobs, toJson } from "../collections.ts"
 import { currentInstance } from "../currentRun.ts"
-import { hashOf, jobPrefix } from "../envelopes.ts"
+import { jobPrefix } from "../effectInternals.ts"
+import { hashOf } from "../envelopes.ts"
 
 interface Offered {
   readonly name: string

@@ -7,8 +7,9 @@
 import type { Found } from "@distri/core/database/protocol/Documents"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import * as Scope from "effect/Scope"
+import type * as Scope from "effect/Scope"
 import { isSignalId, type Step } from "./store.ts"
+import { takeFinalizers } from "../effectInternals.ts"
 
 export type Finalizer = (exit: Exit.Exit<unknown, unknown>) => Effect.Effect<void>
 
@@ -82,10 +83,8 @@ export class Compensations {
   }
 
   #takeGroup(): void {
-    const { state } = this.#scope
-    if (state._tag !== "Open") return
-    this.#scope.state = Scope.makeUnsafe().state
-    const finalizers = state.finalizer ? [state.finalizer] : [...state.finalizers!.values()]
+    const finalizers = takeFinalizers(this.#scope)
+    if (finalizers === undefined) return
     this.#groups.push({
       after: this.#last,
       afterStep: this.#lastStep,

@@ -27,6 +27,7 @@ import { recall } from "./recall.ts"
 import { CurrentReplay, describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
 import { withdraw } from "./withdrawal.ts"
+import { isClosed } from "../effectInternals.ts"
 
 type Body = Effect.Effect<unknown, unknown>
 type AnyExit = Exit.Exit<unknown, unknown>
@@ -66,7 +67,7 @@ export const execute = (
     Effect.forkChild({ startImmediately: true }),
     Effect.flatMap(Fiber.await),
     Effect.flatMap((exit): Effect.Effect<Workflow.Result<unknown, unknown>> => {
-      const hasCompensated = instance.scope.state._tag === "Closed"
+      const hasCompensated = isClosed(instance.scope)
       replay.waitsInCompensation ||= instance.suspended && hasCompensated
       if (replay.waitsInCompensation) return Effect.succeed(new Workflow.Suspended({}))
       // Effect throws if it cannot compare the defect of a compensation with the failure (WF80).

@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../envelopes.ts"
+import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../effectInternals.ts"
 import { type Journal, Pass, type Search } from "./pass.ts"
 import { describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"

@@ -6,9 +6,9 @@ import * as SubscriptionRef from "effect/SubscriptionRef"
 import { languageOfNode } from "../../database/node/DatabaseServicesV2.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
-import { mapChildren } from "../../rpc/codec/Parts.ts"
 import * as Service from "../../rpc/Service.ts"
 import type { CallId, Outcome } from "./outcomes.ts"
+import { builtInName, mapChildren } from "../../effectInternals.ts"
 
 /** Release 0.1.0 reads only `plain`. `keyedOutcomes.ts` has the others. */
 export type Form = "plain" | "keyed" | "sealed"
@@ -45,9 +45,6 @@ const secretNames = [
 export const isSecretName = (name: PropertyKey) =>
   secretNames.some((each) => each.test(String(name).replaceAll(/-|(?<=[a-z])(?=[A-Z])/g, "_")))
 
-const isRedacted = ({ annotations }: AST) =>
-  (annotations?.["representation"] as { id?: string } | undefined)?.id === "effect/schema/Redacted"
-
 const seemsSecret = memoize(({ errorSchema, payloadSchema, successSchema }: Service.Any) => {
   // A recursive schema may make a new one at each level.
   let suspendsLeft = 100
@@ -57,7 +54,7 @@ const seemsSecret = memoize(({ errorSchema, payloadSchema, successSchema }: Serv
     if (found || seen.has(ast)) return ast
     seen.add(ast)
     found =
-      isRedacted(ast) ||
+      builtInName(ast) === "Redacted" ||
       (ast._tag === "Objects" && ast.propertySignatures.some(({ name }) => isSecretName(name)))
     if (ast._tag !== "Suspend") mapChildren(ast, visit, identity)
     else if (suspendsLeft-- > 0) visit(ast.thunk())

@@ -28,6 +28,7 @@ import { Meter } from "../internal/meter.ts"
 import { type Answer, type ReadRequest, toReader } from "../ReadRequest.ts"
 import type { Reader, SendRead, Writer, WritingRun } from "./Stage.ts"
 import { type Path, pathsOn } from "./stages.ts"
+import { awaitsExit, childrenOf, framesOf } from "../../effectInternals.ts"
 
 /** The handler `name`, on the node of `host`. */
 export interface Owner {
@@ -248,28 +249,17 @@ export class Run {
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
-/** `Fiber` does not declare these. Should Effect drop them, fewer slips are found, and no right program is refused. */
-interface Internals {
-  readonly children?: () => ReadonlySet<unknown>
-  readonly _stack?: ReadonlyArray<Readonly<Record<string, unknown>>>
-}
-
-const hasChildren = (fiber: AnyFiber): boolean => ((fiber as Internals).children?.().size ?? 0) > 0
+const hasChildren = (fiber: AnyFiber): boolean => childrenOf(fiber).size > 0
 
 /** A recursion must not have a new site at each depth. */
 const framesMax = 12
 
 /** Tells most places apart at which `side` may be, by the kinds of its outermost frames. `main` has started it. */
-const siteOf = (side: AnyFiber, main: AnyFiber): string => {
-  let site = side.context === main.context ? "" : "Context "
-  // oxlint-disable-next-line eslint/no-underscore-dangle -- the name is that of Effect
-  for (const frame of (side as Internals)._stack?.slice(0, framesMax) ?? [])
-    site += `${String(frame["~effect/Effect/identifier"])} `
-  return site
-}
+const siteOf = (side: AnyFiber, main: AnyFiber): string =>
+  (side.context === main.context ? "" : "Context ") + framesOf(side, framesMax)
 
 /** Whether a cache or a resolver may have started the fiber itself: each awaits its exit, or has a context for it. */
-const mayBeKept = (site: string): boolean => /^(Context|OnExit) /.test(site)
+const mayBeKept = (site: string): boolean => site.startsWith("Context ") || awaitsExit(site)
 
 const startImmediately = { startImmediately: true }
 

@@ -6,7 +6,6 @@
  * its layout, depend only on what `Fingerprint.ts` hashes: a caller and a node with the same fingerprint
  * always agree on the bytes.
  */
-import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
@@ -18,6 +17,7 @@ import { hold, largeLengthMin, type Lease, smallBytesMax, withLease } from "./De
 import type { Layout } from "./layouts.ts"
 import { interpreted, type StructLayoutFactory, structLayout } from "./structLayout.ts"
 import * as ValueLimits from "./ValueLimits.ts"
+import { toBinaryCodec } from "../../effectInternals.ts"
 
 /**
  * Encodes and decodes the values of one schema. If the schema's transformations are synchronous, both
@@ -42,14 +42,6 @@ export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
-// Produces the same bytes as `toCodec`, but skips redundant validation. It is internal to Effect, so another
-// release may lack it. Destructuring would keep the whole module in a bundle.
-const toCodecDirect = (
-  SchemaBinary as unknown as {
-    readonly toCodecDirect?: (schema: Schema.Top) => UntypedCodec<Uint8Array>
-  }
-).toCodecDirect
-
 /**
  * The default mode of Effect's `SchemaBinary`.
  *
@@ -57,7 +49,7 @@ const toCodecDirect = (
  * @since 0.1.0
  */
 export const schemaBinary = (schema: Schema.Top): Codec => {
-  const codec = (toCodecDirect ?? SchemaBinary.toCodec)(schema) as UntypedCodec<Uint8Array>
+  const codec = toBinaryCodec(schema) as UntypedCodec<Uint8Array>
   const decode = Schema.decodeEffect(codec)
   const measure = measurerOf(schema.ast)
   return withValueChecks(schema, {

@@ -7,6 +7,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as Parts from "./Parts.ts"
+import { builtInName, representationOf } from "../../effectInternals.ts"
 
 /** An index into `Shape.types`. The indirection allows recursive types. */
 const Index = Schema.Natural
@@ -170,13 +171,11 @@ const typeWithoutChecks = (ast: SchemaAST.AST, indexOf: IndexOf): Type => {
 const literalOf = (value: SchemaAST.LiteralValue) =>
   typeof value === "bigint" ? `${value}n` : JSON.stringify(value)
 
-/** The metadata that Effect attaches to its built-in declarations and checks. */
-export const representationOf = ({ annotations }: Pick<SchemaAST.AST, "annotations">) =>
-  (annotations?.["representation"] ?? {}) as { readonly id?: string; readonly payload?: object }
+export { representationOf }
 
 /** The name of a declaration, such as `Date`. @category getters */
 export const declarationName = (ast: SchemaAST.Declaration): string =>
-  representationOf(ast).id?.replace("effect/schema/", "") ?? "declaration"
+  builtInName(ast) || (representationOf(ast).id ?? "declaration")
 
 const checksOf = (check: SchemaAST.Check<unknown>): ReadonlyArray<Check> => {
   if (check._tag !== "Filter") return check.checks.flatMap(checksOf)

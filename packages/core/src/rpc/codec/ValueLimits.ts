@@ -12,6 +12,7 @@ import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
 import { isUntyped } from "./Parts.ts"
+import { builtInName as nameOf } from "../../effectInternals.ts"
 
 /** Levels of objects and arrays. @category configuration */
 export const depthMax = 500
@@ -71,11 +72,7 @@ export const profileOf = memoize((ast: SchemaAST.AST): Profile => {
   }
 })
 
-/** The name of one of Effect's own declarations, such as `Date`. Otherwise empty. */
-export const nameOf = ({ annotations }: SchemaAST.AST): string => {
-  const { id } = (annotations?.["representation"] ?? {}) as { readonly id?: unknown }
-  return typeof id === "string" && id.startsWith("effect/schema/") ? id.slice(14) : ""
-}
+export { nameOf }
 
 export const isJson = (ast: SchemaAST.AST) => /^(Mutable)?Json$/.test(nameOf(ast))
 

@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { isUntyped } from "./Parts.ts"
 import { isJson, nameOf } from "./ValueLimits.ts"
+import { fieldIdOf, isFixedWidth } from "../../effectInternals.ts"
 
 type AST = SchemaAST.AST
 
@@ -160,7 +161,7 @@ class Compiler {
       others: []
     })
     for (const { name, type } of ast.propertySignatures) {
-      const id = type.context?.annotations?.["~effect/encoding/SchemaBinary/fieldId"]
+      const id = fieldIdOf(type)
       struct.fields.set(typeof id === "number" ? id : fnv32(utf8(name)), this.layoutOf(type))
     }
     for (const { parameter, type } of ast.indexSignatures)
@@ -239,12 +240,8 @@ const serializedAs = (ast: SchemaAST.Declaration): AST => {
   return link === undefined ? ast : SchemaAST.toEncoded(link.to)
 }
 
-const isFixedWidth = ({ checks }: AST) =>
-  checks?.some(({ annotations }) => annotations?.["~effect/encoding/SchemaBinary/fixedWidth"])
-
 const isIntCheck = (check: SchemaAST.Check<unknown>): boolean =>
-  check.annotations?.representation?.id === "effect/schema/isInt" ||
-  (check._tag === "FilterGroup" && check.checks.some(isIntCheck))
+  nameOf(check) === "isInt" || (check._tag === "FilterGroup" && check.checks.some(isIntCheck))
 
 const literalTypes = ["string", "number", "boolean", "bigint", "symbol"]
 

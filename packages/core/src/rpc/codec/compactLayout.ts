@@ -10,6 +10,7 @@ import * as Layouts from "./layouts.ts"
 import type { Layout } from "./layouts.ts"
 import type { StructLayoutFactory } from "./structLayout.ts"
 import * as UnionSelector from "./unionSelector.ts"
+import { builtInName } from "../../effectInternals.ts"
 
 export interface Options {
   /** Builds the layout of a struct. */
@@ -67,9 +68,7 @@ const makeWithoutOwnChecks = (ast: SchemaAST.AST, options: Options): Layout | un
   }
 }
 
-const isUint8Array = ({ annotations }: SchemaAST.Declaration): boolean =>
-  (annotations?.["representation"] as { readonly id?: unknown } | undefined)?.id ===
-  "effect/schema/Uint8Array"
+const isUint8Array = (ast: SchemaAST.Declaration): boolean => builtInName(ast) === "Uint8Array"
 
 const makeAll = (types: ReadonlyArray<SchemaAST.AST>, options: Options) => {
   const layouts: Array<Layout> = []

@@ -2,7 +2,7 @@
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { mapChildren } from "./Parts.ts"
+import { mapChildren, withEncoding } from "../../effectInternals.ts"
 
 type Transform = (ast: SchemaAST.AST) => SchemaAST.AST
 
@@ -10,7 +10,7 @@ type Transform = (ast: SchemaAST.AST) => SchemaAST.AST
 export const rewriteSchema = (change: Transform): ((schema: Schema.Top) => Schema.Top) => {
   const visit: Transform = memoize((ast: SchemaAST.AST) => {
     const rebuilt = mapChildren(ast, visit)
-    // `recur` leaves out the encoded side.
+    // `mapChildren` leaves out the encoded side.
     const links = ast.encoding?.map((link) => {
       const to = visit(link.to)
       return to === link.to ? link : new SchemaAST.Link(to, link.transformation)
@@ -21,8 +21,4 @@ export const rewriteSchema = (change: Transform): ((schema: Schema.Top) => Schem
   return (schema) => Schema.make(visit(schema.ast))
 }
 
-/** Effect has no public function for this. */
-export const withEncoding = (
-  ast: SchemaAST.AST,
-  encoding: ReadonlyArray<SchemaAST.Link> | undefined
-): SchemaAST.AST => Object.assign(Object.create(Object.getPrototypeOf(ast)), ast, { encoding })
+export { withEncoding }

@@ -9,6 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Parts from "../codec/Parts.ts"
 import type { Any } from "../Service.ts"
 import { defaultBytesCodec, defectAdvice, OptionsAnnotation, optionsOf } from "./serviceOptions.ts"
+import { clientSuffix, tracingEnabledKey } from "../../effectInternals.ts"
 
 /** The methods by which Effect derives an `Rpc` from another, and whether each changes the name or a schema. */
 const redefines = {
@@ -83,9 +84,6 @@ export const refuseClientMiddleware = ({ _tag, middlewares }: Any): void => {
       )
 }
 
-/** `RpcMiddleware.layerClient` provides a function under the key of its middleware, with this suffix. */
-const clientSuffix = "/Client"
-
 const clientLayerIssue = (key: string) =>
   `the middleware ${key} has an RpcMiddleware.layerClient, but a Client runs no middleware; set headers with RpcClient.withHeaders`
 
@@ -140,8 +138,7 @@ const defaultParsing: Record<string, unknown> = {
   concurrency: 1
 }
 
-/** The key of `Rpc.TracingEnabled`, which Effect 4.1.0 lacks. */
-const TracingEnabled = Context.Service<string>("effect/rpc/Rpc/TracingEnabled")
+const TracingEnabled = Context.Service<string>(tracingEnabledKey)
 
 /** Whether a call of `service` gets a span on this side. */
 export const isTraced = ({ annotations }: Any, side: "client" | "server"): boolean => {

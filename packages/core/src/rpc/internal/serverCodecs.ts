@@ -41,6 +41,9 @@ export interface BodyCodec {
   readonly output: Encoder<unknown> | undefined
 }
 
+/** A handler's registration that has this as `onBody` sees each request before it is decoded. */
+export type OnBody = (request: Request, target: Target, body: Uint8Array) => void
+
 /** Wraps an `RpcError` to distinguish it from the handler's own typed errors. */
 export class WrappedRpcError {
   readonly error: RpcError

@@ -26,6 +26,7 @@ import { TimeCredits } from "../pure/TimeCredits.ts"
 import { TimeQueue } from "../pure/TimeQueue.ts"
 import { makeRestLog } from "./restLog.ts"
 import { background, CurrentTask, CurrentTimeshare, isUser, type Task } from "./task.ts"
+import { wrapResumptions } from "../../effectInternals.ts"
 
 /** What the reads and the longer stretches of all tasks may take of one turn of the event loop. */
 const sliceMs = 20
@@ -59,10 +60,6 @@ interface Waiter {
   readonly task: Task
   /** Undefined once it has left. */
   go: (() => void) | undefined
-}
-
-interface Evaluating {
-  evaluate?: (effect: unknown) => void
 }
 
 export class Timeshare {
@@ -127,11 +124,7 @@ export class Timeshare {
 
   /** Charges all further stretches of `fiber` to `task`. */
   follow(fiber: Fiber.Fiber<unknown, unknown>, task: Task): void {
-    const { evaluate } = fiber as Evaluating
-    if (evaluate === undefined || fiber.pollUnsafe() !== undefined) return
-    // V8 would put a closure that is assigned directly among the old objects, and the fiber would outlive its call.
-    const measured = (effect: unknown) => this.run(task, () => evaluate.call(fiber, effect))
-    ;(fiber as Evaluating).evaluate = measured
+    if (fiber.pollUnsafe() === undefined) wrapResumptions(fiber, (resume) => this.run(task, resume))
   }
 
   /** Charges `effect` to `task`, in a fiber that works for others too. */

@@ -7,6 +7,7 @@ import * as Parts from "../../../rpc/codec/Parts.ts"
 import { defaultBytesCodec } from "../../../rpc/internal/serviceOptions.ts"
 import * as Service from "../../../rpc/Service.ts"
 import type { FieldShape, ProgramShapes, ValueShape } from "../../EditServices.ts"
+import { builtInName, isDateText } from "../../../effectInternals.ts"
 
 export const describeProgram = (
   collections: Iterable<Collection.Any>,
@@ -23,7 +24,7 @@ const describeService = (service: Service.Any) => {
   const { bytes, user } = Service.optionsOf(service)
   const { payload, streamKind } = Parts.of(service)
   const hasOwnCodec = bytes.decode !== defaultBytesCodec(service).decode
-  const takesBytes = hasOwnCodec || idOf(payload.ast) === "effect/schema/Uint8Array"
+  const takesBytes = hasOwnCodec || builtInName(payload.ast) === "Uint8Array"
   if (takesBytes || streamKind !== undefined) return []
   return [
     { name: service._tag, payload: asJson(payload), ...(user && { user: asJson(user.schema) }) }
@@ -74,7 +75,7 @@ const choicesOf = (ast: SchemaAST.AST): ValueShape["choices"] => {
 const kindOf = (ast: SchemaAST.AST): string => {
   switch (ast._tag) {
     case "String":
-      return /decoded as a Date/.test(String(ast.annotations?.["expected"])) ? "isoDate" : "text"
+      return isDateText(ast) ? "isoDate" : "text"
     case "TemplateLiteral":
       return "text"
     case "Number":
@@ -85,7 +86,7 @@ const kindOf = (ast: SchemaAST.AST): string => {
     case "Enum":
       return "choice"
     case "Declaration":
-      return idOf(ast) === "effect/schema/Date" ? "date" : "json"
+      return builtInName(ast) === "Date" ? "date" : "json"
     case "Objects":
       if (isStoredFile(ast)) return "file"
       return ast.indexSignatures.length === 0 ? "object" : "json"
@@ -93,5 +94,3 @@ const kindOf = (ast: SchemaAST.AST): string => {
       return "json"
   }
 }
-
-const idOf = ({ annotations }: SchemaAST.AST): unknown => Object(annotations?.["representation"]).id

@@ -23,6 +23,7 @@ import { auditAnnotation } from "../../audit.ts"
 import { ListFailures } from "../../FailureService.ts"
 import { describe, type Described, describeDefect, describeRefusal } from "./describe.ts"
 import { FailureLog } from "./FailureLog.ts"
+import { addLogger } from "../../../effectInternals.ts"
 
 interface Keeper extends FailureSink {
   readonly log: (options: Logger.Options<unknown>) => void
@@ -59,8 +60,7 @@ export const make = (node: string, context: Context.Context<never>) => {
       if (!expected.delete([options.message].flat()[0])) keep(() => describeLine(options))
     },
     attach: (other) => {
-      const loggers = Context.get(other, Logger.CurrentLoggers)
-      if (loggers instanceof Set) loggers.add(logger)
+      addLogger(Context.get(other, Logger.CurrentLoggers), logger)
       return Context.add(other, FailureSink, keeper)
     }
   }

@@ -10,6 +10,7 @@ import { type Constraint, operatorNames, type Operators } from "@distri/store/co
 import { isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { declarationName, representationOf } from "../../../rpc/codec/Shape.ts"
+import { builtInName } from "../../../effectInternals.ts"
 
 /** Empty if there is nothing to check. Undefined if filters cannot express a rule, as for a custom check. */
 type Constraints = ReadonlyArray<Constraint> | undefined
@@ -211,7 +212,7 @@ const checksOf: (checked: Checked) => ReadonlyArray<Check> = memoize(({ checks }
     if (check._tag !== "Filter") return checksOf(check)
     const { id = "", payload } = representationOf(check)
     const { expected, message = `Expected ${expected}` } = check.annotations ?? {}
-    return [{ name: id.replace("effect/schema/", ""), settings: { ...payload }, issue: message }]
+    return [{ name: builtInName(check) || id, settings: { ...payload }, issue: message }]
   })
 )
 

@@ -1,0 +1,36 @@
+/**
+ * What this package uses of Effect beyond its public API: the names under which Effect stores work, and the state of a
+ * scope. The names are in stored data, so they must not follow a change in Effect. `effectProbes.ts` detects one (OP4).
+ */
+import * as Scope from "effect/Scope"
+
+/** To Effect, a run is an entity of the type `Workflow/NAME`. */
+export const workflowPrefix = "Workflow/"
+export const cronPrefix = "ClusterCron/"
+/** Effect names the activity of a short sleep, and the deferred of a long one, with this. */
+export const sleepPrefix = "DurableClock/"
+/** `Activity.retry` reads the time in an activity with this prefix. */
+export const retryPrefix = "Activity.retry/"
+
+/** The deferred that gets the result of a job of a `DurableQueue` has this. */
+export const jobPrefix = "DurableQueue/"
+
+/** The deferred that cancels a run. */
+export const interruptSignal = "Workflow/InterruptSignal"
+/** `DurableDeferred.raceAll` stores its outcome in a deferred with this prefix. */
+export const racePrefix = "raceAll/"
+
+/** The durable sleeps of a run are requests to the entity of this type that has the run's id. */
+export const timerType = "Workflow/-/DurableClock"
+/** The field of a run's payload that names its first parent. */
+export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
+
+export const isClosed = (scope: Scope.Scope | undefined): boolean => scope?.state._tag === "Closed"
+
+/** Removes the finalizers of `scope`, and returns them in the order in which they were added. */
+export const takeFinalizers = (scope: Scope.Scope) => {
+  const { state } = scope
+  if (state._tag !== "Open") return undefined
+  scope.state = Scope.makeUnsafe().state
+  return state.finalizer ? [state.finalizer] : [...state.finalizers!.values()]
+}

@@ -1,0 +1,18 @@
+import { makeEffectCheck } from "@distri/core/unstable/effectCheck"
+import { assert, it } from "@effect/vitest"
+import { readFileSync } from "node:fs"
+import { platformUsesOf } from "../../harness/platformUses.ts"
+import * as Internals from "../src/internal/effectInternals.ts"
+import { probes } from "../src/internal/effectProbes.ts"
+
+it("[OP4] the installed Effect passes the probes of a runner, which a simulation cannot notice", () => {
+  assert.deepEqual(platformUsesOf(makeEffectCheck("test", probes)), [])
+})
+
+it("Effect's own workflow engine has the names that earlier releases have stored", () => {
+  const file = new URL(import.meta.resolve("effect/cluster/ClusterWorkflowEngine"))
+  const source = readFileSync(file, "utf8")
+  const { interruptSignal, parentKey, timerType, workflowPrefix } = Internals
+  for (const name of [interruptSignal, parentKey, timerType]) assert.include(source, `"${name}"`)
+  assert.include(source, `Entity.make(\`${workflowPrefix}$`)
+})

@@ -1,0 +1,84 @@
+/** Tries the members of `effectInternals.ts` on which safety depends, with values from Effect's public API (OP4). */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as SchemaBinary from "effect/encoding/SchemaBinary"
+import * as Logger from "effect/Logger"
+import { CurrentHeaders } from "effect/rpc/RpcClient"
+import * as Schema from "effect/Schema"
+import type { AST } from "effect/SchemaAST"
+import { makeEffectCheck, type Probes } from "../../effectCheck.ts"
+import * as Internals from "../../effectInternals.ts"
+
+const reachesChildren = () => {
+  const leaf = Schema.Literal("leaf")
+  const inner = Schema.Union([Schema.Null, Schema.Option(Schema.suspend(() => leaf))])
+  const outer = Schema.Struct({
+    field: Schema.Record(Schema.String, Schema.Array(Schema.Tuple([inner])))
+  })
+  let isReached = false
+  const visit = (ast: AST): AST => {
+    isReached ||= ast === leaf.ast
+    const mapped = Internals.mapChildren(ast, visit)
+    return mapped._tag === "Suspend" ? mapped.thunk() : mapped
+  }
+  return visit(outer.ast) !== outer.ast && isReached
+}
+
+const knowsBuiltIns = () =>
+  Object.entries({
+    BigDecimal: Schema.BigDecimal.ast,
+    Date: Schema.Date.ast,
+    DateTimeUtc: Schema.DateTimeUtc.ast,
+    Duration: Schema.Duration.ast,
+    Json: Schema.Json.ast,
+    Redacted: Schema.Redacted(Schema.String).ast,
+    Uint8Array: Schema.Uint8Array.ast,
+    isInt: Schema.isInt()
+  }).every(([name, annotated]) => Internals.builtInName(annotated) === name)
+
+const decode = (ast: AST, input: unknown) =>
+  Schema.decodeUnknownSync(Schema.make<Schema.Codec<unknown>>(ast))(input)
+
+/** The original is used first, so that a copy would inherit whatever it caches. */
+const copiesNodes = () => {
+  const { ast } = Schema.FiniteFromString
+  return decode(ast, "1") === 1 && decode(Internals.withEncoding(ast, undefined), 1) === 1
+}
+
+const readsLayouts = () => {
+  // Effect 4.1.0 has no integers of fixed width.
+  const int32: Schema.Top | undefined = Reflect.get(SchemaBinary, "int32")
+  return (
+    Internals.fieldIdOf(Schema.String.pipe(SchemaBinary.fieldId(7)).ast) === 7 &&
+    (int32 === undefined || Internals.isFixedWidth(int32.ast) === true)
+  )
+}
+
+const defaultLoggers = () => Context.get(Context.empty(), Logger.CurrentLoggers)
+
+const addsLoggers = () => {
+  let hasLogged = false
+  const logger = Logger.make(() => void (hasLogged = true))
+  const addAndLog = Effect.withFiber((fiber) => {
+    Internals.addLogger(fiber.getRef(Logger.CurrentLoggers), logger)
+    return Effect.logWarning()
+  })
+  Effect.runSync(Effect.provide(addAndLog, Logger.layer([])))
+  const loggers = defaultLoggers()
+  return hasLogged && loggers instanceof Set && loggers === defaultLoggers()
+}
+
+export const probes: Probes = {
+  "its schemas cannot be traversed, so nested secrets and file fields would be missed":
+    reachesChildren,
+  "its built-in schemas have other ids, so secrets and dates would not be recognized":
+    knowsBuiltIns,
+  "its schemas cannot be copied, so values would be encoded incorrectly": copiesNodes,
+  "SchemaBinary has other annotations, so message sizes would not be limited": readsLayouts,
+  "its set of loggers cannot be extended, so failures and audit logs would not be kept":
+    addsLoggers,
+  "RpcClient.CurrentHeaders has another key, so headers would be lost": () =>
+    CurrentHeaders.key === Internals.currentHeadersKey
+}
+
+export const checkEffect = /* @__PURE__ */ makeEffectCheck("CloudNode.layer", probes)
