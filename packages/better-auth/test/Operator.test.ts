@@ -2,10 +2,12 @@
 import { apiKey } from "@better-auth/api-key"
 import { Client } from "@distri/core"
 import { borrowUser } from "@distri/core/client/borrowUser"
+import { editDocument } from "@distri/core/client/editing"
 import * as Users from "@distri/core/cloud/UserServices"
 import { assert } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
+import { username } from "better-auth/plugins/username"
 import { Context, Effect, Fiber, Layer, Stream } from "effect"
 import { vi } from "vitest"
 import { BetterAuth } from "../src/index.ts"
@@ -22,6 +24,23 @@ const startWith = Effect.fnUntraced(function* (...args: Parameters<typeof start>
   const operator = yield* clientOf(node.address)
   const audited = () => node.logs.filter((line) => line.includes("an operator")).join("\n")
   return { ...node, operator, call: operator.call, audited }
+})
+
+test("[AC46] an edit stores no address or username that a login would not find", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [username()] })
+  const { onNode, operator } = yield* startWith(auth)
+  const { id } = yield* onNode(auth.addUser({ name: "ada" }))
+  const edit = (set: Record<string, string>, unchecked = false) =>
+    editDocument(
+      operator,
+      { _tag: "UpdateDocument", collection: "auth-user", id, set },
+      { unchecked }
+    )
+  const { message } = yield* Effect.flip(edit({ email: "New@example.com ", username: "Ada" }))
+  assert.match(message, /email: .*write "new@example.com"; username: .*write "ada"/)
+  yield* edit({ email: "Old@example.com" }, true)
+  yield* edit({ name: "Ada" })
+  yield* edit({ email: "new@example.com" })
 })
 
 test("[DA37] finds accounts by id, address and name, in pages", function* () {

@@ -13,6 +13,7 @@ function* tenant(hooks: { onSession?: () => Promise<void>; onHook?: (name: strin
   const note = (name: string) => async () => hooks.onHook?.(name)
   const auth = BetterAuth.make(Me, {
     emailAndPassword,
+    user: { deleteUser: { enabled: true } },
     databaseHooks: { session: { update: { before: async () => hooks.onSession?.() } } },
     plugins: [
       organization({
@@ -105,6 +106,32 @@ for (const route of ["leave", "remove-member", "update-member-role"])
     )
     assert.lengthOf(yield* stored("member", "_id", { role: { $contains: "owner" } }), 1)
   })
+
+long(test)(
+  "[AC45] of two owners who delete their accounts at once, one stays for the members",
+  function* () {
+    const { ada, auth, bo, documents, post, store, stored } = yield* tenant()
+    yield* store("cy", "admin")
+    const collection = "auth-member"
+    yield* documents.execute({
+      _tag: "UpdateDocument",
+      collection,
+      id: "cy",
+      set: { userId: "cy" }
+    })
+    yield* store("bo", "admin,owner")
+    const remove = ({ login }: typeof ada) => auth("/delete-user", {}, login)
+    const replies = yield* Effect.forEach([ada, bo], remove, all)
+    assert.sameMembers(
+      replies.map(({ json, status }) => json.code ?? status),
+      [200, "USER_IS_THE_ONLY_OWNER"]
+    )
+    assert.lengthOf(yield* stored("account", "_id"), 1)
+    const last = replies[0]!.status === 200 ? bo : ada
+    assert.equal((yield* post(last, "delete")).status, 200)
+    assert.equal((yield* remove(last)).status, 200)
+  }
+)
 
 long(test)("[AC43] an invitation is accepted together with its member, and once", function* () {
   const seen: Array<string> = []

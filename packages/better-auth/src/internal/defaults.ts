@@ -64,7 +64,10 @@ export const makeOptions = Effect.fnUntraced(function* (
     baseURL: origin,
     telemetry: { enabled: false },
     database: (all: BetterAuthOptions) =>
-      Memberships.guard(Revocations.guard(Adapter.make(store, models, all, guards), models)),
+      Memberships.guard(
+        Revocations.guard(Adapter.make(store, models, all, guards), models),
+        options
+      ),
     plugins: [
       // First, so that a plugin of the program can replace that route too.
       Plugins.otherSessions,

@@ -56,9 +56,24 @@ export const make = (options: BetterAuthOptions): Models => {
       ...(expiring.includes(name) && { expires: "expiresAt" })
     } as never)
     const accepts = Record.map(schemas, (schema) => Schema.is(schema as Schema.Codec<unknown>))
-    Object.assign(definition, { declaredReferences: referencesOf(tables, name) })
+    Object.assign(definition, {
+      declaredReferences: referencesOf(tables, name),
+      lookupSpellings: spellingsOf(options, name)
+    })
     return { name, fields, definition, accepts }
   })
+}
+
+/** better-auth normalizes these before it searches, so any other spelling locks a user out (AC46). */
+const spellingsOf = ({ plugins = [] }: BetterAuthOptions, model: string) => {
+  const { schema } = plugins.find(({ id }) => id === "username") ?? {}
+  const username = schema?.[model]?.fields["username"]?.transform?.input
+  return {
+    ...(["user", "invitation"].includes(model) && {
+      email: (text: string) => text.trim().toLowerCase()
+    }),
+    ...(username && { username })
+  }
 }
 
 /** Whether a plugin knows the model without this field, or has it from its option `additionalFields`. */

@@ -159,6 +159,8 @@ export interface Definition<S extends DocumentSchema> {
   readonly needsNoRules?: boolean
   /** @internal */
   readonly declaredReferences?: ReadonlyArray<DeclaredReference>
+  /** By field, the spelling in which the collection's owner looks a string up. @internal */
+  readonly lookupSpellings?: Readonly<Record<string, (text: string) => unknown>>
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */

@@ -20,7 +20,7 @@ const format = SchemaIssue.makeFormatterStandardSchemaV1()
  * of another release, and pass. Without `before`, all pass.
  */
 export const findIssues = (
-  { document: schema }: Collection.Any,
+  { document: schema, lookupSpellings = {} }: Collection.Any,
   document: Fields,
   before: Fields | undefined
 ): Effect.Effect<ReadonlyArray<FieldIssue>> =>
@@ -28,7 +28,12 @@ export const findIssues = (
     Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
     Effect.match({
       onSuccess: (shown) =>
-        before === undefined ? [] : undeclared(schema, [], document, shown as Fields, before),
+        before === undefined
+          ? []
+          : [
+              ...undeclared(schema, [], document, shown as Fields, before),
+              ...misspelled(lookupSpellings, document, before)
+            ],
       onFailure: ({ issue }) => format(issue).issues.map(toFieldIssue)
     }),
     Effect.catchDefect((defect) =>
@@ -40,6 +45,21 @@ export const findIssues = (
         .map(({ message, path }) => ({ path, message: message.slice(0, messageMaxLength) }))
     )
   )
+
+/** No check of the schema, because what is stored already must stay readable. */
+const misspelled = (
+  spellings: NonNullable<Collection.Any["lookupSpellings"]>,
+  document: Fields,
+  before: Fields
+): ReadonlyArray<FieldIssue> =>
+  Object.entries(spellings).flatMap(([name, spell]) => {
+    const value = document[name]
+    const spelled = typeof value === "string" && value !== before[name] ? spell(value) : value
+    if (typeof spelled !== "string" || spelled === value) return []
+    return [
+      { path: [name], message: `a lookup would not find this; write ${JSON.stringify(spelled)}` }
+    ]
+  })
 
 const toFieldIssue = ({ message, path = [] }: ReturnType<typeof format>["issues"][number]) => ({
   message,
