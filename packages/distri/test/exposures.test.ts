@@ -9,6 +9,7 @@ import {
   db,
   Mutation,
   Query,
+  Service,
   StoredFile,
   Upload,
   User
@@ -76,7 +77,8 @@ class Preview extends Query.make("Preview", {
   payload: StoredFile,
   success: StoredFile
 }) {}
-class Print extends Mutation.make("Print", { user: Me, payload: StoredFile }) {}
+/** A mutation would refuse the file (FI14). */
+class Print extends Service.make("Print", { user: Me, payload: StoredFile }) {}
 class Mails extends Queue.make("mails", Text) {}
 class Jobs extends Queue.make("jobs", Text) {}
 

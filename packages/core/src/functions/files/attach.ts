@@ -1,9 +1,13 @@
-/** Checks the files that a write of a mutation has put into documents, and holds them in its commit (FI1, FI4). */
+/**
+ * Checks the files that a write of a mutation has put into documents, and holds them in its commit (FI1, FI4). Those
+ * that it passes on to a job, a workflow, an entity or a topic have the same check of their owner (FI14).
+ */
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import type { Draft } from "@distri/store/apply/Draft"
 import type { UpdateDocument } from "@distri/store/command/Command"
 import type { Stored } from "@distri/store/state/State"
+import { isObject } from "@distri/store/value/Compare"
 import type { Change } from "@distri/store/watch/Change"
 import {
   type FileRecord,
@@ -13,6 +17,7 @@ import {
   unknownFile,
   updateRecord
 } from "../../database/node/internal/fileRecords.ts"
+import { idPattern } from "../../database/protocol/StoredFile.ts"
 import { Acting, type Actor } from "../../rpc/Actor.ts"
 import { denialOf } from "../../rpc/denial.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -42,7 +47,7 @@ const isOwnCall = (sent: Sent | undefined, actor: Actor | undefined) => {
 
 const idsIn = (value: unknown) => new Set(referencesIn(value).map(({ fileId }) => fileId))
 
-interface Steps {
+export interface Steps {
   readonly sent: Sent | undefined
   /** What the handler has read. */
   readonly seen: ReadonlyArray<unknown>
@@ -52,9 +57,8 @@ interface Steps {
 
 /** `draft` has the changes of that write. */
 export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
-  const { seen } = steps
   const sent = isOwnCall(steps.sent, yield* Acting) ? undefined : steps.sent
-  let read: Set<string> | undefined
+  const claim = makeClaim(steps)
   // A restore may bring back an older record without its bytes.
   const oldestMs = draft.state.time - (yield* KeepFreeMs)
   for (const { after, before, collection, id } of draft.changes as ReadonlyArray<Change>) {
@@ -70,18 +74,53 @@ export const attach = Effect.fnUntraced(function* (draft: Draft, steps: Steps) {
         return yield* Effect.fail(unknown())
       }
       const writes = hold(file, collection, id)
-      // A guest has the empty id.
-      const sender = sent?.user.id ?? ""
-      if (isSent && sender !== record.owner) {
-        if (record.owner === undefined && record.freeAt)
-          writes.push(updateRecord(fileId, { set: { owner: sender } }))
-        else if (!idsIn(before?.document).has(fileId) && !(read ??= idsIn(seen)).has(fileId))
-          return yield* Effect.fail(foreign())
-      }
+      const claims = isSent ? claim(record, before?.document) : []
+      if (claims === undefined) return yield* Effect.fail(foreign())
+      writes.push(...claims)
       yield* Effect.mapError(Effect.forEach(writes, steps.apply), unknown)
     }
   }
 })
+
+/** `written`: the documents to which the handler has written files, which `attach` has checked. */
+export const passOn = Effect.fnUntraced(function* (
+  fileIds: ReadonlySet<string>,
+  written: unknown,
+  steps: Steps
+) {
+  if (isOwnCall(steps.sent, yield* Acting)) return
+  const claim = makeClaim(steps)
+  for (const fileId of fileIds) {
+    const stored = isIn(steps.sent, fileId) ? yield* steps.getRecord(fileId) : undefined
+    const claims = stored ? claim(stored.document as FileRecord, written) : []
+    if (claims === undefined) return yield* Effect.fail(foreign())
+    yield* Effect.forEach(claims, steps.apply)
+  }
+})
+
+const quotedIds = /(?<=")distri-[0-9a-f-]{36}(?=")/g
+
+/** A payload is stored as JSON. As in a document, an id inside a longer text, such as a link, is no reference. */
+export const idsInPayloads = (value: unknown, found = new Set<string>()): Set<string> => {
+  if (typeof value === "string") {
+    if (idPattern.test(value)) found.add(value)
+    for (const fileId of value.match(quotedIds) ?? []) found.add(fileId)
+  } else if (Array.isArray(value) || isObject(value))
+    for (const member of Object.values(value)) idsInPayloads(member, found)
+  return found
+}
+
+/** The result returns the writes by which the sender may use a file, or undefined if it is another user's. */
+const makeClaim = ({ seen, sent }: Steps) => {
+  let read: Set<string> | undefined
+  return ({ _id: fileId, freeAt, owner }: FileRecord, holder: unknown) => {
+    // A guest has the empty id.
+    const sender = sent?.user.id ?? ""
+    if (sender === owner) return []
+    if (owner === undefined && freeAt) return [updateRecord(fileId, { set: { owner: sender } })]
+    return (read ??= idsIn(seen)).has(fileId) || idsIn(holder).has(fileId) ? [] : undefined
+  }
+}
 
 const foreign = () =>
   denialOf(

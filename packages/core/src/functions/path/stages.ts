@@ -9,11 +9,11 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { perform } from "../ReadRequest.ts"
 import { access } from "./access.ts"
 import { corrections } from "./corrections.ts"
-import { files } from "./files.ts"
+import { files, filesInPayloads } from "./files.ts"
 import { references } from "./references.ts"
 import type { Hook, Hooks, SendRead, SendWrite, Stage, WritingRun } from "./Stage.ts"
 
-const stages: ReadonlyArray<Stage> = [access, corrections, references, files]
+const stages: ReadonlyArray<Stage> = [access, corrections, references, files, filesInPayloads]
 
 /** The stages that apply to one collection on one node, joined. */
 export interface Path {
