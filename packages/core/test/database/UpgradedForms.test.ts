@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as DocumentCodec from "../../src/database/collection/internal/documentCodec.ts"
 import { define, doc, type Parts } from "./releases.ts"
 
@@ -68,3 +69,57 @@ describe("[DB67] fields that an upgrade's schema lacks stay", () => {
       })
     )
 })
+
+const { DateFromString: Day, StringFromUriComponent: Uri } = Schema
+const Cents = Int.pipe(
+  Schema.decodeTo(
+    Finite,
+    SchemaTransformation.transform({ decode: (n) => n / 100, encode: (n) => Math.round(n * 100) })
+  )
+)
+const [day, uri] = ["1970-01-01T00:00:00.000Z", "a%252Fb"]
+const same = (value: unknown) => value
+const Links = List(Struct({ uri: Uri, day: Schema.optionalKey(Day) }))
+const links = [
+  { uri, note: "undeclared" },
+  { uri: "%25", day }
+]
+
+it.effect.each<[string, Schema.Top, unknown, (old: any) => unknown, Schema.Top, unknown]>([
+  ["a date", Day, day, same, Day, day],
+  ["a string", Uri, uri, same, Uri, uri],
+  ["a number", Cents, 100, same, Cents, 100],
+  ["a reordered list", Links, links, (old) => old.toReversed(), Links, links.toReversed()],
+  ["a value that the upgrade encodes", Uri, uri, encodeURIComponent, Uri, uri],
+  ["a constant that equals the input", Cents, 100, () => 1, Cents, 1],
+  ["a field that loses its encoding", Uri, uri, same, Text, "a%2Fb"],
+  ["a field that gets an encoding", Text, uri, same, Uri, uri]
+])("[DB75] the stored form of %s", ([, before, old, convert, after, expected]) =>
+  Effect.gen(function* () {
+    const parts = [
+      doc({ old: before }),
+      (each: any) => ({ now: convert(each.old) }),
+      doc({ now: after })
+    ]
+    assert.deepStrictEqual<unknown>((yield* upgraded(parts, { old }))["now"], expected)
+  })
+)
+
+const withToken = (make: (name: string) => unknown): Parts => [
+  doc({ name: Text }),
+  ({ name }) => ({ name, token: String(make(name)) }),
+  doc({ name: Text, token: Text })
+]
+
+/* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the mistakes under test */
+it.effect.each([() => crypto.randomUUID(), () => Date.now(), () => new Date().getFullYear()])(
+  "[DB76] an upgrade with %s is refused, or fails the document that shows it",
+  (make) =>
+    Effect.gen(function* () {
+      const [Actual, message] = [Date, /upgrades\[0\] of "items" is not deterministic: "token"/]
+      assert.throws(() => define(...withToken(make)), TypeError, message)
+      const rarely = withToken((name) => (name === "a rare name" ? make() : new Date(0)))
+      assert.match((yield* Effect.flip(upgraded(rarely, { name: "a rare name" }))).issue, message)
+      assert.strictEqual(Date, Actual)
+    })
+)

@@ -322,13 +322,14 @@ export const make = <
 export type Upgrade = (stored: Fields) => Effect.Effect<Fields>
 
 /**
- * Defines a migration from the earlier schema `from`. `convert` returns the stored form of the next schema.
+ * Defines a migration from the earlier schema `from`. `convert` gets the decoded document, and returns the stored
+ * form of the next schema. A decoded value that it passes on unchanged is encoded again.
  *
  * A document has the newest schema that it fits, and passes through the upgrades from there on. Its `_id` is
  * kept, and so are the fields that `from` does not declare, at any depth. A top-level field from which `convert`
  * computes another is removed, unless a later schema declares it.
  *
- * `convert` must be synchronous and have no side effects: it runs at each read of an older document, and
+ * `convert` must be synchronous and deterministic: it runs at each read of an older document, and
  * `make` tries it on generated ones. If it throws, that document gives a `DocumentDecodeError`.
  *
  * @category constructors

@@ -28,6 +28,8 @@ export interface Step {
   readonly from: DocumentSchema
   readonly convert: (document: never) => unknown
   readonly chain: Chain
+  /** The schemas after `from`, up to a plain function. The first that declares a field says how it is stored. */
+  readonly later?: ReadonlyArray<DocumentSchema>
   /** The top-level fields to remove from what `convert` returns. */
   readonly superseded?: ReadonlyArray<string>
 }

@@ -5,6 +5,7 @@
  * the fields that it does not declare. So an upgrade that would write over such a field has met a newer
  * document, and its result is dropped. `check` refuses a definition for which these rules would be wrong.
  */
+import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
@@ -14,8 +15,9 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema, Upgrade } from "../../Collection.ts"
 import { declaredFieldsOf } from "../schemaFields.ts"
 import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
-import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf } from "./fields.ts"
-import { confusionAt, confusionOf } from "./samples.ts"
+import { findUnstableField } from "./determinism.ts"
+import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf, trialsOf } from "./fields.ts"
+import { attempt, confusionAt, confusionOf } from "./samples.ts"
 import { type Any, type Chain, type Step, stepOf, withMissing } from "./Step.ts"
 
 export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
@@ -35,10 +37,17 @@ const schemasOf = ({ document, upgrades = [] }: Any) => [
   document
 ]
 
+const linkedStepsOf = memoize((definition: Any) =>
+  definition.upgrades!.map(stepOf).map((step, at): Step | undefined => {
+    const later = Arr.takeWhile(schemasOf(definition).slice(at + 1), (each) => each !== undefined)
+    return step && { ...step, later: later as Array<DocumentSchema> }
+  })
+)
+
 /** A field is superseded if its upgrade computes another from it, and no later schema declares it (DB63). */
 const stepsOf = memoize((definition: Any) => {
   const declared = schemasOf(definition).map((schema) => schema && declaredFieldsOf(schema.ast))
-  return definition.upgrades!.map(stepOf).map((step, at): Step | undefined => {
+  return linkedStepsOf(definition).map((step, at): Step | undefined => {
     const superseded = [...(declared[at]?.keys() ?? [])].filter(
       (name) =>
         name !== "_id" &&
@@ -50,7 +59,14 @@ const stepsOf = memoize((definition: Any) => {
 })
 
 const check: Chain["check"] = (definition) => {
-  for (const [at, step] of definition.upgrades!.map(stepOf).entries())
+  for (const [at, step] of linkedStepsOf(definition).entries())
+    for (const { document, sample } of step ? trialsOf(step) : [])
+      refuseUnstable(
+        attempt(() => findUnstableField(step!, sample, document)),
+        definition,
+        at
+      )
+  for (const [at, step] of linkedStepsOf(definition).entries())
     for (const [later, schema] of schemasOf(definition).entries()) {
       if (later <= at || step === undefined || schema === undefined) continue
       refuseIf(confusionOf(step, schema), definition, at, later)
@@ -60,6 +76,13 @@ const check: Chain["check"] = (definition) => {
         `upgrades[${at}] of "${definition.collection}" loses "${path}", which a later schema has too. Return it, as with a spread of the old fields. To remove it, return it as undefined`
       )
     }
+}
+
+const refuseUnstable = (field: string | undefined, { collection }: Any, at: number) => {
+  if (field === undefined) return
+  throw new TypeError(
+    `upgrades[${at}] of "${collection}" is not deterministic: "${field}" differs between two runs, as a random value or the current time does, so each read would show another value. Compute it from the document or use a constant, or make the field optional and set it in a mutation`
+  )
 }
 
 const refuseIf = (confusion: string | undefined, definition: Any, at: number, later: number) => {
@@ -107,6 +130,7 @@ const runFrom = Effect.fnUntraced(function* (definition: Any, start: number, sto
     if (result === undefined) continue
     seen = withMissing(result.seen, seen)
     if (!isNewer(stored, { ...result, seen })) {
+      refuseUnstable(yield* findUnstableField(step!, document, result.document), definition, at)
       document = result.document
       hasUpgraded = true
       const next = schemasOf(definition)[at + 1]

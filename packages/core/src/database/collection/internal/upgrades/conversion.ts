@@ -11,6 +11,7 @@ import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
 import { type Step, withMissing } from "./Step.ts"
+import { toStoredForm } from "./storedForm.ts"
 import { markOrigins, withUndeclared } from "./undeclared.ts"
 
 const partsOf = memoize((schema: DocumentSchema) => ({
@@ -31,7 +32,7 @@ export const hasAllFieldsOf = (whole: Fields | undefined, part: Fields): boolean
 export interface Conversion {
   /** The part of the input that the upgrade's schema declares. */
   readonly seen: Fields
-  /** What the application's function has returned. */
+  /** What the application's function has returned, in its stored form. */
   readonly written: Fields
   readonly document: Fields
 }
@@ -46,7 +47,9 @@ export const convert = Effect.fnUntraced(function* (
   // A copy, because the function may change its input, and `stored` is compared with the result.
   const decoded = yield* Effect.orDie(partsOf(step.from).decode(normalize(stored)))
   markOrigins(decoded, [stored, seen])
-  const written = fieldsOf(step.convert(decoded as never))
+  const written = toStoredForm(step, fieldsOf(step.convert(decoded as never)), decoded, () =>
+    Effect.runSync(partsOf(step.from).decode(normalize(stored)))
+  )
   const fields = without(withUndeclared(written, [stored, seen]) as Fields, step.superseded ?? [])
   return { seen, written, document: normalize({ ...fields, _id: stored["_id"]! }) }
 })

@@ -11,7 +11,7 @@ import { attempt, samplesOf, withoutUndrawable } from "./samples.ts"
 import type { Step } from "./Step.ts"
 import { fieldsOf } from "./supplied.ts"
 
-const trialsOf = memoize((step: Step) =>
+export const trialsOf = memoize((step: Step) =>
   samplesOf(step.from).flatMap((sample) => {
     const result = attempt(() => convert(step, sample))
     return result === undefined ? [] : [{ sample, ...result }]

@@ -64,7 +64,7 @@ const suspensionsMax = 2
 export const hasDefault = (ast: SchemaAST.AST, suspensions = 0): boolean =>
   (ast.encoding?.some(isDecodingDefault) ?? false) || hasDefaultInside(ast, suspensions)
 
-const hasDefaultInside = (ast: SchemaAST.AST, suspensions = 0): boolean => {
+export const hasDefaultInside = (ast: SchemaAST.AST, suspensions = 0): boolean => {
   const inside = (child: SchemaAST.AST) => hasDefault(child, suspensions)
   if (ast.encoding?.some(({ to }) => inside(to))) return true
   switch (ast._tag) {
@@ -81,7 +81,7 @@ const hasDefaultInside = (ast: SchemaAST.AST, suspensions = 0): boolean => {
   }
 }
 
-const missing = (name: PropertyKey): Fields => ({ [name]: { $exists: false } })
+export const missing = (name: PropertyKey): Fields => ({ [name]: { $exists: false } })
 
 const signOfDefault = ({ name, type }: Field) =>
   hasDefaultInside(type) ? undefined : missing(name)
