@@ -93,7 +93,10 @@ simulated.each(Object.keys(fields))(
       for (const value of values)
         for (const changes of paths.flatMap(updatesOf)) {
           const before: any = { _id: "x", ...(value !== undefined && { f: value }) }
-          const after = applyUpdate(before, changes as never)
+          const after = applyUpdate(
+            f === Defaulted ? { f: 1, ...before } : before,
+            changes as never
+          )
           if (after._tag !== "Updated") continue
           yield* database.documents.execute({
             _tag: "UpdateDocument",

@@ -35,6 +35,7 @@ import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { warnOfTextOrder } from "./textOrder.ts"
+import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
 import { using } from "./uses.ts"
@@ -141,9 +142,8 @@ const makeWrites = <S extends DocumentSchema, E>(
   definition: Definition<S>,
   codec: DocumentCodec.DocumentCodec<S["Type"]>
 ): CollectionWrites<S, E> => {
-  const { collection } = definition
-  const operations = TypedOperations.make(definition, codec)
-  const replace = ReplaceDocument.make(documents, collection, ReplaceDocument.fieldsOf(definition))
+  const operations = TypedOperations.make(definition, codec, markDefaults)
+  const replace = ReplaceDocument.make(documents, definition)
 
   const execute = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,

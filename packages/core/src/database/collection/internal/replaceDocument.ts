@@ -28,6 +28,7 @@ import {
   type FieldUpdateOptions,
   type DeclaredFields
 } from "./schemaFields.ts"
+import { markDefaults } from "./transaction/defaults.ts"
 import { chainOf } from "./upgrades/Step.ts"
 
 type Update = typeof UpdateDocument.Type
@@ -58,11 +59,8 @@ export const buildOperation = (
  * Builds `replace`. `declaredFields` is undefined if the schema's fields cannot be listed, as for a record.
  * `replace` then overwrites the whole document.
  */
-export const make = <E>(
-  { execute, get }: Documents<E>,
-  collection: string,
-  declaredFields: DeclaredFields | undefined
-) => {
+export const make = <E>({ execute, get }: Documents<E>, definition: Definition<DocumentSchema>) => {
+  const [{ collection }, declaredFields] = [definition, fieldsOf(definition)]
   /** Sends one update. If it is rejected at a non-object value, sends another that replaces that value. */
   const write = Effect.fnUntraced(function* (
     document: Document,
@@ -71,7 +69,9 @@ export const make = <E>(
     hints: FieldUpdateOptions = {}
   ): Effect.fn.Return<Written, WriteError | E> {
     const update = buildOperation(collection, document, changes, options)
-    const result = yield* Effect.result(execute(update, { idempotencyKey, timeout }))
+    const result = yield* Effect.result(
+      execute(update.if ? markDefaults(definition, update) : update, { idempotencyKey, timeout })
+    )
     if (Result.isSuccess(result)) return result.success
     const { failure } = result
     const path = failure instanceof InvalidDocument ? nonObjectPath(failure) : undefined

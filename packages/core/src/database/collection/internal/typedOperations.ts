@@ -25,21 +25,27 @@ import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
+import type { markDefaults } from "./transaction/defaults.ts"
 import { testedFieldsOf, withValidator } from "./transaction/validators.ts"
 
+/** A client passes `markDefaults` as `mark`. `db` stores the defaults itself. */
 export const make = <S extends DocumentSchema>(
   definition: Definition<S>,
-  codec: DocumentCodec<S["Type"]>
+  codec: DocumentCodec<S["Type"]>,
+  mark: typeof markDefaults = (_, operation) => operation
 ): Operations<S> => {
   const { collection, document: schema } = definition
   const declaredFields = ReplaceDocument.fieldsOf(definition)
   // The casts are needed because TypeScript cannot compare a generic schema's paths with untyped ones.
   const build = (_tag: string, fields: object, options: object | undefined) =>
-    Object.assign(
-      { _tag, collection },
-      fields,
-      options && pickDefined(options, operationOptions)
-    ) as never
+    mark(
+      definition,
+      Object.assign(
+        { _tag, collection },
+        fields,
+        options && pickDefined(options, operationOptions)
+      ) as never
+    )
   const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
 
   /** Its conditions must see what a read shows, so it upgrades documents first, as an update does (DB68). */
@@ -71,7 +77,8 @@ export const make = <S extends DocumentSchema>(
         // If the schema lists its fields, change only those, so that the stored document keeps its others.
         const changes =
           declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, encoded)
-        return ReplaceDocument.buildOperation(collection, encoded, changes, options)
+        const update = ReplaceDocument.buildOperation(collection, encoded, changes, options)
+        return update.if ? mark(definition, update) : update
       }),
     delete: (id, options) =>
       deleting(build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))),

@@ -50,6 +50,11 @@ import {
 } from "../../../collection/internal/writeOptions.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "../../../protocol/internal/transaction/protocol.ts"
+import {
+  findDefaults,
+  markDefaults,
+  needsDefaults
+} from "../../../collection/internal/transaction/defaults.ts"
 import * as ValidatedWrites from "./validatedWrites.ts"
 import {
   hasValidator,
@@ -110,7 +115,10 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const execute: Documents<E>["execute"] = (operation, options) =>
     // It may be encoded much later, or again for a retry.
     guardWrite(() =>
-      (hasValidator(operation) ? executeValidated : backend.execute)(copy(operation), options)
+      (hasValidator(operation) || needsDefaults(operation) ? executeValidated : backend.execute)(
+        copy(operation),
+        options
+      )
     )
   const transaction: RunTransaction<E> = (body, options) =>
     traced(
@@ -204,7 +212,12 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       // no `ifRev`, because the commit validates the read that found the document.
       for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, findStored))
         operations.push(withChangesOf(write, replacement) ?? replacement)
-      operations.push(write)
+      const [defaults] = yield* findDefaults(write, findStored)
+      // The first of the two writes meets the revision that the caller has read.
+      const { ifRev, ...rest } = write as NonNullable<typeof defaults>
+      operations.push(
+        ...(defaults ? [pickDefined({ ...defaults, ifRev }) as typeof rest, rest] : [write])
+      )
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
     }, orAbort)
   })
@@ -227,7 +240,7 @@ const guardExecute = guard("a transaction's ", { execute: {} }, dieWith)
 
 const codecAndOperationsOf = memoize((definition: Any) => {
   const codec = DocumentCodec.make(definition)
-  return { codec, operations: guardWrites(TypedOperations.make(definition, codec)) }
+  return { codec, operations: guardWrites(TypedOperations.make(definition, codec, markDefaults)) }
 })
 
 const typedCollection = (

@@ -1,5 +1,5 @@
 /**
- * Executes the writes that have a validator (`validators.ts`), outside a transaction.
+ * Executes the writes that have a validator (`validators.ts`) or need defaults (`defaults.ts`), outside a transaction.
  *
  * A validator is application code that checks the documents that an update produces. The writer gets those
  * documents from a preview (a dry run). The commit carries the preview's hash, and the store refuses it with
@@ -29,8 +29,11 @@ import { refuse } from "../../../protocol/internal/refusals.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
+import { findDefaults, needsDefaults } from "../../../collection/internal/transaction/defaults.ts"
 import {
   findPendingUpgrades,
+  hasValidator,
+  operationsOf,
   validate,
   validatorOf,
   withChangesOf
@@ -124,8 +127,18 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       const lockKey = keysOf({ write })[0] ?? ""
       const stripe = Math.abs(Hash.string(lockKey)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
+      const withDefaults = (preview: Attempts.Preview<E>) =>
+        storeDefaults(backend, writeWithIds, preview)
+      const execute = (
+        left = timeout
+      ): Effect.Effect<Written, WriteError | TransactionTimedOut | E> =>
+        hasValidator(write)
+          ? runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), left, lock)
+          : backend.execute(writeWithIds, { idempotencyKey, timeout: left })
       return Effect.mapError(
-        runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), timeout, lock),
+        needsDefaults(write)
+          ? Effect.flatMap(runAttempts(withDefaults, timeout), execute)
+          : execute(),
         (error) =>
           error instanceof TransactionTimedOut
             ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
@@ -133,6 +146,24 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       )
     })
 })
+
+/** Its commit only returns the time that is left. A cloud without previews gets the write as it is. */
+const storeDefaults = <E>(
+  backend: Backend<E>,
+  write: UserOperation,
+  preview: Attempts.Preview<E>
+) => {
+  const together = { concurrency: 100 }
+  const find = (read: Read) => findToDelete(preview, read)
+  return Effect.forEach(operationsOf(write), (each) => findDefaults(each, find), together).pipe(
+    Effect.flatMap((all) =>
+      Effect.forEach(all.flat(), (each) => tryReplace(backend.execute, each), together)
+    ),
+    Effect.flatMap((stored) => (stored.includes(false) ? refuse(conflict) : Effect.void)),
+    Effect.catchIf(isLanguageTooOld, () => Effect.void),
+    Effect.as((left: Duration.Duration) => Effect.succeed(left))
+  )
+}
 
 /**
  * A delete may match more bytes than one preview returns. Then this reads each half of the matches, after a

@@ -38,7 +38,7 @@ export const hasValidator = (operation: UserOperation): boolean =>
     ? operation.operations.some(hasValidator)
     : validatorOf(operation) !== undefined
 
-const operationsOf = (operation: UserOperation) =>
+export const operationsOf = (operation: UserOperation) =>
   operation._tag === "Batch" ? operation.operations : [operation]
 
 /** Validates each document that `operation` would write, if it has a validator for that collection. */
