@@ -97,8 +97,7 @@ test(
     for (const { port, stop } of nodes)
       yield* Effect.andThen(stop, cloud.start(port, { ...after, collections: [Invoices] }))
     yield* Effect.sleep("10 seconds")
-    assert.include(takeLog(), `run "distri db index invoices --drop no"`)
-    yield* client.documents.execute({ _tag: "DeleteIndex", collection: "invoices", index: "no" })
+    assert.notInclude(takeLog(), "distri db index")
     const add = (number: number) =>
       cloud.run(bodyOf(Effect.isSuccess(db(Invoices).add({ org: "a", number }))))
     assert.deepEqual(yield* Effect.forEach([2, 3, 3], add), [false, true, false])

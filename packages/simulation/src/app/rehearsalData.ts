@@ -1,7 +1,8 @@
 /** Compares what is stored with the collections that a release declares. */
-import * as Collection from "@distri/core/database/collection/Collection"
+import type * as Collection from "@distri/core/database/collection/Collection"
 import type { Database } from "@distri/core/database/node/Database"
 import { upgradeFailed } from "@distri/core/unstable/functions/node/Inspection"
+import { createDeclared } from "@distri/core/unstable/database/node/internal/createDeclared"
 import { matchesMax } from "@distri/store/command/Limits"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -19,7 +20,7 @@ const whileUnavailable = {
 
 /** A node only logs that it cannot create a collection or an index, so this tries again to get the error. */
 export const refusedDefinitions = (documents: Documents, collection: Collection.Any) =>
-  Collection.over(documents, collection).create.pipe(
+  createDeclared(documents, collection).pipe(
     Effect.retry(whileUnavailable),
     Effect.match({
       onSuccess: (): Array<Sighting> => [],

@@ -2,9 +2,10 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
-import * as Collection from "../../database/collection/Collection.ts"
+import type * as Collection from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { createDeclared } from "../../database/node/internal/createDeclared.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
@@ -80,9 +81,9 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
   ).pipe(Effect.forkScoped)
 })
 
-/** `over` throws for an invalid declaration, which `suspend` turns into a defect. */
+/** `createDeclared` throws for an invalid declaration, which `suspend` turns into a defect. */
 const create = (documents: Documents, collection: Collection.Any) =>
-  Effect.suspend(() => Collection.over(documents, collection).create).pipe(
+  Effect.suspend(() => createDeclared(documents, collection)).pipe(
     Effect.retry({
       while: ({ _tag }) => _tag === "Unavailable" || _tag === "Ambiguous" || _tag === "Overloaded",
       schedule: Schedule.spaced("100 millis")

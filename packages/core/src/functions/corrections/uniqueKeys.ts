@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import type { Read } from "@distri/store/command/Command"
 import { DuplicateKey } from "@distri/store/command/Refusal"
-import { haveSameKeys, keysOf } from "@distri/store/state/IndexKeys"
+import { keysOf } from "@distri/store/state/IndexKeys"
 import * as Indexes from "@distri/store/state/Indexes"
 import type { Index } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
@@ -56,7 +56,10 @@ const withNewKeys = Effect.fnUntraced(function* ({ changes, definition }: Applie
   for (const { after, before } of changes) {
     const earlier = before && (yield* upgraded(definition, before))
     const later = after && (yield* upgraded(definition, after))
-    if (later && !(earlier && haveSameKeys(index, earlier.document, later.document)))
+    if (
+      later &&
+      !(earlier && equals(valuesOf(index, earlier.document), valuesOf(index, later.document)))
+    )
       written.push(later.document)
   }
   return written

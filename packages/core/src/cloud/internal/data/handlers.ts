@@ -2,6 +2,8 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { countMatches } from "@distri/store/apply/conflicts"
 import * as Base from "@distri/store/state/Base"
@@ -10,7 +12,7 @@ import * as LogIndex from "@distri/store/value/LogIndex"
 import * as Packed from "@distri/store/value/Packed"
 import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
-import * as Collection from "../../../database/collection/Collection.ts"
+import type * as Collection from "../../../database/collection/Collection.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import type { Edge } from "../../../database/node/internal/references.ts"
 import { noCorrection, scan, sourceOf } from "../../../functions/stored/scan.ts"
@@ -32,6 +34,7 @@ import { ActionRefused } from "../../workflows/WorkflowServices.ts"
 import * as Agreement from "./agreement.ts"
 import type { Migrator } from "./migrator.ts"
 import { findObstacle } from "./obstacles.ts"
+import * as Rewriting from "./rewriting.ts"
 
 export const layer = (migrator: Migrator, changing: ReadonlyArray<Collection.Any>) =>
   Layer.mergeAll(
@@ -81,11 +84,22 @@ const statusOf = Effect.fnUntraced(function* (
   }
 })
 
+/** Bounds the memory of a caller if every document fails. */
+const listedMax = 1000
+
+const retrying = <A, E extends { readonly _tag?: string }>(step: Effect.Effect<A, E>) =>
+  Effect.retry(step, {
+    while: (error: E) => Rewriting.isTransient(error),
+    schedule: Schedule.spaced("1 second"),
+    times: 30
+  }) as Effect.Effect<A, E>
+
 const migrateNow = Effect.fnUntraced(function* (
-  { findDissent, host }: Migrator,
+  migrator: Migrator,
   changing: ReadonlyArray<Collection.Any>,
   { collection, force }: (typeof Migrate.payloadSchema)["Type"]
 ) {
+  const { findDissent, host } = migrator
   const definition = changing.find((each) => each.collection === collection)
   if (definition === undefined)
     return yield* new ActionRefused({ message: `${host.node} has no upgrade for "${collection}"` })
@@ -97,13 +111,23 @@ const migrateNow = Effect.fnUntraced(function* (
       message: `"${collection}" is not migrated, because ${dissent.join(", ")}; finish the deploy first, or use --force`
     })
   yield* Effect.logWarning(`an operator migrates "${collection}"`)
-  let reported = 0
-  return Collection.over(host.documents, definition).migrate.pipe(
-    Stream.map(({ failed = [], ...totals }) => {
-      const fresh = failed.slice(reported)
-      reported = failed.length
-      return { ...totals, failed: fresh }
-    }),
+  const stored = Tree.get(host.current().collections, collection)
+  const total = stored ? Base.size(stored) : 0
+  const step = Effect.fnUntraced(function* (before: Rewriting.Progress) {
+    const progress = yield* retrying(Rewriting.rewritePage(migrator, definition, before))
+    const { after, ...counts } = progress
+    const failed = counts.failed.slice(0, Math.max(0, listedMax - before.undecodable))
+    const next = after === undefined ? Option.none() : Option.some(progress)
+    return [[{ ...counts, failed, total }], next] as const
+  })
+  // Even with `force`, a node with another schema keeps its indexes and its expiry.
+  const finish = Effect.gen(function* () {
+    if (Rewriting.leftOversOf(host, definition).length === 0) return
+    if ((yield* findDissent(definition)).length === 0)
+      yield* retrying(Rewriting.finish(host, definition))
+  })
+  return Stream.paginate(Rewriting.start, step).pipe(
+    Stream.concat(Stream.drain(Stream.fromEffect(finish))),
     Stream.mapError(
       ({ message }) =>
         new ActionRefused({ message: `the migration has stopped: ${message}; repeat it to go on` })

@@ -2,7 +2,7 @@
  * Lets the leader migrate a collection by itself (DB72).
  *
  * ```
- *   none outdated --> some are --all nodes have the schema--> announced --after the delay--> migrating
+ *   no work --> some --all nodes have the schema--> announced --after the delay--> pages --> indexes and expiry
  * ```
  *
  * A migration may end the way back to the previous release, hence the delay. It begins again with each leader, and
@@ -10,23 +10,41 @@
  */
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
-import * as Collection from "../../../database/collection/Collection.ts"
+import * as Tree from "@distri/store/tree/Tree"
+import type * as Collection from "../../../database/collection/Collection.ts"
 import type { Census } from "../../../database/node/internal/census.ts"
-import type { Host } from "../../../functions/Host.ts"
-import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { leaderTask, type Stepped } from "../../../log/leaderTask.ts"
 import type { FindDissent } from "./agreement.ts"
 import { findObstacle } from "./obstacles.ts"
+import * as Rewriting from "./rewriting.ts"
 
-export interface Migrator {
-  readonly host: Host
+export interface Migrator extends Rewriting.Rewriter {
   readonly findDissent: FindDissent
   readonly delayMs: number
   /** By collection: when this node will migrate it, by `host.elapsedMs`. */
   readonly dueMs: Map<string, number>
 }
 
-const lookEveryMs = 5000
+interface Migration extends Migrator {
+  readonly definition: Collection.Any
+  readonly census: Census
+  /** Those that the last pass has failed to rewrite. It has logged them, and another would fail too. */
+  failed: ReadonlySet<string>
+  /** Whether any other document is outdated. */
+  hasOutdated: boolean
+  /** Why it waits, as last logged. Undefined before its first step. */
+  reasons?: string | undefined
+  pass?: Pass | undefined
+}
+
+interface Pass {
+  readonly outdated: ReadonlySet<string>
+  progress: Rewriting.Progress
+  askedMs: number
+}
+
+/** Nothing reports that another node has changed its schema. */
+const askAgain: Stepped = { afterMs: 5000, weight: 0 }
 const progressEveryMs = 10_000
 
 /** Never ends. */
@@ -35,91 +53,123 @@ export const keepMigrated = Effect.fnUntraced(function* (
   definition: Collection.Any,
   census: Census
 ) {
-  /** Those that the last migration has failed to rewrite. It has logged them, and another would fail too. */
-  let failed = new Set<string>()
-  const hasWork = () =>
-    census.ids.size > failed.size || [...census.ids].some((id) => !failed.has(id))
-  for (;;) {
-    while (!hasWork()) yield* Effect.andThen(census.nextStep, Effect.sleep(lookEveryMs))
-    if (!(yield* awaitTurn(migrator, definition, census))) continue
-    const before = new Set(census.ids)
-    const hasEnded = yield* migrate(migrator, definition)
-    yield* census.covers(Infinity)
-    if (hasEnded) failed = new Set([...census.ids].filter((id) => before.has(id)))
+  const migration: Migration = {
+    ...migrator,
+    definition,
+    census,
+    failed: new Set(),
+    hasOutdated: false
   }
-})
-
-/** Returns false if no outdated document is left by then. */
-const awaitTurn = Effect.fnUntraced(function* (
-  { delayMs, dueMs, findDissent, host }: Migrator,
-  definition: Collection.Any,
-  { ids }: Census
-) {
-  const { leads } = yield* ReplicatedLog
-  const { collection } = definition
-  let lastReasons = ""
-  for (dueMs.delete(collection); ids.size > 0;) {
-    yield* Effect.sleep(lookEveryMs)
-    const obstacle = findObstacle(host.current(), definition)
-    const reasons = (yield* leads)
-      ? (obstacle ?? (yield* findDissent(definition)).join(", "))
-      : undefined
-    const subject = `${ids.size} documents of "${collection}" are stored in an earlier form`
-    if (reasons !== "") dueMs.delete(collection)
-    if (reasons && reasons !== lastReasons)
-      yield* Effect.logInfo(`${subject}, and stay so while ${reasons}`)
-    lastReasons = reasons ?? ""
-    if (reasons !== "" || ids.size === 0) continue
-    if (!dueMs.has(collection)) {
-      dueMs.set(collection, host.elapsedMs() + delayMs)
-      const at = DateTime.formatIso(DateTime.addDuration(yield* DateTime.now, delayMs))
-      yield* Effect.logWarning(
-        `${subject}. All nodes have the new schema, so they are migrated at ${at}. After that the previous release may not read them: roll back before, or set the node's option migrateAfter`
-      )
-    }
-    if (host.elapsedMs() >= dueMs.get(collection)!) break
-  }
-  dueMs.delete(collection)
-  return ids.size > 0
-})
-
-/** Rests for as long as it works. Returns false if it was cut short. */
-const migrate = Effect.fnUntraced(function* (
-  { findDissent, host }: Migrator,
-  definition: Collection.Any
-) {
-  const { collection } = definition
-  yield* Effect.logInfo(`migrating "${collection}"`)
-  let [pageMs, loggedMs] = [host.elapsedMs(), host.elapsedMs()]
-  const pages = Stream.tap(
-    Collection.over(host.documents, definition).migrate,
-    Effect.fnUntraced(function* ({ scanned, total }) {
-      yield* Effect.sleep(host.elapsedMs() - pageMs)
-      if (host.elapsedMs() - loggedMs >= progressEveryMs) {
-        loggedMs = host.elapsedMs()
-        yield* Effect.logInfo(`migrating "${collection}": ${scanned} of ${total} documents read`)
-        const [reason] = yield* findDissent(definition)
-        if (reason !== undefined) return yield* Effect.fail(new Error(reason))
-      }
-      pageMs = host.elapsedMs()
-    })
-  )
-  return yield* Effect.matchEffect(Stream.runLast(pages), {
-    onSuccess: (last) => {
-      const { rewritten = 0, undecodable = 0 } = last._tag === "Some" ? last.value : {}
-      const done = `"${collection}" is migrated: ${rewritten} documents rewritten`
-      const logging =
-        undecodable === 0
-          ? Effect.logInfo(done)
-          : Effect.logWarning(
-              `${done}, but ${undecodable} have failed; "distri migrate" lists them`
-            )
-      return Effect.as(logging, true)
-    },
-    onFailure: ({ message }) =>
-      Effect.as(
-        Effect.logWarning(`the migration of "${collection}" goes on later: ${message}`),
-        false
-      )
+  const hasLeftOvers = watchLeftOvers(migration)
+  let wake: (() => void) | undefined
+  const onCensus = Effect.suspend(() => {
+    recount(migration)
+    wake?.()
+    return census.nextStep
   })
+  yield* Effect.forkChild(Effect.forever(onCensus))
+  return yield* leaderTask({
+    name: `the migration of "${definition.collection}"`,
+    onChange: (listener) => migrator.host.onState((wake = listener)),
+    hasWork: () =>
+      migration.pass !== undefined ||
+      migration.hasOutdated ||
+      (census.isComplete && census.ids.size + census.unfit.size === 0 && hasLeftOvers()),
+    step: (): Effect.Effect<Stepped, unknown> =>
+      migration.pass ? advance(migration, migration.pass) : awaitTurn(migration),
+    isTransient: Rewriting.isTransient,
+    reset: () => {
+      migration.pass = migration.reasons = undefined
+      migrator.dueMs.delete(definition.collection)
+    }
+  })
+})
+
+const recount = (migration: Migration) => {
+  const [{ ids }, { failed }] = [migration.census, migration]
+  migration.hasOutdated = ids.size > failed.size || [...ids].some((id) => !failed.has(id))
+}
+
+/** It runs at each write, so it looks at the schemas only if an index has changed. The expiry has an index too. */
+const watchLeftOvers = ({ definition, host }: Migration) => {
+  let [known, hasAny] = [[] as Array<unknown>, false]
+  return () => {
+    const indexes = Tree.get(host.current().collections, definition.collection)?.indexes ?? []
+    if (indexes.length === known.length && indexes.every(({ keys }, at) => keys === known[at]))
+      return hasAny
+    known = indexes.map(({ keys }) => keys)
+    return (hasAny = Rewriting.leftOversOf(host, definition).length > 0)
+  }
+}
+
+const findReasons = Effect.fnUntraced(function* ({ definition, findDissent, host }: Migration) {
+  return findObstacle(host.current(), definition) ?? (yield* findDissent(definition)).join(", ")
+})
+
+const awaitTurn = Effect.fnUntraced(function* (migration: Migration) {
+  const { census, definition, delayMs, dueMs, host, reasons: logged } = migration
+  const { collection } = definition
+  // A node that has just started is still counting, and creating its indexes.
+  const reasons = (migration.reasons = logged === undefined ? "" : yield* findReasons(migration))
+  if (logged === undefined) return askAgain
+  const subject =
+    census.ids.size > 0
+      ? `${census.ids.size} documents of "${collection}" are stored in an earlier form`
+      : `the indexes of "${collection}" still serve an earlier schema`
+  if (reasons !== "") {
+    dueMs.delete(collection)
+    if (reasons !== logged) yield* Effect.logInfo(`${subject}, and stay so while ${reasons}`)
+    return askAgain
+  }
+  if (!dueMs.has(collection)) {
+    dueMs.set(collection, host.elapsedMs() + delayMs)
+    const at = DateTime.formatIso(DateTime.addDuration(yield* DateTime.now, delayMs))
+    const leftOvers = Rewriting.leftOversOf(host, definition).join(", ")
+    yield* Effect.logWarning(
+      `${subject}. All nodes have the new schema, so they are migrated at ${at}. After that the previous release may not read them: roll back before, or set the node's option migrateAfter${leftOvers && `. The declared indexes and expiry then replace ${leftOvers}`}`
+    )
+  }
+  if (host.elapsedMs() < dueMs.get(collection)!) return askAgain
+  dueMs.delete(collection)
+  yield* Effect.logInfo(`migrating "${collection}"`)
+  migration.pass = {
+    outdated: new Set(census.ids),
+    progress: Rewriting.start,
+    askedMs: host.elapsedMs()
+  }
+  return { weight: 0 }
+})
+
+const advance = Effect.fnUntraced(function* (
+  migration: Migration,
+  pass: Pass
+): Effect.fn.Return<Stepped, unknown> {
+  const { census, definition, host } = migration
+  const { collection } = definition
+  const { after, rewritten, scanned, undecodable } = pass.progress
+  if (host.elapsedMs() - pass.askedMs >= progressEveryMs) {
+    yield* Effect.logInfo(`migrating "${collection}": ${scanned} documents read`)
+    if ((yield* findReasons(migration)) !== "") migration.pass = undefined
+    pass.askedMs = host.elapsedMs()
+    return { weight: 0 }
+  }
+  if (
+    after !== undefined &&
+    pass.outdated.size > 0 &&
+    Tree.get(host.current().collections, collection)
+  ) {
+    pass.progress = yield* Rewriting.rewritePage(migration, definition, pass.progress)
+    return {}
+  }
+  yield* host.latest
+  yield* census.covers(Infinity)
+  migration.failed = new Set([...census.ids].filter((id) => pass.outdated.has(id)))
+  migration.pass = undefined
+  recount(migration)
+  const done = `"${collection}" is migrated: ${rewritten} documents rewritten`
+  yield* undecodable === 0
+    ? Effect.logInfo(done)
+    : Effect.logWarning(`${done}, but ${undecodable} have failed; "distri migrate" lists them`)
+  if ((yield* findReasons(migration)) === "") yield* Rewriting.finish(host, definition)
+  return askAgain
 })

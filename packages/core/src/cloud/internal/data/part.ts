@@ -8,6 +8,7 @@ import type { References } from "../../../database/node/internal/references.ts"
 import { adopt } from "../../../functions/references/strays.ts"
 import { sweep } from "../../../functions/references/sweep.ts"
 import * as Host from "../../../functions/Host.ts"
+import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import { Halt } from "../../../Halt.ts"
 import { millisOf } from "../../../millisOf.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
@@ -19,7 +20,7 @@ import * as Agreement from "./agreement.ts"
 import * as Edits from "./edits.ts"
 import * as Handlers from "./handlers.ts"
 import { keepMigrated, type Migrator } from "./migrator.ts"
-import { findObstacle } from "./obstacles.ts"
+import { expireMoved } from "./movedExpiry.ts"
 
 type Options = Pick<CloudNodeOptions, "collections" | "migrateAfter">
 
@@ -53,6 +54,10 @@ const start = Effect.fnUntraced(function* (
   const { guard } = yield* Halt
   const migrator: Migrator = {
     host,
+    // Most nodes never migrate.
+    runner: yield* Effect.cached(
+      Effect.uninterruptible(Effect.setContext(LocalMutations.make, host.context as never))
+    ),
     findDissent: yield* Agreement.make(node),
     delayMs: migrateAfter === false ? Infinity : millisOf(migrateAfter),
     dueMs: new Map()
@@ -68,8 +73,9 @@ const start = Effect.fnUntraced(function* (
   for (const definition of changing.filter(({ upgrades }) => upgrades?.length || !host.isExternal))
     yield* fork(
       Effect.gen(function* () {
-        const obstacle = findObstacle(yield* caughtUp, definition)
-        if (obstacle !== undefined) yield* Effect.logError(obstacle)
+        yield* caughtUp
+        if (definition.expires !== undefined && definition.upgrades?.length)
+          yield* fork(expireMoved(host, definition, definition.expires))
         const census = host.censuses.of(definition)
         if (census && migrateAfter !== false) yield* keepMigrated(migrator, definition, census)
       })

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Builds from "@distri/store/state/Builds"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import type { Any } from "../../collection/Collection.ts"
 import {
   type Declared,
   declaredBy,
@@ -18,6 +19,7 @@ import {
 } from "../../protocol/MissingIndexes.ts"
 import type { Reads } from "./reads.ts"
 import type { Replica } from "./replica.ts"
+import { interim } from "./transitions.ts"
 
 export interface MissingIndexes {
   /** Notes a definition that this process uses. */
@@ -37,7 +39,7 @@ const definitionsMax = 1000
 export const make = ({ current }: Replica, { stateFor }: Reads) => {
   const seen = new WeakSet<Declared>()
   /** By their JSON, because a program may make equal definitions over and over. */
-  const definitions = new Map<string, { declared: Declared; untilMs: number }>()
+  const definitions = new Map<string, { declared: Declared; untilMs: number; typed?: Any }>()
   /** By command: what the previous check has found, and what has been logged. */
   let suspected = new Map<string, MissingIndex>()
   const logged = new Set<string>()
@@ -49,11 +51,15 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
     const known = definitions.get(key)
     if (known !== undefined) known.untilMs = Math.max(known.untilMs, untilMs)
     else if (definitions.size < definitionsMax) definitions.set(key, { declared, untilMs })
+    // With its schemas, a definition tells what is only missing until a migration ends (DB78).
+    const entry = definitions.get(key)
+    if (entry && "document" in definition && !entry.typed?.upgrades)
+      entry.typed = definition as unknown as Any
   }
 
   const findIn = ({ builds, collections }: State) => {
     const found = new Map<string, MissingIndex>()
-    for (const { declared } of definitions.values()) {
+    for (const { declared, typed } of definitions.values()) {
       const collection = Tree.get(collections, declared.collection)
       // A mutation creates a missing collection whole. `create` builds one index after the other.
       const isBuilding = builds.some(
@@ -61,7 +67,8 @@ export const make = ({ current }: Replica, { stateFor }: Reads) => {
       )
       if (collection === undefined || isBuilding) continue
       const { indexes, options } = Builds.definitionOf(collection)
-      for (const missing of missingIn({ ...options, indexes }, declared))
+      const stored = { ...options, indexes }
+      for (const missing of missingIn(stored, typed ? interim(stored, typed) : declared))
         found.set(missing.command, missing)
     }
     return found
