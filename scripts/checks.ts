@@ -10,6 +10,10 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
     build: ["builds a large index while the leader is killed", "packages/node/test/checkBuild.ts"],
     hosts: ["changes the addresses and keys of three hosts", "packages/cli/test/hosts/main.ts"],
     limits: ["times the steps of a node at its limits", "packages/benchmarks/src/limits/main.ts"],
+    model: [
+      "compares the writes of every entry point with a model",
+      "packages/cli/test/model/main.ts"
+    ],
     mutations: [
       "calls mutations at the highest rate, then fails over",
       "packages/node/test/mutations/main.ts"

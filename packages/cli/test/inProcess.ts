@@ -21,7 +21,7 @@ interface Options {
 }
 
 /** Runs `distri LINE`. Spaces separate the arguments. */
-const run = Effect.fnUntraced(function* (
+export const run = Effect.fnUntraced(function* (
   line: string,
   { isTTY = false, stdin = "" }: Options = {}
 ) {

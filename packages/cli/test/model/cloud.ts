@@ -1,0 +1,173 @@
+/** An `App` on a network in memory. Its mutation, its query and its job run whatever they are given. */
+import { Client, CloudNode, type CloudNodeOptions, Mutation, Query, User } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import {
+  Cause,
+  Context,
+  Deferred,
+  Effect,
+  Exit,
+  Layer,
+  Logger,
+  Record,
+  Schema,
+  Scope
+} from "effect"
+import * as App from "../../../app/src/App.ts"
+import { Queue, transact } from "../../../cluster/src/index.ts"
+import { CascadedMax } from "../../../core/src/functions/references/cascade.ts"
+import { Disk } from "../../../core/src/log/storage/Disk.ts"
+import { Load } from "../../../core/src/rpc/Load.ts"
+import * as MemoryTransport from "../../../core/src/transport/MemoryTransport.ts"
+import { address } from "../../../harness/cloud.ts"
+import { SeededRandom } from "../../../harness/seededRandom.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
+import { run } from "../inProcess.ts"
+import type { History } from "./history.ts"
+import { rules, sides } from "./model.ts"
+import { collectionOf, translate } from "./release.ts"
+
+export type Action<A = any> = Effect.Effect<A, unknown, any>
+export type Engine = CloudNodeOptions<unknown>["engine"]
+
+export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
+const service = { payload: Schema.Int, error: Schema.String, user: Me }
+class Run extends Mutation.make("Run", service) {}
+class Look extends Query.make("Look", service) {}
+class Jobs extends Queue.make("jobs", Schema.Int) {}
+
+/** The payload of a call or a job is the number of a task. */
+interface Task {
+  readonly body: Action
+  readonly ended: Deferred.Deferred<void, unknown>
+  result?: unknown
+}
+
+const makeProgram = ({ releases, steps }: History, index: number, tasks: Array<Task>) => {
+  const release = releases[index]!
+  const collections = Record.map(release, (_, side) =>
+    collectionOf(
+      side,
+      releases.slice(0, index + 1).map((each) => each[side])
+    )
+  )
+  const handler = (at: number) =>
+    Effect.mapBoth(tasks[at]!.body, {
+      onSuccess: (result) => void (tasks[at]!.result = result),
+      onFailure: String
+    }) as Effect.Effect<void, string>
+  const worker = Jobs.consume(function* (at) {
+    const block = transact(
+      "job",
+      function* () {
+        yield* handler(at)
+      },
+      { error: Schema.String }
+    )
+    yield* Deferred.into(block, tasks[at]!.ended)
+  })
+  const policies = sides.map((side) => {
+    const [read, write] = release[side].rules.map(
+      (name) => (me: { id: string }) => Effect.succeed(translate(release[side], rules[name](me.id)))
+    )
+    return collections[side].rules(Me, { read, write })
+  })
+  const app: App.App = (App.make as any)({
+    api: [Run, Look],
+    collections,
+    handlers: [Run.toLayer(handler), Look.toLayer(handler), policies],
+    workers: steps.some(({ kind }) => kind === "job") ? [worker] : []
+  })
+  return { app, collections, index, release }
+}
+
+/** The commands find it in the place of `DistriNode.layer`, so they open no socket. */
+export const platform = Effect.gen(function* () {
+  const memoMap = yield* Layer.makeMemoMap
+  const services = yield* Layer.build(
+    Layer.mergeAll(MemoryTransport.layer, Load.layerNoop, SeededRandom)
+  )
+  yield* memoMap.getOrElseMemoize(DistriNode.layer, yield* Effect.scope, () =>
+    Effect.succeed(services as never)
+  )
+  return Context.add(services, Layer.CurrentMemoMap, memoMap)
+})
+
+const makeNode = (history: History, seeds: Array<string>, listen: string, engine: Engine) => {
+  const disk = SimDisk.make(new DiskImage())
+  const storage = engine
+    ? { engine }
+    : { data: "/data", log: { segmentBytes: 65_536 }, leaveOnStop: false }
+  const options = { ...storage, listen, seeds, drainTimeout: 0, migrateAfter: history.migrateAfter }
+  let scope = Scope.makeUnsafe()
+  let node: CloudNode["Service"]
+  return {
+    leads: Effect.suspend(() => Effect.map(node.stats, ({ role }) => role === "leader")),
+    start: (app: App.App) =>
+      Layer.buildWithScope(app.node(options), (scope = Scope.makeUnsafe())).pipe(
+        Effect.map((context) => void (node = Context.get(context, CloudNode))),
+        Effect.provideService(Disk, disk),
+        Effect.provideService(CascadedMax, history.cascadedMax)
+      ),
+    stop: Effect.suspend(() => Scope.close(scope, Exit.void))
+  }
+}
+
+const together = { concurrency: "unbounded", discard: true } as const
+
+export const startCloud = Effect.fnUntraced(function* (
+  history: History,
+  log: Array<string>,
+  engine: Engine
+) {
+  const logger = Logger.make(({ cause, message }) =>
+    log.push(`${message} ${Cause.prettyErrors(cause).join()}`)
+  )
+  const tasks: Array<Task> = []
+  const seeds = [1, 2, 3].slice(0, history.nodes).map(address)
+  const nodes = seeds.map((listen) => makeNode(history, seeds, listen, engine))
+  let program = makeProgram(history, 0, tasks)
+  const stop = (some: typeof nodes) => Effect.forEach(some, (node) => node.stop, together)
+  const restart = (some: typeof nodes) =>
+    Effect.andThen(
+      stop(some),
+      Effect.forEach(some, (node) => node.start(program.app), together)
+    ).pipe(Effect.provideService(Logger.CurrentLoggers, new Set([logger])))
+  yield* Effect.addFinalizer(() => stop(nodes))
+  yield* restart(nodes)
+  const connect = (operator: boolean) =>
+    Effect.map(Layer.build(Client.layer({ seeds, operator })), Context.get(Client))
+  const [client, operator] = [yield* connect(false), yield* connect(true)]
+  const add = (body: Action) => tasks.push({ body, ended: Deferred.makeUnsafe() }) - 1
+  const call =
+    (target: unknown) =>
+    (body: Action, id = "a"): Action =>
+      Effect.suspend(() => {
+        const at = add(body)
+        const calling = client.call(target as typeof Run, at, { timeout: "30 seconds" })
+        return Effect.map(Me.as({ id })(calling), () => tasks[at]!.result)
+      })
+  return {
+    operator,
+    program: () => program,
+    mutate: call(Run),
+    query: call(Look),
+    job: Effect.fnUntraced(function* (body: Action) {
+      const at = add(body)
+      yield* call(Run)(Effect.suspend(() => Jobs.offer(at)))
+      yield* Deferred.await(tasks[at]!.ended)
+      return tasks[at]!.result as any
+    }),
+    command: (line: string) => run(`${line} --json --address ${seeds.join()}`),
+    restartLeader: Effect.flatMap(
+      Effect.filter(nodes, ({ leads }) => leads),
+      restart
+    ),
+    deploy: Effect.suspend(() => {
+      program = makeProgram(history, program.index + 1, tasks)
+      return restart(nodes)
+    })
+  }
+})
+export type Cloud = Effect.Success<ReturnType<typeof startCloud>>

@@ -1,0 +1,332 @@
+/**
+ * Runs a history on a cloud and on the model, and compares all documents after each step.
+ *
+ * A rejection must change nothing, and name a reason that the model has too. The one exception is a write that meets
+ * an unfinished cascade or migration: it may be deferred, and must agree once that work has ended.
+ */
+import { asSystem, TakeBackup } from "@distri/core"
+import { Cause, Clock, Effect, Exit, Logger, Schedule, Stream, Struct } from "effect"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { isDeepStrictEqual } from "node:util"
+import { ListCascades } from "../../../core/src/cloud/DataServices.ts"
+import { type Action, type Cloud, type Engine, platform, startCloud } from "./cloud.ts"
+import { type Fields, select } from "./documents.ts"
+import { perform, previewOf, read, readAll, rowsOf, succeed } from "./entries.ts"
+import { deletes, type Edit, type History, type Step, unlinked } from "./history.ts"
+import * as Model from "./model.ts"
+import { fromStored } from "./release.ts"
+
+/** How often each entry point, method and operator had each outcome. */
+export type Tally = Record<string, { accepted: number; rejected: number; deferred: number }>
+
+interface Run {
+  readonly cloud: Cloud
+  readonly history: History
+  readonly folder: string
+  readonly log: Array<string>
+  readonly tally: Tally
+  data: Model.Data
+  backup: Model.Data
+  /** Whether a cascade may be unfinished. */
+  hasDeleted: boolean
+  /** Whether reads may not show it yet, as after an expiry (RF7). */
+  mayLag: boolean
+}
+
+const messages: Record<Model.Reason, RegExp> = {
+  absent: /DocumentNotFound|no document/,
+  condition: /ConditionFailed|condition/,
+  dangling: /DocumentNotFound|no document|refers to/,
+  duplicate: /DuplicateKey|already|unique/,
+  forbidden: /NotAuthorized/,
+  invalid: /schema|Expected/,
+  referred: /ConditionFailed|refers? to/
+}
+
+const text = (value: unknown) => JSON.stringify(value)
+
+const expectEqual = (what: string, actual: unknown, expected: unknown) =>
+  isDeepStrictEqual(actual, expected)
+    ? Effect.void
+    : Effect.fail(`${what}\n${text(actual)}, but the model has ${text(expected)}`)
+
+const expectData = (what: string, actual: Model.Data, expected: Model.Data) => {
+  if (isDeepStrictEqual(actual, expected)) return Effect.void
+  const lines = [...new Set([...actual, ...expected].map(({ _id }) => _id))].flatMap((id) => {
+    const [is, should] = [Model.find(actual, id), Model.find(expected, id)]
+    if (!is || !should) return `${id} ${is ? "should not exist" : "is missing"}`
+    return Object.keys({ ...is, ...should })
+      .filter((key) => !isDeepStrictEqual(is[key], should[key]))
+      .map((key) => `${id}.${key} is ${text(is[key])}, but the model has ${text(should[key])}`)
+  })
+  return Effect.fail([what, ...lines].join("\n"))
+}
+
+const eventually = (check: Action) =>
+  Effect.retry(check, { schedule: Schedule.exponential(50), times: 8 })
+
+const observe = (run: Run, what: string): Action => {
+  const check = Effect.flatMap(run.cloud.query(readAll(run.cloud)), (all) =>
+    expectData(what, all, run.data)
+  )
+  return run.mayLag ? eventually(check) : check
+}
+
+const count = ({ tally }: Run, step: Step, outcome: keyof Tally[string]) => {
+  const writes = "writes" in step ? step.writes : []
+  for (const name of [
+    step.kind,
+    ...writes.flatMap(({ changes, method }) => [method, ...Object.keys(changes ?? {})])
+  ])
+    (tally[name] ??= { accepted: 0, rejected: 0, deferred: 0 })[outcome] += 1
+}
+
+const awaitCascades = ({ cloud }: Run) =>
+  eventually(
+    Effect.flatMap(cloud.operator.call(ListCascades, undefined), (all) =>
+      expectEqual("a cascade does not end", all, [])
+    )
+  )
+
+const predict = ({ backup, cloud, data, history }: Run, step: Edit): Model.Verdict => {
+  const { index, release } = cloud.program()
+  if (step.kind === "restore") return Model.restore(release, data, backup, step)
+  if (step.kind !== "import") return Model.transaction(release, data, step.writes)
+  const documents = history.releases
+    .slice(step.release + 1, index + 1)
+    .reduce(Model.migrated, step.documents)
+  return Model.load(release, data, documents, step.onConflict)
+}
+
+const only = (these: Model.Data, those: Model.Data) =>
+  these.filter(({ _id }) => !Model.find(those, _id)).length
+
+const checkPreview = (
+  step: Edit,
+  shown: { stdout: string; stderr: string },
+  before: Model.Data,
+  { data, result }: Model.Verdict
+) => {
+  const sum = (column: string) =>
+    rowsOf(shown.stdout).reduce((total, row) => total + (row[column] ?? 0), 0)
+  const what = `the preview differs\n${shown.stdout}${shown.stderr}`
+  return step.kind === "restore"
+    ? expectEqual(what, [sum("add"), sum("delete")], [only(data, before), only(before, data)])
+    : expectEqual(what, [Number(/would \w+ (\d+)/.exec(shown.stderr)?.[1])], result)
+}
+
+const edit = Effect.fnUntraced(function* (
+  run: Run,
+  step: Edit,
+  mayDefer = true
+): Effect.fn.Return<void, unknown, any> {
+  const { cloud, data: before, folder, history, log } = run
+  const verdict = predict(run, step)
+  const line = previewOf(cloud, step, folder)
+  const preview = line === undefined ? undefined : yield* cloud.command(line)
+  if (preview) yield* observe(run, "a preview has changed documents")
+  const logged = log.length
+  const exit = yield* Effect.exit(perform(cloud, history, step, folder))
+  if (Exit.isSuccess(exit)) {
+    const { inside, results } = exit.value
+    if (verdict.reasons.length > 0)
+      return yield* Effect.fail(`accepted, although it is ${verdict.reasons}`)
+    run.data = verdict.data
+    run.hasDeleted ||= before.some(({ _id }) => !Model.find(run.data, _id))
+    yield* observe(run, "the documents differ")
+    if (inside && !run.mayLag)
+      yield* expectData("the mutation sees other documents", inside, run.data)
+    if (results) yield* expectEqual("the results differ", results, verdict.result)
+    if (preview && !/under way/.test(preview.stderr))
+      yield* checkPreview(step, preview, before, verdict)
+    return count(run, step, "accepted")
+  }
+  // Only the log has the cause of a defect.
+  const error = [Cause.squash(exit.cause), ...log.slice(logged)].join("\n")
+  yield* observe(run, `a rejection has changed documents\n${error}`)
+  if (verdict.reasons.some((reason) => messages[reason].test(error)))
+    return count(run, step, "rejected")
+
+  if (mayDefer && /distri migrate/.test(error)) yield* succeed(cloud, "migrate")
+  else if (
+    mayDefer &&
+    (run.hasDeleted || deletes(step)) &&
+    (/cascade/.test(error) || messages.duplicate.test(error))
+  )
+    yield* awaitCascades(run)
+  else
+    return yield* Effect.fail(
+      `rejected, although it is ${verdict.reasons.join() || "valid"}\n${error}`
+    )
+  count(run, step, "deferred")
+  yield* edit(run, "cascadedMax" in step ? { ...step, cascadedMax: 500 } : step, false)
+})
+
+const bySystem = ({ cloud, folder, history }: Run, writes: Array<Model.Write>) =>
+  perform(cloud, history, { kind: "system", writes, cascadedMax: 500 }, folder)
+
+/** A delete outside of any mutation. Nothing can reject it, so it is left out where a reference would. */
+const vanish = Effect.fnUntraced(function* (run: Run, step: Step & { id: string }) {
+  const { id, kind, meanwhile } = step
+  const [{ cloud }, side] = [run, Model.sideOf(id)]
+  const isPossible = Model.find(run.data, id) && Model.remove(run.data, [id]).reasons.length === 0
+  const deploys = meanwhile?.kind === "deploy"
+  if (!isPossible) return deploys ? yield* take(run, meanwhile) : undefined
+  if (kind === "client")
+    yield* cloud.operator.collection(cloud.program().collections[side]).delete(id)
+  else {
+    const lifeMs = deploys ? 2000 : 500
+    const changes: Fields = { set: { until: new Date((yield* Clock.currentTimeMillis) + lifeMs) } }
+    yield* bySystem(run, [{ side, method: "update", filter: { _id: id }, changes }])
+    if (deploys) yield* deploy(run)
+    yield* Effect.sleep(lifeMs + 1200)
+  }
+  Object.assign(run, { data: Model.remove(run.data, [id]).data, hasDeleted: true, mayLag: true })
+  if (meanwhile && !deploys) yield* take(run, meanwhile)
+  yield* observe(run, "the documents differ")
+  run.mayLag = false
+  count(run, step, "accepted")
+})
+
+const deploy = (run: Run) =>
+  Effect.map(run.cloud.deploy, () => {
+    const { release } = run.cloud.program()
+    run.data = Model.migrated(run.data, release)
+    run.backup = Model.migrated(run.backup, release)
+  })
+
+const checkRead = ({ cloud, data }: Run, { query, side, user }: Step & { kind: "read" }) => {
+  const all = select(Model.visible(cloud.program().release, data, side, user), {
+    filter: query.filter
+  })
+  const reading = read(cloud, side, query)
+  return Effect.flatMap(cloud.query(user ? reading : asSystem(reading), user), (actual) =>
+    expectEqual("the results differ", actual, {
+      found: select(all, query),
+      count: all.length,
+      orgs: [...new Set(all.map(({ org }) => org as string))].toSorted(),
+      sum: all.reduce((sum, { price }) => sum + price, 0)
+    })
+  )
+}
+
+/** A backup would have the remainder of a cascade, which the model does not know. */
+const backUp = Effect.fnUntraced(function* (run: Run) {
+  if (run.hasDeleted) yield* awaitCascades(run)
+  writeFileSync(
+    `${run.folder}/backup`,
+    yield* Stream.mkUint8Array(run.cloud.operator.stream(TakeBackup, {}))
+  )
+  run.backup = run.data
+})
+
+const isNeedless = (error: unknown) => /collection with an upgrade/.test(`${error}`)
+
+const take = (run: Run, step: Step): Action => {
+  const unseen = (action: Action) =>
+    Effect.andThen(action, () => observe(run, "the documents differ"))
+  switch (step.kind) {
+    case "client":
+    case "expiry":
+      return vanish(run, step)
+    case "read":
+      return checkRead(run, step)
+    case "backup":
+      return backUp(run)
+    case "deploy":
+      return unseen(deploy(run))
+    case "restart":
+      return unseen(run.cloud.restartLeader)
+    case "wait":
+      return unseen(Effect.sleep(step.ms))
+    case "migrate": {
+      return unseen(
+        Effect.catchIf(succeed(run.cloud, `migrate ${step.side}`), isNeedless, () => Effect.void)
+      )
+    }
+    default:
+      return edit(run, step)
+  }
+}
+
+/** Once all background work has ended, the stored documents are those of the model. */
+const checkStored = Effect.fnUntraced(function* (run: Run) {
+  const { operator, program } = run.cloud
+  yield* awaitCascades(run)
+  yield* succeed(run.cloud, "migrate")
+  for (const side of Model.sides) {
+    const { found } = yield* operator.documents.read({ collection: side })
+    const shape = program().release[side]
+    // An upgrade that spreads the whole document returns its old fields too.
+    const spreads = run.history.releases.some((each) => each[side].upgrade === "spread")
+    const leftovers = spreads ? [...shape.lacks, ...shape.renamed] : []
+    const stored = found.map(({ document }) => fromStored(shape, Struct.omit(document, leftovers)))
+    yield* expectData(
+      "the stored documents differ",
+      stored,
+      Model.visible(program().release, run.data, side)
+    )
+  }
+})
+
+export interface Failure {
+  /** How many steps have begun. */
+  readonly steps: number
+  /** The first line is the kind of failure. */
+  readonly issue: string
+  readonly log: ReadonlyArray<string>
+}
+
+const newFolder = Effect.acquireRelease(
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "distri-model-"))),
+  (folder) => Effect.sync(() => rmSync(folder, { recursive: true }))
+)
+
+const fill = (method: string, documents: Model.Data) =>
+  documents.map((each) => ({
+    side: Model.sideOf(each._id),
+    method,
+    filter: {},
+    documents: [each]
+  }))
+
+export const compare = (history: History, tally: Tally, engine?: Engine) => {
+  const log: Array<string> = []
+  let [steps, place] = [0, "start"]
+  const program = Effect.gen(function* () {
+    const [cloud, folder, data] = [
+      yield* startCloud(history, log, engine),
+      yield* newFolder,
+      history.initial
+    ]
+    const run: Run = {
+      cloud,
+      history,
+      folder,
+      log,
+      tally,
+      data,
+      backup: [],
+      hasDeleted: false,
+      mayLag: false
+    }
+    yield* bySystem(run, [...fill("add", data.map(unlinked)), ...fill("replace", data)])
+    for (const step of history.steps) {
+      ;[steps, place] = [steps + 1, step.kind]
+      yield* take(run, step)
+    }
+    place = "end"
+    yield* checkStored(run)
+  })
+  return Effect.flatMap(platform, (services) => Effect.provideContext(program, services)).pipe(
+    Effect.catchCause((cause) => {
+      const issue = Cause.hasDies(cause) ? Cause.pretty(cause) : Cause.squash(cause)
+      return Effect.succeed({ steps, issue: `${place}: ${issue}`, log: log.slice(-5) })
+    }),
+    Effect.scoped,
+    Effect.withTracerEnabled(false),
+    Effect.provideService(Logger.CurrentLoggers, new Set())
+  ) as Effect.Effect<Failure | undefined>
+}
