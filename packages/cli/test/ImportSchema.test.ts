@@ -52,7 +52,20 @@ const Notes = Collection.make("notes", {
   ]
 })
 
-const start = startNode({ collections: [People, Notes] })
+const Logins = Object.assign(
+  Collection.make("logins", {
+    document: Schema.Struct({
+      _id,
+      email: Schema.String,
+      person: maybe(_id),
+      credits: Schema.Int.pipe(Schema.withConstructorDefault(Effect.succeed(10)))
+    }),
+    references: { person: { to: People } }
+  }),
+  { lookupSpellings: { email: (text: string) => text.toLowerCase() } }
+)
+
+const start = startNode({ collections: [People, Notes, Logins] })
 
 const iso = "2026-01-31T00:00:00.000Z"
 const [at, millis] = [{ $date: iso }, Date.parse(iso)]
@@ -125,6 +138,18 @@ long(it.live)("[CM4] [CM19] a document of an earlier schema is left to its upgra
       '_id,full_text,fullText,price.json()\na,x,,"""2"""\nb,,,2'
     ])
       assert.deepStrictEqual(yield* json("db import notes --dry-run", { stdin }), documents)
+  })
+)
+
+long(it.live)("[CM20] [AC46] a dry run refuses and accepts what the import does", () =>
+  Effect.gen(function* () {
+    const { error, json, succeed } = yield* start
+    for (const command of ["db import logins --dry-run", "db import logins"]) {
+      assert.match(yield* error(command, { stdin: "email\na\nB" }), /line 3.*write "b"/)
+      assert.match(yield* error(command, { stdin: "email,person\na,nobody" }), /line 2.*nobody/)
+      yield* succeed(command, { stdin: "_id,email,credits\nx,a," })
+    }
+    assert.deepStrictEqual(yield* json("db get logins x"), [{ _id: "x", email: "a", credits: 10 }])
   })
 )
 

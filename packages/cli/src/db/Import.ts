@@ -96,8 +96,13 @@ export const importCommand = Command.make(
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
-    if (dryRun && hasCloud && !unchecked)
-      yield* Effect.provide(checkRecords(collection, records), clientLayer)
+    if (dryRun && hasCloud)
+      yield* Effect.provide(
+        checkOnNode(collection, records, { onConflict, unchecked }),
+        clientLayer
+      )
+    if (dryRun && types && !unchecked)
+      yield* note("the import also applies the schema's defaults and upgrades to these documents")
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
     const counts = yield* load(collection, records, inputCounts, { onConflict, unchecked })
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
@@ -243,23 +248,36 @@ const rejectWrapper = (records: Records) =>
         )
   })
 
+type WriteOptions = Pick<LoadOptions, "onConflict"> & { readonly unchecked: boolean }
+
+/** Writes nothing, so `--dry-run` makes the same check (CM20). */
+const checkOnNode = Effect.fnUntraced(function* (
+  collection: string,
+  records: Records,
+  { onConflict = "fail", unchecked }: WriteOptions
+) {
+  const checked = yield* listChecked([collection], unchecked)
+  const inputs = [{ name: collection, items: records }]
+  const documents = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
+  const isOnDataPath = checked.has(collection)
+  // Nodes of an earlier release can check only the schema.
+  if (!isOnDataPath && !unchecked && (yield* hasSchema(collection)))
+    yield* checkRecords(collection, records)
+  return { documents, isOnDataPath }
+})
+
 const load = Effect.fnUntraced(
   function* (
     collection: string,
     records: Records,
     { total, withoutId }: Effect.Success<ReturnType<typeof validateAndCount>>,
-    { onConflict, unchecked }: Pick<LoadOptions, "onConflict"> & { readonly unchecked: boolean }
+    { onConflict, unchecked }: WriteOptions
   ) {
-    const checked = yield* listChecked([collection], unchecked)
-    const documents = yield* Loading.prepare(checked, [{ name: collection, items: records }], {
-      origin: "import",
-      onConflict: onConflict ?? "fail"
+    const { documents, isOnDataPath } = yield* checkOnNode(collection, records, {
+      onConflict,
+      unchecked
     })
-    if (!checked.has(collection)) {
-      // Nodes of an earlier release can check only the schema.
-      if (!unchecked && (yield* hasSchema(collection))) yield* checkRecords(collection, records)
-      yield* createIfMissing(collection)
-    }
+    if (!isOnDataPath) yield* createIfMissing(collection)
     yield* announce(`imports ${plural(total, "document")} into "${collection}"`)
     if (withoutId > 0)
       yield* note(

@@ -47,7 +47,7 @@ export const findIssues = (
   )
 
 /** No check of the schema, because what is stored already must stay readable. */
-const misspelled = (
+export const misspelled = (
   spellings: NonNullable<Collection.Any["lookupSpellings"]>,
   document: Fields,
   before: Fields

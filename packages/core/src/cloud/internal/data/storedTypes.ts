@@ -29,7 +29,10 @@ const storedTypeOf = (schema: Schema.Top): StoredType => {
     const inner = (type: SchemaAST.AST) => visit(type, depth + 1)
     const field = (type: SchemaAST.AST, name: PropertyKey) => ({
       name: String(name),
-      isOptional: SchemaAST.isOptional(SchemaAST.toEncoded(type)),
+      // An import also gets the defaults of the constructor.
+      isOptional:
+        SchemaAST.isOptional(SchemaAST.toEncoded(type)) ||
+        type.context?.constructorDefault !== undefined,
       type: inner(type)
     })
     if (depth > depthMax) return [{ kind: "any" }]

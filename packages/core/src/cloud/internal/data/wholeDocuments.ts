@@ -8,7 +8,7 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import { DocumentMisfit, type FieldIssue } from "../../EditServices.ts"
-import { findIssues } from "./misfits.ts"
+import { findIssues, misspelled } from "./misfits.ts"
 
 /** What the operator types is new if it can be. A backup has stored documents. An import may have either. */
 export type Origin = "operator" | "import" | "backup"
@@ -28,6 +28,10 @@ export const toStored = Effect.fnUntraced(function* (
 ) {
   const refuse = (issues: ReadonlyArray<FieldIssue>) =>
     new DocumentMisfit({ collection: definition.collection, issues })
+  if (origin === "import" && definition.lookupSpellings) {
+    const unfindable = misspelled(definition.lookupSpellings, given, before ?? {})
+    if (unfindable.length > 0) return yield* refuse(unfindable)
+  }
   const old = yield* upgraded(definition, given)
   const oldIssues = yield* findIssues(definition, old, before)
   const filled = origin === "backup" ? given : yield* withDefaults(definition.document, given)
