@@ -82,16 +82,16 @@ export const makeAppender = (
     })
   }
 
-  const retryRest: Appender["retryRest"] = (proposals, attempts, plan) =>
-    Effect.forEach(
-      attempts,
-      (first, at) =>
-        isSettled(first)
-          ? Effect.succeed(first)
-          : Effect.result(appendWithRetries(log, proposals[at]!, plan, first)),
-      // One attempt needs no fiber of its own.
-      { concurrency: attempts.length }
-    )
+  const retryRest: Appender["retryRest"] = (proposals, attempts, plan) => {
+    const settle = (first: FirstAttempt, at: number) =>
+      isSettled(first)
+        ? Effect.succeed(first)
+        : Effect.result(appendWithRetries(log, proposals[at]!, plan, first))
+    // Every single write comes here, and needs neither a loop nor a fiber.
+    return attempts.length === 1
+      ? Effect.map(settle(attempts[0], 0), (result) => [result])
+      : Effect.forEach(attempts, settle, { concurrency: "unbounded" })
+  }
   return { tryAll, retryRest }
 }
 
