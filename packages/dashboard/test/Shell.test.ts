@@ -91,8 +91,8 @@ browserTest(
     assert.strictEqual(page.url(), url)
     assert.strictEqual(await focusAfter(...Array(4).fill("Shift+Tab")), "Services")
     // A poll may redraw the page after the address has changed, and before the page gets that event.
-    await page.evaluate(`navigation.addEventListener("currententrychange", () =>
-      document.dispatchEvent(new Event("visibilitychange")))`)
+    await page.evaluate(`navigation.addEventListener("currententrychange", ({ navigationType }) =>
+      navigationType === "push" && document.dispatchEvent(new Event("visibilitychange")))`)
     await page.keyboard.press("Enter")
     await shows(page, "h1:focus", "Services")
     // The link leaves with the list.
