@@ -26,7 +26,8 @@ export class Uncounted {
         this.#pending.delete(stored)
       }
       return (field: string): Differences.Difference | undefined => {
-        const [own, others] = [this.#seen.get(field), counted(field)]
+        const own = this.#seen.get(field)
+        const others = counted(field)
         if (own === undefined || own === others) return others
         return others === undefined ? own : Differences.varies
       }
