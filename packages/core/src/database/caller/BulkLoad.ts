@@ -3,6 +3,7 @@ import * as Arr from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { hasEmptyList } from "@distri/store/apply/emptyLists"
@@ -13,6 +14,7 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import * as Options from "../../Options.ts"
 import { AddAllFailed } from "../collection/CollectionError.ts"
 import type { Description, Documents } from "../protocol/Documents.ts"
+import { swapKeyPrefix } from "../protocol/internal/swapKey.ts"
 import { type Invalid, ReplacePlan, type Step, upsertOf } from "./internal/replacePlan.ts"
 
 /** @category models @since 0.1.0 */
@@ -168,8 +170,8 @@ const writeByPlan = Effect.fnUntraced(function* <E>(
       .slice(done)
       .flat()
       .reduce((first, { position }) => Math.min(first, position), Infinity)
-  const write = Effect.fnUntraced(function* (batch: ReadonlyArray<Step>) {
-    yield* commit(load, batch, firstUnwritten)
+  const write = Effect.fnUntraced(function* (batch: ReadonlyArray<Step>, isPart = false) {
+    yield* commit(load, batch, firstUnwritten, isPart)
     const written = batch.filter(({ operation }) => operation._tag !== "DeleteDocument").length
     done += 1
     unreported -= written
@@ -179,7 +181,7 @@ const writeByPlan = Effect.fnUntraced(function* <E>(
   for (const run of runs)
     yield* run.length === 1
       ? write(run[0]!)
-      : Effect.forEach(run, write, { discard: true }).pipe(
+      : Effect.forEach(run, (batch) => write(batch, true), { discard: true }).pipe(
           Effect.onError(() => Effect.logWarning(warning)),
           Effect.uninterruptible
         )
@@ -220,16 +222,22 @@ const makePlan = Effect.fnUntraced(function* <E>(
   return invalid === undefined ? plan : yield* refuse(invalid)
 })
 
-/** Writes one batch, less the steps that turn out to be needless. `added` is for the error. */
+/**
+ * Writes one batch, less the steps that turn out to be needless. `added` is for the error. If it `isPart` of a run, a
+ * later batch adds again what it deletes, so the nodes must not cascade.
+ */
 const commit = Effect.fnUntraced(function* <E>(
   { onConflict, target }: Load<E>,
   batch: ReadonlyArray<Step>,
-  added: () => number
+  added: () => number,
+  isPart = false
 ) {
   const steps = [...batch]
   while (steps.length > 0) {
     const operations = steps.map(({ operation }) => operation)
-    const result = yield* Effect.result(target.execute({ _tag: "Batch", operations }, { timeout }))
+    const swaps = isPart && operations.some(({ _tag }) => _tag === "DeleteDocument")
+    const options = swaps ? { timeout, idempotencyKey: yield* newSwapKey() } : { timeout }
+    const result = yield* Effect.result(target.execute({ _tag: "Batch", operations }, options))
     if (result._tag === "Success") return { written: steps.length, matched: result.success.matched }
     const error = result.failure
     if (!isBatchRefused(error)) return yield* new AddAllFailed<E>({ added: added(), reason: error })
@@ -244,6 +252,12 @@ const commit = Effect.fnUntraced(function* <E>(
   }
   return { written: 0, matched: 0 }
 })
+
+const newSwapKey = () =>
+  Effect.map(
+    Effect.all([Clock.currentTimeMillis, Random.nextInt]),
+    (parts) => swapKeyPrefix + parts.join("/")
+  )
 
 /** Long enough to outlast an election, or backpressure from the log. */
 const timeout = "1 minute"

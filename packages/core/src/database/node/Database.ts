@@ -302,7 +302,7 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const sweepSnapshots = Effect.map(Clock.currentTimeMillis, transactionSnapshots.sweep)
   const warn = warnBeforeFull(replica.current, limits, external !== undefined)
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, warn, missingIndexes.check])
-  yield* Expiry.run(replica, eachSecond)
+  yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
   yield* BuildSteps.run(replica, limits, reads.run, writes.enableLanguage)
   const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
   const transactionHost = yield* TransactionHosts.make(reads, transactionSnapshots, home, (each) =>

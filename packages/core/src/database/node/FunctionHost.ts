@@ -12,6 +12,7 @@ import type { Shares } from "../../rpc/pure/Shares.ts"
 import type { Overloaded } from "../../rpc/RpcError.ts"
 import type { WriteError } from "../protocol/DatabaseError.ts"
 import type { GroupAt } from "./internal/aggregations.ts"
+import type { CascadeGate } from "./internal/cascadeGate.ts"
 import type { Censuses } from "./internal/censuses.ts"
 import type { References } from "./internal/references.ts"
 import type { Gate } from "../caller/Gate.ts"
@@ -66,6 +67,7 @@ export interface FunctionHost {
   readonly memory?: ExternalDocuments["memory"] | undefined
   readonly gate: Gate
   readonly references: References
+  readonly installCascadeGate?: (gate: CascadeGate) => void
   readonly censuses: Censuses
   readonly observe: Observe
   readonly warn: Warn

@@ -6,33 +6,108 @@ import { pageMax } from "@distri/store/command/Limits"
 import type { DbOperation } from "../DbWrite.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
-import type { Stage, Writer } from "./Stage.ts"
+import { orphansAt } from "../references/orphans.ts"
+import { Cascades, keptIn } from "../references/storage.ts"
+import type {
+  AppliedWrite,
+  SendWrite,
+  Stage,
+  Writer,
+  WriteRequest,
+  Writing,
+  WritingRun
+} from "./Stage.ts"
 
 export const references: Stage = {
   appliesTo: ({ references: all }, { collection }) =>
     all.from(collection).length + all.to(collection).length > 0,
 
-  check: (applied, { writer }) =>
-    checkAll(applied, {
-      get: writer.get,
-      followCascades: writer.followCascades,
-      dependOnIds: dependOnIdsFor(writer),
-      visibleIn: applied.visibleIn ?? (() => Effect.undefined)
-    }),
+  write: (request, run, next) => {
+    const { host, writer } = run
+    if (keptIn(writer.source().state)) return writePastOrphans(request, run, next)
+    // A commit can notice that a cascade has begun only if the collection of its marker existed (RF11).
+    const needsMarker = host.references.mayRefuseCascade(request.definition.collection)
+    return (needsMarker ? writer.open(Cascades) : undefined) ?? next(request, run)
+  },
 
-  follow: ({ changes, definition }, { writer }) => {
-    const deleted = Checks.deletedIn(changes)
-    return deleted.length === 0
-      ? undefined
-      : Cascade.cascade(cascadeStepsOf(writer), definition.collection, deleted)
+  check: (applied, { writer }) => checkAll(applied, writer),
+
+  follow: (applied, { writer }) => {
+    const { changes, definition } = applied
+    const deleted = [...Checks.deletedIn(changes), ...Checks.evictedIn(changes)]
+    if (deleted.length === 0) return undefined
+    return Effect.flatMap(
+      Cascade.cascade(cascadeStepsOf(writer), definition.collection, deleted),
+      (hasRemainder) => (hasRemainder ? dependOnWalk(writer, walks.get(applied)) : Effect.void)
+    )
   }
 }
 
-const checkAll = Effect.fnUntraced(function* (applied: Checks.Applied, steps: Checks.Steps) {
+const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Writer) {
+  const steps: Checks.Steps = {
+    get: writer.get,
+    source: writer.source,
+    followCascades: writer.followCascades,
+    dependOnIds: dependOnIdsFor(writer),
+    visibleIn: applied.visibleIn ?? (() => Effect.undefined)
+  }
   yield* Checks.checkReuse(applied, steps)
   yield* Checks.checkTargets(applied, steps)
-  yield* Checks.checkRefusals(applied, steps)
+  const walked = yield* Checks.checkRefusals(applied, steps)
+  if (walked.length > 0) walks.set(applied, walked)
 })
+
+const walks = new WeakMap<AppliedWrite, ReadonlyArray<Checks.Walked>>()
+
+/** What the walks of one mutation may take of its commit. */
+const walkBudgetOf = memoize<Writer, { searches: number; bytes: number }>(() => ({
+  searches: 200,
+  bytes: 300_000
+}))
+
+/** Makes a `refuse` that is added meanwhile a conflict, also where the mutation has not cascaded itself (RF11). */
+const dependOnWalk = (writer: Writer, walked: ReadonlyArray<Checks.Walked> = []) => {
+  const budget = walkBudgetOf(writer)
+  if (walked.length > budget.searches) return Effect.void
+  const bytes = new TextEncoder().encode(JSON.stringify(walked.map(({ read }) => read))).length
+  if (bytes > budget.bytes) return Effect.void
+  budget.searches -= walked.length
+  budget.bytes -= bytes
+  return Effect.forEach(walked, ({ definition, read }) => writer.select(definition, read), {
+    discard: true
+  })
+}
+
+/** Each costs another try of the whole write. */
+const holdersMax = 4
+
+/** If a document holds an id or a unique key only until a cascade reaches it, takes that step of the cascade first. */
+const writePastOrphans = (
+  request: WriteRequest,
+  run: WritingRun,
+  next: SendWrite,
+  holders = 0
+): Writing =>
+  Effect.catchTag(next(request, run), "DuplicateKey", (error) =>
+    Effect.gen(function* () {
+      const { definition } = request
+      const place = { collection: definition.collection, id: error.id }
+      const orphans = yield* orphansAt(run.writer.source())
+      if (!orphans?.concern(definition)) return yield* error
+      const stored = yield* run.writer.get(place.collection, place.id)
+      const shown = stored && (yield* orphans.correct(definition, stored))
+      if (shown === stored) return yield* error
+      if (holders === holdersMax) {
+        const value = `documents of "${place.collection}" that a cascade has yet to delete or clear still hold keys of this write in the index "${error.index}"; try again later`
+        return yield* Object.defineProperty(error, "message", { value })
+      }
+      const operation: DbOperation = shown
+        ? { _tag: "UpdateDocument", ...place, replace: shown.document }
+        : { _tag: "DeleteDocument", ...place }
+      yield* next({ definition, operation, isCorrection: true }, run)
+      return yield* writePastOrphans(request, run, next, holders + 1)
+    })
+  )
 
 /** Records a count, so that a change of such a document is no conflict. */
 const dependOnIdsFor = memoize(({ select }: Writer): Checks.Steps["dependOnIds"] => {

@@ -19,11 +19,14 @@ export const CascadedMax = Context.Reference("@distri/core/CascadedMax", {
 })
 /** Each costs a read in the log, of which a mutation has 1,000. */
 const searchesMax = 400
+/** An outdated document is cleared by writing all of it, and a commit has a limited size. */
+const bytesMax = 200_000
 
 /** What the cascades of a mutation have used so far. */
 export interface Used {
   documents: number
   searches: number
+  bytes?: number
 }
 
 /** The steps of an attempt. */
@@ -37,6 +40,7 @@ export interface Steps {
   readonly newId: Effect.Effect<string>
 }
 
+/** Returns whether it has left a remainder. */
 export const cascade = Effect.fnUntraced(function* (
   steps: Steps,
   collection: string,
@@ -44,6 +48,7 @@ export const cascade = Effect.fnUntraced(function* (
 ) {
   const { references } = steps.source().host
   const queue = goneWith(references, collection, deleted)
+  let hasRemainder = false
   for (const gone of queue) {
     let isLeft = false
     for (const edge of edgesTo(references, gone)) {
@@ -54,7 +59,9 @@ export const cascade = Effect.fnUntraced(function* (
     }
     if (!isLeft) continue
     yield* steps.write(Cascades, begin(references, gone, yield* steps.newId))
+    hasRemainder = true
   }
+  return hasRemainder
 })
 
 /** Returns the documents that it has changed, or undefined if it has left some. */
@@ -68,6 +75,7 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
   }
   if (used.searches + chunks.length > searchesMax) return undefined
   const room = (yield* CascadedMax) - used.documents
+  let { bytes = 0 } = used
   const all = new Map<string, Document>()
   const writes: Array<SingleOperation> = []
   const reads: Array<Read> = chunks.map((values) => referring(edge, values))
@@ -78,11 +86,13 @@ const follow = Effect.fnUntraced(function* (steps: Steps, edge: Edge, gone: Gone
       if (all.has(document._id)) continue
       all.set(document._id, document)
       writes.push(writeFor(edge, referrer, gone.values))
-      if (document !== stored.document)
-        reads.push({ collection: edge.from.collection, filter: { _id: document._id } })
+      if (document === stored.document) continue
+      reads.push({ collection: edge.from.collection, filter: { _id: document._id } })
+      if (edge.onDelete === "clear") bytes += stored.bytes
     }
-    if (all.size > room) return undefined
+    if (all.size > room || bytes > bytesMax) return undefined
   }
+  used.bytes = bytes
   used.documents += all.size
   used.searches += chunks.length
   for (const read of reads) yield* steps.dependOn(edge.from, read)

@@ -2,7 +2,7 @@
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import { type Read, operatorNames } from "@distri/store/command/Command"
-import { ConditionFailed, DocumentNotFound, DuplicateKey } from "@distri/store/command/Refusal"
+import { ConditionFailed, DocumentNotFound } from "@distri/store/command/Refusal"
 import type { Stored } from "@distri/store/state/State"
 import { isId } from "@distri/store/value/Canonical"
 import type { Document, Fields } from "@distri/store/value/Value"
@@ -10,15 +10,17 @@ import type { Change } from "@distri/store/watch/Change"
 import type { Any } from "../../database/collection/Collection.ts"
 import { idsAt } from "../../database/collection/internal/checkedReferences.ts"
 import { fieldOf } from "../../database/collection/internal/upgrades/differences.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
 import type { Restriction } from "../access/restriction.ts"
-import { noCorrection, scan, type Source } from "../stored/scan.ts"
+import type { Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import type { DbOperation } from "../DbWrite.ts"
 import { IsAwaited } from "./awaited.ts"
-import { edgesTo, getTarget, goneWith, idsOf, visitReferrers } from "./edges.ts"
+import { edgesTo, getTarget, goneWith, idsOf, referring, visitReferrers } from "./edges.ts"
 import { Orphans } from "./orphans.ts"
-import { begunIn, remainders, valuesMax } from "./storage.ts"
+import { addedIn, findTaken, takenError } from "./reuse.ts"
+import { begunIn, valuesMax } from "./storage.ts"
 
 /** A write that has been applied to a copy of the draft. */
 export interface Applied {
@@ -35,6 +37,8 @@ export interface Steps {
   /** Makes the run depend on which of these documents exist, but not on their contents. */
   readonly dependOnIds: (definition: Any, ids: ReadonlyArray<string>) => Effect.Effect<unknown>
   readonly followCascades: () => Effect.Effect<unknown>
+  /** The state before the write. */
+  readonly source?: () => Source
   /** Undefined if the writer has no rule there. */
   readonly visibleIn: (definition: Any) => Effect.Effect<Restriction | undefined>
 }
@@ -45,9 +49,12 @@ const mayWrite = (operation: DbOperation, path: string): boolean =>
   "replace" in operation ||
   "rename" in operation ||
   "upsert" in operation ||
-  operatorNames.some((name) =>
-    Object.keys(Object(operation)[name] ?? {}).some((each) => fieldOf(each) === fieldOf(path))
-  )
+  operatorNames.some((name) => {
+    const operands = Object(operation)[name] ?? []
+    // A default takes the place of a field that is unset.
+    const paths: Array<string> = name === "unset" ? operands : Object.keys(operands)
+    return paths.some((each) => fieldOf(each) === fieldOf(path))
+  })
 
 /** An id that a document had before is not checked, so that one from before the reference can still be changed. */
 export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
@@ -60,7 +67,7 @@ export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps
     const [all, added] = [new Set<string>(), new Set<string>()]
     for (const { after, before } of written) {
       const earlier = before ? yield* idsOf(definition, edge.path, before) : []
-      for (const id of idsAt(after!.document, edge.path)) {
+      for (const id of yield* idsOf(definition, edge.path, after!)) {
         all.add(id)
         if (!earlier.includes(id)) added.add(id)
       }
@@ -86,7 +93,9 @@ const requireAll = Effect.fnUntraced(function* (
       target !== undefined &&
       !(orphans.concern(to) && (yield* orphans.isGone(edge, id))) &&
       (visible === undefined || visible.has(yield* upgraded(to, target)))
-    if (exists || (yield* IsAwaited)(to.collection, id)) continue
+    if (exists) continue
+    // A cascade that is under way would delete what a restore has just written.
+    if ((yield* IsAwaited)(to.collection, id) && !(yield* orphans.isGone(edge, id))) continue
     yield* steps.get(to.collection, id)
     return yield* new DocumentNotFound({ collection: to.collection, id })
   }
@@ -94,23 +103,25 @@ const requireAll = Effect.fnUntraced(function* (
 
 /** A new document under the id of a deleted one would bring back what the cascade has not reached. */
 export const checkReuse = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
-  const { after: source, changes, definition } = applied
+  const { after, changes, definition, operation } = applied
   const { collection } = definition
-  const ids = changes.flatMap(({ id, kind }) => (kind === "added" ? id : []))
-  if (ids.length === 0 || source.host.references.to(collection).length === 0) return
+  if (after.host.references.to(collection).every(({ onDelete }) => onDelete === "refuse")) return
+  const ids = addedIn(changes)
+  // Its document may be gone by the commit, which would then add one unchecked.
+  if (operation._tag === "UpdateDocument" && operation.upsert === true && ids.length === 0)
+    yield* steps.dependOnIds(definition, [operation.id])
+  if (ids.length === 0) return
   yield* steps.followCascades()
-  if (!new Orphans(source, yield* begunIn(source)).affected.has(collection)) return
-  const filter = { ...remainders.filter, collection, key: "_id", values: { $in: ids } }
-  const read: Read = { ...remainders, filter, limit: 1 }
-  let taken: Stored | undefined
-  yield* scan(source, noCorrection, read, (match) => (taken = match))
-  if (taken === undefined) return
-  yield* steps.get(remainders.collection, taken.document._id)
-  const id = idsAt(taken.document, "values").find((each) => ids.includes(each))!
-  const value = `"${id}" of "${collection}" was deleted, and what referred to it is still being deleted; use another id, or try again later`
-  const error = new DuplicateKey({ collection, index: "_id", id })
-  return yield* Object.defineProperty(error, "message", { value })
+  const freed = new Set(changes.flatMap(({ id, kind }) => (kind === "expired" ? id : [])))
+  const id = yield* findTaken(steps.source?.() ?? after, { collection, ids, freed })
+  if (id !== undefined) return yield* takenError(collection, id)
 })
+
+/** A search of `checkRefusals`, in the form in which a commit can validate it. */
+export interface Walked {
+  readonly definition: Any
+  readonly read: Read
+}
 
 /** A document that the same cascade deletes refuses nothing. So this walks all of it that leads to a `refuse`. */
 export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
@@ -121,10 +132,12 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
       references.to(name).some(({ onDelete }) => onDelete === "refuse")
     )
   const deleted = deletedIn(changes)
-  if (deleted.length === 0 || !leadsToRefusal(definition.collection)) return
-  const orphans = new Orphans(source, [definition.collection, ...(yield* begunIn(source))])
-  const visited = new Set<string>()
+  const walked: Array<Walked> = []
+  if (deleted.length === 0 || !leadsToRefusal(definition.collection)) return walked
   const queue = goneWith(references, definition.collection, deleted)
+  const begun = [definition.collection, ...(yield* begunIn(source))]
+  const orphans = new Orphans(source, begun, [...queue])
+  const visited = new Set<string>()
   for (const gone of queue)
     for (const edge of edgesTo(references, gone)) {
       const { collection } = edge.from
@@ -132,8 +145,17 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
       if (!isFollowed && edge.onDelete !== "refuse") continue
       const found: Array<Stored> = []
       const where = isFollowed ? {} : notOwnedBy(applied, deleted, collection)
-      for (const values of Arr.chunksOf(gone.values, valuesMax))
+      for (const values of Arr.chunksOf(gone.values, valuesMax)) {
+        const start = found.length
         yield* visitReferrers(source, edge, values, (match) => found.push(match), { where })
+        const filter = { ...where, ...referring(edge, values).filter }
+        const read = {
+          collection,
+          filter,
+          ...(!areFew(edge, found.slice(start)) && { count: true })
+        }
+        walked.push({ definition: edge.from, read })
+      }
       if (isFollowed) {
         const unseen = found.filter(({ document }) =>
           isNew(visited, `${collection} ${document._id}`)
@@ -142,7 +164,14 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
         queue.push(...goneWith(references, collection, documents))
       } else yield* requireOrphans(orphans, edge, found, gone.values, steps)
     }
+  return walked
 })
+
+/** Whether a commit can validate the documents themselves, and not only their number. Outdated ones may be more. */
+const areFew = ({ from }: Edge, found: ReadonlyArray<Stored>) =>
+  suppliedBy(from) === undefined &&
+  found.length <= valuesMax &&
+  found.reduce((sum, { bytes }) => sum + bytes, 0) <= 100_000
 
 /** Lets the store pass over most documents of a deleted tenant, which is far quicker than to follow each one. */
 const notOwnedBy = (
@@ -159,6 +188,13 @@ const notOwnedBy = (
 
 export const deletedIn = (changes: ReadonlyArray<Change>): Array<Document> =>
   changes.flatMap(({ before, kind }) => (kind === "deleted" ? [before!.document] : []))
+
+/** The expired documents that a write has removed to get their unique keys or their room. */
+export const evictedIn = (changes: ReadonlyArray<Change>): Array<Document> => {
+  const expired = changes.filter(({ kind }) => kind === "expired")
+  const added = new Set(expired.length > 0 ? addedIn(changes) : [])
+  return expired.flatMap(({ before, id }) => (added.has(id) ? [] : [before!.document]))
+}
 
 const isNew = (seen: Set<string>, name: string) => seen.size < seen.add(name).size
 

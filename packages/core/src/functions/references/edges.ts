@@ -55,9 +55,23 @@ export const visitReferrers = Effect.fnUntraced(function* (
   const read = { collection, filter, sort: edge.sort, ...(limit && { limit }) }
   const tested = { filter, paths: [] }
   const upgrades = yield* upgradesFor(source, edge.from, tested)
+  warnOfUnfit(source, edge)
   // Any order will do, and that of the index may be affected.
   yield* scan(source, upgrades ?? noCorrection, upgrades ? { ...read, sort: [] } : read, visit)
 })
+
+/** Nobody can tell what a document refers to if its upgrade fails. To refuse would let it block every delete. */
+const warnOfUnfit = ({ host }: Source, { from, path, to }: Edge) => {
+  if (!from.upgrades?.length || !suppliedBy(from)?.differences(fieldOf(path))) return
+  const [id] = host.censuses.running(from)?.unfit ?? []
+  if (id === undefined) return
+  host.warn(
+    "unfit referrer",
+    `${from.collection}.${path}`,
+    () =>
+      `a delete in "${to.collection}" may miss documents of "${from.collection}" that refer to it by "${path}", because they cannot be upgraded, such as "${id}"; "distri migrate" lists them: fix the upgrade, or change or delete them`
+  )
+}
 
 export interface Referrer {
   /** As reads show it. */
@@ -73,8 +87,34 @@ export const findReferrers = (
 ): Effect.Effect<Array<Referrer>> => {
   const found: Array<Referrer> = []
   const keep: Visit = ({ document }, stored) => found.push({ document, stored })
-  return Effect.as(visitReferrers(source, edge, values, keep, { limit }), found)
+  const finding = visitReferrers(source, edge, values, keep, { limit })
+  if (edge.onDelete !== "clear" || !edge.from.upgrades?.length) return Effect.as(finding, found)
+  // An earlier schema may not allow the cleared field, and an upgrade may derive others from it.
+  const inCurrentForm = ({ stored }: Referrer) =>
+    Effect.map(upgraded(edge.from, stored), ({ document }) => ({ document, stored }))
+  return Effect.flatMap(finding, () => Effect.forEach(found, inCurrentForm))
 }
+
+/** Whether a cascade from at most `valuesMax` values has a document to delete or to clear. */
+export const hasDependents = Effect.fnUntraced(function* (source: Source, gone: Gone) {
+  for (const edge of gone.values.length > 0 ? edgesTo(source.host.references, gone) : []) {
+    if (edge.onDelete === "refuse") continue
+    if ((yield* findReferrers(source, edge, gone.values, 1)).length > 0) return true
+  }
+  return false
+})
+
+/** Those of at most `valuesMax` values that no document has. */
+export const missingOf = Effect.fnUntraced(function* (source: Source, gone: Gone) {
+  const { collection, key, values } = gone
+  const missing = new Set(values)
+  const read = { collection, filter: { [key]: { $in: values } } }
+  if (missing.size > 0)
+    yield* scan(source, noCorrection, read, ({ document }) => {
+      for (const value of idsAt(document, key)) missing.delete(value)
+    })
+  return [...missing]
+})
 
 /** What others may refer to among the deleted `documents` of `collection`. */
 export const goneWith = (

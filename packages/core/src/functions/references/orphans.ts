@@ -2,7 +2,7 @@
  * Shows one state as it will be once its cascades have ended (RF5).
  *
  * A cascade deletes from the top down. So it has yet to delete a document exactly if a chain of references with
- * `cascade` leads from there to a missing one.
+ * `cascade` leads from there to a missing one that a remainder names. Any other missing one is not its concern (RF10).
  */
 import * as Effect from "effect/Effect"
 import type { Stored } from "@distri/store/state/State"
@@ -17,7 +17,7 @@ import type { Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import { cleared } from "./clearing.ts"
 import { getTarget, idsOf } from "./edges.ts"
-import { begunIn } from "./storage.ts"
+import { begunIn, Cascades, type Gone, names, recordsIn } from "./storage.ts"
 
 /** Undefined unless a cascade is under way. */
 export const orphansAt = (source: Source): Effect.Effect<Orphans | undefined> =>
@@ -41,8 +41,11 @@ export class Orphans {
 
   readonly #source: Source
   readonly #verdicts = new Map<string, boolean>()
+  readonly #deleted: ReadonlyArray<Gone>
 
-  constructor(source: Source, begun: Iterable<string>) {
+  /** `deleted` has no remainder yet. */
+  constructor(source: Source, begun: Iterable<string>, deleted: ReadonlyArray<Gone> = []) {
+    this.#deleted = deleted
     this.#source = source
     this.affected = source.host.references.below(begun)
   }
@@ -74,7 +77,7 @@ export class Orphans {
     })
   }
 
-  /** Whether the document that `value` names along `edge` is missing, or an orphan. */
+  /** Whether the document that `value` names along `edge` is being cascaded from, or is an orphan. */
   isGone(edge: Edge, value: string): Effect.Effect<boolean> {
     const name = nameOf(edge, value)
     const known = this.#verdicts.get(name)
@@ -94,6 +97,7 @@ export class Orphans {
           ? undefined
           : yield* getTarget(this.#source, current.edge, current.value)
         if (target === undefined) {
+          if (!known && !(yield* this.#isDeleted(current))) continue
           for (let each: Reached | undefined = current; each; each = each.from)
             this.#verdicts.set(each.name, true)
           return true
@@ -107,6 +111,14 @@ export class Orphans {
       for (const name of reached.keys()) this.#verdicts.set(name, false)
       return false
     })
+  }
+
+  #isDeleted({ edge: { key, to }, value }: Reached): Effect.Effect<boolean> {
+    const place = { collection: to.collection, key }
+    const hasIt = (gone: Gone) => names(gone, place, value)
+    return this.#deleted.some(hasIt)
+      ? Effect.succeed(true)
+      : Effect.mapEager(recordsIn(this.#source, Cascades.collection), (all) => all.some(hasIt))
   }
 
   #edgesFrom({ collection }: Any, onDelete?: Edge["onDelete"]): Array<Edge> {

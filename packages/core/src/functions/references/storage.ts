@@ -6,6 +6,7 @@
  */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import type { AddDocument, UpdateDocument } from "@distri/store/command/Command"
 import * as Base from "@distri/store/state/Base"
@@ -14,7 +15,7 @@ import * as Tree from "@distri/store/tree/Tree"
 import * as Collection from "../../database/collection/Collection.ts"
 import type { Edge, References } from "../../database/node/internal/references.ts"
 import { systemPrefix } from "../../database/node/internal/systemCollections.ts"
-import { getStored, type Source } from "../stored/scan.ts"
+import { getStored, noCorrection, scan, type Source } from "../stored/scan.ts"
 
 export const markerId = "marker"
 
@@ -49,6 +50,24 @@ export const remainders = { collection, filter: { _id: { $lt: markerId } } }
 /** Of one remainder, and of one read for the documents that refer to them. */
 export const valuesMax = 200
 
+/** How long a leader that lacks a reference leaves its cascades to a later one. After that, it was removed. */
+export const deployMaxMs = 60 * 60_000
+
+export const chunksOf = (gone: Gone): Array<Gone> =>
+  Arr.chunksOf(gone.values, valuesMax).map((values) => ({ ...gone, values }))
+
+/** One for each collection and key. */
+export const merge = (all: ReadonlyArray<Gone>): Array<Gone> =>
+  Object.values(Arr.groupBy(all, (each) => `${each.collection} ${each.key}`)).map((group) => ({
+    ...group[0],
+    values: group.flatMap(({ values }) => values)
+  }))
+
+const valuesOf = memoize(({ values }: Gone) => new Set(values))
+
+export const names = (gone: Gone, place: Omit<Gone, "values">, value: string): boolean =>
+  gone.collection === place.collection && gone.key === place.key && valuesOf(gone).has(value)
+
 /** `unique` is a new id. `parent` is the remainder from which these follow. */
 export const addRemainders = (
   gone: Gone,
@@ -79,9 +98,9 @@ export const begin = (references: References, gone: Gone, unique: string) => {
   return [mark, ...addRemainders(gone, unique)]
 }
 
-/** Undefined unless a cascade is under way. */
-export const keptIn = ({ collections }: State): Kept | undefined => {
-  const kept = Tree.get(collections, collection)
+/** Undefined while the collection is empty. By default: unless a cascade is under way. */
+export const keptIn = ({ collections }: State, name: string = collection): Kept | undefined => {
+  const kept = Tree.get(collections, name)
   return kept !== undefined && Base.size(kept) > 0 ? kept : undefined
 }
 
@@ -93,8 +112,27 @@ export const begunIn = (source: Source): Effect.Effect<ReadonlyArray<string>> =>
   const kept = keptIn(source.state)
   if (kept === undefined || known.has(kept)) return Effect.succeed(known.get(kept!) ?? [])
   return Effect.mapEager(getStored(source, collection, markerId), (marker) => {
-    const names = (marker?.document["collections"] ?? []) as ReadonlyArray<string>
-    known.set(kept, names)
-    return names
+    const begun = (marker?.document["collections"] ?? []) as ReadonlyArray<string>
+    known.set(kept, begun)
+    return begun
+  })
+}
+
+const records = new WeakMap<Kept, ReadonlyArray<Remainder>>()
+
+/** All remainders, or all notices (`notices.ts`), by the `name` of their collection. */
+export const recordsIn = (
+  source: Source,
+  name: string
+): Effect.Effect<ReadonlyArray<Remainder>> => {
+  const kept = keptIn(source.state, name)
+  if (kept === undefined || records.has(kept)) return Effect.succeed(records.get(kept!) ?? [])
+  const all: Array<Remainder> = []
+  const reading = scan(source, noCorrection, { collection: name, filter: {} }, ({ document }) => {
+    if (document._id !== markerId) all.push(document as Remainder)
+  })
+  return Effect.map(reading, () => {
+    records.set(kept, all)
+    return all
   })
 }

@@ -4,64 +4,64 @@
  * Each commit changes some documents that refer to a remainder, and adds the remainders that follow from that. It names
  * the revisions that it has read, so a former leader does no harm. The deepest remainder comes first, which keeps them few.
  */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
 import { runRead } from "@distri/store/apply/conflicts"
 import { dryRun } from "@distri/store/apply/Draft"
 import type { Batch, Read, SingleOperation } from "@distri/store/command/Command"
-import { batchMax } from "@distri/store/command/Limits"
+import { batchMax, pageMax } from "@distri/store/command/Limits"
 import { isConflict } from "@distri/store/command/retries"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Edge } from "../../database/node/internal/references.ts"
-import { ReplicatedLog } from "../../log/ReplicatedLog.ts"
+import { leaderTask } from "../../log/leaderTask.ts"
 import { getStored, noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
-import { isFault } from "../internal/isFault.ts"
 import type { Host } from "../Host.ts"
-import { edgesTo, findReferrers, getTarget, goneWith, referring, writeFor } from "./edges.ts"
+import { edgesTo, findReferrers, goneWith, missingOf, referring, writeFor } from "./edges.ts"
+import { orphansAt } from "./orphans.ts"
 import * as Storage from "./storage.ts"
 
 const { collection: own } = Storage.Cascades
-/** Reads hide what is left, so a cascade need not hurry, and takes a quarter of the log's time at most. */
-const restPerWork = 3
-const progressEveryMs = 10_000
-const deployMaxMs = 60 * 60_000
 
 /** Never ends. */
-export const sweep = Effect.fnUntraced(function* (host: Host) {
-  const { leads } = yield* ReplicatedLog
-  const hasWork = Latch.makeUnsafe()
-  host.onState(
-    (state) => void (Storage.keptIn(state) ? hasWork.openUnsafe() : hasWork.closeUnsafe())
-  )
-  const progress = makeProgress(host)
+export const sweep = (host: Host) => {
   const isReady = makeIsReady(host)
   /** Halves while a commit is too large, as with outdated documents, which are written whole. */
-  let room = batchMax - 1
-  for (;;) {
-    yield* hasWork.await
-    const startMs = host.elapsedMs()
-    const exit =
-      (yield* leads) && (yield* isReady) ? yield* Effect.exit(step(host, room)) : undefined
-    if (exit?._tag === "Success") {
-      room = Math.min(2 * room, batchMax - 1)
-      yield* progress(exit.value)
-    } else if (exit !== undefined) {
-      const error = Object(Cause.squash(exit.cause))
-      const isOvertaken = isConflict(error) || isOvertakenBy(error)
-      if (error._tag === "TooLarge") room = Math.max(room >> 1, 2)
-      else if (!isOvertaken && !isFault(error))
-        host.warn("cascade", "", () => `a cascade cannot go on, and tries again: ${error.message}`)
-    }
-    const restMs = restPerWork * (host.elapsedMs() - startMs)
-    yield* Effect.sleep(
-      exit === undefined ? 500 : Math.max(restMs, exit._tag === "Success" ? 1 : 100)
+  const rooms = new Map<string, number>()
+  const step = Effect.fnUntraced(function* (id: string) {
+    const source = sourceOf(host)
+    if (id === Storage.markerId) return (yield* isReady) ? yield* finish(host) : { afterMs: 500 }
+    const remainder = (yield* getStored(source, own, id))?.document as Storage.Remainder | undefined
+    if (remainder === undefined) return {}
+    const room = rooms.get(id) ?? batchMax - 1
+    const shrink = Effect.sync(() => rooms.set(id, Math.max(room >> 1, 2)))
+    const changed = yield* Effect.tapError(workOff(host, source, remainder, room), (error) =>
+      Object(error)._tag === "TooLarge" ? shrink : Effect.void
     )
-  }
-})
+    if (2 * room < batchMax) rooms.set(id, 2 * room)
+    else rooms.delete(id)
+    return { changed }
+  })
+  return leaderTask({
+    name: "a cascade",
+    onChange: host.onState,
+    hasWork: () => Storage.keptIn(host.current()) !== undefined,
+    items: (delayed) =>
+      Effect.flatMap(isReady, (is) =>
+        is ? nextOf(host, delayed) : Effect.succeed([Storage.markerId])
+      ),
+    step,
+    isTransient: (error) => isOvertaken(error) || error._tag === "TooLarge",
+    progress: (changed, hasEnded) =>
+      hasEnded
+        ? `all cascades have ended; this node has changed ${changed} documents`
+        : `a cascade is under way; this node has changed ${changed} documents so far`,
+    reset: () => rooms.clear()
+  })
+}
 
-const isOvertakenBy = ({ reason }: { readonly reason?: { readonly _tag?: string } }) =>
-  reason?._tag === "RevisionMismatch" || reason?._tag === "DocumentNotFound"
+/** Whether another write has changed what a commit had read. */
+export const isOvertaken = (error: object): boolean =>
+  isConflict(Object(error)) ||
+  ["RevisionMismatch", "DocumentNotFound"].includes(Object(error).reason?._tag)
 
 /** In a rolling deploy, the leader may lack a reference that a newer node has. If it lasts, that one was removed. */
 const makeIsReady = (host: Host) => {
@@ -71,26 +71,10 @@ const makeIsReady = (host: Host) => {
     Effect.map((marker) => {
       const needed = (marker?.document["references"] ?? []) as ReadonlyArray<string>
       sinceMs = needed.every((name) => known.has(name)) ? undefined : (sinceMs ?? host.elapsedMs())
-      return sinceMs === undefined || host.elapsedMs() - sinceMs > deployMaxMs
+      return sinceMs === undefined || host.elapsedMs() - sinceMs > Storage.deployMaxMs
     }),
     Effect.catchDefect(() => Effect.succeed(false))
   )
-}
-
-/** The function takes the number of documents that a step has changed, and undefined after the last. */
-const makeProgress = ({ elapsedMs }: Host) => {
-  let [changed, nextMs] = [0, Infinity]
-  return (count: number | undefined) => {
-    const total = (changed += count ?? 0)
-    if (count === undefined) {
-      ;[changed, nextMs] = [0, Infinity]
-      return Effect.logInfo(`all cascades have ended; this node has changed ${total} documents`)
-    }
-    nextMs = Math.min(nextMs, elapsedMs() + progressEveryMs)
-    if (elapsedMs() < nextMs) return Effect.void
-    nextMs += progressEveryMs
-    return Effect.logInfo(`a cascade is under way; this node has changed ${total} documents so far`)
-  }
 }
 
 export const commit = (host: Host, batch: Omit<typeof Batch.Type, "_tag">) =>
@@ -112,23 +96,25 @@ const counted = Effect.fnUntraced(function* ({ run, state }: Source, query: Read
     : yield* Effect.fail(new Error(JSON.stringify(result)))
 })
 
-/** Returns how many documents it has changed, or undefined if no remainder was left. */
-const step = Effect.fnUntraced(function* (host: Host, room: number) {
-  const source = sourceOf(host)
-  let deepest: Storage.Remainder | undefined
-  const read: Read = { ...Storage.remainders, sort: [["_id", -1]], limit: 1 }
-  yield* scan(
-    source,
-    noCorrection,
-    read,
-    ({ document }) => (deepest = document as Storage.Remainder)
-  )
-  if (deepest !== undefined) return yield* workOff(host, source, deepest, room)
-  const operations = [{ _tag: "DeleteDocument", collection: own, id: Storage.markerId } as const]
-  yield* commit(host, { operations, reads: yield* counted(source, Storage.remainders) })
-  return undefined
+/** The deepest remainder that is not delayed, or the marker once none is left. */
+const nextOf = Effect.fnUntraced(function* (host: Host, delayed: ReadonlySet<string>) {
+  const ids: Array<string> = []
+  const read: Read = { ...Storage.remainders, sort: [["_id", -1]], limit: delayed.size + 1 }
+  yield* scan(sourceOf(host), noCorrection, read, ({ document }) => ids.push(document._id))
+  return ids.length === 0 ? [Storage.markerId] : ids.filter((id) => !delayed.has(id)).slice(0, 1)
 })
 
+/** Deletes the marker, unless a cascade has just begun. */
+const finish = (host: Host) =>
+  Effect.as(
+    commit(host, {
+      operations: [{ _tag: "DeleteDocument", collection: own, id: Storage.markerId }],
+      reads: [{ ...Storage.remainders, count: true, position: 0, hash: 0 }]
+    }),
+    {}
+  )
+
+/** Returns how many documents it has changed. */
 const workOff = Effect.fnUntraced(function* (
   host: Host,
   source: Source,
@@ -137,10 +123,8 @@ const workOff = Effect.fnUntraced(function* (
 ) {
   const { collection, key } = remainder
   const edges = edgesTo(host.references, remainder)
-  // A restore may have brought a document back.
-  const values = yield* Effect.filter(edges.length > 0 ? remainder.values : [], (value) =>
-    Effect.map(getTarget(source, edges[0]!, value), (target) => target === undefined)
-  )
+  // An id that nothing referred to may be in use again.
+  const values = yield* missingOf(source, remainder)
   const reads = yield* counted(source, { collection, filter: { [key]: { $in: values } } })
   const operations: Array<SingleOperation> = []
   const changed = new Set<string>()
@@ -164,9 +148,29 @@ const workOff = Effect.fnUntraced(function* (
   }
   if (isDone) operations.push({ _tag: "DeleteDocument", collection: own, id: remainder._id })
   yield* commit(host, { operations, reads: isDone ? reads : reads.slice(0, 1) })
+  if (isDone) yield* warnOfDangling(source, { ...remainder, values })
   return changed.size
 })
 
 /** How many remainders a step along `edge` may add. */
 const keysOf = ({ references }: Host, { from }: Edge) =>
   new Set(references.to(from.collection).map(({ key }) => key)).size
+
+/** Reports a reference with `refuse` that has not prevented a delete. */
+export const warnOfDangling = Effect.fnUntraced(function* (source: Source, gone: Storage.Gone) {
+  for (const edge of gone.values.length > 0 ? edgesTo(source.host.references, gone) : []) {
+    if (edge.onDelete !== "refuse") continue
+    const { from, path } = edge
+    const orphans = yield* orphansAt(source)
+    for (const { stored } of yield* findReferrers(source, edge, gone.values, pageMax)) {
+      if (orphans && (yield* orphans.correct(from, stored)) === undefined) continue
+      source.host.warn(
+        "dangling",
+        Storage.nameOf(edge),
+        () =>
+          `"${path}" of "${from.collection}" refers to a document of "${gone.collection}" that has expired, or whose delete could not be refused; change or delete what refers to it, such as "${stored.document._id}"`
+      )
+      break
+    }
+  }
+})

@@ -5,6 +5,8 @@ import * as Schedule from "effect/Schedule"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { suppliedBy } from "../../../database/collection/internal/upgrades/supplied.ts"
 import type { References } from "../../../database/node/internal/references.ts"
+import * as Gate from "../../../functions/references/gate.ts"
+import { settleAbandoned } from "../../../functions/references/notices.ts"
 import { adopt } from "../../../functions/references/strays.ts"
 import { sweep } from "../../../functions/references/sweep.ts"
 import * as Host from "../../../functions/Host.ts"
@@ -67,8 +69,11 @@ const start = Effect.fnUntraced(function* (
     Effect.forkScoped(guard(Effect.orDie(work)))
   if (host.references.edges.length > 0) yield* fork(sweep(host))
   // The accounts had no such cascade before, so only a program that asks for references gets it.
-  if (listed.some(({ declaredReferences }) => declaredReferences?.length))
+  if (listed.some(({ declaredReferences }) => declaredReferences?.length)) {
+    host.installCascadeGate?.(yield* Gate.make(host))
+    yield* fork(settleAbandoned(host))
     yield* fork(Effect.andThen(caughtUp, adopt(host)))
+  }
   // A default stays in a schema for good, and to read all documents of an engine at each start would cost too much.
   for (const definition of changing.filter(({ upgrades }) => upgrades?.length || !host.isExternal))
     yield* fork(

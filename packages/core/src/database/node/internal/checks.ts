@@ -3,6 +3,7 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import type { Pacer } from "../../caller/internal/pacer.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
+import * as CascadeGate from "./cascadeGate.ts"
 import * as EmptyListGate from "./emptyListGate.ts"
 import * as FileGate from "./fileGate.ts"
 import * as GroupedCommits from "./groupedCommits.ts"
@@ -21,13 +22,15 @@ export const make = Effect.fnUntraced(function* (
   const random = yield* SecureRandom.SecureRandom
   const append = yield* Propose.make(replica, limits)
   const language = yield* LanguageGate.make(Propose.single(append, replica, pacer), replica)
+  const cascadeGate = yield* CascadeGate.makeSlot
 
   // In the order in which they run.
   const checks: ReadonlyArray<Propose.Check> = [
     FileGate.make((holds) => commit(holds), random.ulid),
     yield* EmptyListGate.make(language.enable, replica, pacer),
     language.check,
-    yield* ScanLimit.make(replica, pacer, maxScanned)
+    yield* ScanLimit.make(replica, pacer, maxScanned),
+    cascadeGate
   ]
 
   const propose: Propose.Propose = checks.reduceRight<Propose.Propose>(
@@ -35,5 +38,5 @@ export const make = Effect.fnUntraced(function* (
     append
   )
   const commit: FunctionHost["commit"] = yield* GroupedCommits.make(replica, propose, pacer)
-  return { propose, commit, enableLanguage: language.enable }
+  return { propose, commit, cascadeGate, enableLanguage: language.enable }
 })

@@ -16,6 +16,7 @@ import { LogTime } from "@distri/store/value/LogIndex"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
+import type { CascadeGate } from "./cascadeGate.ts"
 import { proposeAsLeader } from "./proposeAsLeader.ts"
 import type { Replica } from "./replica.ts"
 
@@ -34,7 +35,11 @@ const checkEveryMs = 1000
 const roundsMax = 50
 
 /** Forks its work into the scope. `sweep` is local cleanup, which every node runs once a second. */
-export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.Effect<void>) {
+export const run = Effect.fnUntraced(function* (
+  replica: Replica,
+  sweep: Effect.Effect<void>,
+  gate: CascadeGate
+) {
   const log = yield* ReplicatedLog
   const propose = yield* proposeAsLeader(replica)
   const history = makeLogTimeHistory(keyLifetimeMs)
@@ -54,7 +59,10 @@ export const run = Effect.fnUntraced(function* (replica: Replica, sweep: Effect.
     })
     const { operations, search } = log.documents ? yield* log.documents.run(findDue) : findDue()
     settled = operations.length === 0 ? search : undefined
-    for (const operation of operations) yield* propose(operation)
+    for (const operation of operations)
+      yield* operation._tag === "ExpireDocuments"
+        ? gate.expiring(propose(operation))
+        : propose(operation)
     // The clock of an engine's server may be behind this node's.
     const isEarly = log.documents && replica.current().documents === state.documents
     roundsLeft = settled || isEarly ? 0 : roundsLeft - 1

@@ -70,6 +70,16 @@ export class References {
     return declaredReferences.every(({ isUnchecked }) => isUnchecked)
   }
 
+  /** Whether it refers by `refuse` to documents that a cascade may delete. */
+  mayRefuseCascade(collection: string): boolean {
+    return this.from(collection).some(
+      ({ isChecked, onDelete, to }) =>
+        isChecked &&
+        onDelete === "refuse" &&
+        this.from(to.collection).some((edge) => edge.onDelete === "cascade")
+    )
+  }
+
   /** These collections, and all in which a delete there may delete documents. */
   below(collections: Iterable<string>): ReadonlySet<string> {
     const reached = new Set(collections)
@@ -118,6 +128,8 @@ const edgeOf = (from: Any, reference: DeclaredReference, collections: ReadonlyAr
   if (field === undefined) throw refuse("is no field with a text or a list of texts")
   if (onDelete === "cascade" && field.isList && !isUnchecked)
     throw refuse(`is a list, so one missing id would delete its document; use "clear" or "refuse"`)
+  if (onDelete === "clear" && field.isList && field.clearsBy === undefined && !isUnchecked)
+    throw refuse(`is inside the objects of a list, and cannot be cleared; use "refuse"`)
   const obstacle = onDelete === "clear" && whyNotClearable(from, path, field.clearsBy)
   if (obstacle && !isUnchecked) throw refuse(`cannot be cleared${obstacle}`)
   const [index] = from.indexes
@@ -161,13 +173,14 @@ const whyNotClearable = ({ document, indexes }: Any, path: string, clearsBy: Edg
 /** Undefined unless `path` leads to a text or a list of texts, perhaps inside the objects of one list. */
 const fieldAt = ({ document: { ast } }: Any, path: string) => {
   const stored = SchemaAST.toEncoded(ast)
-  const own = schemaAt(stored, path)
   const segments = path.split(".")
-  const field =
-    own ??
-    segments
-      .map((_, at) => schemaAt(stored, segments.toSpliced(at, 0, "0").join(".")))
-      .find(Boolean)
+  // `schemaAt` takes any name after a list for a position.
+  const listEnd = segments.findIndex(
+    (name, at) =>
+      !/^\d+$/.test(name) && mayBeList(schemaAt(stored, segments.slice(0, at).join("."))?.ast)
+  )
+  const own = listEnd < 0 ? schemaAt(stored, path) : undefined
+  const field = listEnd < 0 ? own : schemaAt(stored, segments.toSpliced(listEnd, 0, "0").join("."))
   if (field === undefined) return undefined
   const item = schemaAt(field.ast, "0")
   if (!mayBeText((item ?? field).ast)) return undefined
@@ -175,6 +188,11 @@ const fieldAt = ({ document: { ast } }: Any, path: string) => {
     isList: own === undefined || item !== undefined,
     clearsBy: own && (item ? ("pull" as const) : emptyFormOf(own))
   }
+}
+
+const mayBeList = (ast: SchemaAST.AST | undefined): boolean => {
+  if (ast?._tag === "Suspend") return mayBeList(ast.thunk())
+  return ast?._tag === "Union" ? ast.types.some(mayBeList) : ast?._tag === "Arrays"
 }
 
 const mayBeText = (ast: SchemaAST.AST): boolean =>

@@ -25,6 +25,7 @@ import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import type { WriteOptions, Documents } from "../../protocol/Documents.ts"
 import type { FunctionHost } from "../FunctionHost.ts"
+import type { Slot } from "./cascadeGate.ts"
 import * as Checks from "./checks.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
@@ -49,6 +50,7 @@ export interface Writes {
   /** See `FunctionHost`. */
   readonly commit: FunctionHost["commit"]
   readonly enableLanguage: FunctionHost["enableLanguage"]
+  readonly cascadeGate: Slot
   /** For remote callers only. */
   readonly openSession: (id?: string, timeout?: Duration.Input) => Effect.Effect<string, WriteError>
 }
@@ -61,7 +63,7 @@ export const make = Effect.fnUntraced(function* (
   const random = yield* SecureRandom.SecureRandom
 
   const pacer = yield* Pacer.make
-  const { commit, enableLanguage, propose } = yield* Checks.make(replica, limits, pacer, maxScanned)
+  const { propose, ...ofChecks } = yield* Checks.make(replica, limits, pacer, maxScanned)
   const proposeSingle = Propose.single(propose, replica, pacer)
 
   /** Opens the session `id`, or one with a random id. A retry with the same id opens no second session. */
@@ -114,8 +116,7 @@ export const make = Effect.fnUntraced(function* (
     execute: executeFor("local"),
     executeForRemoteCaller: executeFor("remote"),
     executeAll: makeExecuteAll(replica, propose, pacer),
-    commit,
-    enableLanguage,
+    ...ofChecks,
     openSession: (id?: string, timeout: Duration.Input = "10 seconds") =>
       openSession(id, timeout, "remote")
   }

@@ -1,0 +1,250 @@
+/**
+ * Keeps references for expiry, and for the writes that are no mutation's (RF7, RF9).
+ *
+ * A dry run tells what such a write will delete and add. A notice (`notices.ts`) is committed before a delete, and
+ * settled before its caller gets the result. An add waits for the cascade of an earlier document with its id.
+ *
+ * **Gotcha**: the dry run is not a part of the command. `strays.ts` finds the deletes that it has not foreseen.
+ */
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { applyOperation } from "@distri/store/apply/apply"
+import { dryRun } from "@distri/store/apply/Draft"
+import type { Command, Operation, UserOperation } from "@distri/store/command/Command"
+import { expireMax } from "@distri/store/command/Limits"
+import { ConditionFailed, type Refused } from "@distri/store/command/Refusal"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { date } from "@distri/store/value/Compare"
+import { LogTime } from "@distri/store/value/LogIndex"
+import type { Change } from "@distri/store/watch/Change"
+import * as Work from "@distri/store/Work"
+import type { CascadeGate } from "../../database/node/internal/cascadeGate.ts"
+import {
+  type Batch,
+  isRetry,
+  type Proposal,
+  proposeValid
+} from "../../database/node/internal/propose.ts"
+import type { WriteError } from "../../database/protocol/DatabaseError.ts"
+import { reject } from "../../database/protocol/internal/refusals.ts"
+import { swapKeyPrefix } from "../../database/protocol/internal/swapKey.ts"
+import type { ExternalDocuments } from "../../log/ExternalDocuments.ts"
+import { ReplicatedLog, Unavailable } from "../../log/ReplicatedLog.ts"
+import { millisOf } from "../../millisOf.ts"
+import type { Host } from "../Host.ts"
+import { isFault } from "../internal/isFault.ts"
+import { noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
+import { goneWith, hasDependents } from "./edges.ts"
+import { type Notice, Notices, noticesOf, settle, store } from "./notices.ts"
+import { addedIn, findTaken, whyTaken } from "./reuse.ts"
+import { type Gone, keptIn, merge } from "./storage.ts"
+
+/** `ExpireDocuments` also removes what expires on its way to the log. */
+const expiryMarginMs = 2000
+const [waitMaxMs, waitStepMs] = [2000, 50]
+
+interface Gate {
+  readonly host: Host
+  readonly engine: ExternalDocuments | undefined
+  /** The collections in which a delete cascades or clears. */
+  readonly parents: ReadonlySet<string>
+}
+
+export const make = Effect.fnUntraced(function* (
+  host: Host
+): Effect.fn.Return<CascadeGate, never, ReplicatedLog> {
+  const followed = host.references.edges.filter(({ onDelete }) => onDelete !== "refuse")
+  const parents = new Set(followed.map(({ to }) => to.collection))
+  const gate: Gate = { host, parents, engine: (yield* ReplicatedLog).documents }
+  return {
+    appliesTo: ({ kind, proposals }) =>
+      kind !== "commits" && proposals.some(({ command }) => concerns(gate, command.operation)),
+    run: Effect.fnUntraced(function* (batch, next) {
+      const startMs = host.elapsedMs()
+      const { checked, notices } = yield* prepare(gate, batch).pipe(
+        Effect.catchDefect((defect) => (isFault(Object(defect)) ? notStarted : Effect.die(defect))),
+        Effect.catch((error) =>
+          error._tag === "Unavailable" ? Effect.fail(error) : notRecorded(host, error)
+        ),
+        Effect.timeoutOrElse({ duration: 0.8 * millisOf(batch.timeout), orElse: () => notStarted })
+      )
+      const leftMs = () => Math.max(1, startMs + millisOf(batch.timeout) - host.elapsedMs())
+      const results = yield* proposeValid(next, checked, { ...batch, timeout: leftMs() })
+      const mayFollow = results.some((each) => Result.isFailure(each) && isFault(each.failure))
+      if (notices.length > 0 && !mayFollow)
+        yield* Effect.timeoutOption(settleAll(host, notices), leftMs() / 2)
+      return results
+    }),
+    expiring: Effect.fnUntraced(function* (expire) {
+      const notices = (yield* dueSoon(gate)).flatMap((gone) => noticesOf(host, gone, "delete"))
+      yield* store(host, notices)
+      yield* expire
+      yield* settleAll(host, notices)
+    })
+  }
+})
+
+const notStarted = Effect.fail(new Unavailable({ reason: "NoLeader" }))
+
+const notRecorded = (host: Host, error: WriteError) => {
+  const message = () => `a delete fails, because its cascade cannot be recorded: ${error.message}`
+  if (!isFault(error)) host.warn("notice", error._tag, message)
+  return notStarted
+}
+
+/** What fails here is left to the leader. */
+const settleAll = (host: Host, notices: ReadonlyArray<Notice>) =>
+  Effect.forEach(
+    notices.filter(({ kind }) => kind === "delete"),
+    (notice) => Effect.exit(settle(host, notice, true)),
+    { concurrency: 8 }
+  )
+
+/** Whether it may remove a parent, or reuse the id of one. Without `hasCascades`, only an expired id can be taken. */
+const concerns = (gate: Gate, operation: Operation, hasCascades = true): boolean => {
+  if (operation._tag === "Batch")
+    return operation.operations.some((each) => concerns(gate, each, hasCascades))
+  if (!("collection" in operation) || !gate.parents.has(operation.collection)) return false
+  const { _tag, collection } = operation
+  if (_tag === "DeleteDocument" || _tag === "DeleteDocuments") return true
+  if (_tag !== "AddDocument" && _tag !== "UpdateDocument" && _tag !== "UpdateDocuments")
+    return false
+  const namesId = _tag === "AddDocument" ? "_id" in operation.document : operation.upsert === true
+  const stored = Tree.get(gate.host.current().collections, collection)
+  if (stored?.options.expires === undefined) return namesId && hasCascades
+  // A write removes an expired document whose unique key or room it needs.
+  const { bytesMax, documentsMax } = stored.options
+  return (
+    namesId || (bytesMax ?? documentsMax) !== undefined || stored.indexes.some((it) => it.unique)
+  )
+}
+
+const prepare = Effect.fnUntraced(function* (gate: Gate, batch: Batch) {
+  const { host } = gate
+  yield* host.stateFor({ timeout: batch.timeout })
+  const untilMs = host.elapsedMs() + Math.min(waitMaxMs, millisOf(batch.timeout) / 2)
+  let plan = yield* planFor(gate, batch)
+  while (plan.mayWait && host.elapsedMs() < untilMs)
+    plan = yield* Effect.delay(planFor(gate, batch), waitStepMs)
+  yield* store(host, plan.notices)
+  return plan
+})
+
+const planFor = Effect.fnUntraced(function* (gate: Gate, { proposals, timeout }: Batch) {
+  const { host } = gate
+  const current = host.current()
+  let state = { ...current, time: LogTime.make(Math.max(current.time, host.nowMs())) }
+  let hasCascades = (keptIn(state) ?? keptIn(state, Notices.collection)) !== undefined
+  const gone: Record<Notice["kind"], Array<Gone>> = { delete: [], swap: [], unknown: [] }
+  let mayWait = false
+  const checked = yield* Effect.forEach(
+    proposals,
+    Effect.fnUntraced(function* (proposal): Effect.fn.Return<
+      Result.Result<Proposal, WriteError>,
+      WriteError
+    > {
+      const { command } = proposal
+      if (!concerns(gate, command.operation, hasCascades)) return Result.succeed(proposal)
+      const { after, error, isLasting, removed } = yield* foresee(gate, state, command, gone.delete)
+      if (error !== undefined && !(yield* wasApplied(gate, command))) {
+        mayWait ||= !isLasting
+        return Result.fail(error)
+      }
+      for (const [kind, each] of removed) gone[kind].push(each)
+      state = after
+      hasCascades ||= removed.length > 0
+      return Result.succeed(proposal)
+    })
+  )
+  const notices = (["delete", "swap", "unknown"] as const).flatMap((kind) =>
+    merge(gone[kind]).flatMap((each) => noticesOf(host, each, kind, millisOf(timeout)))
+  )
+  return { checked, mayWait, notices }
+})
+
+/** `earlier` is what the commands before it in its batch delete. */
+const foresee = Effect.fnUntraced(function* (
+  { host, parents }: Gate,
+  state: State,
+  command: Command,
+  earlier: ReadonlyArray<Gone>
+) {
+  const source = sourceOf(host, state)
+  const { draft, result } = yield* source.run(() => {
+    const own = dryRun(state)
+    const work = applyOperation(own, command.operation as UserOperation)
+    return Work.andThen(work, (outcome) => ({ draft: own, result: outcome }))
+  })
+  const removed: Array<readonly [Notice["kind"], Gone]> = []
+  if (result._tag !== "Written")
+    return { after: state, removed, isLasting: true, error: yield* earlyRefusal(source, result) }
+  const { changes, state: after } = draft
+  const kind = kindOf(command)
+  let [issue, isLasting] = ["", false]
+  for (const collection of parents) {
+    const own = changes.filter((each) => each.collection === collection) as Array<Change>
+    const ids = new Set(addedIn(own))
+    const freed = new Set(
+      ids.size === 0 ? [] : earlier.flatMap((it) => (it.collection === collection ? it.values : []))
+    )
+    const last = new Map(own.map((change) => [change.id, change]))
+    for (const change of own) {
+      if (change.kind !== "deleted" && change.kind !== "expired") continue
+      const cause = change.kind === "expired" ? "delete" : kind
+      if (cause === "delete") freed.add(change.id)
+      if (last.get(change.id) !== change) continue
+      for (const gone of goneWith(host.references, collection, [change.before!.document]))
+        removed.push([cause, gone])
+    }
+    if (ids.size === 0) continue
+    const isLoad = kind !== "delete"
+    const taken = yield* findTaken(source, { collection, ids: [...ids], freed, isLoad })
+    if (taken === undefined) continue
+    isLasting = own.some((change) => change.kind === "deleted" && change.id === taken)
+    issue = isLasting
+      ? `"${taken}" of "${collection}" cannot be deleted and added in one write, because documents refer to it; replace it, or delete it first`
+      : whyTaken(collection, taken)
+  }
+  return { after, removed, isLasting, error: issue ? new ConditionFailed({ issue }) : undefined }
+})
+
+/** An add under the id of a parent fails here. In the log it could succeed, should that parent expire on the way. */
+const earlyRefusal = Effect.fnUntraced(function* (source: Source, refused: Refused) {
+  const reason = refused._tag === "BatchRefused" ? refused.reason : refused
+  if (reason._tag !== "DuplicateKey" || reason.index !== "_id") return undefined
+  const gone = { collection: reason.collection, key: "_id", values: [reason.id] }
+  return (yield* hasDependents(source, gone)) ? Result.merge(reject(refused)) : undefined
+})
+
+/** A bulk load of 0.3.0 has no key. It shows only by the form of its batches. */
+const kindOf = ({ operation, sender }: Command): Notice["kind"] => {
+  if (sender._tag === "Key" && sender.key.startsWith(swapKeyPrefix)) return "swap"
+  if (operation._tag !== "Batch" || operation.reads?.length) return "delete"
+  const isLoad = operation.operations.some((each) => "replace" in each && each.upsert === true)
+  const collections = new Set(operation.operations.map(({ collection }) => collection))
+  return isLoad && collections.size === 1 ? "unknown" : "delete"
+}
+
+const wasApplied = ({ engine, host }: Gate, command: Command) =>
+  engine?.isRetry?.(command) ?? isRetry(engine, host.current(), command.sender)
+
+/** The parents that the next `ExpireDocuments` may remove. */
+const dueSoon = Effect.fnUntraced(function* ({ host, parents }: Gate) {
+  const state = host.current()
+  const $lte = date(Math.max(state.time, host.nowMs()) + expiryMarginMs)
+  const withExpired = sourceOf(host, { ...state, time: earliest })
+  const gone: Array<Gone> = []
+  for (const collection of parents) {
+    const path = Tree.get(state.collections, collection)?.options.expires
+    if (path === undefined) continue
+    const read = { collection, filter: { [path]: { $lte } }, sort: [[path, 1] as const] }
+    yield* scan(withExpired, noCorrection, { ...read, limit: expireMax }, ({ document }) =>
+      gone.push(...goneWith(host.references, collection, [document]))
+    )
+  }
+  return merge(gone)
+})
+
+/** A time at which no document has expired. */
+const earliest = -8.64e15 as LogTime

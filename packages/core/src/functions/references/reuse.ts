@@ -1,0 +1,47 @@
+/** Keeps a new document from inheriting what referred to an earlier one with its id (RF9). */
+import * as Effect from "effect/Effect"
+import { DuplicateKey } from "@distri/store/command/Refusal"
+import type { Change } from "@distri/store/watch/Change"
+import type { Source } from "../stored/scan.ts"
+import { hasDependents } from "./edges.ts"
+import { type Notice, Notices } from "./notices.ts"
+import { Cascades, names, recordsIn } from "./storage.ts"
+
+export const addedIn = (changes: ReadonlyArray<Change>): Array<string> =>
+  changes.flatMap(({ id, kind }) => (kind === "added" ? id : []))
+
+export interface Addition {
+  readonly collection: string
+  readonly ids: ReadonlyArray<string>
+  /** The ids that the write itself frees, as when it replaces an expired document. */
+  readonly freed: ReadonlySet<string>
+  /** A bulk load may add again what it has deleted. */
+  readonly isLoad?: boolean
+}
+
+/**
+ * The first id whose cascade has yet to reach a document. `source` is the state before the write. Documents that were
+ * dangling without a cascade do not count, so an import may bring children before their parents.
+ */
+export const findTaken = Effect.fnUntraced(function* (source: Source, addition: Addition) {
+  const { collection, freed, ids, isLoad } = addition
+  const notices = (yield* recordsIn(source, Notices.collection)) as ReadonlyArray<Notice>
+  const records = [
+    ...(yield* recordsIn(source, Cascades.collection)),
+    ...notices.filter(({ kind }) => kind === "delete" || (kind === "unknown" && !isLoad))
+  ]
+  const place = { collection, key: "_id" }
+  for (const id of ids) {
+    const isDeleted = freed.has(id) || records.some((each) => names(each, place, id))
+    if (isDeleted && (yield* hasDependents(source, { ...place, values: [id] }))) return id
+  }
+  return undefined
+})
+
+export const whyTaken = (collection: string, id: string): string =>
+  `"${id}" of "${collection}" was deleted or has expired, and what referred to it is still being deleted; use another id, or try again later`
+
+export const takenError = (collection: string, id: string): DuplicateKey =>
+  Object.defineProperty(new DuplicateKey({ collection, index: "_id", id }), "message", {
+    value: whyTaken(collection, id)
+  })
