@@ -8,7 +8,7 @@ import { startNode } from "./inProcess.ts"
 const _id = Schema.String
 const { optionalKey: maybe } = Schema
 
-interface Tree {
+type Tree = {
   readonly at: Date
   readonly below: ReadonlyArray<Tree>
 }
