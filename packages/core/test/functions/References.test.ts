@@ -2,78 +2,27 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, Stream } from "effect"
 import { long } from "../../../harness/tags.ts"
 import { References } from "../../src/database/node/internal/references.ts"
-import { CascadedMax } from "../../src/functions/references/cascade.ts"
-import { ListCascades } from "../../src/cloud/DataServices.ts"
 import { Collection, db } from "../../src/index.ts"
-import { bodyOf, type Cloud, look, Look, test as testWith } from "./mutations.ts"
+import { bodyOf, type Cloud, look, Look } from "./mutations.ts"
+import {
+  collections,
+  comments,
+  fill,
+  later,
+  Orgs,
+  orgs,
+  run,
+  Staff,
+  staff,
+  type Step,
+  storedIds,
+  test,
+  Tickets,
+  tickets,
+  untilSwept
+} from "./referring.ts"
 
 const _id = Schema.String
-
-class Orgs extends Collection.make("orgs", {
-  document: Schema.Struct({ _id, until: Schema.optionalKey(Schema.Date) }),
-  expires: "until"
-}) {}
-class Staff extends Collection.make("staff", {
-  document: Schema.Struct({ _id, org: Schema.String }),
-  references: { org: { to: Orgs, onDelete: "cascade" } }
-}) {}
-class Tickets extends Collection.make("tickets", {
-  document: Schema.Struct({
-    _id,
-    org: Schema.String,
-    owner: Schema.optionalKey(Schema.String),
-    reviewer: Schema.optionalKey(Schema.NullOr(Schema.String)),
-    watchers: Schema.optionalKey(Schema.Array(Schema.String)),
-    author: Schema.optionalKey(Schema.String),
-    views: Schema.optionalKey(Schema.Int)
-  }),
-  references: {
-    org: { to: Orgs, onDelete: "cascade" },
-    owner: { to: Staff, onDelete: "clear" },
-    reviewer: { to: Staff, onDelete: "clear" },
-    watchers: { to: Staff, onDelete: "clear" },
-    author: { to: Staff }
-  }
-}) {}
-class Comments extends Collection.make("comments", {
-  document: Schema.Struct({ _id, ticket: Schema.String }),
-  references: { ticket: { to: "tickets", onDelete: "cascade" } }
-}) {}
-
-const collections = [Orgs, Staff, Tickets, Comments]
-const [orgs, staff, tickets, comments] = [db(Orgs), db(Staff), db(Tickets), db(Comments)]
-
-const test: typeof testWith = (name, body, options) =>
-  testWith(name, body, { collections, ...options })
-
-type Step = Effect.Effect<unknown, any, any>
-
-/** Returns the message of an error that the mutation has caught. */
-const run = (cloud: Cloud, step: Step) =>
-  cloud.run(bodyOf(Effect.match(step, { onSuccess: () => "done", onFailure: (it) => it.message })))
-
-/** Leaves the whole cascade to the leader. */
-const later = (step: Step): Step => Effect.provideService(step, CascadedMax, 0)
-
-const storedIds = ({ client }: Cloud, collection: string) =>
-  Effect.map(client.documents.distinct(collection, "_id"), (ids) => ids.join())
-
-const untilSwept = ({ client }: Cloud) =>
-  Effect.repeat(client.call(ListCascades, undefined), {
-    until: ({ length }) => length === 0,
-    schedule: Schedule.spaced("50 millis")
-  })
-
-/** The organisations `a` and `b`, each with one of everything. */
-const fill = (cloud: Cloud) =>
-  cloud.run(function* () {
-    for (const org of ["a", "b"]) {
-      yield* orgs.add({ _id: org })
-      yield* staff.add({ _id: `s${org}`, org })
-      yield* tickets.add({ _id: `t${org}`, org, author: `s${org}` })
-      yield* comments.add({ _id: `c${org}`, ticket: `t${org}` })
-    }
-  })
 
 it("[RF1] a reference that cannot work is refused, and one that can gets an index", () => {
   const document = Schema.Struct({ _id, org: Schema.String, n: Schema.Int, all: Schema.Array(_id) })
@@ -330,3 +279,39 @@ it("[RF1] a node may list some collections of a library, or none", () => {
     assert.isTrue(references.knows(members))
   }
 })
+
+class Orders extends Collection.make("orders", {
+  document: Schema.Struct({
+    _id,
+    org: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("none"))),
+    lines: Schema.Array(Schema.Struct({ ticket: Schema.String }))
+  }),
+  references: { org: { to: Orgs }, "lines.ticket": { to: Tickets } }
+}) {}
+
+test(
+  "[RF2] [RF4] a reference may have a default, or lie in the objects of a list",
+  function* (cloud) {
+    yield* fill(cloud)
+    const add = (ticket: string) =>
+      db(Orders).add({ _id: "o", org: "a", lines: [{ ticket: "tb" }, { ticket }] })
+    assert.include(yield* run(cloud, add("x")), `no document "x"`)
+    assert.equal(yield* run(cloud, add("ta")), "done")
+    assert.include(yield* run(cloud, tickets.delete("ta")), `"lines.ticket"`)
+    const unset = db(Orders).update("o", { unset: ["org"] } as never)
+    assert.include(yield* run(cloud, unset), `no document "none"`)
+  },
+  { collections: [...collections, Orders] }
+)
+
+test(
+  "[RF3] a delete warns of a document that it may miss, because no upgrade fits",
+  function* (cloud) {
+    yield* fill(cloud)
+    const document = { _id: "odd", tenant: "a", who: 1 }
+    yield* cloud.client.documents.execute({ _tag: "AddDocument", collection: "notes", document })
+    yield* run(cloud, orgs.delete("a"))
+    assert.include(cloud.takeLog(), `because they cannot be upgraded, such as "odd"`)
+  },
+  { collections: [...collections, Notes] }
+)

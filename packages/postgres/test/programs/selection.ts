@@ -15,7 +15,7 @@ export const files = [
     "Queries Mutations MutationsKeys MutationsShared MutationsLimits MutationsLarge Live Topics Users DbLikeClient Growth"
   ),
   ...inFolder("core/test/functions", "Copies OwnRun EmptyLists Paged MutationsOrder Lookups Rules"),
-  ...inFolder("core/test/functions", "Files Outdated References"),
+  ...inFolder("core/test/functions", "Files Outdated References Cascades"),
   "core/test/client/Persistence",
   ...inFolder("cluster/test", "Storage Move Queue QueueKeys Transact Withdrawal Withdraw Read Idle")
 ]
@@ -54,6 +54,8 @@ export const skipped: Record<string, ReadonlyArray<string>> = {
     "the first mutation enables language 3"
   ],
   "waits for too long in real time": [
+    "a bulk load that swaps unique values",
+    "a node that lacks the reference",
     "100,001 documents get",
     "a file stays while a backup has it",
     "of matches is logged, and the limit names a cure",

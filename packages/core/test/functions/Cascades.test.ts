@@ -1,0 +1,211 @@
+/** Cascades beside other writes, and those that no mutation begins. */
+import { assert } from "@effect/vitest"
+import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { long } from "../../../harness/tags.ts"
+import { address, Services, startClient } from "../../../harness/cloud.ts"
+import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
+import { Notices } from "../../src/functions/references/notices.ts"
+import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
+import { bodyOf, type Cloud, look, once, Run } from "./mutations.ts"
+import {
+  collections,
+  comments,
+  fill,
+  later,
+  Orgs,
+  orgs,
+  run,
+  staff,
+  type Step,
+  storedIds,
+  test,
+  tickets,
+  untilSwept
+} from "./referring.ts"
+
+const _id = Schema.String
+
+const becomes = Effect.fnUntraced(function* (cloud: Cloud, collection: string, ids: string) {
+  const schedule = Schedule.spaced("200 millis")
+  const reading = storedIds(cloud, collection)
+  yield* Effect.repeat(reading, { until: (now) => now === ids, schedule, times: 250 })
+  assert.equal(yield* reading, ids)
+})
+
+const inOrder = (...steps: Array<Step>): Step => Effect.all(steps)
+
+const addUnchecked = ({ client }: Cloud, collection: string, document: Record<string, string>) =>
+  client.documents.execute({ _tag: "AddDocument", collection, document })
+
+test("[RF7] a client's delete and an expiry are recorded before they happen", function* (cloud) {
+  yield* fill(cloud)
+  const order: Array<string> = []
+  const options = { listen: address(7402), seeds: [address(7401)], collections }
+  const observer = yield* Layer.build(CloudNode.layer(Services, options))
+  const { barrier, host } = yield* Effect.provide(RawDatabase, observer)
+  yield* barrier
+  host!.onChanges({
+    push: (_, changes) => {
+      for (const change of changes)
+        if (change.collection === "orgs") order.push(change.kind)
+        else if (change.collection === Notices.collection && change.kind === "added")
+          order.push(String(change.after!.document["values"]))
+    },
+    reset: () => {}
+  })
+  yield* cloud.client.collection(Orgs).deleteAll({ _id: { $lt: "b" } })
+  assert.equal(yield* look(cloud, bodyOf(comments.count())), 1)
+  yield* cloud.client.collection(Orgs).update("b", { currentDate: { until: true } })
+  yield* becomes(cloud, "comments", "")
+  yield* barrier
+  assert.deepEqual(order, ["a", "deleted", "updated", "b", "expired"])
+})
+
+test("[RF7] the leader settles a notice whose writer has failed", function* (cloud) {
+  yield* fill(cloud)
+  yield* addUnchecked(cloud, "staff", { _id: "x", org: "deleted" })
+  const gone = { collection: "orgs", key: "_id", values: ["a", "deleted"] }
+  yield* run(cloud, db(Notices).add({ ...gone, kind: "delete", lifetimeMs: 2000 }))
+  assert.include(yield* run(cloud, orgs.add({ _id: "deleted" })), "still being deleted")
+  yield* becomes(cloud, "staff", "sa,sb")
+  const left = Effect.delay(look(cloud, bodyOf(db(Notices).count())), 500)
+  yield* Effect.repeat(left, { until: (count) => count === 0 })
+  assert.equal(yield* storedIds(cloud, "comments"), "ca,cb")
+})
+
+long(test)("[RF7] a delete by a node that lacks the reference cascades", function* (cloud) {
+  yield* fill(cloud)
+  const { node } = yield* cloud.start(7402)
+  const client = yield* startClient([7402])
+  yield* client.call(Run, cloud.payloadOf(bodyOf(orgs.delete("a"))), { node: node.address })
+  assert.equal(yield* storedIds(cloud, "comments"), "ca,cb")
+  yield* becomes(cloud, "comments", "cb")
+})
+
+test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
+  yield* fill(cloud)
+  const direct = cloud.client.collection(Orgs)
+  const atOnce = cloud.client.documents.execute({
+    _tag: "Batch",
+    operations: [
+      { _tag: "DeleteDocument", collection: "orgs", id: "a" },
+      { _tag: "AddDocument", collection: "orgs", document: { _id: "a" } }
+    ]
+  })
+  assert.include((yield* Effect.flip(atOnce)).message, "deleted and added in one write")
+  assert.equal((yield* Effect.flip(direct.add({ _id: "a" })))._tag, "DuplicateKey")
+  yield* direct.delete("a")
+  yield* direct.add({ _id: "a" })
+  const until = DateTime.toDate(DateTime.subtract(yield* DateTime.now, { minutes: 1 }))
+  const reuse = inOrder(orgs.update("b", { set: { until } }), orgs.add({ _id: "b" }))
+  assert.include(yield* run(cloud, reuse), "still being deleted")
+  yield* direct.replace({ _id: "b" }, { upsert: true })
+  assert.equal(yield* look(cloud, bodyOf(comments.count())), 0)
+  yield* becomes(cloud, "comments", "")
+  assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
+})
+
+test("[RF9] an upsert does not call off a cascade that begins during its mutation", function* (cloud) {
+  yield* fill(cloud)
+  const remove = yield* once(run(cloud, later(orgs.delete("a"))))
+  yield* run(cloud, inOrder(orgs.replace({ _id: "a" }, { upsert: true }), remove))
+  yield* becomes(cloud, "comments", "cb")
+})
+
+test("[RF10] a cascade leaves alone what was dangling before", function* (cloud) {
+  yield* fill(cloud)
+  yield* addUnchecked(cloud, "tickets", { _id: "old", org: "gone", owner: "gone" })
+  const seen = yield* cloud.run(function* () {
+    yield* later(orgs.delete("a"))
+    yield* tickets.updateAll({}, { set: { views: 1 } })
+    return yield* tickets.find({ limit: 1 })
+  })
+  assert.deepEqual(seen, [{ _id: "old", org: "gone", owner: "gone", views: 1 }])
+  yield* untilSwept(cloud)
+  assert.equal(yield* run(cloud, orgs.add({ _id: "gone" })), "done")
+  assert.equal(yield* storedIds(cloud, "tickets"), "old,tb")
+})
+
+for (const isDeleteFirst of [true, false])
+  test(`[RF11] of a large delete and a new refuse, the ${isDeleteFirst ? "reference" : "delete"} fails if it commits last`, function* (cloud) {
+    yield* fill(cloud)
+    const [refer, remove] = [
+      tickets.update("tb", { set: { author: "sa" } }),
+      later(orgs.delete("a"))
+    ]
+    const between = yield* once(run(cloud, isDeleteFirst ? remove : refer))
+    const result = yield* run(cloud, inOrder(isDeleteFirst ? refer : remove, between))
+    assert.include(result, isDeleteFirst ? `no document "sa"` : "cannot be deleted")
+  })
+
+class Desks extends Collection.make("desks", {
+  document: Schema.Struct({ _id, org: _id, place: Schema.Int, user: Schema.NullOr(_id) }),
+  indexes: [{ name: "place", keys: ["place"], unique: true }],
+  references: { org: { to: Orgs, onDelete: "cascade" }, user: { to: "staff", onDelete: "clear" } }
+}) {}
+class Lamps extends Collection.make("lamps", {
+  document: Schema.Struct({ _id, desk: _id }),
+  references: { desk: { to: Desks, onDelete: "cascade" } }
+}) {}
+const desks = db(Desks)
+const withDesks = { collections: [...collections, Desks, Lamps] }
+const desk = (id: number, org: string, place = id) => ({ _id: `d${id}`, org, place, user: null })
+
+test(
+  "[RF5] what a cascade has yet to delete holds no id and no unique key",
+  function* (cloud) {
+    yield* fill(cloud)
+    yield* run(
+      cloud,
+      inOrder(desks.addAll([desk(1, "a"), desk(2, "a")]), db(Lamps).add({ desk: "d1" }))
+    )
+    const add = desks.addAll([desk(1, "b", 9), desk(3, "b", 2)])
+    assert.equal(yield* run(cloud, inOrder(later(orgs.delete("a")), add)), "done")
+    yield* untilSwept(cloud)
+    assert.equal(yield* storedIds(cloud, "desks"), "d1,d3")
+    assert.equal(yield* storedIds(cloud, "lamps"), "")
+  },
+  withDesks
+)
+
+test(
+  "[RF6] a cascade that fails blocks no other",
+  function* (cloud) {
+    yield* fill(cloud)
+    const index = { name: "old", keys: ["org", "user"], unique: true }
+    yield* cloud.client.documents.execute({ _tag: "CreateIndex", collection: "desks", index })
+    const used = desks.addAll([desk(1, "b"), { ...desk(2, "b"), user: "x" }])
+    yield* run(cloud, inOrder(staff.add({ _id: "x", org: "a" }), used, later(orgs.delete("a"))))
+    yield* run(cloud, later(tickets.delete("tb")))
+    yield* becomes(cloud, "comments", "")
+    assert.include(cloud.takeLog(), "a cascade cannot go on")
+    yield* cloud.client.documents.execute({
+      _tag: "DeleteIndex",
+      collection: "desks",
+      index: "old"
+    })
+    yield* untilSwept(cloud)
+  },
+  withDesks
+)
+
+long(test)(
+  "[RF7] a bulk load that swaps unique values keeps the children, however slow it is",
+  function* (cloud) {
+    yield* fill(cloud)
+    const all = Array.from({ length: 120 }, (_, at) => desk(at, "a"))
+    yield* run(
+      cloud,
+      inOrder(desks.addAll(all), db(Lamps).addAll(all.map((it) => ({ desk: it._id }))))
+    )
+    // A circle that needs several batches, and then one that fits into a batch.
+    const rotated = all.map((it) => ({ ...it, place: (it.place + 1) % all.length }))
+    for (const documents of [rotated, [desk(0, "a", 2), desk(1, "a", 1)]])
+      yield* bulkLoad(cloud.client.documents, "desks", Stream.fromArray(documents), {
+        onConflict: "replace",
+        onProgress: () => Effect.sleep("7 seconds")
+      })
+    assert.equal(yield* cloud.client.documents.count("lamps"), all.length)
+  },
+  withDesks
+)
