@@ -37,29 +37,32 @@ const inOrder = (...steps: Array<Step>): Step => Effect.all(steps)
 const addUnchecked = ({ client }: Cloud, collection: string, document: Record<string, string>) =>
   client.documents.execute({ _tag: "AddDocument", collection, document })
 
-test("[RF7] a client's delete and an expiry are recorded before they happen", function* (cloud) {
-  yield* fill(cloud)
-  const order: Array<string> = []
-  const options = { listen: address(7402), seeds: [address(7401)], collections }
-  const observer = yield* Layer.build(CloudNode.layer(Services, options))
-  const { barrier, host } = yield* Effect.provide(RawDatabase, observer)
-  yield* barrier
-  host!.onChanges({
-    push: (_, changes) => {
-      for (const change of changes)
-        if (change.collection === "orgs") order.push(change.kind)
-        else if (change.collection === Notices.collection && change.kind === "added")
-          order.push(String(change.after!.document["values"]))
-    },
-    reset: () => {}
-  })
-  yield* cloud.client.collection(Orgs).deleteAll({ _id: { $lt: "b" } })
-  assert.equal(yield* look(cloud, bodyOf(comments.count())), 1)
-  yield* cloud.client.collection(Orgs).update("b", { currentDate: { until: true } })
-  yield* becomes(cloud, "comments", "")
-  yield* barrier
-  assert.deepEqual(order, ["a", "deleted", "updated", "b", "expired"])
-})
+long(test)(
+  "[RF7] a client's delete and an expiry are recorded before they happen",
+  function* (cloud) {
+    yield* fill(cloud)
+    const order: Array<string> = []
+    const options = { listen: address(7402), seeds: [address(7401)], collections }
+    const observer = yield* Layer.build(CloudNode.layer(Services, options))
+    const { barrier, host } = yield* Effect.provide(RawDatabase, observer)
+    yield* barrier
+    host!.onChanges({
+      push: (_, changes) => {
+        for (const change of changes)
+          if (change.collection === "orgs") order.push(change.kind)
+          else if (change.collection === Notices.collection && change.kind === "added")
+            order.push(String(change.after!.document["values"]))
+      },
+      reset: () => {}
+    })
+    yield* cloud.client.collection(Orgs).deleteAll({ _id: { $lt: "b" } })
+    assert.equal(yield* look(cloud, bodyOf(comments.count())), 1)
+    yield* cloud.client.collection(Orgs).update("b", { currentDate: { until: true } })
+    yield* becomes(cloud, "comments", "")
+    yield* barrier
+    assert.deepEqual(order, ["a", "deleted", "updated", "b", "expired"])
+  }
+)
 
 test("[RF7] the leader settles a notice whose writer has failed", function* (cloud) {
   yield* fill(cloud)

@@ -38,7 +38,7 @@ export class Notices extends Collection.make(`${systemPrefix}deletes-v1`, { docu
 
 const { collection: own } = Notices
 
-/** That of `swap` outlasts the wait of `strays.ts`. */
+/** That of `swap` lasts until `strays.ts` has seen the delete on every node. */
 const lifetimesMs = { delete: 60_000, swap: 120_000, unknown: 5000 }
 const lookEveryMs = 1000
 
