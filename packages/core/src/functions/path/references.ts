@@ -52,10 +52,28 @@ const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Wri
     visibleIn: applied.visibleIn ?? (() => Effect.undefined)
   }
   yield* Checks.checkReuse(applied, steps)
+  yield* dependOnUpserted(applied, writer)
   yield* Checks.checkTargets(applied, steps)
   const walked = yield* Checks.checkRefusals(applied, steps)
   if (walked.length > 0) walks.set(applied, walked)
 })
+
+/** Each costs one of the searches of a mutation. The later ones notice only a cascade that has begun. */
+const upsertBudgetOf = memoize<Writer, { left: number }>(() => ({ left: 100 }))
+
+/** The document of an upsert may be gone by the commit, which would then reuse its id unchecked (RF9). */
+const dependOnUpserted = (
+  { after, changes, definition, operation }: AppliedWrite,
+  writer: Writer
+) => {
+  if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return Effect.void
+  if (changes.some(({ kind }) => kind === "added")) return Effect.void
+  const edges = after.host.references.to(definition.collection)
+  if (edges.every(({ onDelete }) => onDelete === "refuse")) return Effect.void
+  return upsertBudgetOf(writer).left-- > 0
+    ? dependOnIdsFor(writer)(definition, [operation.id])
+    : writer.followCascades()
+}
 
 const walks = new WeakMap<AppliedWrite, ReadonlyArray<Checks.Walked>>()
 

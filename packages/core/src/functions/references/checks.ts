@@ -103,13 +103,10 @@ const requireAll = Effect.fnUntraced(function* (
 
 /** A new document under the id of a deleted one would bring back what the cascade has not reached. */
 export const checkReuse = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
-  const { after, changes, definition, operation } = applied
+  const { after, changes, definition } = applied
   const { collection } = definition
   if (after.host.references.to(collection).every(({ onDelete }) => onDelete === "refuse")) return
   const ids = addedIn(changes)
-  // Its document may be gone by the commit, which would then add one unchecked.
-  if (operation._tag === "UpdateDocument" && operation.upsert === true && ids.length === 0)
-    yield* steps.dependOnIds(definition, [operation.id])
   if (ids.length === 0) return
   yield* steps.followCascades()
   const freed = new Set(changes.flatMap(({ id, kind }) => (kind === "expired" ? id : [])))
