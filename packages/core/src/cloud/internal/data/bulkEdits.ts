@@ -6,30 +6,21 @@ import * as Struct from "effect/Struct"
 import { FieldsSchema } from "@distri/store/command/Command"
 import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
 import * as Selection from "@distri/store/query/Selection"
-import * as Tree from "@distri/store/tree/Tree"
 import * as Packed from "@distri/store/value/Packed"
-import type { Fields, Value } from "@distri/store/value/Value"
+import type { Fields } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { unknownFile } from "../../../database/node/internal/fileRecords.ts"
 import { isSystemCollection } from "../../../database/node/internal/systemCollections.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
-import { DbWrite } from "../../../functions/DbWrite.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
-import { IsAwaited } from "../../../functions/references/awaited.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
-import {
-  type Absent,
-  BulkEdit,
-  EditDocuments,
-  EditRefused,
-  FindMatches,
-  type Load
-} from "../../BulkEditServices.ts"
-import { editMatches, editOne } from "./operatorWrites.ts"
+import { BulkEdit, EditDocuments, EditRefused, FindMatches } from "../../BulkEditServices.ts"
+import { addTogether, type Trace, writeEach } from "./loads.ts"
+import { editMatches } from "./operatorWrites.ts"
 import { upgraded } from "./wholeDocuments.ts"
 
 interface Node {
@@ -92,26 +83,35 @@ const findMatches = Effect.fnUntraced(function* (
   )
   const documents = Packed.encode(shown.map((each) => Struct.pick(each, ["_id", ...fields])))
   if (found.length < limit) return { documents }
-  const byId = Selection.parseRead({ collection, filter: {} }) as Selection.Selection
+  const byId = Selection.parseRead({ filter: {} }) as Selection.Selection
   return { documents, next: Work.finish(Selection.cursorAfter(byId, found.at(-1)!)) }
 })
-
-/** What the last run of a block has met. The stored outcome has no room for it. */
-interface Trace {
-  place: { readonly position?: number }
-  absent: Array<Absent>
-}
 
 const Counts = Schema.Struct({ matched: Schema.Natural, modified: Schema.Natural })
 const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([EditRefused, Counts])))
 
-const editDocuments = Effect.fnUntraced(function* (node: Node, edit: BulkEdit, isDryRun: boolean) {
+const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean) =>
+  Effect.tapError(run(node, edit, isDryRun ? "dry" : "real"), ({ position, reason }) =>
+    // What ends `addTogether` as a defect has no position.
+    edit._tag === "Load" && position === undefined && reason._tag !== "InvalidCommand"
+      ? run(node, edit, "locate")
+      : Effect.void
+  )
+
+const run = Effect.fnUntraced(function* (
+  node: Node,
+  edit: BulkEdit,
+  mode: "real" | "dry" | "locate"
+) {
+  const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
   const trace: Trace = { place: {}, absent: [] }
   const writing = Effect.gen(function* () {
-    return edit._tag === "Load"
-      ? yield* load(node, definition, edit, isDryRun, trace)
-      : yield* editMatches(definition, edit)
+    trace.place = {}
+    if (edit._tag !== "Load") return yield* editMatches(definition, edit)
+    return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))
+      ? { matched: 0, modified: edit.operations.length }
+      : yield* writeEach(node.host, definition, edit, isDryRun, trace)
   })
   const block = asSystem(writing).pipe(
     Effect.mapError((reason) =>
@@ -135,61 +135,3 @@ const editDocuments = Effect.fnUntraced(function* (node: Node, edit: BulkEdit, i
   if (outcome instanceof EditRefused) return yield* outcome
   return { ...outcome, absent: isDryRun ? trace.absent : [] }
 })
-
-const load = Effect.fnUntraced(function* (
-  { host }: Node,
-  definition: Collection.Any,
-  { awaited, onConflict, operations, origin }: Load,
-  isDryRun: boolean,
-  trace: Trace
-) {
-  const counts = { matched: 0, modified: 0 }
-  trace.absent = []
-  for (const [position, operation] of operations.entries()) {
-    trace.place = { position }
-    if (operation._tag === "DeleteDocument") {
-      yield* giveWay(host, definition, operation.id)
-      continue
-    }
-    const { matched, modified } = yield* editOne(definition, operation, origin).pipe(
-      Effect.provideService(IsAwaited, (collection, id) => {
-        trace.absent.push({ collection, id, position })
-        return awaited.includes(collection)
-      }),
-      Effect.catchTag("DuplicateKey", (error) =>
-        // `bulkLoad` skips such a document, or looks for an order in which its key is free.
-        isDryRun && (onConflict === "replace" || (onConflict === "keep" && error.index === "_id"))
-          ? Effect.succeed({ matched: 0, modified: 0 })
-          : Effect.fail(error)
-      )
-    )
-    counts.matched += matched
-    counts.modified += modified
-  }
-  trace.place = {}
-  return counts
-})
-
-/**
- * Frees the unique keys and the bytes of a document that the load will write again. A delete would cascade, so a
- * document that others may refer to stays, with keys that no other has.
- */
-const giveWay = (host: FunctionHost, definition: Collection.Any, id: string) => {
-  const { collection } = definition
-  const own = new TextEncoder().encode(id)
-  const replace: Record<string, Value> = {}
-  const indexes = Tree.get(host.current().collections, collection)?.indexes ?? []
-  for (const path of indexes.flatMap(({ keys, unique }) => (unique ? keys : []))) {
-    const names = path.split(".")
-    const last = names.pop()!
-    names.reduce((inner, name) => (inner[name] ??= {}) as typeof replace, replace)[last] = own
-  }
-  return DbWrite.use((write) =>
-    write(
-      definition,
-      host.references.to(collection).length === 0
-        ? { _tag: "DeleteDocument", collection, id }
-        : { _tag: "UpdateDocument", collection, id, replace: { ...replace, _id: id } }
-    )
-  ).pipe(Effect.catchTag("DocumentNotFound", () => Effect.void))
-}

@@ -17,6 +17,20 @@ import { DocumentMisfit, type Edit } from "../../EditServices.ts"
 import { findIssues } from "./misfits.ts"
 import { type Origin, placeholderId, toStored, upgraded } from "./wholeDocuments.ts"
 
+/** An export or a backup may have the fields of another release, so any field passes there. */
+const known = (origin: Origin, before: Fields = {}) => (origin === "operator" ? before : undefined)
+
+export const toAdd = Effect.fnUntraced(function* (
+  definition: Collection.Any,
+  given: Fields,
+  origin: Origin
+) {
+  const whole = yield* toStored(definition, { _id: placeholderId, ...given }, origin, known(origin))
+  const { _id, ...withoutId } = whole
+  const document: Fields = "_id" in given ? whole : withoutId
+  return { _tag: "AddDocument", collection: definition.collection, document } as const
+})
+
 export const editOne = Effect.fnUntraced(function* (
   definition: Collection.Any,
   given: Edit,
@@ -24,18 +38,11 @@ export const editOne = Effect.fnUntraced(function* (
 ) {
   const [{ get }, write] = [yield* DbRead, yield* DbWrite]
   const { collection } = definition
-  // An export or a backup may have the fields of another release.
-  const known = (before: Fields = {}) => (origin === "operator" ? before : undefined)
   if (given._tag === "AddDocument") {
-    const whole = yield* toStored(
-      definition,
-      { _id: placeholderId, ...given.document },
-      origin,
-      known()
-    )
-    const { _id, ...withoutId } = whole
-    const document = "_id" in given.document ? whole : withoutId
-    const { id } = yield* write(definition, { ...given, collection, document })
+    const { id } = yield* write(definition, {
+      ...given,
+      ...(yield* toAdd(definition, given.document, origin))
+    })
     return { matched: 0, modified: 1, id: id! }
   }
   const { ifRev, ...edit } = { ...given, collection } as typeof given & { ifRev?: LogIndex }
@@ -52,7 +59,12 @@ export const editOne = Effect.fnUntraced(function* (
     // The operator may have edited what `distri db get` printed.
     const mayBeOld = origin === "operator" && !equals(before, stored?.document)
     const whole = { _id: id, ...edit.replace }
-    const replace = yield* toStored(definition, whole, mayBeOld ? "import" : origin, known(before))
+    const replace = yield* toStored(
+      definition,
+      whole,
+      mayBeOld ? "import" : origin,
+      known(origin, before)
+    )
     yield* write(definition, { ...edit, replace })
     return { matched, modified: Number(!equals(before, replace)), id }
   }

@@ -1,0 +1,108 @@
+/** One batch of an import or a restore, as a block of a mutation. */
+import * as Effect from "effect/Effect"
+import * as Tree from "@distri/store/tree/Tree"
+import type { Value } from "@distri/store/value/Value"
+import type * as Collection from "../../../database/collection/Collection.ts"
+import { idsAt } from "../../../database/collection/internal/checkedReferences.ts"
+import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
+import { DbRead } from "../../../functions/DbRead.ts"
+import { DbWrite } from "../../../functions/DbWrite.ts"
+import { IsAwaited } from "../../../functions/references/awaited.ts"
+import type { Absent, Load } from "../../BulkEditServices.ts"
+import { editOne, toAdd } from "./operatorWrites.ts"
+
+/** What the last run of a block has met. The stored outcome has no room for it. */
+export interface Trace {
+  place: { readonly position?: number }
+  absent: Array<Absent>
+}
+
+/**
+ * Adds all documents with one write, which needs far fewer reads of an engine. Returns false, and has changed nothing,
+ * if one of them exists or is refused.
+ */
+export const addTogether = Effect.fnUntraced(
+  function* (host: FunctionHost, definition: Collection.Any, load: Load, trace: Trace) {
+    const { collection } = definition
+    const documents = load.operations.flatMap((each) => {
+      if (each._tag === "AddDocument") return [each.document]
+      return each._tag === "UpdateDocument" && each.upsert && each.replace
+        ? [{ _id: each.id, ...each.replace }]
+        : []
+    })
+    if (documents.length === 0 || documents.length < load.operations.length) return false
+    const { _id } = documents[0]!
+    if (typeof _id === "string" && (yield* (yield* DbRead).get(definition, _id))) return false
+    const operations = yield* Effect.forEach(documents, (it) => toAdd(definition, it, load.origin))
+    trace.absent = []
+    const isAwaited = (target: string, id: string) => {
+      const edges = host.references.from(collection).filter(({ to }) => to.collection === target)
+      const position = operations.findIndex(({ document }) =>
+        edges.some(({ path }) => idsAt(document, path).includes(id))
+      )
+      trace.absent.push({ collection: target, id, position })
+      return load.awaited.includes(target)
+    }
+    const writing = (yield* DbWrite)(definition, { _tag: "Batch", operations })
+    return yield* Effect.as(Effect.provideService(writing, IsAwaited, isAwaited), true)
+  },
+  Effect.orElseSucceed(() => false)
+)
+
+export const writeEach = Effect.fnUntraced(function* (
+  host: FunctionHost,
+  definition: Collection.Any,
+  { awaited, onConflict, operations, origin }: Load,
+  isDryRun: boolean,
+  trace: Trace
+) {
+  const counts = { matched: 0, modified: 0 }
+  trace.absent = []
+  for (const [position, operation] of operations.entries()) {
+    trace.place = { position }
+    if (operation._tag === "DeleteDocument") {
+      yield* giveWay(host, definition, operation.id)
+      continue
+    }
+    const { matched, modified } = yield* editOne(definition, operation, origin).pipe(
+      Effect.provideService(IsAwaited, (collection, id) => {
+        trace.absent.push({ collection, id, position })
+        return awaited.includes(collection)
+      }),
+      Effect.catchTag("DuplicateKey", (error) =>
+        // `bulkLoad` skips such a document, or looks for an order in which its key is free.
+        isDryRun && (onConflict === "replace" || (onConflict === "keep" && error.index === "_id"))
+          ? Effect.succeed({ matched: 0, modified: 0 })
+          : Effect.fail(error)
+      )
+    )
+    counts.matched += matched
+    counts.modified += modified
+  }
+  trace.place = {}
+  return counts
+})
+
+/**
+ * Frees the unique keys and the bytes of a document that the load will write again. A delete would cascade, so a
+ * document that others may refer to stays, with keys that no other has.
+ */
+const giveWay = (host: FunctionHost, definition: Collection.Any, id: string) => {
+  const { collection } = definition
+  const own = new TextEncoder().encode(id)
+  const replace: Record<string, Value> = {}
+  const indexes = Tree.get(host.current().collections, collection)?.indexes ?? []
+  for (const path of indexes.flatMap(({ keys, unique }) => (unique ? keys : []))) {
+    const names = path.split(".")
+    const last = names.pop()!
+    names.reduce((inner, name) => (inner[name] ??= {}) as typeof replace, replace)[last] = own
+  }
+  return DbWrite.use((write) =>
+    write(
+      definition,
+      host.references.to(collection).length === 0
+        ? { _tag: "DeleteDocument", collection, id }
+        : { _tag: "UpdateDocument", collection, id, replace: { ...replace, _id: id } }
+    )
+  ).pipe(Effect.catchTag("DocumentNotFound", () => Effect.void))
+}
