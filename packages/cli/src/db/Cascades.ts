@@ -3,6 +3,7 @@ import { Client } from "@distri/core"
 import { ListCascades, ListMigrations, ListReferences } from "@distri/core/cloud/DataServices"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import { discoverViews, withClient } from "../Connection.ts"
 import { explainErrors } from "../operator/Operator.ts"
 import { describe, note, reportAll } from "../Output.ts"
@@ -14,6 +15,13 @@ const isOffered = Effect.map(discoverViews, (views) =>
 
 export const listCascades = Effect.gen(function* () {
   return (yield* isOffered) ? yield* (yield* Client).call(ListCascades, undefined) : []
+})
+
+/** Gives the cascades 10 s to end, and returns those that have not. */
+export const awaitCascades = Effect.repeat(listCascades, {
+  until: ({ length }) => length === 0,
+  schedule: Schedule.spaced("100 millis"),
+  times: 100
 })
 
 export const listReferences = Effect.gen(function* () {

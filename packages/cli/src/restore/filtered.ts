@@ -9,7 +9,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { readObject } from "../db/Arguments.ts"
-import { listCascades, listReferences } from "../db/Cascades.ts"
+import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
 import { type Checked, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
@@ -56,7 +56,7 @@ export const restore = Effect.fnUntraced(function* (
   named: ReadonlyArray<string>,
   options: Options
 ) {
-  if ((yield* listCascades).length > 0)
+  if ((yield* awaitCascades).length > 0)
     return yield* failCommand(
       "a cascade is under way, which could delete what this restores; repeat the command once distri db cascades lists none"
     )

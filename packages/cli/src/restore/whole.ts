@@ -3,6 +3,7 @@ import { Backup, Client } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
+import { awaitCascades } from "../db/Cascades.ts"
 import { type Checked, idsOf, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import * as Loading from "../db/loading.ts"
@@ -27,6 +28,8 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
   const { documents } = yield* Client
   const { all, drop, onConflict = "fail" } = options
   const names = sources.map(({ name }) => name)
+  // The nodes refuse the id of a deleted document until its cascade has ended.
+  yield* Effect.ignore(awaitCascades)
   const isEmpty = drop || (yield* Effect.filter(names, hasDocuments)).length === 0
   const isExact = all && isEmpty
   // `Backup.restore` reports that.
