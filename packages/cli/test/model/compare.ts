@@ -42,6 +42,7 @@ const messages: Record<Model.Reason, RegExp> = {
   duplicate: /DuplicateKey|already|unique/,
   forbidden: /NotAuthorized/,
   invalid: /schema|Expected/,
+  lossy: /which the backup has/,
   referred: /ConditionFailed|refers? to/
 }
 
@@ -52,14 +53,17 @@ const expectEqual = (what: string, actual: unknown, expected: unknown) =>
     ? Effect.void
     : Effect.fail(`${what}\n${text(actual)}, but the model has ${text(expected)}`)
 
+const differing = (a: Fields, b: Fields) =>
+  Object.keys({ ...a, ...b }).filter((key) => !isDeepStrictEqual(a[key], b[key]))
+
 const expectData = (what: string, actual: Model.Data, expected: Model.Data) => {
   if (isDeepStrictEqual(actual, expected)) return Effect.void
   const lines = [...new Set([...actual, ...expected].map(({ _id }) => _id))].flatMap((id) => {
     const [is, should] = [Model.find(actual, id), Model.find(expected, id)]
     if (!is || !should) return `${id} ${is ? "should not exist" : "is missing"}`
-    return Object.keys({ ...is, ...should })
-      .filter((key) => !isDeepStrictEqual(is[key], should[key]))
-      .map((key) => `${id}.${key} is ${text(is[key])}, but the model has ${text(should[key])}`)
+    return differing(is, should).map(
+      (key) => `${id}.${key} is ${text(is[key])}, but the model has ${text(should[key])}`
+    )
   })
   return Effect.fail([what, ...lines].join("\n"))
 }
@@ -100,21 +104,36 @@ const predict = ({ backup, cloud, data, history }: Run, step: Edit): Model.Verdi
   return Model.load(release, data, documents, step.onConflict)
 }
 
-const only = (these: Model.Data, those: Model.Data) =>
-  these.filter(({ _id }) => !Model.find(those, _id)).length
-
+/** Compares its counts with what the command has done. */
 const checkPreview = (
   step: Edit,
-  shown: { stdout: string; stderr: string },
+  { stderr, stdout }: { stdout: string; stderr: string },
   before: Model.Data,
   { data, result }: Model.Verdict
 ) => {
-  const sum = (column: string) =>
-    rowsOf(shown.stdout).reduce((total, row) => total + (row[column] ?? 0), 0)
-  const what = `the preview differs\n${shown.stdout}${shown.stderr}`
-  return step.kind === "restore"
-    ? expectEqual(what, [sum("add"), sum("delete")], [only(data, before), only(before, data)])
-    : expectEqual(what, [Number(/would \w+ (\d+)/.exec(shown.stderr)?.[1])], result)
+  const kept = data.filter(({ _id }) => Model.find(before, _id))
+  const changed = kept.filter((each) => !isDeepStrictEqual(each, Model.find(before, each._id)))
+  const deleted = before.length - kept.length
+  const sum = (pattern: RegExp) =>
+    [...(stdout + stderr).matchAll(pattern)].reduce((total, [, count]) => total + Number(count), 0)
+  const what = `the preview differs\n${stdout}${stderr}`
+  if (step.kind === "restore") {
+    const shown = [/"add":(\d+)/g, /"replace":(\d+)/g, /"delete":(\d+)/g].map(sum)
+    // A replacement whose reference is cleared may change nothing.
+    return expectEqual(what, shown, [
+      data.length - kept.length,
+      /so it is cleared/.test(stderr) ? Math.max(shown[1]!, changed.length) : changed.length,
+      deleted
+    ])
+  }
+  const matched = sum(/would \w+ (\d+)/g)
+  if (!deletes(step)) return expectEqual(what, [matched], result)
+  const cleared = changed.flatMap((each) => differing(each, Model.find(before, each._id)!))
+  return expectEqual(
+    what,
+    [matched + sum(/(\d+) doc.*by the cascade/g), sum(/(\d+) doc.*to clear/g)],
+    [deleted, cleared.length]
+  )
 }
 
 const edit = Effect.fnUntraced(function* (

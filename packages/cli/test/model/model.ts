@@ -53,6 +53,7 @@ export type Reason =
   | "duplicate"
   | "forbidden"
   | "invalid"
+  | "lossy"
   | "referred"
 
 /** A rejection may name any of `reasons`. If there are none, the write must succeed. */
@@ -231,5 +232,9 @@ export const restore = (release: Release, data: Data, backup: Data, how: Restore
   )
   const { reasons } = put(release, [], dropped.data)
   const absent = !backup.some(isMatch)
-  return { data: dropped.data, reasons: [...dropped.reasons, ...reasons, ...those({ absent })] }
+  const lossy = backup.some(({ _id }) => find(whole, _id) && !find(dropped.data, _id))
+  return {
+    data: dropped.data,
+    reasons: [...dropped.reasons, ...reasons, ...those({ absent, lossy })]
+  }
 }

@@ -69,16 +69,20 @@ const schemaOf = (shape: Shape, only: ReadonlyArray<string> = Object.keys(fields
 const upgradeOf = (from: Shape, to: Shape) => {
   const renamed = to.renamed.filter((field) => !from.renamed.includes(field))
   const retired = [...renamed, ...to.lacks.filter((field) => !from.lacks.includes(field))]
-  const schema = schemaOf(from, to.upgrade === "partial" ? ["_id", "price", ...retired] : undefined)
-  // An upgrade gets the decoded form, and returns the stored one.
   const weight = nameIn(from, "weight")
+  const schema = schemaOf(
+    from,
+    to.upgrade === "partial" ? ["_id", "price", ...to.renamed, ...retired] : undefined
+  )
+
   return Collection.upgrade(schema, (old: any) => ({
     ...(to.upgrade === "spread"
       ? old
       : Struct.omit(old, [...retired, ...translate(from, retired)])),
     ...Record.mapKeys(Struct.pick(old, renamed), (field) => nameIn(to, field)),
     [nameIn(to, "price")]: old[nameIn(from, "price")] * to.factor,
-    ...(weight in old && { [nameIn(to, "weight")]: `${old[weight]}` }),
+    // An upgrade gets the decoded form. It may encode a value itself, or pass it on.
+    ...(weight in old && to.upgrade !== "spread" && { [nameIn(to, "weight")]: `${old[weight]}` }),
     ...tagOf(to)
   }))
 }
