@@ -19,6 +19,7 @@ import { CascadedMax } from "../../../core/src/functions/references/cascade.ts"
 import { Disk } from "../../../core/src/log/storage/Disk.ts"
 import { Load } from "../../../core/src/rpc/Load.ts"
 import * as MemoryTransport from "../../../core/src/transport/MemoryTransport.ts"
+import { DialFailed, Transport } from "../../../core/src/transport/Transport.ts"
 import { address } from "../../../harness/cloud.ts"
 import { SeededRandom } from "../../../harness/seededRandom.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
@@ -94,7 +95,12 @@ export const platform = Effect.gen(function* () {
   return Context.add(services, Layer.CurrentMemoMap, memoMap)
 })
 
-const makeNode = (history: History, seeds: Array<string>, listen: string, engine: Engine) => {
+const makeNode = (
+  history: History,
+  seeds: Array<ReturnType<typeof address>>,
+  listen: string,
+  engine: Engine
+) => {
   const disk = SimDisk.make(new DiskImage())
   const storage = engine
     ? { engine }
@@ -102,15 +108,36 @@ const makeNode = (history: History, seeds: Array<string>, listen: string, engine
   const options = { ...storage, listen, seeds, drainTimeout: 0, migrateAfter: history.migrateAfter }
   let scope = Scope.makeUnsafe()
   let node: CloudNode["Service"]
+  let isCutOff = false
+  const cutOff = (transport: Transport["Service"]) =>
+    Transport.of({
+      listen: transport.listen,
+      dial: (address) =>
+        Effect.suspend(() =>
+          isCutOff
+            ? Effect.fail(new DialFailed({ address, reason: "cut off" }))
+            : transport.dial(address)
+        )
+    })
+  const stop = Effect.suspend(() => Scope.close(scope, Exit.void))
   return {
     leads: Effect.suspend(() => Effect.map(node.stats, ({ role }) => role === "leader")),
     start: (app: App.App) =>
       Layer.buildWithScope(app.node(options), (scope = Scope.makeUnsafe())).pipe(
         Effect.map((context) => void (node = Context.get(context, CloudNode))),
+        Effect.updateService(Transport, cutOff),
         Effect.provideService(Disk, disk),
         Effect.provideService(CascadedMax, history.cascadedMax)
       ),
-    stop: Effect.suspend(() => Scope.close(scope, Exit.void))
+    stop,
+    /** It hands nothing over. */
+    crash: Effect.gen(function* () {
+      const network = yield* MemoryTransport.MemoryNetwork
+      isCutOff = true
+      for (const each of seeds) yield* network.cut(each)
+      yield* stop
+      isCutOff = false
+    })
   }
 }
 
@@ -162,7 +189,11 @@ export const startCloud = Effect.fnUntraced(function* (
     command: (line: string) => run(`${line} --json --address ${seeds.join()}`),
     restartLeader: Effect.flatMap(
       Effect.filter(nodes, ({ leads }) => leads),
-      restart
+      (leaders) =>
+        Effect.andThen(
+          Effect.forEach(leaders, ({ crash }) => crash),
+          restart(leaders)
+        )
     ),
     deploy: Effect.suspend(() => {
       program = makeProgram(history, program.index + 1, tasks)

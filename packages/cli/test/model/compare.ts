@@ -136,6 +136,13 @@ const checkPreview = (
   )
 }
 
+/** An imported document without a version may be a new one, or an old one. */
+const isAmbiguous = ({ cloud, history }: Run, step: Edit, error: string) =>
+  step.kind === "import" &&
+  history.releases[step.release]![step.side].version === 1 &&
+  cloud.program().release[step.side].version > 1 &&
+  /also fits an earlier schema/.test(error)
+
 const edit = Effect.fnUntraced(function* (
   run: Run,
   step: Edit,
@@ -165,7 +172,10 @@ const edit = Effect.fnUntraced(function* (
   // Only the log has the cause of a defect.
   const error = [Cause.squash(exit.cause), ...log.slice(logged)].join("\n")
   yield* observe(run, `a rejection has changed documents\n${error}`)
-  if (verdict.reasons.some((reason) => messages[reason].test(error)))
+  if (
+    verdict.reasons.some((reason) => messages[reason].test(error)) ||
+    isAmbiguous(run, step, error)
+  )
     return count(run, step, "rejected")
 
   if (mayDefer && /distri migrate/.test(error)) yield* succeed(cloud, "migrate")

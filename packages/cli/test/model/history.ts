@@ -383,6 +383,7 @@ export const generate = (seed: number): History => {
   const initial = drawInitial(random, releases[0]!)
   const steps: Array<Step> = [{ kind: "backup" }]
   const deploysAt = [random.below(6), random.integer(6, 60)]
+  const nodes = seed % 32 === 0 ? 3 : 1
   const kinds = drawKinds(random, seed)
   let data = initial
   for (let at = 0; at < 24; at += 1) {
@@ -401,11 +402,14 @@ export const generate = (seed: number): History => {
       "id" in step
         ? Model.remove(data, [step.id])
         : Model.transaction(release, data, "writes" in step ? step.writes : [])
-    if (guess.reasons.length === 0) data = guess.data
+    if (guess.reasons.length > 0) continue
+    // Another leader has to finish the cascade.
+    if (nodes > 1 && guess.data.length < data.length - 1) steps.push({ kind: "restart" })
+    data = guess.data
   }
   return {
     seed,
-    nodes: seed % 32 === 1 ? 3 : 1,
+    nodes,
     turnMs: random.pick([0.001, 0.001, 0.02, 1]),
     cascadedMax: random.pick([0, 2, 500]),
     migrateAfter: random.pick([1, false] as const),

@@ -11,6 +11,7 @@ const help = `Sends generated writes through every entry point, and compares the
 
   --seeds N   how many histories (200)
   --from N    the first seed (1)
+  --steps N   ends each history after that many of its about 25 steps
   --all       lists every failure, instead of shrinking the first
   --postgres  runs on a PostgreSQL server that it starts, in real time and without shrinking`
 
@@ -18,6 +19,7 @@ const { values } = parsed({
   options: {
     seeds: { type: "string", default: "200" },
     from: { type: "string", default: "1" },
+    steps: { type: "string", default: "100" },
     all: { type: "boolean" },
     postgres: { type: "boolean" },
     help: { type: "boolean" }
@@ -25,12 +27,13 @@ const { values } = parsed({
 })
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
-const search = Effect.fnUntraced(function* (from: number, seeds: number) {
+const search = Effect.fnUntraced(function* (from: number, seeds: number, steps: number) {
   const server = values.postgres ? yield* Postgres.start() : undefined
   const tally: Tally = {}
   let passed = 0
   for (let seed = from; seed < from + seeds; seed += 1) {
-    const history = generate(seed)
+    const whole = generate(seed)
+    const history = { ...whole, steps: whole.steps.slice(0, steps) }
     const failure = yield* server
       ? checkOnPostgres(server.url, history, tally)
       : Effect.promise(() => check(history, tally))
@@ -54,4 +57,11 @@ const search = Effect.fnUntraced(function* (from: number, seeds: number) {
 }, Effect.scoped)
 
 if (values.help) print(help)
-else NodeRuntime.runMain(search(wholeOf("from", values.from, 0), wholeOf("seeds", values.seeds, 1)))
+else
+  NodeRuntime.runMain(
+    search(
+      wholeOf("from", values.from, 0),
+      wholeOf("seeds", values.seeds, 1),
+      wholeOf("steps", values.steps, 1)
+    )
+  )
