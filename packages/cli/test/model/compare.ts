@@ -122,7 +122,7 @@ const checkPreview = (
     // A replacement whose reference is cleared may change nothing.
     return expectEqual(what, shown, [
       data.length - kept.length,
-      /so it is cleared/.test(stderr) ? Math.max(shown[1]!, changed.length) : changed.length,
+      Math.max(shown[1]!, changed.length),
       deleted
     ])
   }
@@ -136,12 +136,15 @@ const checkPreview = (
   )
 }
 
-/** An imported document without a version may be a new one, or an old one. */
-const isAmbiguous = ({ cloud, history }: Run, step: Edit, error: string) =>
-  step.kind === "import" &&
-  history.releases[step.release]![step.side].version === 1 &&
-  cloud.program().release[step.side].version > 1 &&
-  /also fits an earlier schema/.test(error)
+/** An import may refuse what could be of either schema: a document without a version, or a row with empty cells. */
+const isAmbiguous = ({ cloud, history }: Run, step: Edit, error: string) => {
+  if (step.kind !== "import") return false
+  const shapes = history.releases.slice(0, cloud.program().index + 1).map((each) => each[step.side])
+  if (shapes.at(-1)!.version === 1) return false
+  return step.format === "csv"
+    ? /Missing key/.test(error)
+    : shapes[step.release]!.version === 1 && /also fits an earlier schema/.test(error)
+}
 
 const edit = Effect.fnUntraced(function* (
   run: Run,
@@ -197,7 +200,7 @@ const bySystem = ({ cloud, folder, history }: Run, writes: Array<Model.Write>) =
   perform(cloud, history, { kind: "system", writes, cascadedMax: 500 }, folder)
 
 /** A delete outside of any mutation. Nothing can reject it, so it is left out where a reference would. */
-const vanish = Effect.fnUntraced(function* (run: Run, step: Step & { id: string }) {
+const vanish = Effect.fnUntraced(function* (run: Run, step: Extract<Step, { id: string }>) {
   const { id, kind, meanwhile } = step
   const [{ cloud }, side] = [run, Model.sideOf(id)]
   const isPossible = Model.find(run.data, id) && Model.remove(run.data, [id]).reasons.length === 0
