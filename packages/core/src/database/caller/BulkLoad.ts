@@ -260,7 +260,7 @@ const newSwapKey = () =>
   )
 
 /** Long enough to outlast an election, or backpressure from the log. */
-const timeout = "1 minute"
+const timeout = "1 minute" as const
 
 const isBatchRefused = Schema.is(BatchRefused)
 
