@@ -25,6 +25,7 @@ import { memoize } from "effect/Function"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { fullMeshMax } from "../log/membership/pure/PollTargets.ts"
+import { monotonicMsOf } from "../monotonicMs.ts"
 import { encodeAlive, encodeNode } from "../rpc/Wire.ts"
 import type { Principal } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/node/DatabaseServices.ts"
@@ -150,7 +151,7 @@ const makeSender = Effect.fnUntraced(function* (
 ) {
   const { heardAtMs: lastHeardAtMs, nodes } = yield* NodeTable
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   /** The report of this node that subscribers currently receive, and when it was chosen. */
   let ownReport: { readonly info: UpdateInfo; readonly sinceMs: number } | undefined

@@ -13,6 +13,7 @@ import * as Ref from "effect/Ref"
 import { Database } from "../database/node/Database.ts"
 import { LogMember, type LogStatus } from "../log/LogMember.ts"
 import { ReplicatedLog } from "../log/ReplicatedLog.ts"
+import { monotonicMs } from "../monotonicMs.ts"
 import { protocol, release } from "../rpc/Handshake.ts"
 import { PeerIdentity as CallerIdentity } from "../rpc/Access.ts"
 import { maySeeCollections } from "../database/node/DatabaseServices.ts"
@@ -226,7 +227,7 @@ export const make = Effect.fnUntraced(function* (options: {
   const member = yield* LogMember
   const processLoad = yield* Load
   const server = yield* Server
-  const startMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+  const startMonotonicMs = yield* monotonicMs
   const { clientCount, outages, setState, state, trackClient } = yield* makeStateTracker
   const { address, incarnation, node } = options.self
   const nodeFields = {
@@ -273,7 +274,7 @@ export const make = Effect.fnUntraced(function* (options: {
 
   const stats = Effect.gen(function* () {
     const { counters, longLived: _, ...requestStats } = server.requestStats()
-    const nowMonotonicMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const nowMonotonicMs = yield* monotonicMs
     const { digest, logStatus, ...status } = yield* readStatus
     return new Stats({
       ...nodeFields,

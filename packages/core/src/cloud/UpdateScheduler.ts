@@ -11,12 +11,12 @@
  *   otherwise omitted if unchanged.
  * - The scheduler does not handle new connections. The `Announcer` sends them a full report.
  */
-import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import { Halt } from "../Halt.ts"
+import { monotonicMs } from "../monotonicMs.ts"
 import * as UpdateSchedule from "./pure/UpdateSchedule.ts"
 import { UpdateInfo } from "../rpc/UpdateInfo.ts"
 
@@ -60,11 +60,9 @@ export class UpdateScheduler extends Context.Service<
         const interruptBroadcast = yield* Latch.make()
         let state = UpdateSchedule.initial
 
-        const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
-
         const sendReportOrHeartbeat = Effect.gen(function* () {
           const needsReport = UpdateSchedule.needsReport(state)
-          state = UpdateSchedule.recordReportStart(state, yield* nowMs)
+          state = UpdateSchedule.recordReportStart(state, yield* monotonicMs)
           const hasSentHeartbeat =
             !needsReport && options.tryHeartbeat !== undefined && (yield* options.tryHeartbeat)
           if (hasSentHeartbeat) return
@@ -89,7 +87,7 @@ export class UpdateScheduler extends Context.Service<
           // Closes the latches before reading the state, so that no signal is missed.
           yield* wake.close
           yield* interruptBroadcast.close
-          const waitMs = UpdateSchedule.dueAtMs(state) - (yield* nowMs)
+          const waitMs = UpdateSchedule.dueAtMs(state) - (yield* monotonicMs)
           if (waitMs <= 0) return yield* sendReportOrHeartbeat
           yield* Effect.timeoutOption(wake.await, waitMs)
         })

@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import type { SingleOperation } from "@distri/store/command/Command"
 import type { Database } from "../database/node/Database.ts"
 import { RawDatabase } from "../database/node/RawDatabase.ts"
+import { monotonicMsOf } from "../monotonicMs.ts"
 
 export type Host = Effect.Success<ReturnType<typeof make>>
 
@@ -28,7 +29,7 @@ export const make = Effect.fnUntraced(function* (node: string) {
     random,
     newId,
     nowMs: () => Math.floor(clock.currentTimeMillisUnsafe()),
-    elapsedMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
+    elapsedMs: () => monotonicMsOf(clock),
     /** For an operation that is safe to apply twice. It needs no key, and works in a full database. */
     write: (operation: SingleOperation, timeoutMs = 5000) =>
       Effect.suspend(() =>

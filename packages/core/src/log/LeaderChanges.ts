@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { monotonicMsOf } from "../monotonicMs.ts"
 import { NodeTable } from "../nodes/NodeTable.ts"
 import type { NodeId } from "../rpc/UpdateInfo.ts"
 
@@ -67,7 +68,7 @@ export const make = Effect.map(Effect.context<never>(), (context) => {
       return void fork(log(`this node leads the log no longer: it ${event.reason}`))
     const { cause, from, leaderlessMs, reason, term, to } = event
     counts.set(cause, (counts.get(cause) ?? 0) + 1)
-    recent.push({ ...event, atMs: Number(clock.monotonicTimeNanosUnsafe()) / 1e6 })
+    recent.push({ ...event, atMs: monotonicMsOf(clock) })
     if (recent.length > recentMax) recent.shift()
     const gap = leaderlessMs < 1 ? "" : `, after ${Math.round(leaderlessMs)} ms without a leader`
     fork(log(`${to} leads the log in term ${term}${gap}: ${from} ${reason}`))

@@ -38,6 +38,7 @@ import * as Random from "effect/Random"
 import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
 import { Halt } from "../Halt.ts"
+import { monotonicMsOf } from "../monotonicMs.ts"
 import { Uptime } from "../Uptime.ts"
 import { withDefaults } from "../withDefaults.ts"
 import * as LeaderChanges from "./LeaderChanges.ts"
@@ -130,7 +131,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { guard } = yield* Halt
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const limits = withDefaults(VoterPolicy.defaultLimits, options.membership)
   /** The Raft member id. The incarnation is a random id, which is new whenever the storage starts empty. */
   const id = `${node}/${storage.incarnation}`

@@ -7,6 +7,7 @@ import * as References from "effect/References"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { monotonicMsOf } from "../monotonicMs.ts"
 import { PeerIdentity } from "../rpc/Access.ts"
 import { codecsByMode } from "../rpc/codec/bodies.ts"
 import { WrappedRpcError } from "../rpc/internal/serverCodecs.ts"
@@ -116,7 +117,7 @@ const callOf = (
   context: Context.Context<never>
 ): Call => {
   const { admitted: _, ...request } = Context.get(context, CurrentRequest)
-  const nowMs = Number(Context.get(context, Clock.Clock).monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = monotonicMsOf(Context.get(context, Clock.Clock))
   return {
     _tag: "Call",
     service: service._tag,

@@ -15,6 +15,7 @@ import * as References from "effect/References"
 import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Tracer from "effect/Tracer"
+import { monotonicMsOf } from "../monotonicMs.ts"
 import { PeerIdentity } from "../rpc/Access.ts"
 import * as Fingerprint from "../rpc/codec/Fingerprint.ts"
 import { compiledJson } from "../rpc/codec/compiledJson.ts"
@@ -108,7 +109,7 @@ const contextOf = (
   call: Call,
   tracer: Tracer.Tracer
 ) => {
-  const nowMs = Number(Context.get(base, Clock.Clock).monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = monotonicMsOf(Context.get(base, Clock.Clock))
   const entries = new Map(call.provided)
     .set(CurrentRequest.key, { ...call.request, deadlineMs: nowMs + call.timeLeftMs })
     .set(PeerIdentity.key, call.identity)

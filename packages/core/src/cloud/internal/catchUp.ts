@@ -4,12 +4,12 @@
  * A node that only waits for others starts to serve after a while, because services work without the log. The
  * time in which it loads or applies data does not count towards that (LM18).
  */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { Database } from "../../database/node/Database.ts"
 import { LogMember } from "../../log/LogMember.ts"
+import { monotonicMs } from "../../monotonicMs.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import {
@@ -27,8 +27,6 @@ const waitMaxSeconds = 60
 /** A node that is behind, and has applied nothing for this long, waits rather than works. */
 const stuckAfterMs = 10_000
 
-const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
-
 /** Makes the progress of a start, and logs it for as long as the start lasts. */
 export const reportProgress = Effect.fnUntraced(function* (options: {
   readonly engine?: unknown
@@ -40,8 +38,8 @@ export const reportProgress = Effect.fnUntraced(function* (options: {
   const source = options.restore === undefined ? "its data folder" : "its backup"
   yield* enter(options.engine ? "connects to its engine" : `reads ${source}`)
   ;(yield* OnStart)(progress)
-  const startedMs = yield* nowMs
-  const seconds = Effect.map(nowMs, (now) => Math.round((now - startedMs) / 1000))
+  const startedMs = yield* monotonicMs
+  const seconds = Effect.map(monotonicMs, (now) => Math.round((now - startedMs) / 1000))
   let hasReported = false
   yield* Effect.forkScoped(
     Effect.gen(function* () {
@@ -101,7 +99,11 @@ const makeStage = Effect.gen(function* () {
   const { nodes } = yield* NodeTable
   let lastChange = { applied: -1, atMs: 0 }
   return Effect.gen(function* (): Effect.fn.Return<Step> {
-    const [{ commit, leader, role }, applied, now] = [yield* status, yield* version, yield* nowMs]
+    const [{ commit, leader, role }, applied, now] = [
+      yield* status,
+      yield* version,
+      yield* monotonicMs
+    ]
     if (applied !== lastChange.applied) lastChange = { applied, atMs: now }
     if (!(yield* Effect.isSuccess(running)))
       return { doing: "cannot use its replica, for the reason in its log", isWork: false }

@@ -1,8 +1,8 @@
 /** Collects a node's reply to `Diagnosis` from the parts that know. */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { Database } from "../../database/node/Database.ts"
 import { LogMember } from "../../log/LogMember.ts"
+import { monotonicMs } from "../../monotonicMs.ts"
 import type { Usage } from "../../rpc/pure/TimeAccount.ts"
 import { CurrentRequest } from "../../rpc/RequestContext.ts"
 import { CurrentStart, describeStep } from "../../StartProgress.ts"
@@ -26,7 +26,7 @@ export const makeDiagnose = Effect.fnUntraced(function* (stalls: Stalls) {
   return Effect.gen(function* (): Effect.fn.Return<Reply> {
     const isOperator = (yield* CurrentRequest).isOperator === true
     const step = yield* progress.current
-    const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+    const nowMs = yield* monotonicMs
     const withAge = <A extends { readonly atMs: number }>({ atMs, ...rest }: A) => ({
       agoMs: nowMs - atMs,
       ...rest

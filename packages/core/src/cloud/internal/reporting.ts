@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { fullMeshMax } from "../../log/membership/pure/PollTargets.ts"
 import type { ClientConnection } from "../../rpc/ClientConnection.ts"
@@ -38,7 +39,7 @@ export const startReporting = Effect.fnUntraced(function* (
   const pool = yield* ConnectionPool
   const table = yield* NodeTable
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   let lastReport: OutgoingReport | undefined
 
   const sendReport = (connection: ClientConnection, { info, sentTo }: OutgoingReport) =>

@@ -5,6 +5,7 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { Database } from "../../database/node/Database.ts"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { Load } from "../../rpc/Load.ts"
 import type { Stretch } from "../../rpc/pure/TimeAccount.ts"
 import * as Stall from "../pure/Stall.ts"
@@ -26,7 +27,7 @@ export const make = Effect.gen(function* () {
   const { thread } = yield* Load
   const { host } = yield* Database
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const recent: Array<Stall.Stall & { readonly atMs: number }> = []
   const totalsMs = new Map<Stall.Stall["cause"], number>()
 

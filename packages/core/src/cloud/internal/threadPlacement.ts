@@ -10,6 +10,7 @@ import * as Fiber from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Scope from "effect/Scope"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import type { Placement, Ticket } from "../../nodes/Placement.ts"
@@ -73,7 +74,7 @@ const makePicker = (
   const pool = Context.getUnsafe(context, ConnectionPool)
   const { nodes } = Context.getUnsafe(context, NodeTable)
   const clock = Context.get(context, Clock.Clock)
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const local = ThreadLoads.make(own, "")
   const tracker = new LoadTracker({
     service,

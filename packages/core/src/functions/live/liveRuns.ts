@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { Halt } from "../../Halt.ts"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import type { Instruments } from "../../rpc/Instruments.ts"
 import { needsGrant } from "../access/actors.ts"
 import { type Group, type Jobs, type Member, Subscribers } from "../pure/Subscribers.ts"
@@ -37,7 +38,7 @@ export const make = Effect.fnUntraced(function* (
   instruments: Instruments
 ) {
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const hasWork = Latch.makeUnsafe(false)
   const wake = () => void hasWork.openUnsafe()
   const views = yield* Views.make(outcomeOf, instruments)

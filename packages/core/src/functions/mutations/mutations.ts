@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { Keyring } from "../Keyring.ts"
 import { Spread } from "../pure/Spread.ts"
 import * as HotKeys from "./hotKeys.ts"
@@ -20,7 +21,7 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
     const prefix = yield* random.ulid
     let count = 0
     const newId = () => `${prefix}/${++count}`
-    const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    const nowMs = () => monotonicMsOf(clock)
     const hotKeys = yield* HotKeys.make(host, nowMs, newId, kind)
     // For work that several calls wait for. The caller of any one of them may give up.
     const fork = yield* FiberSet.makeRuntime()

@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Scheduler from "effect/Scheduler"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { OnActAs } from "../Actor.ts"
 import { Load } from "../Load.ts"
 import { Scarcity } from "../pure/Scarcity.ts"
@@ -84,7 +85,7 @@ export class Timeshare {
 
   constructor(context: Context.Context<never>) {
     const clock = Context.get(context, Clock.Clock)
-    this.nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    this.nowMs = () => monotonicMsOf(clock)
     this.#context = context
     this.#dispatcher = Context.get(context, Scheduler.Scheduler).makeDispatcher()
     this.#account = new TimeAccount(this.nowMs())

@@ -10,6 +10,7 @@ import * as Functions from "../../../functions/node/serve.ts"
 import { LiveService } from "../../../functions/protocol/LiveService.ts"
 import { definitionOf, Serve } from "../../../functions/protocol/PresenceService.ts"
 import { Halt } from "../../../Halt.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { NodeTable } from "../../../nodes/NodeTable.ts"
 import type * as Service from "../../../rpc/Service.ts"
 import { NodeRequests } from "../../NodeRequests.ts"
@@ -53,7 +54,7 @@ const checkGuard = (service: Service.Any) =>
 const makeRooms = Effect.fnUntraced(function* (name: string, self: string) {
   const requests = yield* NodeRequests
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const topic = `rooms/${name}`
 
   const send = yield* batched(sendMs, (due: Set<string>, node) => {

@@ -12,12 +12,13 @@ import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
 import { leaderTask } from "../../../log/leaderTask.ts"
+import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
 import type { History } from "../../../storage/History.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
-import { type Claim, monotonicMs } from "./claim.ts"
+import type { Claim } from "./claim.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 
 const minuteMs = 60_000
@@ -45,7 +46,7 @@ export const make = Effect.fnUntraced(function* (
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
-      ? Number(clock.monotonicTimeNanosUnsafe()) / 1e6 - startedMs
+      ? monotonicMsOf(clock) - startedMs
       : clock.currentTimeMillisUnsafe() - Cron.next(cron, dates.ownMs).getTime()
 
   const attempt = Effect.fnUntraced(

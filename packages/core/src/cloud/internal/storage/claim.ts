@@ -15,6 +15,7 @@ import { Database } from "../../../database/node/Database.ts"
 import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { hex } from "../../../log/storage/pure/SnapshotLayout.ts"
+import { monotonicMs } from "../../../monotonicMs.ts"
 import * as Sha256 from "../../../sha256.ts"
 import { readOwnership } from "../../../storage/History.ts"
 import * as Ownership from "../../../storage/pure/Ownership.ts"
@@ -32,8 +33,6 @@ const ownerKey = Ownership.key
 
 /** How often a node repeats its claim. An heir waits ten times as long. Only tests change it. */
 export const RenewalMs = Context.Reference("@distri/core/RenewalMs", { defaultValue: () => 60_000 })
-
-export const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 
 /** `seen` is the node's own, and lasts from one claim to the next. */
 export const claim = Effect.fnUntraced(

@@ -13,6 +13,7 @@ import * as Selection from "@distri/store/query/Selection"
 import type { State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Change } from "@distri/store/watch/Change"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { migrated } from "../../collection/internal/upgrades/currentForm.ts"
 import * as Differences from "../../collection/internal/upgrades/differences.ts"
 import type { Any } from "../../collection/internal/upgrades/Step.ts"
@@ -121,7 +122,7 @@ export class Census {
   })
 
   #nowMs(): number {
-    return Number(this.#replica.clock.monotonicTimeNanosUnsafe()) / 1e6
+    return monotonicMsOf(this.#replica.clock)
   }
 
   #begin({ index }: State): void {

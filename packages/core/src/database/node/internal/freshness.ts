@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import { Unavailable } from "../../../log/ReplicatedLog.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import type { ReadConsistency } from "./readConsistency.ts"
 
 /** Fails once this node has counted as behind for `graceMs`. Never succeeds. */
@@ -22,7 +23,7 @@ export const make = Effect.fnUntraced(function* (
   consequence: string
 ): Effect.fn.Return<FailWhenBehind, never, Scope.Scope> {
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   let behind: { readonly error: Unavailable; readonly sinceMs: number } | undefined
   const waiters = new Set<() => void>()
   const hasWaiters = Latch.makeUnsafe(false)

@@ -25,6 +25,7 @@ import type { LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import type { ExternalDocuments } from "../../../log/ExternalDocuments.ts"
 import { Ambiguous, TooLarge, type Unavailable, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import type { WriteError } from "../../protocol/DatabaseError.ts"
 import { type Appended, isSettled, makeAppender } from "./appender.ts"
 import type { Limits } from "./limits.ts"
@@ -78,7 +79,7 @@ export const make = Effect.fnUntraced(function* (
   const within = yield* makeWithin
   const appender = makeAppender(yield* ReplicatedLog, replica, limits)
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
 
   const append = (
     batch: Batch,

@@ -16,6 +16,7 @@ import type * as Scope from "effect/Scope"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { CurrentRequest, type Request } from "../../../rpc/RequestContext.ts"
 import type { ReadOptions } from "../../protocol/Documents.ts"
 import type { Replica } from "./replica.ts"
@@ -53,7 +54,7 @@ export const make = Effect.fnUntraced(function* (
   const log = yield* ReplicatedLog
   const within = yield* makeWithin
   const clock = yield* Clock.Clock
-  const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const monotonicMs = () => monotonicMsOf(clock)
   const wallMs = () => clock.currentTimeMillisUnsafe()
   let logId: string | undefined
   /** When the last successful barrier began. All writes acknowledged before then are applied here. */

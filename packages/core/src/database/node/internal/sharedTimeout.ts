@@ -8,6 +8,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 
 /** Runs `effect`. After `timeoutMs`, interrupts it and runs `orElse`. */
 export type Within = <A, E, E2>(
@@ -24,7 +25,7 @@ interface Wait {
 /** Timeouts still work after the scope has closed, but the timer then ends with the last wait. */
 export const makeWithin: Effect.Effect<Within, never, Scope.Scope> = Effect.gen(function* () {
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   const fork = Effect.runForkWith(yield* Effect.context<never>())
   const waits = new Set<Wait>()
   let timer: Fiber.Fiber<void> | undefined

@@ -37,6 +37,7 @@ import type { State } from "@distri/store/state/State"
 import { start as logStart, type LogIndex } from "@distri/store/value/LogIndex"
 import * as Work from "@distri/store/Work"
 import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { restartsOften } from "../../../RestartsOften.ts"
 import * as Sha256 from "../../../sha256.ts"
 import type { AppliedState } from "./appliedState.ts"
@@ -220,7 +221,7 @@ const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clo
 
 /** The function takes the bytes of a batch, and returns true if that ends a window with few writes. */
 const makeCalmTracker = (clock: Clock.Clock, jitter: number) => {
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   let window = { startMs: nowMs(), bytes: 0 }
   return (bytes: number): boolean => {
     window.bytes += bytes

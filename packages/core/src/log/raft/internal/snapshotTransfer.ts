@@ -14,6 +14,7 @@ import * as FiberHandle from "effect/FiberHandle"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type { Halt } from "../../../Halt.ts"
+import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { CurrentStart, describeShare } from "../../../StartProgress.ts"
 import type { Corrupt, Unavailable } from "../../ReplicatedLog.ts"
 import type { LogStorage } from "../../storage/LogStorage.ts"
@@ -43,7 +44,7 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
   /** An interrupted download must close its file before the next one starts. */
   const mutex = yield* Semaphore.make(1)
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
   /**
    * The reference (name in the storage) of the last snapshot that was stored completely. The storage may
    * have deleted earlier ones.

@@ -16,6 +16,7 @@ import { findDamage } from "@distri/store/state/Audit"
 import * as Work from "@distri/store/Work"
 import { Halt } from "../../../../Halt.ts"
 import type { ReplicatedLog } from "../../../../log/ReplicatedLog.ts"
+import { monotonicMsOf } from "../../../../monotonicMs.ts"
 import { coarseSleep } from "../../../../sharedTimer.ts"
 import * as Pacer from "../../../caller/internal/pacer.ts"
 import type { Integrity } from "../../Integrity.ts"
@@ -70,7 +71,7 @@ export const start = Effect.fnUntraced(function* (
 /** Returns one audit, with the gap before it. */
 const makeAudit = Effect.fnUntraced(function* (replica: OwnReplica) {
   const clock = yield* Clock.Clock
-  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const nowMs = () => monotonicMsOf(clock)
 
   return Effect.gen(function* () {
     const pace = new AuditPace(nowMs(), replica.current().index)

@@ -12,6 +12,7 @@ import * as Schedule from "effect/Schedule"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
 import type { State } from "@distri/store/state/State"
 import { ReplicatedLog } from "../../../../log/ReplicatedLog.ts"
+import { monotonicMs } from "../../../../monotonicMs.ts"
 import * as Pacer from "../../../caller/internal/pacer.ts"
 import { sources } from "../../pure/Majority.ts"
 import { decodeSnapshot, type OwnReplica } from "../replica.ts"
@@ -51,7 +52,6 @@ export const make = Effect.fnUntraced(function* (
   const { setAside } = yield* OtherReplicas
   const fetchState = yield* makeFetchState
   const store = yield* makeStore
-  const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
   let repairedAtMs: ReadonlyArray<number> = []
 
   const report = (obstacle: string) => {
@@ -61,15 +61,15 @@ export const make = Effect.fnUntraced(function* (
   }
   const persist = <A>(attempt: (count: number) => Effect.Effect<A, string>) =>
     Effect.gen(function* () {
-      const quietUntilMs = (yield* nowMs) + quietMs
+      const quietUntilMs = (yield* monotonicMs) + quietMs
       for (let count = 0; ; count += 1) {
         const result = yield* Effect.result(attempt(count))
         if (result._tag === "Success") return result.success
-        if ((yield* nowMs) >= quietUntilMs) yield* report(result.failure)
+        if ((yield* monotonicMs) >= quietUntilMs) yield* report(result.failure)
         yield* Effect.sleep(retryDelay)
       }
     })
-  const waitIfRepeated = Effect.flatMap(nowMs, (now) => {
+  const waitIfRepeated = Effect.flatMap(monotonicMs, (now) => {
     repairedAtMs = repairedAtMs.filter((atMs) => now - atMs < recentMs)
     if (repairedAtMs.length < promptRepairs) return Effect.void
     const minutes = 2 ** (repairedAtMs.length - promptRepairs)
@@ -92,7 +92,7 @@ export const make = Effect.fnUntraced(function* (
     yield* persist(() => store(state))
     record.repairs += 1
     record.obstacle = undefined
-    repairedAtMs = [...repairedAtMs, yield* nowMs]
+    repairedAtMs = [...repairedAtMs, yield* monotonicMs]
     yield* setAside(false)
     yield* replica.replace(state)
     yield* Effect.logInfo(
