@@ -129,8 +129,14 @@ export class Attempt extends DraftReader {
   }
 
   private makeWriter(): Writer {
+    const { dependOn, followCascades, meter, readerOf, source } = this.reading
     return {
-      ...this.reading,
+      meter,
+      source,
+      followCascades,
+      dependOn,
+      readerOf,
+      states: undefined,
       stored: this.read,
       sent: this.sent,
       newId: this.random.ulid,

@@ -42,6 +42,8 @@ export interface Reader extends Reading {
 
 /** The end of the path for writes. The commit validates what these members read. */
 export interface Writer extends Reader {
+  /** See `perAttempt.ts`. */
+  states: Map<unknown, unknown> | undefined
   /** Absent unless a caller has sent a payload. */
   readonly sent: Sent | undefined
   readonly newId: Effect.Effect<string>

@@ -9,10 +9,11 @@ import {
   suppliedBy,
   uniqueOnSupplied
 } from "../../database/collection/internal/upgrades/supplied.ts"
-import { mayNeed, readCorrected } from "../corrections/reads.ts"
+import { mayNeed, orphansOf, readCorrected } from "../corrections/reads.ts"
 import { checkUnique } from "../corrections/uniqueKeys.ts"
 import { prepare, type Steps } from "../corrections/writes.ts"
 import type { DbOperation } from "../DbWrite.ts"
+import { keptIn } from "../references/storage.ts"
 import type { Stage } from "./Stage.ts"
 
 export const corrections: Stage = {
@@ -24,6 +25,9 @@ export const corrections: Stage = {
     const { definition, operation, permit } = request
     if (operation._tag === "Batch" || operation._tag === "AddDocument") return next(request, run)
     const { writer } = run
+    if (suppliedBy(definition) === undefined && keptIn(writer.source().state) === undefined)
+      // There is nothing to correct, unless a cascade begins before the commit.
+      return Effect.flatMapEager(orphansOf(writer, definition), () => next(request, run))
     const store = (correction: SingleOperation) => {
       const merged =
         correction._tag === "UpdateDocument" ? withChangesOf(operation, correction) : undefined

@@ -1,7 +1,6 @@
 /** The stages that check the files which a write puts into documents (FI1, FI4) or passes on (FI14). */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { memoize } from "effect/Function"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Change } from "@distri/store/watch/Change"
@@ -10,6 +9,7 @@ import { FileRecords, Holds, writtenBy } from "../../database/node/internal/file
 import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
 import { Acting } from "../../rpc/Actor.ts"
 import { attach, idsInPayloads, passOn, type Steps } from "../files/attach.ts"
+import { perAttempt } from "./perAttempt.ts"
 import type { Stage, Writer } from "./Stage.ts"
 
 export const files: Stage = {
@@ -59,10 +59,10 @@ const stepsOf = (writer: Writer): Steps => ({
 })
 
 /** The documents to which a mutation has written files. Its user may pass those on. */
-const storedBy = memoize<Writer, Array<unknown>>(() => [])
+const storedBy = perAttempt<Array<unknown>>(() => [])
 
 /** What `db` has returned to a mutation. Its user may attach the files in that. */
-const seenBy = memoize<Writer, Array<unknown>>(() => [])
+const seenBy = perAttempt<Array<unknown>>(() => [])
 
 export const hasFiles = ({ collections }: State): boolean =>
   Tree.get(collections, FileRecords.collection) !== undefined

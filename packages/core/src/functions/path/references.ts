@@ -1,13 +1,13 @@
 /** The stage that enforces references: it checks a write, and cascades its deletes (RF2 to RF4). No rule limits a cascade. */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { memoize } from "effect/Function"
 import { pageMax } from "@distri/store/command/Limits"
 import type { DbOperation } from "../DbWrite.ts"
 import * as Cascade from "../references/cascade.ts"
 import * as Checks from "../references/checks.ts"
 import { orphansAt } from "../references/orphans.ts"
 import { Cascades, keptIn } from "../references/storage.ts"
+import { perAttempt } from "./perAttempt.ts"
 import type {
   AppliedWrite,
   SendWrite,
@@ -59,7 +59,7 @@ const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Wri
 })
 
 /** Each costs one of the searches of a mutation. The later ones notice only a cascade that has begun. */
-const upsertBudgetOf = memoize<Writer, { left: number }>(() => ({ left: 100 }))
+const upsertBudgetOf = perAttempt<{ left: number }>(() => ({ left: 100 }))
 
 /** The document of an upsert may be gone by the commit, which would then reuse its id unchecked (RF9). */
 const dependOnUpserted = (
@@ -78,7 +78,7 @@ const dependOnUpserted = (
 const walks = new WeakMap<AppliedWrite, ReadonlyArray<Checks.Walked>>()
 
 /** What the walks of one mutation may take of its commit. */
-const walkBudgetOf = memoize<Writer, { searches: number; bytes: number }>(() => ({
+const walkBudgetOf = perAttempt<{ searches: number; bytes: number }>(() => ({
   searches: 200,
   bytes: 300_000
 }))
@@ -128,7 +128,7 @@ const writePastOrphans = (
   )
 
 /** Records a count, so that a change of such a document is no conflict. */
-const dependOnIdsFor = memoize(({ select }: Writer): Checks.Steps["dependOnIds"] => {
+const dependOnIdsFor = perAttempt(({ select }: Writer): Checks.Steps["dependOnIds"] => {
   const required = new Set<string>()
   return (definition, ids) => {
     const { collection } = definition
@@ -141,7 +141,7 @@ const dependOnIdsFor = memoize(({ select }: Writer): Checks.Steps["dependOnIds"]
 })
 
 /** The cascades of one mutation share a budget. */
-const cascadeStepsOf = memoize(
+const cascadeStepsOf = perAttempt(
   ({ abort, apply, newId, open, select, source }: Writer): Cascade.Steps => ({
     used: { documents: 0, searches: 0 },
     dependOn: select,
