@@ -150,7 +150,7 @@ it.live("[BK20] a partial restore brings back no access, but an organisation's o
       yield* succeed(`db delete auth-${each}`)
     assert.include(yield* error(all), "would have no owner")
     yield* succeed(`${restore} --collection auth-user --filter {"_id":"ada"} --yes`)
-    yield* succeed(all)
+    assert.include((yield* succeed(all)).stderr, "even if they were removed later: ada")
     assert.deepEqual([yield* ids("auth-member"), yield* ids("auth-session")], ["ada", ""])
     yield* succeed(`${all} --restore-access`)
     assert.deepEqual([yield* ids("auth-member"), yield* ids("auth-session")], ["ada eve", "s"])

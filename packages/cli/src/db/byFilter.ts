@@ -9,7 +9,7 @@ import * as Stream from "effect/Stream"
 import { note, plural } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { announce } from "./checks.ts"
+import { announce, hasSchema } from "./checks.ts"
 import { explainRefusal, idsOf, listChecked } from "./dataPath.ts"
 import * as Deletions from "./deletions.ts"
 
@@ -49,6 +49,8 @@ const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, ye
   const { collection, filter } = edit
   const action = edit._tag === "UpdateDocuments" ? "update" : "delete"
   const checked = yield* listChecked([collection], unchecked)
+  if (action === "update" && !unchecked && !checked.has(collection))
+    yield* refuseUnchecked(collection)
   const ids = checked.has(collection) ? yield* idsOf(checked, collection, filter) : undefined
   const total = ids?.length ?? (yield* (yield* Client).documents.count(collection, filter))
   if (ids !== undefined) yield* dryRun(edit, ids)
@@ -59,6 +61,14 @@ const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, ye
     yield* Effect.forEach(consequences, (each) => note(Deletions.describe(each)))
   }
   return yes ? { ids, total } : yield* askForYes(action, collection, total)
+})
+
+/** Nodes of 0.3.0 have the schema, but would apply the update to documents that they have not upgraded. */
+const refuseUnchecked = Effect.fnUntraced(function* (collection: string) {
+  if (collection.startsWith("distri--") || !(yield* hasSchema(collection))) return
+  yield* failCommand(
+    `no node can check this update of "${collection}"; upgrade one node, update by id, or run distri migrate and then add --unchecked`
+  )
 })
 
 export const askForYes = (action: string, collection: string, total: number) =>

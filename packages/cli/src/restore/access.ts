@@ -9,6 +9,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { type Checked, idsOf } from "../db/dataPath.ts"
+import { note } from "../Output.ts"
 import { failCommand, type UserError } from "../Program.ts"
 
 export const users = "auth-user"
@@ -69,6 +70,10 @@ const findOwners = Effect.fnUntraced(function* (
         `the organisation ${organizationId} would have no owner, because the user ${$in[0]} is deleted; first restore that user with --collection ${users} --filter '{"_id":"${$in[0]}"}'`
       )
     for (const { _id } of able) found.add(_id)
+    if (able.length > 0)
+      yield* note(
+        `the organisation ${organizationId} gets back the owners that it has in the backup, even if they were removed later: ${able.map(({ userId }) => userId).join(", ")}`
+      )
   }
   return found
 })
