@@ -1,9 +1,10 @@
 /** What an upgrade makes of one stored document. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as DocumentCodec from "../../src/database/collection/internal/documentCodec.ts"
+import { findUnstableDefaults } from "../../src/database/collection/internal/upgrades/determinism.ts"
 import { define, doc, type Parts } from "./releases.ts"
 
 const { Array: List, Finite, Int, String: Text, Struct } = Schema
@@ -112,14 +113,46 @@ const withToken = (make: (name: string) => unknown): Parts => [
 ]
 
 /* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the mistakes under test */
-it.effect.each([() => crypto.randomUUID(), () => Date.now(), () => new Date().getFullYear()])(
-  "[DB76] an upgrade with %s is refused, or fails the document that shows it",
-  (make) =>
+it.effect(
+  "[DB76] an upgrade with a random value is refused, or fails the document that shows it",
+  () =>
     Effect.gen(function* () {
-      const [Actual, message] = [Date, /upgrades\[0\] of "items" is not deterministic: "token"/]
-      assert.throws(() => define(...withToken(make)), TypeError, message)
-      const rarely = withToken((name) => (name === "a rare name" ? make() : new Date(0)))
+      const message = /upgrades\[0\] of "items" is not deterministic: "token"/
+      assert.throws(
+        () => define(...withToken(() => Date.now() + crypto.randomUUID())),
+        TypeError,
+        message
+      )
+      const rarely = withToken((name) =>
+        name === "a rare name" ? crypto.randomUUID() : new Date(0)
+      )
+      const now = vi.spyOn(Date, "now").mockReturnValue(0)
+      yield* Effect.addFinalizer(() => Effect.sync(() => now.mockRestore()))
       assert.match((yield* Effect.flip(upgraded(rarely, { name: "a rare name" }))).issue, message)
-      assert.strictEqual(Date, Actual)
     })
 )
+
+it.effect.each([() => Date.now(), () => new Date().getFullYear()])(
+  "[DB76] an upgrade with %s warns, and reads the real clock",
+  (make) =>
+    Effect.gen(function* () {
+      const warn = vi.spyOn(console, "warn").mockImplementation(() => {})
+      yield* Effect.addFinalizer(() => Effect.sync(() => warn.mockRestore()))
+      const [seen, before] = [new Set([Date]), make()]
+      const parts = withToken((name) => {
+        if (name === "a real name") seen.add(Date)
+        return make()
+      })
+      assert.isAtLeast(Number((yield* upgraded(parts, { name: "a real name" }))["token"]), before)
+      assert.include(warn.mock.calls.join(), `upgrades[0] of "items" reads the clock for "token"`)
+      assert.deepEqual([...seen], [Date])
+    })
+)
+
+it("[DB76] a default that is random or reads the clock is found", () => {
+  const [fixed, random, clock] = [() => 1, Math.random, () => Date.now()].map((make) =>
+    Finite.pipe(Schema.withDecodingDefaultKey(Effect.sync(make)))
+  )
+  const document = doc({ fixed: fixed!, random: random!, clock: clock! })
+  assert.deepEqual(findUnstableDefaults({ document } as never), ["random", "clock"])
+})

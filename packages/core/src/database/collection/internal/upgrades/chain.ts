@@ -15,9 +15,9 @@ import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema, Upgrade } from "../../Collection.ts"
 import { declaredFieldsOf } from "../schemaFields.ts"
 import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
-import { findUnstableField } from "./determinism.ts"
+import { findClockFieldOfSample, findRandomField, findRandomFieldOfSample } from "./determinism.ts"
 import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf, trialsOf } from "./fields.ts"
-import { attempt, confusionAt, confusionOf } from "./samples.ts"
+import { confusionAt, confusionOf } from "./samples.ts"
 import { type Any, type Chain, type Step, stepOf, withMissing } from "./Step.ts"
 
 export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
@@ -60,12 +60,7 @@ const stepsOf = memoize((definition: Any) => {
 
 const check: Chain["check"] = (definition) => {
   for (const [at, step] of linkedStepsOf(definition).entries())
-    for (const { document, sample } of step ? trialsOf(step) : [])
-      refuseUnstable(
-        attempt(() => findUnstableField(step!, sample, document)),
-        definition,
-        at
-      )
+    if (step !== undefined) checkDeterminism(step, definition, at)
   for (const [at, step] of linkedStepsOf(definition).entries())
     for (const [later, schema] of schemasOf(definition).entries()) {
       if (later <= at || step === undefined || schema === undefined) continue
@@ -78,10 +73,28 @@ const check: Chain["check"] = (definition) => {
     }
 }
 
+declare const console: { readonly warn: (message: string) => void }
+
+/** Released programs read the clock in upgrades, so that only warns. No logger exists yet. */
+const checkDeterminism = (step: Step, definition: Any, at: number) => {
+  let field: string | undefined
+  for (const { sample } of trialsOf(step)) {
+    const differing = findClockFieldOfSample(step, sample)
+    if (differing !== undefined)
+      refuseUnstable(findRandomFieldOfSample(step, sample), definition, at)
+    field ??= differing
+  }
+  if (field === undefined) return
+  // oxlint-disable-next-line eslint/no-console -- see above
+  console.warn(
+    `upgrades[${at}] of "${definition.collection}" reads the clock for "${field}", so each read shows another value until the document is rewritten. Compute it from the document, or use a constant`
+  )
+}
+
 const refuseUnstable = (field: string | undefined, { collection }: Any, at: number) => {
   if (field === undefined) return
   throw new TypeError(
-    `upgrades[${at}] of "${collection}" is not deterministic: "${field}" differs between two runs, as a random value or the current time does, so each read would show another value. Compute it from the document or use a constant, or make the field optional and set it in a mutation`
+    `upgrades[${at}] of "${collection}" is not deterministic: "${field}" differs between two runs, as a random value does, so each read would show another value. Compute it from the document or use a constant, or make the field optional and set it in a mutation`
   )
 }
 
@@ -130,7 +143,7 @@ const runFrom = Effect.fnUntraced(function* (definition: Any, start: number, sto
     if (result === undefined) continue
     seen = withMissing(result.seen, seen)
     if (!isNewer(stored, { ...result, seen })) {
-      refuseUnstable(yield* findUnstableField(step!, document, result.document), definition, at)
+      refuseUnstable(findRandomField(step!, document, result.document), definition, at)
       document = result.document
       hasUpgraded = true
       const next = schemasOf(definition)[at + 1]

@@ -2,66 +2,90 @@
  * Finds an upgrade whose result depends on more than its document (DB76). Each read would show another value, and the
  * migration would store yet another.
  *
- * A second run shows a random value or a counter. It would rarely show the clock, so it runs with a `Date` that is
- * decades ahead. An upgrade is synchronous, so no other code sees that `Date`.
+ * Two runs within one millisecond show a random value or a counter. The clock shows under another `Date`, which is
+ * only used on generated documents. Those runs are synchronous, so no other code sees that `Date`.
  */
+/* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the clock that an upgrade would read */
 import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
 import * as Canonical from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields } from "@distri/store/value/Value"
 import { convert } from "./conversion.ts"
-import type { Step } from "./Step.ts"
+import { attempt } from "./samples.ts"
+import type { Any, Step } from "./Step.ts"
+import { fieldsOf, hasDefault } from "./supplied.ts"
 
-/** About 41 years, by which every part of a date changes. */
-const aheadMs = 1_301_234_567_891
+/** Decades apart, and different in every part of a date. */
+const [earlyMs, lateMs] = [1_700_000_000_000, 3_001_234_567_891]
+const pairsMax = 20
 
-/** The top-level field in which another run on `stored` differs from `result`, if any. */
-export const findUnstableField = Effect.fnUntraced(function* (
-  step: Step,
-  stored: Fields,
-  result: Fields
-) {
-  const compare = (run: Step["convert"]) =>
-    Effect.matchCause(convert({ ...step, convert: run }, stored), {
-      onSuccess: (again) => again && differingField(result, again.document),
-      onFailure: () => undefined
-    })
-  let readsClock = false
-  const field = yield* compare((document) =>
-    inFuture(
-      () => step.convert(document),
-      () => (readsClock = true)
-    )
-  )
-  // A test such as `value.constructor === Date` fails under the other `Date`.
-  return field === undefined || readsClock ? field : yield* compare(step.convert)
+const run = (step: Step, stored: Fields) => attempt(() => convert(step, stored))?.document
+
+const at = (nowMs: number, step: Step): Step => ({
+  ...step,
+  convert: (document) => withDate(nowMs, () => step.convert(document))
 })
 
+/** The top-level field of `result` that differs between runs on a real document, and not because time passes. */
+export const findRandomField = (step: Step, stored: Fields, result: Fields): string | undefined => {
+  if (differingField(result, run(step, stored)) === undefined) return undefined
+  const { field, isCertain } = comparePairs(step, stored)
+  return isCertain ? field : undefined
+}
+
+/** The same for a generated document, however slow the upgrade is. */
+export const findRandomFieldOfSample = (step: Step, sample: Fields): string | undefined =>
+  comparePairs(at(earlyMs, step), sample).field
+
+export const findClockFieldOfSample = (step: Step, sample: Fields): string | undefined =>
+  differingField(run(at(earlyMs, step), sample), run(at(lateMs, step), sample))
+
+/** The top-level fields whose default for decoding is random or reads the clock. */
+export const findUnstableDefaults = ({ document }: Any): Array<string> =>
+  fieldsOf(document.ast).flatMap(({ name, type }) => {
+    if (name === "_id" || !hasDefault(type)) return []
+    const alone = Schema.Struct({ [name]: Schema.make<Schema.Codec<unknown>>(type) })
+    const show = () =>
+      Effect.flatMap(Schema.decodeUnknownEffect(alone)({}), (value) =>
+        Schema.encodeUnknownEffect(alone)(value)
+      )
+    const [early, late] = [earlyMs, lateMs].map((nowMs) => withDate(nowMs, () => attempt(show)))
+    return differingField(early as Fields, late as Fields) ?? []
+  })
+
+const comparePairs = (step: Step, stored: Fields) => {
+  for (let pairs = 1; ; pairs += 1) {
+    const startMs = Date.now()
+    const field = differingField(run(step, stored), run(step, stored))
+    const isCertain = field === undefined || Date.now() === startMs
+    if (isCertain || pairs === pairsMax) return { field, isCertain }
+  }
+}
+
 /** A value that cannot be stored, such as NaN, may differ from itself. */
-const differingField = (one: Fields, other: Fields) =>
+const differingField = (one: Fields | undefined, other: Fields | undefined) =>
+  one &&
+  other &&
   Object.keys({ ...one, ...other }).find(
     (name) =>
       !equals(one[name], other[name]) && Canonical.of(one[name] ?? null)._tag === "Canonical"
   )
 
-const inFuture = <A>(run: () => A, onRead: () => void): A => {
-  // oxlint-disable-next-line eslint/no-restricted-globals -- the clock that an upgrade would read
+const withDate = <A>(nowMs: number, body: () => A): A => {
   const Actual = Date
   let isRunning = true
   // A library may keep this function.
-  const now = () => {
-    onRead()
-    return Actual.now() + (isRunning ? aheadMs : 0)
-  }
-  const Ahead = new Proxy(Actual, {
+  const now = () => (isRunning ? nowMs : Actual.now())
+  const Stopped = new Proxy(Actual, {
     apply: () => String(new Actual(now())),
     construct: (_, args, target) =>
       Reflect.construct(Actual, args.length > 0 ? args : [now()], target),
     get: (_, name) => (name === "now" ? now : Reflect.get(Actual, name))
   })
-  Reflect.set(globalThis, "Date", Ahead)
+  Reflect.set(globalThis, "Date", Stopped)
   try {
-    return run()
+    return body()
   } finally {
     isRunning = false
     Reflect.set(globalThis, "Date", Actual)
