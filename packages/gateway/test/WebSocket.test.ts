@@ -1,7 +1,8 @@
+import { Collection } from "@distri/core"
 import { Preview } from "@distri/core/database/node/DatabaseServicesV2"
 import { Watch, WatchText } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
-import { Effect, Fiber, Option, Queue, Stream } from "effect"
+import { Effect, Fiber, Option, Queue, Schema, Stream } from "effect"
 import { once } from "node:events"
 import { WebSocket } from "ws"
 import { long } from "../../harness/tags.ts"
@@ -37,6 +38,25 @@ test("the ordinary Client calls services and streams through the WebSocket", fun
   assert.deepStrictEqual(yield* Stream.runCollect(stream(Count, 2)), [1, 2])
   assert.instanceOf(yield* Effect.flip(Stream.runDrain(stream(Count, 1))), SoldOut)
   assert.strictEqual(yield* upload(Sum, Stream.range(1, 100)), 5050)
+})
+
+test("[DB77] operators see a default through the WebSocket", function* () {
+  const n = Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.succeed(10)))
+  const Counts = Collection.make("notes", { document: Schema.Struct({ _id: Schema.String, n }) })
+  const { client, connect } = yield* start({ collections: [Counts] })
+  const counts = (yield* connect()).collection(Counts)
+  for (const _id of ["plain", "revision", "key"]) {
+    const { version } = yield* client.documents.execute({
+      _tag: "AddDocument",
+      collection: "notes",
+      document: { _id }
+    })
+    const options =
+      _id === "revision" ? { ifRev: version } : _id === "key" ? { idempotencyKey: _id } : {}
+    yield* counts.update(_id, { inc: { n: 1 } }, options)
+    yield* counts.update(_id, { inc: { n: 1 } })
+    assert.equal(Option.getOrThrow(yield* counts.get(_id)).document.n, 12)
+  }
 })
 
 test("a text search is paged and followed through the WebSocket", function* () {

@@ -94,3 +94,31 @@ simulated(
       assert.deepEqual([(yield* read).n, runs], [30, 10])
     }) as never
 )
+
+simulated(
+  "[DB77] ifRev and keys hold, and a field that was just removed refuses the write",
+  () =>
+    Effect.gen(function* () {
+      const { accounts, database, read, reset } = yield* open
+      const changes = { inc: { n: 1 } }
+      const { version: ifRev } = yield* reset
+      const once = accounts.update("x", changes, { ifRev })
+      yield* once
+      assert.include(yield* Effect.flip(once), { _tag: "RevisionMismatch" })
+      assert.equal((yield* read).n, 11)
+
+      yield* reset
+      yield* Effect.replicateEffect(accounts.update("x", changes, { idempotencyKey: "a" }), 2)
+      const untyped = { _tag: "UpdateDocument", collection: "accounts", id: "x" } as const
+      yield* database.documents.execute({ ...untyped, ...changes }, { idempotencyKey: "b" })
+      yield* accounts.update("x", changes, { idempotencyKey: "b" })
+
+      const operations = [
+        { ...untyped, unset: ["n"] },
+        yield* accounts.operations.update("x", changes)
+      ]
+      const refused = yield* Effect.flip(database.documents.execute({ _tag: "Batch", operations }))
+      assert.include(refused.message, "a field with a default was just removed")
+      assert.equal((yield* read).n, 12)
+    }) as never
+)

@@ -16,7 +16,7 @@ import type { Expression, Test } from "./Expression.ts"
 import { some, type Segment } from "./Path.ts"
 
 // Read from the module once, because `test` runs for every document of a scan.
-const { entryCost, spend, stepCost } = Work
+const [entryCost, spend, stepCost] = [Work.entryCost, Work.spend, Work.stepCost]
 
 type SizedDocument = Pick<Stored, "document" | "bytes">
 

@@ -17,7 +17,11 @@ import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Orphans } from "../references/orphans.ts"
 import { getStored, pathsOf, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
-import { hasPath, pathsReadBy, tryUpdate } from "./oldValues.ts"
+import {
+  hasPath,
+  pathsReadBy,
+  tryUpdate
+} from "../../database/collection/internal/upgrades/oldValues.ts"
 import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 
 /** The steps of an attempt. Its commit validates what they read. */

@@ -14,7 +14,7 @@ import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { Read, UpdateDocument, UserOperation } from "@distri/store/command/Command"
 import { matchesMax } from "@distri/store/command/Limits"
-import { DuplicateKey, Refusal } from "@distri/store/command/Refusal"
+import { type BatchRefused, DuplicateKey, Refusal } from "@distri/store/command/Refusal"
 import type { Written } from "@distri/store/command/Result"
 import { conflict, isConflict } from "@distri/store/command/retries"
 import * as Validate from "@distri/store/command/validate"
@@ -29,7 +29,12 @@ import { refuse } from "../../../protocol/internal/refusals.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
 import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
-import { findDefaults, needsDefaults } from "../../../collection/internal/transaction/defaults.ts"
+import {
+  findDefaults,
+  guarded,
+  isGuardable,
+  needsDefaults
+} from "../../../collection/internal/transaction/defaults.ts"
 import {
   findPendingUpgrades,
   hasValidator,
@@ -127,18 +132,16 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       const lockKey = keysOf({ write })[0] ?? ""
       const stripe = Math.abs(Hash.string(lockKey)) % lockCount
       const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
-      const withDefaults = (preview: Attempts.Preview<E>) =>
-        storeDefaults(backend, writeWithIds, preview)
-      const execute = (
-        left = timeout
-      ): Effect.Effect<Written, WriteError | TransactionTimedOut | E> =>
+      const send = (sent: UserOperation, left = timeout): Sending<Written, E> =>
         hasValidator(write)
-          ? runAttempts((preview) => prepare(writeWithIds, idempotencyKey, preview), left, lock)
-          : backend.execute(writeWithIds, { idempotencyKey, timeout: left })
+          ? runAttempts((preview) => prepare(sent, idempotencyKey, preview), left, lock)
+          : backend.execute(sent, { idempotencyKey, timeout: left })
+      const store = () =>
+        runAttempts((preview) => storeDefaults(backend, writeWithIds, preview), timeout)
       return Effect.mapError(
         needsDefaults(write)
-          ? Effect.flatMap(runAttempts(withDefaults, timeout), execute)
-          : execute(),
+          ? sendWithDefaults<E>(writeWithIds, idempotencyKey, send, store)
+          : send(writeWithIds),
         (error) =>
           error instanceof TransactionTimedOut
             ? new Overloaded({ retryAfterMs: 1000, reason: "deadline" })
@@ -147,7 +150,46 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     })
 })
 
-/** Its commit only returns the time that is left. A cloud without previews gets the write as it is. */
+type Sending<A, E> = Effect.Effect<A, WriteError | TransactionTimedOut | E>
+
+/** Where it can, it tries the write first, since the fields are usually stored. A key would keep that refusal. */
+const sendWithDefaults = <E>(
+  write: UserOperation,
+  idempotencyKey: string | undefined,
+  send: (write: UserOperation, left?: Duration.Duration) => Sending<Written, E>,
+  store: () => Sending<Duration.Duration, E>
+): Sending<Written, E> => {
+  // An earlier call with this key may have had no guard.
+  const sendGuarded = (left?: Duration.Duration): Sending<Written, E> =>
+    Effect.catchIf(
+      send(guarded(write), left),
+      (error): boolean =>
+        isLanguageTooOld(error) || Predicate.isTagged(error, "IdempotencyKeyReused"),
+      () => send(write, left)
+    )
+  const afterDefaults = () =>
+    Effect.flatMap(store(), (left) =>
+      Effect.mapError(sendGuarded(left), (error) => explained(write, error))
+    )
+  return idempotencyKey === undefined && operationsOf(write).every(isGuardable)
+    ? Effect.catchIf(sendGuarded(), (error) => !!failedCondition(error), afterDefaults)
+    : afterDefaults()
+}
+
+const failedCondition = (error: unknown) =>
+  [error, (error as BatchRefused).reason].find(Predicate.isTagged("ConditionFailed"))
+
+const explained = <E>(write: UserOperation, error: E): E => {
+  const failed = failedCondition(error)
+  if (failed && !(operationsOf(write)[(error as BatchRefused).position ?? 0] as Replacement).if)
+    Object.assign(failed, { issue: "a field with a default was just removed; use a transaction" })
+  return error
+}
+
+/**
+ * Moves each `ifRev` of `write` past the revision that this causes. Its commit only returns the time that is left. A
+ * cloud without previews gets the write as it is.
+ */
 const storeDefaults = <E>(
   backend: Backend<E>,
   write: UserOperation,
@@ -155,10 +197,23 @@ const storeDefaults = <E>(
 ) => {
   const together = { concurrency: 100 }
   const find = (read: Read) => findToDelete(preview, read)
+  const store = (update: Replacement) =>
+    tryReplace(
+      () =>
+        Effect.map(backend.execute(update), (written) => {
+          for (const each of operationsOf(write) as Array<Replacement>)
+            if (
+              each.collection === update.collection &&
+              each.id === update.id &&
+              each.ifRev === update.ifRev
+            )
+              Object.assign(each, { ifRev: written.version })
+          return written
+        }),
+      update
+    )
   return Effect.forEach(operationsOf(write), (each) => findDefaults(each, find), together).pipe(
-    Effect.flatMap((all) =>
-      Effect.forEach(all.flat(), (each) => tryReplace(backend.execute, each), together)
-    ),
+    Effect.flatMap((all) => Effect.forEach(all.flat(), store, together)),
     Effect.flatMap((stored) => (stored.includes(false) ? refuse(conflict) : Effect.void)),
     Effect.catchIf(isLanguageTooOld, () => Effect.void),
     Effect.as((left: Duration.Duration) => Effect.succeed(left))

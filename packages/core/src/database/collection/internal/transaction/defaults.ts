@@ -1,11 +1,11 @@
 /**
  * Stores the defaults for decoding on which a write of a typed client depends, before that write (DB77).
  *
- * It reads only the matches that lack such a field. So the write stays as it is, and increments do not conflict.
+ * A write by id carries the condition that those fields are stored. Unlike a read, it lets increments commit without
+ * conflicts.
  */
 import * as Effect from "effect/Effect"
 import {
-  operatorNames,
   type Read,
   type SingleOperation,
   type UpdateDocument,
@@ -17,55 +17,74 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
 import { schemaAt } from "../schemaFields.ts"
 import { currentForm } from "../upgrades/currentForm.ts"
-import { fieldOf, fieldsIn } from "../upgrades/differences.ts"
+import { fieldsIn } from "../upgrades/differences.ts"
+import { hasPath, pathsReadBy } from "../upgrades/oldValues.ts"
 import { type Any, withMissing } from "../upgrades/Step.ts"
 import { hasDefault, hasDefaultInside, missing, suppliedBy } from "../upgrades/supplied.ts"
 import { operationsOf, selectionOf } from "./validators.ts"
 
 type Update = typeof UpdateDocument.Type
 
-/** A symbol, like that of a validator. Its value is the definition, and a filter for the documents to complete. */
+/** `paths` must be stored. With `isDeep`, so must the defaults inside them, which no filter can test. */
+type Mark = [definition: Any, paths: Array<string>, isDeep: boolean]
+
+/** A symbol, like that of a validator. */
 const key = Symbol()
-const markOf = (operation: object) => (operation as { [key]?: [Any, Fields] })[key]
+const markOf = (operation: object) => (operation as { [key]?: Mark })[key]
 
 /** Marks `operation` if its effect depends on the old value of a field that has a default. */
 export const markDefaults = <O extends UserOperation>(definition: Any, operation: O): O => {
   if (!suppliedBy(definition)?.hasDefaults) return operation
   const update = operation as Update
-  const has = (test: typeof hasDefault, path: string) => {
+  const has = (test: typeof hasDefault) => (path: string) => {
     const field = schemaAt(definition.document.ast, path)
     return field !== undefined && test(field.ast)
   }
-  const lacking = (path: string, isShallow?: boolean) => {
-    if (!path || !has(hasDefault, fieldOf(path))) return []
-    return !isShallow && has(hasDefaultInside, path) ? {} : missing(path)
-  }
-  const $or = [...operatorNames, "if" as const].flatMap((name) =>
-    (name === "if" ? fieldsIn : name === "unset" ? Object.values : Object.keys)(
-      update[name] ?? {}
-    ).flatMap((path) =>
-      // `set`, `unset` and `setOnInsert` depend only on the object around their field.
-      name.includes("set") ? lacking(String(path).replace(/\.?[^.]*$/, ""), true) : lacking(path)
-    )
-  )
-  return $or.length === 0 ? operation : { ...operation, [key]: [definition, { $or }] }
+  const tested = fieldsIn(update.if)
+  const paths = [...tested, ...pathsReadBy(update)]
+    .flatMap((path) => path.split(".").map((_, at) => path.split(".", at + 1).join(".")))
+    .filter(has(hasDefault))
+  const whole = Object.keys({
+    ...update.push,
+    ...update.addToSet,
+    ...update.pull,
+    ...update.rename
+  })
+  const isDeep = [...tested, ...whole].some(has(hasDefaultInside))
+  return paths.length === 0
+    ? operation
+    : { ...operation, [key]: [definition, [...new Set(paths)], isDeep] }
+}
+
+/** Whether `guarded` notices every default that `operation` needs. */
+export const isGuardable = (operation: SingleOperation): boolean =>
+  !markOf(operation) || ("id" in operation && !markOf(operation)![2])
+
+/** Fails with `ConditionFailed` where it would miss a default. */
+export const guarded = <O extends UserOperation>(write: O): O => {
+  if (write._tag === "Batch") return { ...write, operations: write.operations.map(guarded) }
+  const $nor = "id" in write && markOf(write)?.[1].map(missing)
+  return $nor ? { ...write, if: { $and: [(write as Update).if ?? {}, { $nor }] } } : write
 }
 
 export const needsDefaults = (write: UserOperation): boolean => operationsOf(write).some(markOf)
 
-/** The updates that have to come before `operation`. Each has the revision that it has read. */
+/** The updates that have to come before `operation`. Each has the revision that it has read. May unmark `operation`. */
 export const findDefaults = Effect.fnUntraced(function* <E>(
   operation: SingleOperation,
   find: (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
 ) {
-  const [definition, lacking] = markOf(operation) ?? []
+  const [definition, paths, isDeep] = markOf(operation) ?? []
   const updates: Array<Update> = []
   if (definition === undefined) return updates
   const read = selectionOf(operation)
-  const $and = [read.filter["$and"] ?? [], lacking!].flat()
+  const $and = [read.filter["$and"] ?? [], isDeep ? {} : { $or: paths!.map(missing) }].flat()
   for (const found of yield* find({ ...read, filter: { ...read.filter, $and } })) {
     const { document, rev: ifRev } = found
     const replace = yield* currentForm(definition, found)
+    // Reads show no default there either, as in an invalid document, so the condition could never hold.
+    if ("id" in operation && !paths!.every((path) => hasPath(replace, path)))
+      Reflect.deleteProperty(operation, key)
     if (replace === document) continue
     // A gateway hides fields, which a replacement would remove.
     const changes = equals(withMissing(document, replace), replace)
