@@ -74,6 +74,8 @@ it.live.each([false, true])("[DB65] the commands add what is missing (by builds:
       yield* succeed(command.replace(/^distri /, "").replaceAll("'", ""))
     assert.isEmpty(missingIndexes!.now())
     assert.strictEqual((yield* documents.describe!("items"))?.documentsMax, 9)
+    yield* succeed("db index items --expires=")
+    assert.hasAllKeys(yield* documents.describe!("items"), ["indexes", "documentsMax"])
   })
 )
 

@@ -24,7 +24,7 @@ export const index = Command.make(
     expires: textFlag(
       "expires",
       "FIELD",
-      "Deletes each document once the date in this field has passed, also those that are stored"
+      "Deletes each document once the date in this field has passed, also those that are stored. '' ends that"
     ),
     cancel: booleanFlag("cancel", "Cancels the build of the collection, or dismisses a failed one")
   },
@@ -145,7 +145,8 @@ const setExpiry = Effect.fnUntraced(function* (collection: string, expires: stri
   const running = yield* buildOf(collection)
   // The same command again joins its own build.
   if (running?.expires !== expires || running.indexes.length > 0) yield* noteCancelled(running)
-  yield* build({ _tag: "AlterCollection", collection, ...definition, expires })
+  const { expires: _, ...rest } = definition
+  yield* build({ _tag: "AlterCollection", collection, ...rest, ...(expires !== "" && { expires }) })
 })
 
 const drop = Effect.fnUntraced(function* (collection: string, name: string) {

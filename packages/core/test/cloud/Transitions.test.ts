@@ -9,6 +9,7 @@ import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
 import { doc } from "../database/releases.ts"
 import { bodyOf, type Cloud, test } from "../functions/mutations.ts"
+import { run } from "../functions/referring.ts"
 
 const { Date: Time, String: Text } = Schema
 
@@ -60,6 +61,7 @@ for (const name of ["mail", "email"])
       yield* add(Old, "a")
       yield* deploy(New)
       assert.deepEqual(yield* add(New, "bcca"), [true, true, false, false])
+      yield* client.collection(New).count()
       yield* Effect.all([add(Old, "x", 3), add(New, "y", 3)])
       yield* Effect.sleep("2 seconds")
       assert.equal(yield* count, 5)
@@ -81,6 +83,26 @@ for (const name of ["mail", "email"])
       assert.notMatch(takeLog(), /could not be created|distri db index|cannot go on/)
     },
     { collections: [Old], size: 3 }
+  )
+
+const Slim = Collection.make("invites", { document: doc({ org: Text }) })
+
+for (const isOptional of [false, true])
+  test(
+    `[DB78] a node names the index and the expiry of a removed field that ${isOptional ? "a document lacks" : "all documents have"}`,
+    function* (cloud) {
+      const add = (definition: Collection.Any, org: string) =>
+        run(cloud, db(definition).add({ org, mail: "m", until: date(8e12) } as never))
+      yield* add(isOptional ? Slim : Old, "a")
+      yield* cloud.start(7402, { collections: [Slim], migrateAfter: "1 hour" })
+      const [log, command] = [cloud.takeLog(), "distri db index invites --drop mail"]
+      assert.include(log, command)
+      assert.include(log, "distri db index invites --expires ''")
+      assert.deepEqual([yield* add(Slim, "b"), yield* add(Old, "b")], ["done", "done"])
+      assert.include(yield* add(Slim, "b"), isOptional ? command : "done")
+      assert.notEqual(yield* add(Old, "b"), "done")
+    },
+    { collections: [Old] }
   )
 
 const Orgs = Collection.make("orgs", { document: doc({}) })

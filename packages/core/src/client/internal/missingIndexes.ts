@@ -6,7 +6,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import type { OnUse } from "../../database/collection/internal/uses.ts"
-import type { Documents } from "../../database/protocol/Documents.ts"
+import type { Description, Documents } from "../../database/protocol/Documents.ts"
 import {
   type Declared,
   declaredBy,
@@ -22,6 +22,19 @@ const checkEveryNanos = 60_000_000_000n
 /** Equal definitions share their checks, because a program may make them over and over. */
 const keyOf = memoize((definition: Declared) => JSON.stringify(declaredBy(definition) ?? null))
 
+/** The nodes are moving an index or the expiry to another field, and name what is missing themselves (DB78). */
+const isInterim = (stored: Description, { indexes }: Declared) =>
+  stored.indexes.some(
+    ({ keys, name }) =>
+      name.startsWith("distri--next-") ||
+      indexes.some(
+        (index) =>
+          index.name === name &&
+          `${keys}` !== `${index.keys}` &&
+          `${keys}`.replaceAll(".$sparse", "") === `${index.keys}`
+      )
+  )
+
 export const makeOnUse = Effect.fnUntraced(function* (
   call: Call,
   { builds, describe }: Pick<Documents<CallError>, "builds" | "describe">
@@ -35,7 +48,7 @@ export const makeOnUse = Effect.fnUntraced(function* (
 
   const find = Effect.fnUntraced(function* (declared: Declared) {
     const compare = Effect.map(describe!(declared.collection), (stored) =>
-      stored === undefined ? [] : missingIn(stored, declared)
+      stored === undefined || isInterim(stored, declared) ? [] : missingIn(stored, declared)
     )
     if ((yield* compare).length === 0) return []
     const build = (yield* builds!())?.find(({ collection }) => collection === declared.collection)

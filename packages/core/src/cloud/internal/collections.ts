@@ -1,4 +1,5 @@
 /** Creates the collections that a node declares (see `CloudNodeOptions.collections`) before it is ready. */
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
@@ -6,6 +7,7 @@ import type * as Collection from "../../database/collection/Collection.ts"
 import { uniqueOnSupplied } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { createDeclared } from "../../database/node/internal/createDeclared.ts"
+import { handleRemovedFields } from "../../database/node/internal/removedFields.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
 import { CurrentStart, describeStep, type Step } from "../../StartProgress.ts"
@@ -23,7 +25,8 @@ const createTimeout = "30 seconds"
  */
 export const createCollections = Effect.fnUntraced(function* (
   declared: ReadonlyArray<Collection.Any>,
-  hasCaughtUp: boolean
+  hasCaughtUp: boolean,
+  migrateAfter: Duration.Input | false = false
 ) {
   // Start creating the deny list before clients can use up the limit on collections. Only a transport that
   // authenticates (`isProven`) gives clients names that could be denied.
@@ -31,7 +34,7 @@ export const createCollections = Effect.fnUntraced(function* (
   // A JavaScript caller may pass a single collection, which is a class, instead of an array.
   const collections = [declared, ...NodePart.provided().map((part) => part.collections)].flat()
   if (collections.length === 0) return
-  const creation = yield* ensure(collections)
+  const creation = yield* ensure(collections, migrateAfter === false ? [] : [declared].flat())
   if (!hasCaughtUp) return
   const stage = creationStage((yield* RawDatabase).documents)
   ;(yield* CurrentStart).stage = stage
@@ -57,8 +60,14 @@ const creationStage = (documents: Documents): Effect.Effect<Step> =>
     })
   )
 
-/** Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. */
-export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Collection.Any>) {
+/**
+ * Forks a fiber that creates missing collections and indexes. Retries transient errors, and logs others. This node
+ * changes the stored definitions of `managed` by itself.
+ */
+export const ensure = Effect.fnUntraced(function* (
+  collections: ReadonlyArray<Collection.Any>,
+  managed: ReadonlyArray<Collection.Any> = []
+) {
   const { documents, host, missingIndexes } = yield* RawDatabase
   return yield* Effect.forEach(
     collections,
@@ -70,6 +79,10 @@ export const ensure = Effect.fnUntraced(function* (collections: ReadonlyArray<Co
           () => createAfterMigration(documents, host!, collection)
         ),
         Effect.catch(logFailure(collection)),
+        (creation) =>
+          host && managed.includes(collection)
+            ? Effect.andThen(creation, handleRemovedFields(documents, host.current, collection))
+            : creation,
         // From now on, also if an operator drops an index.
         Effect.map(() => missingIndexes?.onUse(collection)),
         Effect.catchDefect((defect) =>

@@ -79,7 +79,7 @@ export const startNode = Effect.fnUntraced(function* (
   const prepare = Effect.gen(function* () {
     const hasCaughtUp = yield* catchUp
     yield* awaitDenyList
-    yield* createCollections(options.collections ?? [], hasCaughtUp)
+    yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
   })
   yield* Effect.raceAllFirst([prepare, halt.stopped, names.conflict, names.unsupported])
   // A name conflict that appears later halts the node.

@@ -45,6 +45,7 @@ import {
 } from "../../database/collection/internal/transaction/validators.ts"
 import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
+import { explainIndex } from "../../database/node/internal/removedFields.ts"
 import { DbRead } from "../DbRead.ts"
 import { type DbError, type DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Returned } from "../dbWrites.ts"
@@ -180,19 +181,20 @@ export class Attempt extends DraftReader {
     // An update has to read its document, to tell which files are new there.
     const readsMatches =
       "filter" in operation || validatorOf(operation) || (hasFiles && "id" in operation)
-    const trying = readsMatches ? this.tryOnMatches(request, hooks) : this.tryUnread(operation)
+    const trying = readsMatches ? this.tryOnMatches(request, hooks) : this.tryUnread(request)
     return Effect.flatMapEager(trying, (tried) =>
       hooks ? this.publishChecked(request, hooks, tried) : this.publish(tried)
     )
   }
 
-  private tryUnread(operation: DbOperation): Effect.Effect<Tried, DbError> {
+  private tryUnread(request: WriteRequest): Effect.Effect<Tried, DbError> {
+    const { operation } = request
     const singles = singlesOf(operation)
     const work = applyToCopy(this.draft, operation)
     const applied =
       singles.length > batchMax ? this.run(work) : this.runOn(singles[0]?.collection ?? "", work)
     return Effect.flatMapEager(applied, ({ draft, result }) => {
-      if (result._tag !== "Written") return this.refuse(operation, result)
+      if (result._tag !== "Written") return this.refuse(request, result)
       const writes = singles.map((single) => ({ operation: single }))
       return Effect.succeed({ draft, writes, written: { id: result.id } })
     })
@@ -212,7 +214,7 @@ export class Attempt extends DraftReader {
       const { draft, result } = isCut
         ? yield* this.run(applyToCopy({ ...this.draft, isLarge: true }, operation))
         : plain
-      if (result._tag !== "Written") return yield* this.refuse(operation, result)
+      if (result._tag !== "Written") return yield* this.refuse(request, result)
       const validator = validatorOf(operation)
       for (const change of draft.changes)
         if (validator !== undefined && change.kind !== "dropped" && change.after !== undefined)
@@ -253,13 +255,20 @@ export class Attempt extends DraftReader {
   }
 
   /** Fails a write, and reads the documents that made it fail. Matches of a filter have been read. */
-  private refuse(operation: DbOperation, refused: Refused): Effect.Effect<never, DbError> {
+  private refuse(
+    { definition, operation }: WriteRequest,
+    refused: Refused
+  ): Effect.Effect<never, DbError> {
     const error = errorOf(refused)
     if (!isDbError(error)) return this.abort(Limits.withCure(this.meter.name, error))
     const tried = refused._tag === "BatchRefused" ? refused.position + 1 : 1
     const singles = singlesOf(operation).slice(0, tried)
     const ids = new Set(singles.flatMap(idsOf))
-    if (error._tag === "DuplicateKey") ids.add(error.id)
+    if (error._tag === "DuplicateKey") {
+      ids.add(error.id)
+      const cause = explainIndex(this.draft.state, definition, error.index)
+      if (cause) Object.defineProperty(error, "message", { value: `${error.message}; ${cause}` })
+    }
     const { collection } = singles[0]!
     return Effect.andThen(
       Effect.forEach(ids, (id) => this.get(collection, id)),

@@ -20,14 +20,15 @@ import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { equals } from "@distri/store/value/Compare"
 import type { DocumentSchema } from "../../collection/Collection.ts"
-import { schemaAt } from "../../collection/internal/schemaFields.ts"
+import { declaredFieldsOf, schemaAt } from "../../collection/internal/schemaFields.ts"
+import { fieldOf } from "../../collection/internal/upgrades/differences.ts"
 import { type Any, stepOf } from "../../collection/internal/upgrades/Step.ts"
 import type { Description } from "../../protocol/Documents.ts"
 
-type Index = Description["indexes"][number]
+export type Index = Description["indexes"][number]
 
 /** Begins the name of an index that only the interim definition has. */
-const prefix = "distri--next-"
+export const prefix = "distri--next-"
 const nameMaxLength = 64
 
 export const storedIn = ({ collections }: State, { collection }: Any): Description | undefined => {
@@ -37,7 +38,7 @@ export const storedIn = ({ collections }: State, { collection }: Any): Descripti
   return { ...options, indexes }
 }
 
-const pathOf = (key: string) => key.split(".$", 1)[0]!
+export const pathOf = (key: string) => key.split(".$", 1)[0]!
 
 const declares = ({ ast }: DocumentSchema, key: string) => schemaAt(ast, pathOf(key)) !== undefined
 
@@ -52,8 +53,19 @@ export const isRetired = (definition: Any, key: string): boolean =>
   definition.expires !== key &&
   !definition.indexes.some(({ keys }) => keys.map(pathOf).includes(pathOf(key)))
 
+/** Nothing in the definition names its top-level field. */
+export const isUnknown = (definition: Any, key: string): boolean => {
+  const { document, expires = "_id", indexes } = definition
+  const field = fieldOf(key)
+  return (
+    declaredFieldsOf(document.ast) !== undefined &&
+    ![document, ...earlierSchemasOf(definition)].some((schema) => declares(schema, field)) &&
+    ![expires, ...indexes.flatMap(({ keys }) => keys)].map(fieldOf).includes(field)
+  )
+}
+
 /** A unique index that exempts the documents without those of its paths that `mayLack` selects. */
-const sparse = (index: Index, mayLack: (key: string) => boolean): Index => {
+export const sparse = (index: Index, mayLack: (key: string) => boolean): Index => {
   const lacking = index.keys.filter(mayLack)
   // The store exempts a document that lacks all paths.
   if (!index.unique || index.keys.length === 1 || lacking.length === 0 || lacking.some(isSparse))
