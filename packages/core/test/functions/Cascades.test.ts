@@ -106,6 +106,20 @@ test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   assert.equal(yield* look(cloud, bodyOf(comments.count())), 0)
   yield* becomes(cloud, "comments", "")
   assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
+  assert.notInclude(cloud.takeLog(), "was added again")
+})
+
+long(test)("[RF9] a reuse that no check has prevented is reported", function* (cloud) {
+  yield* fill(cloud)
+  const { node } = yield* cloud.start(7402)
+  const client = yield* startClient([7402])
+  for (const step of [orgs.delete("a"), orgs.add({ _id: "a" })])
+    yield* client.call(Run, cloud.payloadOf(bodyOf(step)), { node: node.address })
+  const log = yield* Effect.repeat(Effect.delay(Effect.sync(cloud.takeLog), 100), {
+    until: (lines) => lines.includes("added again"),
+    times: 100
+  })
+  assert.include(log, `"a" of "orgs" was added again before the cascade`)
 })
 
 test("[RF9] an upsert does not call off a cascade that begins during its mutation", function* (cloud) {

@@ -7,6 +7,7 @@ import { findUnstableDefaults } from "../../../database/collection/internal/upgr
 import { suppliedBy } from "../../../database/collection/internal/upgrades/supplied.ts"
 import type { References } from "../../../database/node/internal/references.ts"
 import * as Gate from "../../../functions/references/gate.ts"
+import { reportInherited } from "../../../functions/references/inherited.ts"
 import { settleAbandoned } from "../../../functions/references/notices.ts"
 import { adopt } from "../../../functions/references/strays.ts"
 import { sweep } from "../../../functions/references/sweep.ts"
@@ -73,6 +74,7 @@ const start = Effect.fnUntraced(function* (
   if (listed.some(({ declaredReferences }) => declaredReferences?.length)) {
     host.installCascadeGate?.(yield* Gate.make(host))
     yield* fork(settleAbandoned(host))
+    yield* fork(Effect.andThen(caughtUp, reportInherited(host)))
     yield* fork(Effect.andThen(caughtUp, adopt(host)))
   }
   for (const definition of changing)
