@@ -82,7 +82,7 @@ for (const name of ["mail", "email"])
       assert.equal(yield* count, 5)
       assert.notMatch(takeLog(), /could not be created|distri db index|cannot go on/)
     },
-    { collections: [Old], size: 3 }
+    { collections: [Old], size: 2 }
   )
 
 const Slim = Collection.make("invites", { document: doc({ org: Text }) })
