@@ -175,10 +175,8 @@ const edit = Effect.fnUntraced(function* (
   // Only the log has the cause of a defect.
   const error = [Cause.squash(exit.cause), ...log.slice(logged)].join("\n")
   yield* observe(run, `a rejection has changed documents\n${error}`)
-  if (
-    verdict.reasons.some((reason) => messages[reason].test(error)) ||
-    isAmbiguous(run, step, error)
-  )
+  const explanations = verdict.reasons.concat(verdict.excuses ?? [])
+  if (explanations.some((reason) => messages[reason].test(error)) || isAmbiguous(run, step, error))
     return count(run, step, "rejected")
 
   if (mayDefer && /distri migrate/.test(error)) yield* succeed(cloud, "migrate")

@@ -59,6 +59,8 @@ export type Reason =
 /** A rejection may name any of `reasons`. If there are none, the write must succeed. */
 export interface Verdict {
   readonly reasons: ReadonlyArray<Reason>
+  /** A rejection may also name these, although the write is valid. */
+  readonly excuses?: ReadonlyArray<Reason>
   readonly data: Data
   readonly result?: unknown
 }
@@ -233,8 +235,17 @@ export const restore = (release: Release, data: Data, backup: Data, how: Restore
   const { reasons } = put(release, [], dropped.data)
   const absent = !backup.some(isMatch)
   const lossy = backup.some(({ _id }) => find(whole, _id) && !find(dropped.data, _id))
+  // A document that has to be dropped last still has its unique key.
+  const duplicate =
+    put(release, whole, []).reasons.length > 0 &&
+    data.some(
+      (each) =>
+        find(written, each._id) &&
+        [...parentsOf(each), ...idsAt(each, "hard")].some((id) => !find(dropped.data, id))
+    )
   return {
     data: dropped.data,
+    excuses: those({ duplicate }),
     reasons: [...dropped.reasons, ...reasons, ...those({ absent, lossy })]
   }
 }
