@@ -40,6 +40,7 @@ interface Options extends ComputeOnly.Options {
   readonly data?: string | undefined
   readonly drainTimeout?: Duration.Input
   readonly leaveOnStop?: boolean | undefined
+  readonly migrateAfter?: Duration.Input | false | undefined
 }
 
 /** Returns the `CloudNode` service once the node is ready. Closing the scope drains the node. */
