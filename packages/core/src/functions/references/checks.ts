@@ -92,7 +92,9 @@ const requireAll = Effect.fnUntraced(function* (
     const exists =
       target !== undefined &&
       !(orphans.concern(to) && (yield* orphans.isGone(edge, id))) &&
-      (visible === undefined || visible.has(yield* upgraded(to, target)))
+      (visible === undefined ||
+        // The rule may depend on a field that a cascade has yet to clear.
+        visible.has(yield* upgraded(to, (yield* orphans.correct(to, target)) ?? target)))
     if (exists) continue
     // A cascade that is under way would delete what a restore has just written.
     if ((yield* IsAwaited)(to.collection, id) && !(yield* orphans.isGone(edge, id))) continue

@@ -11,6 +11,8 @@ import type { Batch, Read, SingleOperation } from "@distri/store/command/Command
 import { batchMax, pageMax } from "@distri/store/command/Limits"
 import { isConflict } from "@distri/store/command/retries"
 import * as Tree from "@distri/store/tree/Tree"
+import { declaredFieldsOf } from "../../database/collection/internal/schemaFields.ts"
+import { stepOf } from "../../database/collection/internal/upgrades/Step.ts"
 import type { Edge } from "../../database/node/internal/references.ts"
 import { leaderTask } from "../../log/leaderTask.ts"
 import { getStored, noCorrection, scan, type Source, sourceOf } from "../stored/scan.ts"
@@ -63,14 +65,27 @@ export const isOvertaken = (error: object): boolean =>
   isConflict(Object(error)) ||
   ["RevisionMismatch", "DocumentNotFound"].includes(Object(error).reason?._tag)
 
+/** Those that only the schema of an upgrade has. A reference in one is of an earlier release, not of a later one. */
+const formerFields = ({ from: { collection, document, upgrades = [] } }: Edge) =>
+  upgrades
+    .flatMap((upgrade) => [
+      ...(declaredFieldsOf((stepOf(upgrade)?.from ?? document).ast)?.keys() ?? [])
+    ])
+    .filter((field) => declaredFieldsOf(document.ast)?.has(field) === false)
+    .map((field) => `${collection}.${field}`)
+
 /** In a rolling deploy, the leader may lack a reference that a newer node has. If it lasts, that one was removed. */
 const makeIsReady = (host: Host) => {
-  const known = new Set(host.references.edges.map(Storage.nameOf))
+  const { edges } = host.references
+  const known = new Set(edges.map(Storage.nameOf))
+  const former = edges.flatMap(formerFields)
+  const isKnown = (name: string) =>
+    known.has(name) || former.some((field) => `${name}.`.startsWith(`${field}.`))
   let sinceMs: number | undefined
   return Effect.suspend(() => getStored(sourceOf(host), own, Storage.markerId)).pipe(
     Effect.map((marker) => {
       const needed = (marker?.document["references"] ?? []) as ReadonlyArray<string>
-      sinceMs = needed.every((name) => known.has(name)) ? undefined : (sinceMs ?? host.elapsedMs())
+      sinceMs = needed.every(isKnown) ? undefined : (sinceMs ?? host.elapsedMs())
       return sinceMs === undefined || host.elapsedMs() - sinceMs > Storage.deployMaxMs
     }),
     Effect.catchDefect(() => Effect.succeed(false))
