@@ -75,6 +75,7 @@ export const follow = Effect.fnUntraced(function* (
   })).filter(({ ids }) => ids.length > 0)
   return {
     consequences,
+    isDeleted: (collection: string, id: string) => deleted.has(nameOf(collection, id)),
     mustWait: (collection: string, id: string) => waiting.has(nameOf(collection, id))
   }
 }, Effect.scoped)

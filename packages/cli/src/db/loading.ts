@@ -7,6 +7,7 @@ import { batchMax } from "@distri/store/command/Limits"
 import {
   BatchRefused,
   DocumentNotFound,
+  DuplicateKey,
   InvalidDocument,
   OperationRefusal
 } from "@distri/store/command/Refusal"
@@ -29,6 +30,17 @@ interface Item {
 export interface Input {
   readonly name: string
   readonly items: Stream.Stream<Item, UserError>
+  /** Whether the command deletes that stored document before the load. */
+  readonly isDropped?: (id: string) => boolean
+}
+
+/** The document `claimant` needs a unique key of the document `id`, which the dry run may have written. */
+interface Clash {
+  readonly id: string
+  readonly index: string
+  readonly isWritten: boolean
+  readonly claimant: unknown
+  readonly subject: string
 }
 
 type How = Pick<Load, "onConflict" | "origin">
@@ -43,7 +55,7 @@ export const prepare = Effect.fnUntraced(function* (
   const inputs = all.filter(({ name }) => checked.has(name))
   /** By collection and id: the first document that refers to a missing one. */
   const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
-  for (const input of inputs) yield* dryRun(input, how, needed)
+  for (const input of inputs) yield* refuseClashes(input, yield* dryRun(input, how, needed))
   for (const { items, name: collection } of inputs) {
     const missing = needed.get(collection)!
     yield* Stream.runForEachWhile(items, ({ document }) => {
@@ -70,6 +82,7 @@ const dryRun = Effect.fnUntraced(function* (
   const subjectOf = ({ document, line }: Item) =>
     line === undefined ? `"${document["_id"]}" of ${collection}` : `line ${line}`
   const load = { _tag: "Load", collection, awaited: [...needed.keys()], ...how } as const
+  const found: Array<Clash> = []
   const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
     const sending = send(client, { ...load, operations: batch.map(operationOf) }, true)
     const replies = yield* Effect.catchTag(sending, "EditRefused", ({ position, reason }) => {
@@ -80,6 +93,15 @@ const dryRun = Effect.fnUntraced(function* (
       const advice = isTaken ? "; choose --on-conflict keep or replace" : ""
       return failCommand(explainRefusal(reason, subject, "does") + advice)
     })
+    const ids = batch.map(({ document }) => document["_id"])
+    for (const { clashes, start } of replies) {
+      const skipped = new Set<unknown>(clashes.map(({ position }) => ids[start + position]))
+      for (const { id, index, position } of clashes) {
+        const at = start + position
+        const isWritten = !skipped.has(id) && ids.slice(start, at).includes(id)
+        found.push({ id, index, isWritten, claimant: ids[at], subject: subjectOf(batch[at]!) })
+      }
+    }
     for (const { absent, start } of replies)
       for (const { collection: target, id, position } of absent)
         if (needed.get(target)?.has(id) === false)
@@ -91,6 +113,29 @@ const dryRun = Effect.fnUntraced(function* (
       check
     )
   )
+  return found
+})
+
+/** A key becomes free only if the command deletes its holder, or has another version of either document. */
+const refuseClashes = Effect.fnUntraced(function* (
+  { isDropped, items, name: collection }: Input,
+  clashes: ReadonlyArray<Clash>
+) {
+  if (clashes.length === 0) return
+  const versions = new Map(
+    clashes.flatMap(({ claimant, id }) => [claimant, id]).map((id) => [id, 0])
+  )
+  yield* Stream.runForEach(items, ({ document: { _id } }) =>
+    Effect.succeed(
+      _id !== undefined && versions.has(_id) && versions.set(_id, versions.get(_id)! + 1)
+    )
+  )
+  for (const { claimant, id, index, isWritten, subject } of clashes) {
+    if (isDropped?.(id) || versions.get(claimant)! > 1 || versions.get(id)! > Number(isWritten))
+      continue
+    const refusal = explainRefusal(new DuplicateKey({ collection, id, index }), subject, "does")
+    yield* failCommand(`${refusal}; change or delete "${id}"`)
+  }
 })
 
 /** A refusal has a `position` only if the whole batch may be sent again. */

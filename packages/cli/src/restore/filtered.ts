@@ -75,7 +75,7 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
-  const { consequences, mustWait } = yield* Deletions.follow(
+  const { consequences, isDeleted, mustWait } = yield* Deletions.follow(
     checked,
     concerned.map(({ remove, source }) => ({ collection: source.name, ids: [...remove] })),
     (name, id) => concerned.some(({ replace, source }) => source.name === name && replace.has(id))
@@ -83,7 +83,11 @@ export const restore = Effect.fnUntraced(function* (
   const total = yield* show(concerned, consequences)
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
-  const load = yield* prepareLoad(checked, concerned)
+  const load = yield* prepareLoad(
+    checked,
+    concerned,
+    (name, id) => isDeleted(name, id) && !mustWait(name, id)
+  )
   if (!options.yes)
     return yield* failCommand(`this would change ${plural(total, "document")}; confirm with --yes`)
   yield* announce(`restores ${plural(total, "document")}`)
@@ -219,7 +223,11 @@ const withoutDangling = ({ dangling }: Changes, document: Document) =>
 type OnProgress = (documents: number) => Effect.Effect<void>
 
 /** Tries the adds and replacements, and returns the function that writes them. */
-const prepareLoad = Effect.fnUntraced(function* (checked: Checked, all: ReadonlyArray<Changes>) {
+const prepareLoad = Effect.fnUntraced(function* (
+  checked: Checked,
+  all: ReadonlyArray<Changes>,
+  isDropped: (collection: string, id: string) => boolean
+) {
   const { documents } = yield* Client
   const collections = all
     .filter(({ missing, replace }) => missing.size + replace.size > 0)
@@ -235,7 +243,7 @@ const prepareLoad = Effect.fnUntraced(function* (checked: Checked, all: Readonly
     "BackupError",
     ({ issue }) => failCommand(issue)
   )
-  const target = yield* Whole.prepare(checked, collections, "replace")
+  const target = yield* Whole.prepare(checked, collections, "replace", isDropped)
   const sources = collections.map(Whole.withFilesChecked)
   return (onProgress: OnProgress) =>
     Backup.restore(target, sources, { onConflict: "replace", onProgress }).pipe(

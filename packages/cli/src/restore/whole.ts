@@ -43,15 +43,21 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
   if (!options.restoreAccess) yield* refuseAccess(checked, sources, onConflict === "keep")
   if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
   yield* Backup.checkFiles(documents, sources, onConflict === "keep")
-  const target = yield* prepare(checked, sources, drop ? "replace" : onConflict)
+  const target = yield* prepare(checked, sources, drop ? "replace" : onConflict, () => drop)
   return yield* Backup.restore(target, sources.map(withFilesChecked), loading)
 }, Effect.scoped)
 
-export const prepare = (checked: Checked, all: Sources, onConflict: "fail" | "keep" | "replace") =>
+export const prepare = (
+  checked: Checked,
+  all: Sources,
+  onConflict: "fail" | "keep" | "replace",
+  isDropped: (collection: string, id: string) => boolean
+) =>
   Loading.prepare(
     checked,
     all.map(({ documents, name }) => ({
       name,
+      isDropped: (id) => isDropped(name, id),
       items: Stream.map(documents, (document) => ({ document }))
     })),
     { origin: "backup", onConflict }

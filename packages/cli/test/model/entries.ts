@@ -117,7 +117,7 @@ const toCsv = (documents: Data) => {
   return [columns, ...documents.map((each) => columns.map((key) => toCell(each[key])))].join("\n")
 }
 
-export const rowsOf = (stdout: string): Array<Fields> =>
+const rowsOf = (stdout: string): Array<Fields> =>
   stdout
     .split("\n")
     .filter(Boolean)

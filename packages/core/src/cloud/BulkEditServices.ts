@@ -59,7 +59,11 @@ const Absent = Schema.Struct({
 })
 export type Absent = typeof Absent.Type
 
-/** Runs a `BulkEdit` as one mutation. A dry run discards the writes, and is the only one that lists `absent`. */
+/** The replacement at `position` needs a key of the unique `index` that the document `id` has. */
+const Clash = Schema.Struct({ index: Schema.String, id: Schema.String, position: Schema.Natural })
+export type Clash = typeof Clash.Type
+
+/** Runs a `BulkEdit` as one mutation. A dry run discards the writes, and is the only one that lists `absent` and `clashes`. */
 export class EditDocuments extends Service.make("distri/EditDocuments", {
   callers: requireCloudKey,
   repeat: "keyed",
@@ -67,7 +71,8 @@ export class EditDocuments extends Service.make("distri/EditDocuments", {
   success: Schema.Struct({
     matched: Schema.Natural,
     modified: Schema.Natural,
-    absent: Schema.Array(Absent)
+    absent: Schema.Array(Absent),
+    clashes: Schema.Array(Clash)
   }),
   error: EditRefused
 }) {}

@@ -105,9 +105,10 @@ const run = Effect.fnUntraced(function* (
 ) {
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
-  const trace: Trace = { place: {}, absent: [] }
+  const trace: Trace = { place: {}, absent: [], clashes: [] }
   const writing = Effect.gen(function* () {
     trace.place = {}
+    trace.clashes = []
     if (edit._tag !== "Load") return yield* editMatches(definition, edit)
     return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))
       ? { matched: 0, modified: edit.operations.length }
@@ -133,5 +134,5 @@ const run = Effect.fnUntraced(function* (
   )
   const outcome = Schema.decodeSync(Outcome)(text)
   if (outcome instanceof EditRefused) return yield* outcome
-  return { ...outcome, absent: isDryRun ? trace.absent : [] }
+  return { ...outcome, absent: isDryRun ? trace.absent : [], clashes: trace.clashes }
 })

@@ -8,13 +8,14 @@ import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"
 import { IsAwaited } from "../../../functions/references/awaited.ts"
-import type { Absent, Load } from "../../BulkEditServices.ts"
+import type { Absent, Clash, Load } from "../../BulkEditServices.ts"
 import { editOne, toAdd } from "./operatorWrites.ts"
 
 /** What the last run of a block has met. The stored outcome has no room for it. */
 export interface Trace {
   place: { readonly position?: number }
   absent: Array<Absent>
+  clashes: Array<Clash>
 }
 
 /**
@@ -69,12 +70,14 @@ export const writeEach = Effect.fnUntraced(function* (
         trace.absent.push({ collection, id, position })
         return awaited.includes(collection)
       }),
-      Effect.catchTag("DuplicateKey", (error) =>
+      Effect.catchTag("DuplicateKey", (error) => {
+        const { id, index } = error
         // `bulkLoad` skips such a document, or looks for an order in which its key is free.
-        isDryRun && (onConflict === "replace" || (onConflict === "keep" && error.index === "_id"))
-          ? Effect.succeed({ matched: 0, modified: 0 })
-          : Effect.fail(error)
-      )
+        const mayPass = onConflict === "replace" || (onConflict === "keep" && index === "_id")
+        if (!isDryRun || !mayPass) return Effect.fail(error)
+        if (index !== "_id") trace.clashes.push({ id, index, position })
+        return Effect.succeed({ matched: 0, modified: 0 })
+      })
     )
     counts.matched += matched
     counts.modified += modified
