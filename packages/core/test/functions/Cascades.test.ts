@@ -1,11 +1,15 @@
 /** Cascades beside other writes, and those that no mutation begins. */
 import { assert } from "@effect/vitest"
 import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import type { State } from "@distri/store/state/State"
 import { long } from "../../../harness/tags.ts"
 import { address, Services, startClient } from "../../../harness/cloud.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
+import * as Host from "../../src/functions/Host.ts"
+import * as Gate from "../../src/functions/references/gate.ts"
 import { Notices } from "../../src/functions/references/notices.ts"
 import { bulkLoad, CloudNode, Collection, db } from "../../src/index.ts"
+import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { bodyOf, type Cloud, look, once, Run } from "./mutations.ts"
 import {
   collections,
@@ -63,6 +67,25 @@ long(test)(
     assert.deepEqual(order, ["a", "deleted", "updated", "b", "expired"])
   }
 )
+
+long(test)("[RF7] a leader that is still applying its log records an expiry", function* (cloud) {
+  const options = { listen: address(7402), seeds: [address(7401)], collections }
+  const node = yield* Layer.build(CloudNode.layer(Services, options))
+  const host = yield* Effect.provide(Host.make("replaying"), node)
+  let behind: State | undefined = host.current()
+  const replaying = {
+    ...host,
+    current: () => behind ?? host.current(),
+    latest: Effect.tap(host.latest, () => Effect.succeed((behind = undefined)))
+  }
+  const gate = yield* Effect.provideService(Gate.make(replaying), ReplicatedLog, {} as never)
+  yield* fill(cloud)
+  yield* run(cloud, orgs.update("a", { currentDate: { until: 1900 } }))
+  let noticed: unknown
+  const expire = look(cloud, bodyOf(db(Notices).distinct("values")))
+  yield* gate.expiring(Effect.map(expire, (ids) => (noticed = ids)))
+  assert.deepEqual(noticed, ["a"])
+})
 
 test("[RF7] the leader settles a notice whose writer has failed", function* (cloud) {
   yield* fill(cloud)

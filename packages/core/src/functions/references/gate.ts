@@ -77,6 +77,8 @@ export const make = Effect.fnUntraced(function* (
       return results
     }),
     expiring: Effect.fnUntraced(function* (expire) {
+      // A node may lead while it still applies its log, and then has not seen all parents.
+      yield* host.latest
       const notices = (yield* dueSoon(gate)).flatMap((gone) => noticesOf(host, gone, "delete"))
       yield* store(host, notices)
       yield* expire
