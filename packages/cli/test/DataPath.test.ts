@@ -157,6 +157,69 @@ it.live("[BK20] a partial restore brings back no access, but an organisation's o
   })
 )
 
+it.live(
+  "[BK19] a reference that stays cleared is no change, and a whole restore names --filter",
+  () =>
+    Effect.gen(function* () {
+      const { backUp, error, json, store, succeed } = yield* start
+      yield* store("projects", { _id: "p", name: "p" }, { _id: "q", name: "q" })
+      yield* store("tasks", { _id: "a", project: "q" }, { _id: "b", project: "p", after: "a" })
+      const restore = `${yield* backUp} --collection tasks`
+      yield* succeed("db delete projects q")
+      assert.include(yield* error(`${restore} --on-conflict replace`), "add --filter '{}'")
+      assert.containSubset(yield* json(`${restore} --filter {} --yes`), [{ replace: 0, same: 1 }])
+      assert.include(yield* error(`${restore} --filter {"After":null} --yes`), 'mean "after"')
+    })
+)
+
+class Holds extends Collection.make("holds", {
+  document: Schema.Struct({
+    _id,
+    ends: Schema.Date,
+    items: Schema.Array(Schema.Struct({ sku: text }))
+  }),
+  upgrades: [
+    Collection.upgrade(Schema.Struct({ _id, until: Schema.Date }), (old) => ({
+      _id: old._id,
+      ends: old.until,
+      items: []
+    }))
+  ]
+}) {}
+
+it.live(
+  "[CM21] a filter is checked against the schema, and a read tells of outdated documents",
+  () =>
+    Effect.gen(function* () {
+      const { error, store, succeed } = yield* startWith([Holds])
+      const warnings = (line: string) => Effect.map(succeed(`db ${line}`), ({ stderr }) => stderr)
+      const date = { $date: "2026-01-01T00:00:00Z" }
+      yield* store(
+        "holds",
+        { _id: "a", until: date },
+        { _id: "b", ends: date, items: [], extra: 1 }
+      )
+      const remove = "delete holds --yes --filter"
+      assert.include(yield* error(`db ${remove} {"items.SKU":{"$ne":"x"}}`), 'mean "items.sku"')
+      assert.include(yield* error(`db ${remove} {"until":{"$exists":false}}`), 'no field "until"')
+      for (const command of [remove, "find holds", "export holds"]) {
+        assert.include(yield* warnings(`${command} {"$or":[{"end":1}]}`), 'mean "ends"')
+        assert.include(yield* warnings(`${command} {"ends":{"$lt":"2027-01-01"}}`), '{"$date":')
+      }
+      assert.include((yield* succeed(`db ${remove} {"extra":1}`)).stdout, "deleted 1")
+      for (const target of ["a", "--filter {}"])
+        assert.include(yield* error(`db update holds ${target} {"ends":"2027-01-01"}`), '{"$date":')
+      assert.match(yield* warnings("find holds --count"), /1 outdated document.*distri migrate/)
+      yield* succeed("migrate")
+      const valid = {
+        ends: date,
+        "items.0.sku": null,
+        items: { $elemMatch: { sku: { $in: ["x"] } } }
+      }
+      assert.equal(yield* warnings(`find holds ${JSON.stringify(valid)}`), "")
+    })
+)
+
 const lines = (...documents: ReadonlyArray<Fields>) => ({
   stdin: documents.map((each) => JSON.stringify(each)).join("\n")
 })

@@ -153,6 +153,7 @@ it.live.each<readonly [says: string, input: Input, flags?: string]>([
   ["--encoding windows-1252", Buffer.from(csv, "latin1")],
   ["save it as CSV", "PK\x03\x04"],
   ["skip it with --last-line 2", "a,b\nx,1\nTotal,1"],
+  ["line 3 looks like a total", "a;b;c\nx;y;1\nSumme;;35,50"],
   ["--last-line 2, or import it with --last-line 4", "a,b\nx,1\nTotal,1\nAll in euros"],
   ["line 1 may be a title or the header", "city\nParis, France\nRome, Italy"],
   ['line 5: "z" has no column name', "_id,a\nu,v\nw,v\n\nx,y,z"],

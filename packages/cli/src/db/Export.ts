@@ -19,6 +19,7 @@ import {
   streamDocuments,
   suggestCollection
 } from "./Arguments.ts"
+import { warnReader } from "./filterChecks.ts"
 
 const formats = ["jsonl", "json", "csv"] as const
 
@@ -49,6 +50,7 @@ export const exportCommand = Command.make(
     const formatOfExtension = formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
     const format = flags.format ?? formatOfExtension ?? "jsonl"
     const query = yield* queryOf(flags)
+    yield* warnReader(query.collection, query.filter)
     const readOptions = consistencyOf(local)
     const expectedTotal = Math.min(
       limit,

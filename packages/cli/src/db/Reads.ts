@@ -21,6 +21,7 @@ import {
 } from "../Output.ts"
 import { print, StandardStreams } from "../Program.ts"
 import * as Arguments from "./Arguments.ts"
+import { warnReader } from "./filterChecks.ts"
 
 const { consistencyOf, suggestCollection } = Arguments
 
@@ -55,6 +56,7 @@ export const find = Command.make(
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
     const query = yield* Arguments.queryOf(flags)
+    yield* warnReader(query.collection, query.filter)
     const options = consistencyOf(local)
     const countMatches = documents.count(query.collection, query.filter, options)
     if (count) {
@@ -120,6 +122,7 @@ export const watch = Command.make(
   },
   Effect.fnUntraced(function* ({ collection, from = "now", limit = Infinity, ...flags }) {
     const filter = yield* Arguments.readObject("FILTER", flags.filter)
+    yield* warnReader(collection, filter)
     const isJson = yield* JsonFlag
     const events = (yield* Client).documents.watch({
       collection,

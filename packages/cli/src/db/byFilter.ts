@@ -12,6 +12,7 @@ import * as Progress from "../Progress.ts"
 import { announce, hasSchema } from "./checks.ts"
 import { explainRefusal, idsOf, listChecked } from "./dataPath.ts"
 import * as Deletions from "./deletions.ts"
+import { checkWriter } from "./filterChecks.ts"
 
 interface Flags {
   readonly unchecked: boolean
@@ -51,6 +52,7 @@ const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, ye
   const checked = yield* listChecked([collection], unchecked)
   if (action === "update" && !unchecked && !checked.has(collection))
     yield* refuseUnchecked(collection)
+  if (checked.has(collection)) yield* checkWriter(collection, filter)
   const ids = checked.has(collection) ? yield* idsOf(checked, collection, filter) : undefined
   const total = ids?.length ?? (yield* (yield* Client).documents.count(collection, filter))
   if (ids !== undefined) yield* dryRun(edit, ids)

@@ -8,6 +8,7 @@ import { booleanFlag } from "../Flags.ts"
 import type { LocatedDocument } from "../formats/jsonRecords.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
+import { withDateAdvice } from "./dataPath.ts"
 
 export const unchecked = booleanFlag(
   "unchecked",
@@ -20,7 +21,7 @@ const cure = "nothing was written; --unchecked stores it all the same"
 export const edit = Effect.fnUntraced(function* (operation: Edit, isUnchecked: boolean) {
   const editing = editDocument(yield* Client, operation, { unchecked: isUnchecked })
   const { written } = yield* Effect.catchTag(editing, "DocumentMisfit", ({ message }) =>
-    failCommand(`${message}\n${cure}`)
+    failCommand(`${withDateAdvice(message)}\n${cure}`)
   )
   const { _tag, ...fields } = written
   return fields

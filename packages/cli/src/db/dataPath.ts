@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { note } from "../Output.ts"
 import { streamDocuments } from "./Arguments.ts"
+import { dateAdvice } from "./schema/filterMistakes.ts"
 
 /** The collections that a command uses through the data path. */
 export type Checked = ReadonlySet<string>
@@ -51,6 +52,10 @@ export const matchesOf = Effect.fnUntraced(function* (
 export const idsOf = (checked: Checked, collection: string, filter: Fields) =>
   Effect.map(matchesOf(checked, collection, filter), (all) => all.map(({ _id }) => _id))
 
+/** JSON has no dates, and the schema's message does not say how to write one. */
+export const withDateAdvice = (issue: string) =>
+  /Expected [^;]*\bDate\b/.test(issue) ? `${issue}; ${dateAdvice}` : issue
+
 /** Words the refusal of a dry run. `subject` names the document. */
 export const explainRefusal = (
   reason: EditRefused["reason"],
@@ -62,5 +67,5 @@ export const explainRefusal = (
       ? `${subject} ${verb} not fit the schema of "${reason.collection}": ${formatIssues(reason.issues)}`
       : `${subject === undefined ? "" : `${subject}: `}${reason.message}`
   const isOfCheck = ["DocumentMisfit", "DocumentNotFound", "ConditionFailed"].includes(reason._tag)
-  return `${issue}\nnothing was written${isOfCheck ? "; --unchecked skips this check" : ""}`
+  return `${verb === "would" ? withDateAdvice(issue) : issue}\nnothing was written${isOfCheck ? "; --unchecked skips this check" : ""}`
 }

@@ -32,6 +32,8 @@ export interface Input {
   readonly items: Stream.Stream<Item, UserError>
   /** Whether the command deletes that stored document before the load. */
   readonly isDropped?: (id: string) => boolean
+  /** What to do about a reference to a missing document. */
+  readonly danglingAdvice?: string
 }
 
 /** The document `claimant` needs a unique key of the document `id`, which the dry run may have written. */
@@ -56,20 +58,22 @@ export const prepare = Effect.fnUntraced(function* (
   /** By collection and id: the first document that refers to a missing one. */
   const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
   for (const input of inputs) yield* refuseClashes(input, yield* dryRun(input, how, needed))
-  for (const { items, name: collection } of inputs) {
+  for (const { danglingAdvice = "", items, name: collection } of inputs) {
     const missing = needed.get(collection)!
     yield* Stream.runForEachWhile(items, ({ document }) => {
       missing.delete(document["_id"] as string)
       return Effect.succeed(missing.size > 0)
     })
     for (const [id, subject] of missing)
-      yield* failCommand(explainRefusal(new DocumentNotFound({ collection, id }), subject, "does"))
+      yield* failCommand(
+        explainRefusal(new DocumentNotFound({ collection, id }), subject, "does") + danglingAdvice
+      )
   }
   return targetFor(yield* Client, [...needed.keys()], how)
 })
 
 const dryRun = Effect.fnUntraced(function* (
-  { items, name: collection }: Input,
+  { danglingAdvice = "", items, name: collection }: Input,
   how: How,
   needed: ReadonlyMap<string, Map<string, string>>
 ) {
@@ -90,7 +94,11 @@ const dryRun = Effect.fnUntraced(function* (
       if (replaces && reason._tag === "CollectionFull") return Effect.succeed([])
       const subject = position === undefined ? undefined : subjectOf(batch[position]!)
       const isTaken = reason._tag === "DuplicateKey" && reason.index === "_id"
-      const advice = isTaken ? "; choose --on-conflict keep or replace" : ""
+      const advice = isTaken
+        ? "; choose --on-conflict keep or replace"
+        : reason._tag === "DocumentNotFound"
+          ? danglingAdvice
+          : ""
       return failCommand(explainRefusal(reason, subject, "does") + advice)
     })
     const ids = batch.map(({ document }) => document["_id"])

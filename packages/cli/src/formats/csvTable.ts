@@ -97,7 +97,10 @@ export const makeShapeCheck = (
   return { add, end }
 }
 
-const isTotal = (row: Row) => /^(grand |sub-?)?(totals?|sum)\b/i.test(row.cells.join(" ").trim())
+const totalPattern =
+  /^((grand |sub-?)?(totals?|sum)|(gesamt|zwischen|end)?summe|(ins)?gesamt|totaal|totale|totaux)\b/i
+
+const isTotal = (row: Row) => totalPattern.test(row.cells.join(" ").trim())
 
 /**
  * A Distri export, which begins with `_id`, uses commas. Excel may name the delimiter in a first line such as

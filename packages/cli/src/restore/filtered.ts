@@ -1,6 +1,5 @@
 /** `distri restore --filter`: shows what would change in a running cloud, and with `--yes` changes it (BK19). */
 import { Backup, Client } from "@distri/core"
-import { cleared, idsAt } from "@distri/core/functions/references/clearing"
 import { editByFilter } from "@distri/core/unstable/client/bulkEditing"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
@@ -13,6 +12,7 @@ import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
 import { type Checked, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
+import { checkWriter } from "../db/filterChecks.ts"
 import { noteHints } from "../operator/Operator.ts"
 import { note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
@@ -67,6 +67,9 @@ export const restore = Effect.fnUntraced(function* (
     selected.map(({ name }) => name),
     options.unchecked
   )
+  // Among several collections, a field may be meant for only some.
+  if (selected.length === 1 && checked.has(selected[0]!.name))
+    yield* checkWriter(selected[0]!.name, options.filter, selected[0]!.documents)
   const plans = yield* Plan.make({ ...options, all, selected, references, upgrade, checked, named })
   const concerned = plans
     .map((plan) => changesOf(plan, options))
@@ -212,14 +215,6 @@ const danglingIn = ({ dangling }: Changes) =>
     return `${from}.${path} names ${plural(ids.size, "deleted document")} of ${to}, such as ${[...ids][0]}, ${outcome ?? "which stays so"}; to avoid that, restore those first`
   })
 
-const withoutDangling = ({ dangling }: Changes, document: Document) =>
-  [...dangling].reduce((result, [reference, gone]) => {
-    const ids = idsAt(result, reference.path).filter((id) => gone.has(id))
-    return reference.onDelete === "clear" && ids.length > 0
-      ? cleared(reference, result, ids)
-      : result
-  }, document)
-
 type OnProgress = (documents: number) => Effect.Effect<void>
 
 /** Tries the adds and replacements, and returns the function that writes them. */
@@ -235,7 +230,7 @@ const prepareLoad = Effect.fnUntraced(function* (
       ...changes.source,
       documents: changes.source.documents.pipe(
         Stream.filter(({ _id }) => changes.missing.has(_id) || changes.replace.has(_id)),
-        Stream.map((document) => withoutDangling(changes, document))
+        Stream.map((document) => Plan.withoutDangling(changes, document))
       )
     }))
   yield* Effect.catchTag(

@@ -4,7 +4,7 @@
  */
 import type { Backup } from "@distri/core"
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
-import { idsAt } from "@distri/core/functions/references/clearing"
+import { cleared, idsAt } from "@distri/core/functions/references/clearing"
 import { equals } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -71,6 +71,7 @@ export const make = Effect.fnUntraced(function* (request: Request) {
   yield* leaveOutOrphans(plans, cascades, linksOf)
   for (const reference of references.filter((each) => !cascades.includes(each)))
     yield* findDangling(plans, reference, linksOf)
+  for (const plan of plans.values()) yield* compareCleared(request, plan)
   return inOrder(plans, request.references).filter(
     (plan) =>
       request.selected.includes(plan.source) ||
@@ -218,6 +219,39 @@ const findDangling = Effect.fnUntraced(function* (
   )
   if (gone.size > 0) dangling.set(reference, gone)
   return [...gone]
+})
+
+export const withoutDangling = ({ dangling }: Plan, document: Document) =>
+  [...dangling].reduce((result, [reference, gone]) => {
+    const ids = idsAt(result, reference.path).filter((id) => gone.has(id))
+    return reference.onDelete === "clear" && ids.length > 0
+      ? cleared(reference, result, ids)
+      : result
+  }, document)
+
+/** A document is the same if it differs from the backup only in references that the restore would clear. */
+const compareCleared = Effect.fnUntraced(function* (request: Comparison, plan: Plan) {
+  const { changed, dangling, same, source } = plan
+  if (changed.size === 0 || dangling.size === 0) return
+  const batches = documentsOf(source).pipe(
+    Stream.filter((each) => changed.has(each._id) && withoutDangling(plan, each) !== each),
+    Stream.grouped(idsAtOnce)
+  )
+  yield* Stream.runForEach(
+    batches,
+    Effect.fnUntraced(function* (batch) {
+      const byId = yield* getAll(
+        request,
+        source.name,
+        batch.map(({ _id }) => _id)
+      )
+      for (const document of batch) {
+        if (!equals(byId.get(document._id) ?? null, withoutDangling(plan, document))) continue
+        changed.delete(document._id)
+        same.add(document._id)
+      }
+    })
+  )
 })
 
 const leaveOutOrphans = Effect.fnUntraced(function* (

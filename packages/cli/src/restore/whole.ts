@@ -24,6 +24,8 @@ export interface Options {
 
 type Sources = ReadonlyArray<Plan.Source>
 
+const useFilter = `\nto keep references valid, restore the missing document first, or add --filter '{}', which previews and applies their "clear" or "cascade"`
+
 export const restore = Effect.fnUntraced(function* (sources: Sources, options: Options) {
   const { documents } = yield* Client
   const { all, drop, onConflict = "fail" } = options
@@ -43,7 +45,13 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
   if (!options.restoreAccess) yield* refuseAccess(checked, sources, onConflict === "keep")
   if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
   yield* Backup.checkFiles(documents, sources, onConflict === "keep")
-  const target = yield* prepare(checked, sources, drop ? "replace" : onConflict, () => drop)
+  const target = yield* prepare(
+    checked,
+    sources,
+    drop ? "replace" : onConflict,
+    () => drop,
+    useFilter
+  )
   return yield* Backup.restore(target, sources.map(withFilesChecked), loading)
 }, Effect.scoped)
 
@@ -51,12 +59,14 @@ export const prepare = (
   checked: Checked,
   all: Sources,
   onConflict: "fail" | "keep" | "replace",
-  isDropped: (collection: string, id: string) => boolean
+  isDropped: (collection: string, id: string) => boolean,
+  danglingAdvice = ""
 ) =>
   Loading.prepare(
     checked,
     all.map(({ documents, name }) => ({
       name,
+      danglingAdvice,
       isDropped: (id) => isDropped(name, id),
       items: Stream.map(documents, (document) => ({ document }))
     })),

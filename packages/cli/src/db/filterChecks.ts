@@ -1,0 +1,70 @@
+/** Warns of a filter that may select other documents than its author expects, and stops a write by a typo (CM21). */
+import { Client } from "@distri/core"
+import { ifAvailable } from "@distri/core/client/editing"
+import { ListMigrations } from "@distri/core/cloud/DataServices"
+import { findMatches } from "@distri/core/unstable/client/bulkEditing"
+import { DescribeDocuments } from "@distri/core/unstable/cloud/StoredTypes"
+import { compile } from "@distri/store/filter/compile"
+import * as Filter from "@distri/store/filter/Filter"
+import type { Document, Fields } from "@distri/store/value/Value"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { note, plural } from "../Output.ts"
+import { failCommand, type UserError } from "../Program.ts"
+import { findMistakes } from "./schema/filterMistakes.ts"
+
+const mistakesOf = Effect.fnUntraced(function* (collection: string, filter: Fields) {
+  if (Object.keys(filter).length === 0) return []
+  const client = yield* Client
+  const asking = client.call(DescribeDocuments, { collection })
+  const types = yield* ifAvailable(client, DescribeDocuments, asking)
+  return types ? findMistakes(types.current, filter) : []
+})
+
+/** A read must also work while the nodes that have the schema do not answer. */
+export const warnReader = Effect.fnUntraced(
+  function* (collection: string, filter: Fields) {
+    for (const { message } of yield* mistakesOf(collection, filter)) yield* note(message)
+    const client = yield* Client
+    const asking = client.call(ListMigrations, { count: false })
+    const all = yield* ifAvailable(client, ListMigrations, asking)
+    const status = all?.find((each) => each.collection === collection)
+    if (status === undefined || status.outdated === 0 || status.documents === 0) return
+    const amount = status.outdated
+      ? `has ${plural(status.outdated, "outdated document")}`
+      : "may have outdated documents"
+    yield* note(
+      `${collection} ${amount}; this command reads the stored form, whereas the program, db update and db delete see upgrades and defaults; distri migrate stores those`
+    )
+  },
+  (warning) => Effect.ignore(Effect.timeout(warning, "2 seconds"))
+)
+
+/** For a collection on the data path. The filter of a restore also applies to the documents of its `backup`. */
+export const checkWriter = Effect.fnUntraced(function* (
+  collection: string,
+  filter: Fields,
+  backup: Stream.Stream<Document, UserError> = Stream.empty
+) {
+  const client = yield* Client
+  const hasMatch = (condition: Fields) =>
+    findMatches(client, collection, condition).pipe(
+      Stream.concat(Stream.filter(backup, matcherOf(condition))),
+      Stream.runHead,
+      Effect.map(Option.isSome)
+    )
+  for (const { message, unknownPath: path } of yield* mistakesOf(collection, filter)) {
+    const isNowhere = path !== undefined && !(yield* hasMatch({ [path]: { $exists: true } }))
+    if (isNowhere && (yield* hasMatch(filter)))
+      return yield* failCommand(
+        `${message}\nno document of ${collection} has it either, so nothing was written; correct or remove that condition`
+      )
+    yield* note(message)
+  }
+})
+
+const matcherOf = (filter: Fields): ((document: Document) => boolean) => {
+  const parsed = Filter.parse(filter)
+  return parsed._tag === "Filter" ? compile(parsed.node) : () => false
+}
