@@ -15,6 +15,7 @@ import * as Differences from "../../database/collection/internal/upgrades/differ
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Orphans } from "../references/orphans.ts"
+import { keptIn } from "../references/storage.ts"
 import { getStored, pathsOf, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import {
@@ -55,10 +56,13 @@ export const prepare = Effect.fnUntraced(function* (
 ): Effect.fn.Return<DbOperation, DbError> {
   if (operation._tag === "Batch" || operation._tag === "AddDocument") return operation
   const write = describe(definition, operation, ruled)
-  // A corrected document may no longer match, and then the next one moves within the limit.
+  // A corrected document may no longer match, and then the next one moves within the limit. The cascade of a
+  // correction may rewrite an orphan, which then matches as it is stored.
+  const mayMatchOthers =
+    "filter" in operation && (write.read.limit ?? keptIn(steps.source().state)) !== undefined
   let stored: number
   do stored = yield* storeCorrections(steps, write)
-  while (stored > 0 && write.read.limit !== undefined)
+  while (stored > 0 && mayMatchOthers)
 
   const { inputs, read } = write
   // The commit validates the matches of these writes anyway.
