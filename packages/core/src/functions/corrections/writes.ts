@@ -12,17 +12,17 @@ import {
 } from "../../database/collection/internal/transaction/validators.ts"
 import { see } from "../../database/collection/internal/upgrades/conversion.ts"
 import * as Differences from "../../database/collection/internal/upgrades/differences.ts"
+import {
+  hasPath,
+  pathsReadBy,
+  tryUpdate
+} from "../../database/collection/internal/upgrades/oldValues.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Orphans } from "../references/orphans.ts"
 import { keptIn } from "../references/storage.ts"
 import { getStored, pathsOf, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
-import {
-  hasPath,
-  pathsReadBy,
-  tryUpdate
-} from "../../database/collection/internal/upgrades/oldValues.ts"
 import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 
 /** The steps of an attempt. Its commit validates what they read. */
@@ -60,9 +60,8 @@ export const prepare = Effect.fnUntraced(function* (
   // correction may rewrite an orphan, which then matches as it is stored.
   const mayMatchOthers =
     "filter" in operation && (write.read.limit ?? keptIn(steps.source().state)) !== undefined
-  let stored: number
-  do stored = yield* storeCorrections(steps, write)
-  while (stored > 0 && mayMatchOthers)
+  for (let isDone = false; !isDone;)
+    isDone = (yield* storeCorrections(steps, write)) === 0 || !mayMatchOthers
 
   const { inputs, read } = write
   // The commit validates the matches of these writes anyway.
