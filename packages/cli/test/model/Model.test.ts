@@ -21,7 +21,7 @@ const entryPoints = [
 ]
 
 /** Each has found a bug, except 96, whose three nodes lose their leader during cascades. */
-const seeds = [20, 33, 34, 42, 96, 206, 326]
+const seeds = [20, 33, 34, 42, 96, 206, 326, 1479]
 
 it("[DB81] [RF5] [RF6] [AC4] every entry point agrees with the model", async () => {
   const tally: Tally = {}

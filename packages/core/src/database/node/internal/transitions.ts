@@ -22,7 +22,7 @@ import { equals } from "@distri/store/value/Compare"
 import type { DocumentSchema } from "../../collection/Collection.ts"
 import { declaredFieldsOf, schemaAt } from "../../collection/internal/schemaFields.ts"
 import { fieldOf } from "../../collection/internal/upgrades/differences.ts"
-import { type Any, stepOf } from "../../collection/internal/upgrades/Step.ts"
+import { type Any, chainOf, stepOf } from "../../collection/internal/upgrades/Step.ts"
 import type { Description } from "../../protocol/Documents.ts"
 
 export type Index = Description["indexes"][number]
@@ -80,10 +80,13 @@ const forNewDocuments = (definition: Any, index: Index) =>
   )
 
 /** Returns `index` itself unless it would refuse documents of the current schema as duplicates. */
-export const relaxed = (definition: Any, index: Index): Index =>
-  index.keys.every((key) => isRetired(definition, key))
-    ? index
-    : sparse(index, (key) => isRetired(definition, key))
+export const relaxed = (definition: Any, index: Index): Index => {
+  const isOld = (key: string) => isRetired(definition, key)
+  // An upgrade that spreads its input keeps some fields that no schema has any more.
+  const isRemoved = (key: string) =>
+    isOld(key) && chainOf(definition).retiredFields(definition).includes(fieldOf(key))
+  return index.keys.every(isRemoved) ? index : sparse(index, isOld)
+}
 
 const isSparseFormOf = (declared: Index, { keys, name, unique }: Index) =>
   unique &&
