@@ -53,7 +53,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
     "[SIM48] [SIM53] tries what belongs to another, and prints a test that repeats it",
     () =>
       Effect.gen(function* () {
-        const text = yield* failureOf("leak", { ...options, seeds: [2, 4] })
+        const text = yield* failureOf("leak", { ...options, seeds: [4, 6] })
         assert.lengthOf(text.match(/(call|signUp): /g)!, 4, text)
         const pasted = new Function(
           "options",

@@ -9,6 +9,8 @@ import { check, checkOnPostgres, report, shrink } from "./search.ts"
 
 const help = `Sends generated writes through every entry point, and compares the documents with a model.
 
+  pnpm check model [options]
+
   --seeds N   how many histories (200)
   --from N    the first seed (1)
   --steps N   ends each history after that many of its about 25 steps
