@@ -12,7 +12,7 @@ it.effect("[SIM12] mutations take effect once, and a built index equals a scan, 
   Effect.gen(function* () {
     const faults = { crashes: true, resets: true, fromMs: 6_000 }
     const run = {
-      seed: 1,
+      seed: 5,
       nodes: 3,
       seconds: 20,
       healing: 6_000,
