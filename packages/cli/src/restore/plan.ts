@@ -122,27 +122,30 @@ export const compare = Effect.fnUntraced(function* (request: Comparison, plan: P
   const { filter, matches } = request
   const { name } = plan.source
   for (const id of yield* idsOf(request.checked, name, filter)) plan.newer.add(id)
-  const batches = documentsOf(plan.source).pipe(
-    Stream.filter((document) => (plan.newer.delete(document._id), matches(document))),
-    Stream.grouped(idsAtOnce)
+  const matching = Stream.filter(
+    documentsOf(plan.source),
+    (document) => (plan.newer.delete(document._id), matches(document))
   )
-  yield* Stream.runForEach(
-    batches,
-    Effect.fnUntraced(function* (batch) {
-      const byId = yield* getAll(
-        request,
-        name,
-        batch.map(({ _id }) => _id)
-      )
-      for (const document of batch) {
-        const current = byId.get(document._id)
-        if (current === undefined) plan.missing.add(document._id)
-        else if (equals(current, document)) plan.same.add(document._id)
-        else (matches(current) ? plan.changed : plan.foreign).add(document._id)
-      }
-    })
-  )
+  yield* forEachWithCurrent(request, name, matching, (document, current) => {
+    if (current === undefined) plan.missing.add(document._id)
+    else if (equals(current, document)) plan.same.add(document._id)
+    else (matches(current) ? plan.changed : plan.foreign).add(document._id)
+  })
 })
+
+/** Visits each of `documents` with the one that the cloud has under its id. */
+const forEachWithCurrent = <E, R>(
+  request: Comparison,
+  collection: string,
+  documents: Stream.Stream<Document, E, R>,
+  visit: (document: Document, current: Document | undefined) => void
+) =>
+  Stream.runForEach(Stream.grouped(documents, idsAtOnce), (batch) => {
+    const ids = batch.map(({ _id }) => _id)
+    return Effect.map(getAll(request, collection, ids), (byId) => {
+      for (const document of batch) visit(document, byId.get(document._id))
+    })
+  })
 
 type Plans = ReadonlyMap<string, Plan>
 
@@ -233,25 +236,15 @@ export const withoutDangling = ({ dangling }: Plan, document: Document) =>
 const compareCleared = Effect.fnUntraced(function* (request: Comparison, plan: Plan) {
   const { changed, dangling, same, source } = plan
   if (changed.size === 0 || dangling.size === 0) return
-  const batches = documentsOf(source).pipe(
-    Stream.filter((each) => changed.has(each._id) && withoutDangling(plan, each) !== each),
-    Stream.grouped(idsAtOnce)
+  const candidates = Stream.filter(
+    documentsOf(source),
+    (each) => changed.has(each._id) && withoutDangling(plan, each) !== each
   )
-  yield* Stream.runForEach(
-    batches,
-    Effect.fnUntraced(function* (batch) {
-      const byId = yield* getAll(
-        request,
-        source.name,
-        batch.map(({ _id }) => _id)
-      )
-      for (const document of batch) {
-        if (!equals(byId.get(document._id) ?? null, withoutDangling(plan, document))) continue
-        changed.delete(document._id)
-        same.add(document._id)
-      }
-    })
-  )
+  yield* forEachWithCurrent(request, source.name, candidates, (document, current) => {
+    if (!equals(current ?? null, withoutDangling(plan, document))) return
+    changed.delete(document._id)
+    same.add(document._id)
+  })
 })
 
 const leaveOutOrphans = Effect.fnUntraced(function* (
