@@ -8,6 +8,10 @@ const vitest = "node_modules/vitest/vitest.mjs run --config"
 export const checksByTopic: Record<string, Record<string, Check>> = {
   "Nodes and the database": {
     build: ["builds a large index while the leader is killed", "packages/node/test/checkBuild.ts"],
+    costs: [
+      "counts the work of requests, against budgets",
+      "packages/benchmarks/src/costs/main.ts"
+    ],
     hosts: ["changes the addresses and keys of three hosts", "packages/cli/test/hosts/main.ts"],
     limits: ["times the steps of a node at its limits", "packages/benchmarks/src/limits/main.ts"],
     model: [

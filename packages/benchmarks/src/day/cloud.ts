@@ -44,7 +44,7 @@ export const start = async (checkout: string): Promise<Cloud> => {
   writeFileSync(variables.DISTRI_KEY, randomBytes(32).toString("base64"), { mode: 0o600 })
   Object.assign(process.env, variables)
   const shared = {
-    DAY_CHECKOUT: checkout,
+    BENCH_CHECKOUT: checkout,
     DISTRI_SECRET: randomBytes(32).toString("hex"),
     DISTRI_METRICS_TOKEN: metricsToken,
     DISTRI_STORAGE: join(folder, "storage"),
@@ -66,7 +66,7 @@ export const inOneGroup = { detached: false }
 const metricsToken = randomBytes(16).toString("hex")
 const program = [
   "--import",
-  new URL("checkout.ts", import.meta.url).href,
+  new URL("../useCheckout.ts", import.meta.url).href,
   join(import.meta.dirname, "node.ts")
 ]
 

@@ -11,7 +11,8 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { existsSync } from "node:fs"
 import { flushCompileCache } from "node:module"
-import { checkoutUrl, importHelpdesk } from "./helpdesk.ts"
+import { checkoutUrl } from "../checkout.ts"
+import { importHelpdesk } from "./helpdesk.ts"
 import { Report, Subjects } from "./services.ts"
 
 const { serve } = await import(checkoutUrl("packages/distri/serve.ts").href)

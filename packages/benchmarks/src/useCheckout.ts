@@ -1,9 +1,9 @@
 /**
- * Makes the files of this folder import the packages of the checkout `DAY_CHECKOUT`, so that one program of a node
+ * Makes the files of this folder import the packages of the checkout `BENCH_CHECKOUT`, so that one program of a node
  * runs on any release. Node.js loads it first, by `--import`.
  */
 import { registerHooks } from "node:module"
-import { checkoutUrl } from "./helpdesk.ts"
+import { checkoutUrl } from "./checkout.ts"
 
 const folder = new URL(".", import.meta.url).href
 /** It depends on all packages. */

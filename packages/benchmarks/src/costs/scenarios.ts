@@ -1,0 +1,115 @@
+/** Runs `blog.ts` in the simulator, and prints its `Costs` as JSON. `main.ts` starts it, with the seed as argument. */
+import { Client } from "@distri/core"
+import { Gateway } from "@distri/gateway"
+import * as Sim from "@distri/simulation/program/Sim"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Blog from "./blog.ts"
+import type { Counts } from "./budgets.ts"
+import * as Counters from "./counters.ts"
+
+const inFlight = 16
+/** The first requests compile functions, fill caches and open sessions. */
+const warmUpWaves = 3
+const countedWaves = 6
+
+const costs: Record<string, Counts> = {}
+
+type Work = Effect.Effect<unknown, unknown>
+
+const count = Effect.fnUntraced(function* (scenario: string, operations: number, work: Work) {
+  const stop = Counters.start()
+  yield* work
+  costs[scenario] = Object.fromEntries(
+    Object.entries(stop()).map(([name, sum]) => [name, Number((sum / operations).toPrecision(4))])
+  )
+})
+
+/** Requests go in waves, so that their batching hardly depends on the order of fibers. */
+const countRequests = Effect.fnUntraced(function* (scenario: string, send: (n: number) => Work) {
+  let sent = 0
+  const request = Effect.suspend(() => send(sent++))
+  const wave = Effect.replicateEffect(request, inFlight, { concurrency: "unbounded" })
+  yield* Effect.replicateEffect(wave, warmUpWaves)
+  yield* count(scenario, countedWaves * inFlight, Effect.replicateEffect(wave, countedWaves))
+})
+
+const settle = Effect.sleep("5 seconds")
+
+const countIdleMinute = (scenario: string) =>
+  Effect.andThen(settle, count(scenario, 1, Effect.sleep("1 minute")))
+
+const callThreeNodes = Effect.gen(function* () {
+  const client = yield* Client
+  yield* client.call(Blog.Fill, 0)
+  yield* settle
+  const { Echo, Like, Show, Total } = Blog
+  const services = { call: Echo, query: Show, "query of 50": Total, mutation: Like }
+  for (const [name, service] of Object.entries(services))
+    yield* countRequests(`3 nodes: ${name}`, (n) =>
+      client.call(service as typeof Echo, n).pipe(Blog.Me.as({ id: Blog.personOf(n) }))
+    )
+})
+
+const callOwnGateway = Effect.gen(function* () {
+  const gateway = yield* Gateway.handler({
+    services: Blog.services,
+    authenticate: ({ token = "" }) => Effect.succeed({ id: token })
+  })
+  const post = (service: string, n: number) =>
+    Effect.promise(async () => {
+      const headers = {
+        authorization: `Bearer ${Blog.personOf(n)}`,
+        "content-type": "application/json"
+      }
+      const init = { method: "POST", headers, body: String(n) }
+      const response = await gateway.fetch(new Request(`http://localhost/call/${service}`, init))
+      const text = await response.text()
+      if (!response.ok) throw new Error(`${service} has failed: ${text}`)
+    })
+  yield* post("Fill", 0)
+  yield* settle
+  yield* countRequests("1 node: HTTP query", (n) => post("Show", n))
+  yield* countRequests("1 node: HTTP mutation", (n) => post("Like", n))
+  yield* countIdleMinute("1 node: idle minute")
+})
+
+const blogNode = ({ address, others }: Sim.Node) =>
+  Blog.node({ listen: address, seeds: others, data: "data" })
+
+const simulate = async (
+  program: Pick<Sim.Options<never, never, any>, "nodes" | "node" | "client">
+) => {
+  const report = await Effect.runPromise(
+    Sim.run({
+      ...program,
+      seed: Number(process.argv[2]),
+      clients: 1,
+      duration: "10 minutes",
+      livenessPhase: 0,
+      network: { delayMinMs: 0.1, delayMaxMs: 0.1, lossRatio: 0, splitRatio: 0 },
+      hardware: Sim.disksThatSyncWithin(0),
+      budget: { realMs: Infinity },
+      check: [Sim.noStalls, Sim.noErrors]
+    })
+  )
+  if (report.violations.length > 0) throw new Error(Sim.describe(report))
+}
+
+Counters.install()
+await simulate({
+  nodes: 3,
+  node: blogNode,
+  client: Effect.fnUntraced(function* ({ nodes }) {
+    yield* settle
+    yield* Effect.provide(callThreeNodes, Client.layer({ seeds: nodes }))
+    yield* countIdleMinute("3 nodes: idle minute")
+  })
+})
+await simulate({
+  nodes: 1,
+  node: (node) => Layer.provide(Layer.effectDiscard(callOwnGateway), blogNode(node)),
+  // The node drives itself. This only keeps the run going until it has finished.
+  client: () => Effect.sleep("90 seconds")
+})
+process.stdout.write(JSON.stringify(costs))
