@@ -368,6 +368,24 @@ it.effect("[LI15] a long log triggers a snapshot once writes are few", () =>
   })
 )
 
+it.effect("[WA15] rare small writes trigger snapshots of a small database only", () =>
+  Effect.gen(function* () {
+    const { context, log } = yield* single({})
+    const onDisk = { ...log, info: { ...log.info, durability: "disk" as const } }
+    const make = Effect.provide(
+      Snapshots.make(2 ** 24),
+      Context.add(context, ReplicatedLog, onDisk)
+    )
+    const { applied } = yield* make
+    for (let batch = 0; batch < 2000; batch += 1) assert.isUndefined(applied(State.empty, 100))
+    const after = (minutes: number, bytes: number) =>
+      Effect.map(TestClock.adjust(minutes * 60_000), () => applied({ ...State.empty, bytes }, 100))
+    assert.isUndefined(yield* after(9, 1000))
+    assert.isUndefined(yield* after(2, 1_000_000))
+    assert.isDefined(yield* after(1, 1000))
+  })
+)
+
 it.effect("[LI15] the snapshot of a calm node rests, until another node needs it", () =>
   Effect.gen(function* () {
     const mebibyte = 1024 * 1024

@@ -43,8 +43,8 @@ export interface Options {
   /** The name of the cloud. */
   readonly cluster: string
   /**
-   * The size of one segment file. Default 64 MiB. Besides the full segments, the folder holds the active one
-   * and a preallocated spare. Smaller segments fill up sooner, and each new segment costs extra syncs. More
+   * The size to which segment files grow under load, from 1 MiB. Default 64 MiB. Besides the full segments, the
+   * folder holds the active one and a preallocated spare. Each new segment costs extra syncs. More
    * than 1 GiB counts as 1 GiB, because recovery reads a segment into memory.
    */
   readonly segmentBytes?: number | undefined

@@ -18,6 +18,7 @@
  *   several times as long to replay a byte as to load it, and a node that is not busy can spare it that (LI15).
  *   Such a snapshot rests between its steps, until something waits for it;
  * - the disk pages that the new entries occupy add up to twice the database's size (128 to 512 MiB);
+ * - writes are few, and those pages dwarf a small database, as the renewals of an idle node's leases do (WA15);
  * - the log is full, and compaction in memory would free nothing or discard entries that another node needs;
  * - the log is in memory, and cannot discard entries without one;
  * - the node restarts often, and the log has grown by a quarter of the database's size: a start replays it (DA24).
@@ -49,6 +50,9 @@ const eagerMinBytes = 64 * 1024
 const calmBytesPerMs = 256
 const calmWindowMs = 20_000
 const calmMinBytes = 16 * mebibyte
+/** A small database gets a snapshot for this many bytes of pages, at most once in `sparseGapMs`. */
+const sparseBytesOf = (state: State) => 4 * mebibyte + 16 * Size.of(state)
+const sparseGapMs = 600_000
 /** A step takes up to about 10 ms. */
 const calmRestMs = 100
 /** Roughly the bytes of ordinary entries that are applied in one time slice (see `pacer.ts`). */
@@ -189,6 +193,10 @@ const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clo
   let bytesSinceSnapshot = 0
   /** The size of the disk pages that the entries since the last snapshot occupy. */
   let diskBytesSinceSnapshot = 0
+  let snapshotAtMs = monotonicMsOf(clock)
+  const isSparse = (state: State) =>
+    diskBytesSinceSnapshot >= jitter * sparseBytesOf(state) &&
+    monotonicMsOf(clock) - snapshotAtMs >= sparseGapMs
   const hasGrown = (state: State, minBytes: number, ratioOfSize: number) =>
     bytesSinceSnapshot >= minBytes && bytesSinceSnapshot >= ratioOfSize * Size.of(state)
   return {
@@ -205,6 +213,7 @@ const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clo
     },
     recordSnapshot: () => {
       bytesSinceCompaction = bytesSinceSnapshot = diskBytesSinceSnapshot = 0
+      snapshotAtMs = monotonicMsOf(clock)
     },
     isCompactionDue: (state: State) =>
       bytesSinceCompaction >= Math.min(compactAfterBytes, twiceSizeClamped(state, 8, 24)),
@@ -214,7 +223,10 @@ const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clo
         hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
         diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
       if (isDue) return "due"
-      return isCalm && hasGrown(state, jitter * calmMinBytes, jitter / 8) ? "calm" : undefined
+      if (!isCalm) return undefined
+      return hasGrown(state, jitter * calmMinBytes, jitter / 8) || isSparse(state)
+        ? "calm"
+        : undefined
     }
   }
 }
