@@ -31,6 +31,7 @@ import {
   reserve
 } from "./internal/attempts.ts"
 import { CurrentMessage } from "./internal/messages/entities.ts"
+import { retryOf } from "./internal/retries.ts"
 
 /** @category configuration */
 export interface CronJobOptions {
@@ -149,8 +150,12 @@ const withRetries = Effect.fnUntraced(function* <R>(
   for (let attempts = 1; ; attempts += 1) {
     const exit = yield* Effect.exit(attempt)
     if (Exit.isSuccess(exit) || Cause.hasInterrupts(exit.cause)) return yield* exit
-    const waitMs = Math.min(1000 * 2 ** (attempts - 1), waitMaxMs)
-    if (attempts >= maxAttempts || (yield* DateTime.now).epochMilliseconds + waitMs >= next)
+    const waitMs = retryOf(exit.cause) ?? Math.min(1000 * 2 ** (attempts - 1), waitMaxMs)
+    if (
+      waitMs === "never" ||
+      attempts >= maxAttempts ||
+      (yield* DateTime.now).epochMilliseconds + waitMs >= next
+    )
       return yield* Effect.logError(
         `a run of ${who} is given up after attempt ${attempts}`,
         exit.cause

@@ -16,6 +16,7 @@
  *
  * A queue stores what Effect's `PersistedQueue` of the same name and schema stores.
  */
+import type { DbRead } from "@distri/core/functions/DbRead"
 import type { DbWrite } from "@distri/core/functions/DbWrite"
 import { witnessed, witnessedWrite } from "@distri/core/unstable/functions/node/Inspection"
 import * as Options from "@distri/core/Options"
@@ -30,11 +31,13 @@ import {
   attemptCount,
   count,
   type Handler,
-  type NeedsOf
+  type NeedsOf,
+  type OnlyDb
 } from "./internal/attempts.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
 import * as Withdrawals from "./internal/jobs/withdrawals.ts"
-import { startWorkers } from "./internal/jobs/workers.ts"
+import { startWorkers, type Options as WorkerOptions } from "./internal/jobs/workers.ts"
+import { delayMax } from "./internal/retries.ts"
 
 /** @category configuration */
 export interface QueueOptions {
@@ -66,14 +69,43 @@ export interface OfferOptions {
 export interface ConsumeOptions {
   /** How many jobs of the queue each node runs at a time. Default 1. */
   readonly concurrency?: number | undefined
+  /**
+   * Interrupts the handler when its job is withdrawn, replaced or cancelled, or when the node loses its lease. By
+   * default, the handler of a job without a `key` runs on until its next transaction.
+   */
+  readonly interruptible?: boolean | undefined
+  /**
+   * Whether the jobs of a process that has exited move at once, instead of after the lease. Default `true`. Turn it
+   * off if a job may crash its process, so that one node can restart before the job reaches the next.
+   */
+  readonly quickTakeover?: boolean | undefined
+}
+
+/** The further option of `consume`. @category configuration */
+export interface FailureOptions<Value, Body> {
+  /**
+   * A transaction that commits once, together with the permanent failure of a job, also if crashes have used up the
+   * attempts. It uses `db` directly, and may offer jobs. It does not run for a withdrawn or cancelled job.
+   */
+  readonly onFailed?:
+    | (Handler<[value: Value, info: FailedJobInfo], Body> & NoInfer<OnlyDb<NeedsOf<Body>>>)
+    | undefined
 }
 
 /** @category models */
 export interface JobInfo {
-  /** The same in each attempt. Give it to another system as an idempotency key. */
+  /** What `offer` has got or returned. A later job may have the same. */
   readonly id: string
+  /** The same in each attempt, and different for each offer. Give it to other systems, so that they recognise a retry. */
+  readonly idempotencyKey: string
   /** 1 in the first attempt. */
   readonly attempts: number
+}
+
+/** @category models */
+export interface FailedJobInfo extends JobInfo {
+  /** The error or defect of the last attempt. After a crash, an `Error` that says so. */
+  readonly error: unknown
 }
 
 /** The class that `make` returns. It is never instantiated. @category models */
@@ -89,17 +121,22 @@ export interface Queue<Name extends string, S extends Schema.Top> {
   readonly offer: (value: S["Type"], options?: OfferOptions) => Effect.Effect<string>
   /**
    * Deletes the job with this id, exactly if the mutation commits, and returns whether it had yet to complete. An
-   * attempt that has begun may go on, but commits no further block, and is the last. The id is free again.
+   * attempt that has begun commits no further block, and is the last; see also the option `interruptible` of
+   * `consume`. The id is free again.
    */
   readonly withdraw: (id: string) => Effect.Effect<boolean, never, DbWrite>
   /**
    * Runs the jobs on this node. Provide `ClusterDistri.layer` to this layer. The handler may do I/O, and runs at
    * least once for each job. If it fails, the job is tried again later.
    */
-  readonly consume: <Body extends AnyBody>(
+  readonly consume: <Body extends AnyBody, Failed extends AnyBody = Effect.Effect<void>>(
     handler: Handler<[value: S["Type"], info: JobInfo], Body>,
-    options?: ConsumeOptions
-  ) => Layer.Layer<never, never, PersistedQueueFactory | NeedsOf<Body>>
+    options?: ConsumeOptions & FailureOptions<S["Type"], Failed>
+  ) => Layer.Layer<
+    never,
+    never,
+    PersistedQueueFactory | NeedsOf<Body> | Exclude<NeedsOf<Failed>, DbRead | DbWrite>
+  >
 }
 
 /**
@@ -140,7 +177,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
   })
   const consume = (
     handler: (value: unknown, info: JobInfo) => unknown,
-    options: ConsumeOptions = {}
+    options: WorkerOptions = {}
   ) => {
     if (typeof handler !== "function")
       throw new TypeError(
@@ -148,9 +185,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
       )
     checkConsume(options)
     // `Layer.fresh`, so that each node of one program runs it.
-    return Layer.fresh(
-      Layer.effectDiscard(startWorkers(definition, handler, options.concurrency ?? 1))
-    )
+    return Layer.fresh(Layer.effectDiscard(startWorkers(definition, handler, options)))
   }
   // A function, so that a class can extend it and inherit these as static members.
   return Object.assign(function () {}, { queue: name, schema, offer, withdraw, consume }) as never
@@ -176,8 +211,6 @@ const checkMake = Options.checker<QueueOptions>(
   }
 )
 
-const delayMax = Duration.days(100 * 365)
-
 const delay: Options.Rule = (value) => {
   const verdict = Options.duration(value)
   if (verdict !== true) return verdict
@@ -193,8 +226,16 @@ const checkOffer = Options.checker<OfferOptions>(
   { strict: true, synonyms: { jobId: "id", startAfter: "delay", group: "key", groupId: "key" } }
 )
 
-const checkConsume = Options.checker<ConsumeOptions>(
+const checkConsume = Options.checker<WorkerOptions>(
   "consume",
-  { concurrency: count },
-  { strict: true, synonyms: { maxAttempts: "pass it to Queue.make" } }
+  {
+    concurrency: count,
+    interruptible: Options.boolean,
+    quickTakeover: Options.boolean,
+    onFailed: Options.callback
+  },
+  {
+    strict: true,
+    synonyms: { maxAttempts: "pass it to Queue.make", onFailure: "onFailed", onError: "onFailed" }
+  }
 )

@@ -1,6 +1,5 @@
 /** `pnpm check on-postgres` runs these too, in real time. */
-import { Client, Database, db, SteerRun } from "@distri/core"
-import { Ambiguous } from "@distri/core/log/ReplicatedLog"
+import { Client, db, SteerRun } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity } from "effect/workflow"
@@ -8,6 +7,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { long, tagged } from "../../harness/tags.ts"
 import { CronJob, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
+import { type Commit, intercept, noReply } from "./commits.ts"
 import { inJob, inOldWorkflow, inWorkflow, type Place, places, Tasks, type Work } from "./places.ts"
 import {
   failureOf,
@@ -51,19 +51,6 @@ const inSlowCronRun = {
   layer: (work: Work) => CronJob.make("report", "*/10 * * * * *", { zone: "UTC" }, () => work),
   start: Effect.void
 } as unknown as Place
-
-type Commit = Effect.Effect<unknown, unknown>
-
-/** Puts `send` in the way of the commits of blocks. */
-const intercept = (send: (commit: Commit, text: string) => Commit) =>
-  Database.useSync(({ host }) => {
-    const { commit } = host!
-    const intercepted = (given: Parameters<typeof commit>[0]) =>
-      send(commit(given), JSON.stringify(given.operation))
-    Object.assign(host!, { commit: intercepted })
-  })
-
-const noReply = Effect.fail(new Ambiguous({ id: "lost" }))
 
 for (const place of places) {
   const { language, name } = place

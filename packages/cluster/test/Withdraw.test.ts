@@ -3,7 +3,7 @@ import { db } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { Queue, transact } from "../src/index.ts"
+import { checkpoint, Queue, transact } from "../src/index.ts"
 import { failureOf } from "./runners.ts"
 import { Customers, Mails, start, until } from "./withMutations.ts"
 
@@ -92,5 +92,59 @@ simulated("[WF82] a last attempt that was withdrawn is not reported as given up"
     yield* mutate(Once.withdraw("1"))
     yield* Effect.andThen(go.open, Effect.sleep("300 millis"))
     assert.notInclude(log(), "given up")
+  })
+)
+
+simulated("[WF89] a withdrawal interrupts an interruptible handler, and logs no failure", () =>
+  Effect.gen(function* () {
+    class Answers extends Queue.make("answers", Schema.String) {}
+    const events: Array<string> = []
+    const note = (event: string) => Effect.sync(() => events.push(event))
+    const hang = () =>
+      Effect.ensuring(Effect.andThen(note("hangs"), Effect.never), note("interrupted"))
+    const save = Effect.forever(Effect.delay(checkpoint(Effect.void), 100))
+    const { log, mutate } = yield* start(
+      () => Effect.ensuring(Effect.andThen(note("saves"), save), note("refused")),
+      Answers.consume(hang, { interruptible: true })
+    )
+    yield* mutate(Effect.all([Answers.offer("", { id: "1" }), Mails.offer("", { id: "1" })]))
+    yield* until(() => events.length === 2)
+    yield* mutate(Answers.withdraw("1"))
+    yield* mutate(Mails.offer("", { id: "1", ifExists: "replace", delay: "1 hour" }))
+    yield* Effect.sleep("500 millis")
+    assert.sameMembers(events, ["hangs", "saves", "interrupted", "refused"])
+    assert.notInclude(log(), "failed")
+  })
+)
+
+simulated("[WF89] [WF90] a job replaces itself, and each offer keeps a key of its own", () =>
+  Effect.gen(function* () {
+    class Polls extends Queue.make("polls", Schema.Int) {}
+    const keys: Array<string> = []
+    const worker = Polls.consume(function* (round, { attempts, id, idempotencyKey }) {
+      keys.push(idempotencyKey)
+      if (round === 1 && attempts === 1) yield* Effect.fail("again")
+      if (round === 1)
+        yield* transact(function* () {
+          yield* Polls.withdraw(id)
+          yield* Polls.offer(2, { id })
+        })
+      if (round === 2) {
+        yield* checkpoint(Polls.withdraw(id))
+        yield* Polls.offer(3, { id })
+      }
+      if (round === 3) {
+        yield* checkpoint(Polls.offer(4, { id, ifExists: "replace" }))
+        yield* checkpoint(Effect.void)
+      }
+    })
+    const { log, mutate } = yield* start(() => Effect.void, worker)
+    yield* mutate(Polls.offer(1, { id: "feed" }))
+    yield* until(() => keys.length === 5)
+    assert.deepEqual(
+      keys.map((key) => keys.indexOf(key)),
+      [0, 0, 2, 3, 4]
+    )
+    assert.include(log(), "offer its successor in its last transaction")
   })
 )

@@ -1,5 +1,6 @@
 /** What the handlers of jobs and of cron runs share: their type, their names, and what counts as a failed attempt. */
 import {
+  type Bypass,
   type Steps,
   toHandler,
   type WithoutSlip
@@ -11,6 +12,7 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 
 /** What a generator function returns, or an Effect. */
 export type AnyBody = Steps<Effect.Effect<any, any, any>, unknown>
@@ -23,6 +25,11 @@ export type Handler<Args extends ReadonlyArray<unknown>, Body> = ((...args: Args
 
 export type NeedsOf<Body> =
   Body extends Steps<infer Y, unknown> ? Exclude<Effect.Services<Y>, Scope.Scope> : never
+
+/** Refuses a transaction that needs `R`, if that has an effect beside `db`. */
+export type OnlyDb<R> = [Extract<R, Bypass | WorkflowEngine>] extends [never]
+  ? unknown
+  : "a transaction has no effect except through db; make the call before or after it, or offer a job"
 
 /** Calls a handler in a scope of its own. If it returns an error, an Effect or a promise, the attempt fails. */
 export const attemptOf = (

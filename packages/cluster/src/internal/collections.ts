@@ -150,6 +150,10 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     position: Schema.Number,
     /** Identifies the latest attempt, until its outcome is stored. */
     claim: optional(Schema.String),
+    /** The process that has `claim`, if that is still the job's (`takeover.ts`). */
+    worker: optional(Schema.Struct({ claim: Schema.String, process: Schema.String })),
+    /** Distinguishes the offers that reuse an id. Without it, the id is the idempotency key. */
+    idempotencyKey: optional(Schema.String),
     ...workFields,
     /** The queue's name. */
     name: optional(Schema.String),

@@ -12,6 +12,7 @@ import type * as Scope from "effect/Scope"
 import { CallFailed } from "../log/RaftTransport.ts"
 import { ConnectionPool } from "../nodes/ConnectionPool.ts"
 import * as Service from "../rpc/Service.ts"
+import { makeProcesses, type Processes } from "./internal/processes.ts"
 import { callNode } from "./NodeCall.ts"
 
 type Handler = (body: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<string>, CallFailed>
@@ -33,11 +34,13 @@ export class NodeRequests extends Context.Service<
     readonly serve: (topic: string, handler: Handler) => Effect.Effect<void, never, Scope.Scope>
     /** Sends up to 2 MiB to the named node, without retries. Fails if the node does not serve the topic. */
     readonly call: (node: string, topic: string, body: ReadonlyArray<string>) => ReturnType<Handler>
+    /** Tells whether the process of a node has exited. A node always provides it; a test double may omit it. */
+    readonly processes?: Processes | undefined
   }
 >()("@distri/core/cloud/NodeRequests, which CloudNode.layer(services, { listen }) provides") {
   /** Also provides the handler of `NodeRequest`. */
   static readonly layer = Layer.unwrap(
-    Effect.map(ConnectionPool, (pool) => {
+    Effect.map(Effect.all([ConnectionPool, makeProcesses]), ([pool, processes]) => {
       const handlers = new Map<string, Handler>()
       return Layer.merge(
         NodeRequest.toLayer(
@@ -45,6 +48,7 @@ export class NodeRequests extends Context.Service<
             handlers.get(topic)?.(body) ?? Effect.fail(new CallFailed({ started: false }))
         ),
         Layer.succeed(NodeRequests, {
+          processes,
           serve: (topic, handler) =>
             Effect.acquireRelease(
               Effect.sync(() => void handlers.set(topic, handler)),

@@ -1,4 +1,5 @@
 /** Tells the handler of a job which job it runs. Effect's queue passes on only its id and its attempts. */
+import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -9,7 +10,22 @@ import { ResultUnreadable } from "../../ClusterError.ts"
 import type { Job } from "../collections.ts"
 
 /** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
-export type ClaimedJob = Job & { readonly claim: string; readonly isLeased: Effect.Effect<boolean> }
+export type ClaimedJob = Job & {
+  readonly claim: string
+  readonly isLeased: Effect.Effect<boolean>
+  /** Whether one of its transactions has tried to. */
+  hasReplacedItself?: boolean
+}
+
+/** The options of `consume` that the store needs. Effect's queue passes none on. */
+export interface Consumer {
+  readonly interruptible?: boolean | undefined
+  readonly quickTakeover?: boolean | undefined
+  /** Commits `ending`, which marks the job as failed, with the program's writes. Fails if the program does. */
+  readonly onFailed?:
+    | ((job: ClaimedJob, error: unknown, ending: SingleOperation) => Effect.Effect<void, unknown>)
+    | undefined
+}
 
 /** The job whose handler this fiber runs. */
 export const CurrentJob = Context.Reference<ClaimedJob | undefined>("@distri/cluster/CurrentJob", {
@@ -33,34 +49,46 @@ export const withoutLostJobs = (engine: Engine): Engine => ({
 })
 
 interface Slot {
+  readonly consumer: Consumer
   job?: ClaimedJob
   awaitLoss?: Effect.Effect<void>
 }
 
-/** Carries the job from the store's `take` to the handler. */
+/** Carries the consumer to the store's `take`, and the job from there to the handler. */
 const Taken = Context.Reference<Slot | undefined>("@distri/cluster/Taken", {
   defaultValue: () => undefined
 })
 
+export const currentConsumer = Effect.map(Taken, (taken): Consumer => taken?.consumer ?? {})
+
 /** The store calls this with the job that its `take` returns. */
-export const noteTaken = (job: Omit<ClaimedJob, "claim">, awaitLoss: Effect.Effect<void>) =>
+export const noteTaken = (job: ClaimedJob, awaitLoss: Effect.Effect<void>) =>
   Effect.map(Taken, (taken) => void Object.assign(taken ?? {}, { job, awaitLoss }))
 
 /** The handler of a job with a key ends with its claim, since the next job of that key may then start (WF24). */
-const whileClaimed = <A, E, R>(handler: Effect.Effect<A, E, R>, { awaitLoss, job }: Slot) => {
-  if (job?.key === undefined) return handler
+const whileClaimed = <A, E, R>(
+  handler: Effect.Effect<A, E, R>,
+  { awaitLoss, consumer, job }: Slot
+) => {
+  if (job?.key === undefined && consumer.interruptible !== true) return handler
   const stop = Effect.flatMap(awaitLoss!, () =>
     Effect.die(new Error("the job was cancelled, or its worker could not renew its lease"))
   )
   return Effect.raceFirst(handler, stop)
 }
 
+/** What `withCurrentJob` adds to `take`. */
+export type TakeFor = <E>(
+  handler: (value: unknown, info: { id: string; attempts: number }) => Effect.Effect<void, E>,
+  consumer: Consumer
+) => Effect.Effect<void, unknown>
+
 /** The queue, with `CurrentJob` around the handlers of its `take`. */
 export const withCurrentJob = <A, R>(queue: PersistedQueue<A, R>): PersistedQueue<A, R> => ({
   ...queue,
-  take: (handler) =>
+  take: (handler, consumer: Consumer = {}) =>
     Effect.suspend(() => {
-      const taken: Slot = {}
+      const taken: Slot = { consumer }
       return queue
         .take((value, info) =>
           Effect.provideService(whileClaimed(handler(value, info), taken), CurrentJob, taken.job)

@@ -30,11 +30,14 @@ import {
 import { dateOf, messageOf, shorten, textOfCause } from "../envelopes.ts"
 import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
+import { retryOf } from "../retries.ts"
 import { monotonicMs } from "../runnerStorage.ts"
+import type { ClaimedJob, Consumer } from "./currentJob.ts"
 import { followJobs } from "./jobChanges.ts"
 import { advance } from "./jobKeys.ts"
 
-export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0]
+export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
+  Consumer
 
 const { collection } = Jobs
 export const earliestFirst = [
@@ -51,16 +54,6 @@ export const dueIn = (delay: Duration.Input) => ({
 
 export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
 
-/** Once a job has ended, `at` is its end time, by which it is deleted. */
-const giveUp = Effect.fnUntraced(function* (job: Job, { name }: TakeOptions, cause: string) {
-  const andKey = job.key === undefined ? "" : ", and later jobs with its key wait for it"
-  const { element: payload, id } = itemOf(job)
-  const line = `the job ${JSON.stringify(id)} of the queue ${name} is given up until an operator retries it${andKey}: ${cause}`
-  // `cause` may quote the job.
-  yield* Effect.logError(keepDefect(line, { cause: Cause.empty, service: name, payload }))
-  return { set: { state: "failed", cause }, unset: ["waits"], ...dueIn(0) }
-})
-
 const notAttempted = { inc: { attempts: -1 }, ...dueIn(0) }
 
 /** Undefined unless the job, or a stored result that it needs, is of another release (WF12). */
@@ -72,19 +65,23 @@ const whyUnreadable = (cause: Cause.Cause<unknown>) => {
     : undefined
 }
 
-/** The update that records how an attempt ended. An interrupted attempt does not count. */
+/** The update that records how an attempt ended, unless the job is given up. An interrupted attempt does not count. */
 const outcomeUpdate = Effect.fnUntraced(function* (
   exit: Exit.Exit<unknown, unknown>,
   job: Job,
   options: TakeOptions
-): Effect.fn.Return<Operators> {
+): Effect.fn.Return<Operators | undefined> {
   const { attempts, waits = 0 } = job
   const { id } = itemOf(job)
   // A completed job drops its payload. The document stays, to deduplicate later offers of its id.
   if (exit._tag === "Success")
     return {
       set: { state: "completed", item: JSON.stringify({ id }) },
-      unset: job.key === undefined ? ["waits", "cause"] : ["waits", "cause", "key", "offeredAt"],
+      unset: [
+        "waits",
+        "cause",
+        ...["idempotencyKey", "key", "offeredAt"].filter((field) => field in job)
+      ],
       ...dueIn(0)
     }
   if (Cause.hasInterruptsOnly(exit.cause)) return notAttempted
@@ -98,9 +95,10 @@ const outcomeUpdate = Effect.fnUntraced(function* (
     const delay = dueIn(Math.min(1000 * 2 ** waits, waitMaxMs))
     return { set: { cause }, inc: { attempts: -1, waits: 1 }, ...delay }
   }
-  const cause = textOfCause(exit.cause)
-  if (attempts >= options.maxAttempts) return yield* giveUp(job, options, cause)
-  return { set: { cause }, unset: ["waits"], ...dueIn(yield* options.retryDelay(attempts)) }
+  const retry = retryOf(exit.cause)
+  if (attempts >= options.maxAttempts || retry === "never") return undefined
+  const delay = retry ?? (yield* options.retryDelay(attempts))
+  return { set: { cause: textOfCause(exit.cause) }, unset: ["waits"], ...dueIn(delay) }
 })
 
 /** The job has just been claimed, so its last delivery is this one. */
@@ -127,29 +125,37 @@ export interface Held {
   renewedAtMs: number
   /** Opens when the stored job has another claim, or none. */
   readonly lost: Latch.Latch
+  /** Opens when the job is withdrawn, but keeps its claim for this attempt. */
+  readonly withdrawn: Latch.Latch
 }
+
+const updateOf = ({ _id: id, claim }: Job, changes: Operators): SingleOperation => ({
+  _tag: "UpdateDocument",
+  collection,
+  id,
+  if: { claim: claim! },
+  ...changes
+})
+
+const withRelease = ({ unset = [], ...changes }: Operators): Operators => ({
+  ...changes,
+  unset: [...unset, "claim", "deliveries", "strikes", "worker"]
+})
 
 /** The writes that are conditional on a claim. */
 const makeWrites = (commit: Commit) => {
   /** False if another worker has the job by now. */
-  const update = ({ _id: id, claim }: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+  const update = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
     commit({
       checks: [],
-      operations: [
-        { _tag: "UpdateDocument", collection, id, if: { claim: claim! }, ...changes },
-        ...more
-      ],
+      operations: [updateOf(job, changes), ...more],
       length: changes.set === undefined ? 0 : JSON.stringify(changes.set).length
     }).pipe(
       Effect.as(true),
       Effect.catchIf(isObsolete, () => Effect.succeed(false))
     )
-  const release = (
-    job: Job,
-    { unset = [], ...changes }: Operators,
-    ...more: Array<SingleOperation>
-  ) =>
-    update(job, { ...changes, unset: [...unset, "claim", "deliveries", "strikes"] }, ...more).pipe(
+  const release = (job: Job, changes: Operators, ...more: Array<SingleOperation>) =>
+    update(job, withRelease(changes), ...more).pipe(
       Effect.catch(({ message }) =>
         Effect.logWarning(`a job may run again, because its outcome was not stored: ${message}`)
       ),
@@ -163,10 +169,55 @@ const makeWrites = (commit: Commit) => {
   return { update, release, remove }
 }
 
-type Update = ReturnType<typeof makeWrites>["update"]
+type Writes = ReturnType<typeof makeWrites>
+
+/** After a crash, each run of `onFailed` takes a strike, since it may be what ends the process. */
+const strikesMax = 4
+
+/** Marks the job as failed, in one commit with the writes of `onFailed` (WF88). Without `failure`, no attempt has run. */
+const giveUp = Effect.fnUntraced(function* (
+  { release, update }: Writes,
+  job: ClaimedJob,
+  options: TakeOptions,
+  failure?: Cause.Cause<unknown>
+) {
+  const { name, onFailed } = options
+  const cause = failure ? textOfCause(failure) : refusalOf(job, options)!
+  const andKey = job.key === undefined ? "" : ", and later jobs with its key wait for it"
+  const { element: payload, id } = itemOf(job)
+  const what = `the job ${JSON.stringify(id)} of the queue ${name}`
+  // A cause may quote the job.
+  const log = (line: string) =>
+    Effect.logError(keepDefect(line, { cause: Cause.empty, service: name, payload }))
+  yield* log(`${what} is given up until an operator retries it${andKey}: ${cause}`)
+  const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
+  // Once a job has ended, `at` is its end time, by which it is deleted.
+  const failed = (text: string) => ({
+    set: { state: "failed", cause: shorten(text), attempts },
+    unset: ["waits"],
+    ...dueIn(0)
+  })
+  if (onFailed === undefined) return yield* release(job, failed(cause))
+
+  const skip = (why: string) =>
+    Effect.andThen(
+      log(`onFailed of ${what} has had no effect; fix it, and retry the job: ${why}`),
+      release(job, failed(`onFailed has failed too; see the log. ${cause}`))
+    )
+  if (historyOf(job).strikes >= strikesMax) return yield* skip("its process has ended each time")
+  if (!failure) yield* Effect.ignore(update(job, { inc: { strikes: 1 } }))
+  const error = failure ? Cause.squash(failure) : new Error(cause)
+  const ending = updateOf(job, withRelease(failed(cause)))
+  // A worker that stops here leaves the job claimed, so the next one gets here too.
+  yield* Effect.interruptible(
+    Effect.catchCause(onFailed({ ...job, attempts }, error, ending), (own) =>
+      skip(textOfCause(own))
+    )
+  )
+})
 
 /** Keeps the leases of the jobs in `all`, and notices when one is lost. */
-const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Update) {
+const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Writes["update"]) {
   const all = new Map<string, Held>()
   const hasAny = Latch.makeUnsafe()
   yield* followJobs({
@@ -174,6 +225,7 @@ const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Update)
       const held = all.get(id)
       if (held === undefined || index <= held.rev) return
       if (after?.document["claim"] !== held.job.claim) held.lost.openUnsafe()
+      else if (after?.document["isWithdrawn"] === true) held.withdrawn.openUnsafe()
     },
     // The next renewal tells.
     onMissed: () => {}
@@ -208,7 +260,14 @@ const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Update)
 
   return {
     hold: (job: Job, rev: number, renewedAtMs: number): Held => {
-      const held = { job, rev, renewedAtMs, lost: Latch.makeUnsafe() }
+      const held = {
+        job,
+        rev,
+        renewedAtMs,
+        lost: Latch.makeUnsafe(),
+        withdrawn: Latch.makeUnsafe()
+      }
+      all.get(job._id)?.lost.openUnsafe()
       all.set(job._id, held)
       hasAny.openUnsafe()
       return held
@@ -221,11 +280,17 @@ const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Update)
       Effect.flatMap(monotonicMs, (nowMs) =>
         nowMs - held.renewedAtMs < leaseMs / 2 ? Effect.succeed(true) : retryTransient(renew(held))
       ),
-    isLeased: (held: Held) =>
-      Effect.map(monotonicMs, (nowMs) => nowMs - held.renewedAtMs < leaseMs),
-    /** Waits until another worker may have the job. */
-    awaitLoss: (held: Held) =>
-      Effect.suspend(() => Effect.raceFirst(held.lost.await, awaitExpiry(held)))
+    jobOf: (held: Held): ClaimedJob => ({
+      ...held.job,
+      claim: held.job.claim!,
+      isLeased: Effect.map(monotonicMs, (nowMs) => nowMs - held.renewedAtMs < leaseMs)
+    }),
+    /** Waits until another worker may have the job, or an `interruptible` one is withdrawn. */
+    awaitLoss: (held: Held, { interruptible }: Consumer) =>
+      Effect.suspend(() => {
+        const loss = Effect.raceFirst(held.lost.await, awaitExpiry(held))
+        return interruptible ? Effect.raceFirst(loss, held.withdrawn.await) : loss
+      })
   }
 })
 
@@ -239,7 +304,8 @@ export const makeClaims = Effect.fnUntraced(function* (
 ) {
   const { documents, host } = yield* Database
   const random = yield* SecureRandom
-  const { release, remove, update } = makeWrites(commit)
+  const writes = makeWrites(commit)
+  const { release, remove, update } = writes
   const { drop, hold, ...leases } = yield* makeLeases(leaseMs, update)
 
   /** Leases up to `limit` of the earliest due jobs. Each must go to `finish` or `giveBack`. */
@@ -265,6 +331,19 @@ export const makeClaims = Effect.fnUntraced(function* (
   const passOn = (key: string) =>
     advance(key, { max: { at: dateOf(host!.current().time), position: nextPosition() } })
 
+  /** The lease is renewed while `onFailed` waits for the database. */
+  const fail = (
+    { job, renewedAtMs, rev }: Held,
+    options: TakeOptions,
+    cause?: Cause.Cause<unknown>
+  ) => {
+    const held = hold(job, rev, renewedAtMs)
+    return Effect.ensuring(
+      giveUp(writes, leases.jobOf(held), options, cause),
+      Effect.sync(() => drop(held))
+    )
+  }
+
   const finish = Effect.fnUntraced(function* (
     held: Held,
     exit: Exit.Exit<unknown, unknown>,
@@ -274,15 +353,13 @@ export const makeClaims = Effect.fnUntraced(function* (
     drop(held)
     // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
     if (held.lost.isOpen()) return
-    if (job.isWithdrawn === true) return yield* remove(job)
-    const refusal = refusalOf(job, options)
-    if (refusal !== undefined)
-      return yield* release(job, {
-        ...(yield* giveUp(job, options, refusal)),
-        inc: { attempts: -1 }
-      })
-    const next = exit._tag === "Success" && job.key !== undefined ? [passOn(job.key)] : []
-    yield* release(job, yield* outcomeUpdate(exit, job, options), ...next)
+    const failure = exit._tag === "Failure" ? exit.cause : undefined
+    if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
+    if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
+    const outcome = yield* outcomeUpdate(exit, job, options)
+    if (outcome === undefined) return yield* fail(held, options, failure)
+    const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
+    yield* release(job, outcome, ...next)
   })
 
   const giveBack = (held: Held) => {

@@ -21,7 +21,7 @@ import { dateOf } from "../envelopes.ts"
 import { JobShare } from "../pure/JobShare.ts"
 import * as Poison from "../pure/Poison.ts"
 import type { Trials } from "../trials.ts"
-import { noteTaken } from "./currentJob.ts"
+import { currentConsumer, noteTaken } from "./currentJob.ts"
 import { followJobs } from "./jobChanges.ts"
 import {
   type Claims,
@@ -32,6 +32,7 @@ import {
   refusalOf,
   type TakeOptions
 } from "./jobClaims.ts"
+import { makeSigner } from "./takeover.ts"
 
 const jobsPerClaimMax = 500
 /** A timer is not trusted for longer, since the wall clock may be set meanwhile. */
@@ -207,6 +208,7 @@ const makeDesks = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
 
 export const makeTake = Effect.fnUntraced(function* (claims: Claims, trials: Trials) {
   const desks = yield* makeDesks(claims, trials)
+  const signer = yield* makeSigner(claims)
 
   /** When `scope` closes, its exit is stored as the outcome of the job. */
   const awaitJob = (queue: string, options: TakeOptions, scope: Scope.Scope) => {
@@ -214,7 +216,9 @@ export const makeTake = Effect.fnUntraced(function* (claims: Claims, trials: Tri
     const finalizer = Scope.addFinalizerExit(scope, (exit) => {
       desks.leave(queue, taker)
       taker.onEnd?.()
-      return taker.held === undefined ? Effect.void : claims.finish(taker.held, exit, options)
+      if (taker.held === undefined) return Effect.void
+      signer.ended(taker.held.job)
+      return claims.finish(taker.held, exit, options)
     })
     return Effect.flatMap(finalizer, () => {
       desks.join(queue, taker)
@@ -241,7 +245,8 @@ export const makeTake = Effect.fnUntraced(function* (claims: Claims, trials: Tri
     yield* started.await
   })
 
-  return Effect.fnUntraced(function* (queue: string, options: TakeOptions) {
+  return Effect.fnUntraced(function* (queue: string, given: TakeOptions) {
+    const options = { ...given, ...(yield* currentConsumer) }
     while (true) {
       const attempt = yield* Scope.fork(yield* Effect.scope)
       const held = yield* awaitJob(queue, options, attempt)
@@ -250,7 +255,8 @@ export const makeTake = Effect.fnUntraced(function* (claims: Claims, trials: Tri
         if (Poison.verdictOf(historyOf(job)) === "try alone")
           yield* Scope.provide(awaitTrial(held), attempt)
         if (yield* claims.isStillHeld(held)) {
-          yield* noteTaken({ ...job, isLeased: claims.isLeased(held) }, claims.awaitLoss(held))
+          if (options.quickTakeover !== false) signer.began(job)
+          yield* noteTaken(claims.jobOf(held), claims.awaitLoss(held, options))
           return { ...itemOf(job), attempts: job.attempts }
         }
       }

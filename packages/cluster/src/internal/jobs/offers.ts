@@ -14,6 +14,7 @@ import type { OfferOptions } from "../../Queue.ts"
 import { hasConsumer } from "../attempts.ts"
 import { isTransient } from "../collections.ts"
 import { currentInstance, IsInActivity } from "../currentRun.ts"
+import { hashOf } from "../envelopes.ts"
 import { writeAll } from "../inMutation.ts"
 import {
   findRunner,
@@ -25,7 +26,7 @@ import {
 } from "../runners.ts"
 import type { Offer } from "./queueStore.ts"
 import { warnIfOther } from "./sharedIds.ts"
-import { withdraw } from "./withdrawals.ts"
+import { freeId, withdraw } from "./withdrawals.ts"
 
 interface Options extends OfferOptions {
   readonly deduplicate?: "untilExecuted" | "untilRemoved" | undefined
@@ -96,7 +97,11 @@ const refuseInBody = Effect.fnUntraced(function* (name: string) {
 const addTo = (write: DbWrite["Service"], { context, operationsOfOffer }: Runner, offer: Offer) =>
   Effect.flatMap(operationsOfOffer(offer), (operations) =>
     Effect.catchTag(writeAll(write, operations), "ConditionFailed", () =>
-      Effect.setContext(warnIfOther(Context.get(context, Database), offer), context)
+      Effect.flatMap(freeId(write, hashOf(offer.name, offer.id)), (isFree) =>
+        isFree
+          ? writeAll(write, operations)
+          : Effect.setContext(warnIfOther(Context.get(context, Database), offer), context)
+      )
     )
   )
 

@@ -4,12 +4,14 @@ import { guardWrite } from "@distri/core/database/node/guardWrite"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation, UpdateDocument } from "@distri/store/command/Command"
 import * as Clock from "effect/Clock"
+import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type { ClusterStorageFull, MessageTooLarge } from "../../ClusterError.ts"
 import { fromLocalReplica, hasReason, type Job, Jobs, toJson } from "../collections.ts"
 import { currentInstance, entityOfInstance } from "../currentRun.ts"
+import { jobPrefix } from "../effectInternals.ts"
 import { hashOf } from "../envelopes.ts"
 import * as GroupCommit from "../groupCommit.ts"
 import * as Withdrawal from "../journal/withdrawal.ts"
@@ -21,6 +23,7 @@ import { keepLinesMoving } from "./jobKeys.ts"
 import type { JobRetention } from "./jobRetention.ts"
 import { makeTake } from "./jobTakers.ts"
 import { warnIfOther } from "./sharedIds.ts"
+import { watchSigners } from "./takeover.ts"
 import { asPartOfRun } from "../journal/replay.ts"
 
 type Store = PersistedQueue.PersistedQueueStore["Service"]
@@ -53,7 +56,8 @@ export type OperationsOfOffer = (
 
 const makeOperationsOfOffer = (
   checkQuota: CheckQuota,
-  nextPosition: () => number
+  nextPosition: () => number,
+  random: SecureRandom["Service"]
 ): OperationsOfOffer =>
   Effect.fnUntraced(function* ({ deduplicate, delay, element, id, isCustomId, key, name }) {
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
@@ -68,7 +72,8 @@ const makeOperationsOfOffer = (
       attempts: 0,
       position: nextPosition(),
       run,
-      ...(!isCustomId && { isAnonymous: true })
+      ...(!isCustomId && { isAnonymous: true }),
+      ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
     }
     const { currentDate } = dueIn(delay ?? Duration.zero)
     // An upsert, because only an update can write the log time. Its condition holds for no stored job.
@@ -109,16 +114,24 @@ const makeOffer = Effect.fnUntraced(function* (operationsOf: OperationsOfOffer) 
   const database = yield* Database
   const { barrier, documents, getAll } = database
   const commit = yield* GroupCommit.make
-  const isStored = ({ id, name }: Offer) =>
-    Effect.map(getAll(collection, [hashOf(name, id)], fromLocalReplica), ([job]) => job !== null)
+  const storedOf = ({ id, name }: Offer) =>
+    Effect.map(
+      getAll(collection, [hashOf(name, id)], fromLocalReplica),
+      ([job]) => job?.document as Job | undefined
+    )
 
   const add = Effect.fnUntraced(function* (offer: Offer) {
     if (yield* Withdrawal.holdBack(hashOf(offer.name, offer.id))) return
     // So that its position is above that of each offer that another node has acknowledged.
     if (offer.key !== undefined) yield* barrier
     const operations = yield* operationsOf(offer)
+    const stored = offer.isCustomId ? yield* storedOf(offer) : undefined
+    if (stored?.isWithdrawn === true) {
+      const filter = { _id: stored._id, isWithdrawn: true }
+      yield* documents.execute({ _tag: "DeleteDocuments", collection, filter })
+    }
     // A refusal would make the whole group go again, one by one.
-    if (offer.deduplicate === "untilExecuted" || (offer.isCustomId && (yield* isStored(offer))))
+    if (offer.deduplicate === "untilExecuted" || stored !== undefined)
       return void (yield* documents.execute({ _tag: "Batch", operations }))
     yield* commit({ checks: [], operations, length: lengthOf(operations[0]!) })
   })
@@ -151,11 +164,12 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const { host } = yield* Database
   let position = 0
   const nextPosition = () => (position = Position.next(position, host!.current().index))
-  const operationsOfOffer = makeOperationsOfOffer(checkQuota, nextPosition)
+  const operationsOfOffer = makeOperationsOfOffer(checkQuota, nextPosition, yield* SecureRandom)
   // The workers have a group of their own, so that no renewal waits behind a flood of offers.
   const claims = yield* makeClaims(leaseMs, yield* GroupCommit.make, nextPosition)
   yield* keepLinesMoving(yield* GroupCommit.make)
   const take = yield* makeTake(claims, trials)
+  const findSigned = yield* watchSigners(claims, leaseMs)
   const wakeWaiting = yield* makeWakeWaiting
   /** The names of the queues that this node has used, by hash. The jobs of an earlier release have only that. */
   const names = new Map<string, string>()
@@ -176,6 +190,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       if (!names.has(queue)) {
         names.set(queue, options.name)
         yield* wakeWaiting(queue)
+        yield* findSigned(queue)
       }
       return yield* take(queue, options)
     }, mapToQueueError),

@@ -9,6 +9,28 @@ import { CurrentJob } from "./currentJob.ts"
 
 const refuse = (issue: string) => Effect.die(new Error(issue))
 
+const isRunBy = (own: Job | undefined, { _id, claim }: Job) =>
+  own?._id === _id && own.claim === claim
+
+/** The transactions that have deleted the job in which they run. */
+export const replacesOwnJob = new WeakSet<DbWrite["Service"]>()
+
+/** A withdrawn job may keep its document until its attempt ends. Deletes that, if so, to make room for an offer. */
+export const freeId = Effect.fnUntraced(function* (write: DbWrite["Service"], id: string) {
+  const context = yield* Effect.context<never>()
+  const stored = (yield* Context.getUnsafe(context, DbRead).get(Jobs, id))?.document as
+    | Job
+    | undefined
+  if (stored?.isWithdrawn !== true) return false
+  yield* Effect.orDie(write(Jobs, { _tag: "DeleteDocument", collection: Jobs.collection, id }))
+  const own = Context.get(context, CurrentJob)
+  if (isRunBy(own, stored)) {
+    replacesOwnJob.add(write)
+    own!.hasReplacedItself = true
+  }
+  return true
+})
+
 /** Deletes the job, so that its id is free, and a worker that has it loses its claim. False if it had completed. */
 export const withdraw = Effect.fnUntraced(function* (
   name: string,
@@ -25,11 +47,7 @@ export const withdraw = Effect.fnUntraced(function* (
   const stored = yield* Context.getUnsafe(context, DbRead).get(Jobs, place.id)
   if (stored === undefined) return false
   // The commit of a block needs the document of its own job. Its worker deletes that after this attempt.
-  const isOwn = Context.get(context, CurrentJob)?._id === place.id
-  if (isOwn && purpose === "replace")
-    return yield* refuse(
-      `a job of the queue ${name} cannot replace itself; give the next one another id`
-    )
+  const isOwn = isRunBy(Context.get(context, CurrentJob), stored.document as Job)
   const operation: DbOperation = isOwn
     ? { _tag: "UpdateDocument", ...place, set: { isWithdrawn: true } }
     : { _tag: "DeleteDocument", ...place }

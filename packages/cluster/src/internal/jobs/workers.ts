@@ -1,22 +1,36 @@
 /** Runs the handler of `Queue.consume` for each job that this node takes. */
+import { DbWrite } from "@distri/core/functions/DbWrite"
 import { Acting } from "@distri/core/rpc/Actor"
 import { chargeFiber } from "@distri/core/rpc/chargeFiber"
+import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Pull from "effect/Pull"
 import * as Schedule from "effect/Schedule"
-import type * as Schema from "effect/Schema"
+import * as Schema from "effect/Schema"
 import { ResultUnreadable } from "../../ClusterError.ts"
-import type { JobInfo, QueueOptions } from "../../Queue.ts"
+import type { ConsumeOptions, FailedJobInfo, JobInfo, QueueOptions } from "../../Queue.ts"
 import { attemptOf, reserve } from "../attempts.ts"
+import { getLocal, type Job, Jobs } from "../collections.ts"
+import { writeAll } from "../inMutation.ts"
+import { commitFenced } from "../transact/checkpoint.ts"
+import { fenceOfJob } from "../transact/receipts.ts"
+import { Blocks } from "../transact/work.ts"
+import { type ClaimedJob, type Consumer, CurrentJob, JobLost, type TakeFor } from "./currentJob.ts"
+import { itemOf } from "./jobClaims.ts"
 
 interface Definition extends QueueOptions {
   readonly name: string
   readonly schema: Schema.Codec<unknown, unknown>
+}
+
+export interface Options extends ConsumeOptions {
+  readonly onFailed?: ((value: unknown, info: FailedJobInfo) => unknown) | undefined
 }
 
 /** How long a node that stops waits for the handlers that are running. */
@@ -25,33 +39,45 @@ const grace = "5 seconds"
 export const startWorkers = Effect.fnUntraced(function* (
   definition: Definition,
   handler: (value: unknown, info: JobInfo) => unknown,
-  concurrency: number
+  { concurrency = 1, onFailed, ...options }: Options
 ) {
   yield* reserve("consumers of queues", definition.name)
   const maxAttempts = yield* attemptsOf(definition)
   const queue = yield* PersistedQueue.make({ ...definition, maxAttempts })
-  const who = `the handler of the queue ${definition.name}`
-  const attempt = (value: unknown, info: JobInfo) =>
-    attemptOf(who, () => handler(value, info), info.id).pipe(
-      // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
-      Effect.catchCause((given) => {
-        if (Cause.squash(given) instanceof ResultUnreadable) return Effect.failCause(given)
-        const cause = Cause.hasInterruptsOnly(given)
-          ? Cause.die(new Error(`${who} has interrupted itself`))
-          : given
-        const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
-        keepDefect(text, { cause, service: definition.name, payload: value })
-        return Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
-      })
-    )
+  // A program may give the consumer a store of its own.
+  const node = Option.getOrUndefined(yield* Effect.serviceOption(Blocks))
+  const consumer = { ...options, onFailed: onFailed && commitWith(node!, definition, onFailed) }
+  const who = whoOf(definition)
+  const report = Effect.fnUntraced(function* (
+    given: Cause.Cause<unknown>,
+    value: unknown,
+    info: JobInfo
+  ) {
+    const [job, error] = [yield* CurrentJob, Cause.squash(given)]
+    if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
+      return yield* Effect.failCause(given)
+    // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
+    const cause = Cause.hasInterruptsOnly(given)
+      ? Cause.die(new Error(`${who} has interrupted itself`))
+      : given
+    const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
+    keepDefect(text, { cause, service: definition.name, payload: value })
+    return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
+  })
+  const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
+    Effect.flatMap(CurrentJob, (job) => {
+      const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
+      const running = attemptOf(who, () => handler(value, info), id)
+      return Effect.catchCause(running, (cause) => report(cause, value, info))
+    })
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
     const beginCharge = yield* chargeFiber(`the queue ${definition.name}`)
-    const taking = queue.take((value, info) => {
+    const taking = (queue.take as TakeFor)((value, info) => {
       worker.isBusy = true
       beginCharge()
       return attempt(value, info)
-    })
+    }, consumer)
     for (;;) {
       yield* Effect.catchCause(taking, (cause) =>
         worker.isBusy ? Effect.void : pauseAfter(definition.name, cause)
@@ -72,6 +98,41 @@ export const startWorkers = Effect.fnUntraced(function* (
     return Effect.timeoutOption(Effect.interruptible(ended), grace)
   })
 })
+
+const whoOf = ({ name }: Definition) => `the handler of the queue ${name}`
+
+/** Whether another has withdrawn, replaced or cancelled the job. Then no error of its attempt is a failure (WF89). */
+const wasStopped = ({ database }: Blocks["Service"], job: ClaimedJob, error: unknown) =>
+  Effect.map(getLocal<Job>(database, Jobs.collection, job._id), (found) => {
+    if (job.hasReplacedItself) return error instanceof JobLost
+    if (found === undefined || found.document.state === "failed") return true
+    return found.document.idempotencyKey !== job.idempotencyKey
+  }).pipe(
+    // An engine that is unavailable must not hold up the report.
+    Effect.timeoutOrElse({ duration: "1 second", orElse: () => Effect.succeed(false) })
+  )
+
+const commitWith =
+  (
+    node: Blocks["Service"],
+    definition: Definition,
+    onFailed: NonNullable<Options["onFailed"]>
+  ): Consumer["onFailed"] =>
+  (job, error, ending) => {
+    const { element, id } = itemOf(job)
+    const info = { id, attempts: job.attempts, idempotencyKey: job.idempotencyKey ?? id, error }
+    // `ending` is the fence. It comes first, so that the program can withdraw or replace the failed job.
+    const body = Effect.gen(function* () {
+      yield* Effect.orDie(writeAll(yield* DbWrite, [ending]))
+      const value = yield* Schema.decodeUnknownEffect(exactJson(definition.schema))(element)
+      yield* attemptOf(whoOf(definition), () => onFailed(value, info), id)
+    }) as Effect.Effect<void, unknown>
+    const fence = { ...fenceOfJob(node, job), writesOf: () => Effect.succeed([]) }
+    return Effect.catchDefect(
+      commitFenced(node.run, { ...fence, fenceOf: "onFailed" }, body),
+      (defect) => (defect instanceof JobLost ? Effect.void : Effect.die(defect))
+    )
+  }
 
 /** A schedule with more waits is taken for one without an end. */
 const waitsMax = 1000

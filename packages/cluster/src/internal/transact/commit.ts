@@ -1,6 +1,8 @@
 /**
  * Commits a block once (WF30). Its mutation also writes a _receipt_ with the result, which the database refuses if
  * there is one already, or if this node no longer has the work. So after any doubt the block is simply tried again.
+ *
+ * A _fence_ is a receipt that stores nothing. After a doubt, its block is tried again under the same idempotency key.
  */
 import { DbWrite } from "@distri/core/functions/DbWrite"
 import { NotCommitted, type Run } from "@distri/core/unstable/functions/node/LocalMutations"
@@ -15,12 +17,14 @@ import { writeAll } from "../inMutation.ts"
 export interface Receipt {
   /** Names the kind of work, such as "the queue mails". */
   readonly owner: string
+  /** Of a fence: what the program calls its block. */
+  readonly fenceOf?: "checkpoint" | "onFailed"
   /** The stored result, if any. Does not return if this node knows that it has lost the work. */
   readonly find: Effect.Effect<string | undefined>
   /** False while its lease is overdue: another node may then have stored a result that `find` misses (WF14). */
   readonly isLeased: Effect.Effect<boolean>
   /** Makes the writes that store a result. They are refused unless they are the first, and the work is this node's. */
-  readonly writesOf: (text: string) => Effect.Effect<ReadonlyArray<SingleOperation>>
+  readonly writesOf: (text: string) => Effect.Effect<ReadonlyArray<SingleOperation>, never, DbWrite>
   /** Waits before the next try. */
   readonly pause: (ms: number) => Effect.Effect<void>
 }
@@ -37,27 +41,34 @@ export const commitOnce = Effect.fnUntraced(function* (
   receipt: Receipt,
   body: Effect.Effect<string, string>
 ) {
-  const name = `transact in ${receipt.owner}`
+  const name = `${receipt.fenceOf ?? "transact"} in ${receipt.owner}`
+  let tries = 0
+  const waitAfter = ({ message }: Error) =>
+    Effect.andThen(
+      ++tries % triesPerWarning === triesBeforeWarning
+        ? Effect.logWarning(`${name} waits, and tries again: ${message}`)
+        : Effect.void,
+      receipt.pause(pauseMsAfter(tries))
+    )
+  const runUntilKnown: Run = (_, block) =>
+    run(name, block, undefined, (doubt) =>
+      Effect.asVoid(Effect.andThen(waitAfter(doubt), receipt.find))
+    )
   let defect: Cause.Cause<never> | undefined
-  for (let tries = 1; ; tries += 1) {
+  while (true) {
     const stored = yield* receipt.find
     if (stored !== undefined) return stored
     // Only now, because the writes of an earlier try may have caused it.
     if (defect !== undefined) return yield* Effect.failCause(defect)
     const exit = yield* Effect.exit(
       (yield* receipt.isLeased)
-        ? tryOnce(run, name, receipt, body)
+        ? tryOnce(receipt.fenceOf === undefined ? run : runUntilKnown, name, receipt, body)
         : Effect.fail(new NotCommitted({ message: "its lease was not renewed in time" }))
     )
     if (Exit.isSuccess(exit)) return exit.value
     const obstacle = obstacleOf(Cause.squash(exit.cause))
-    if (obstacle === undefined) {
-      defect = exit.cause as Cause.Cause<never>
-      continue
-    }
-    if (tries % triesPerWarning === triesBeforeWarning)
-      yield* Effect.logWarning(`${name} waits, and tries again: ${obstacle.message}`)
-    yield* receipt.pause(pauseMsAfter(tries))
+    if (obstacle === undefined) defect = exit.cause as Cause.Cause<never>
+    else yield* waitAfter(obstacle)
   }
 })
 

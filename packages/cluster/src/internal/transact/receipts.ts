@@ -4,13 +4,16 @@
  */
 import type { Database } from "@distri/core/database/node/Database"
 import type { Found } from "@distri/core/database/protocol/Documents"
+import { DbWrite } from "@distri/core/functions/DbWrite"
+import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Effect from "effect/Effect"
 import { getLocal, type Job, Jobs, type Request, Requests, toJson } from "../collections.ts"
 import { describeRequest, receiptKeyOf, shorten } from "../envelopes.ts"
 import { type ClaimedJob, JobLost } from "../jobs/currentJob.ts"
+import { replacesOwnJob } from "../jobs/withdrawals.ts"
 import { abandon, describeType, type Message } from "../messages/entities.ts"
 import { updateOf } from "../messages/requestUpdates.ts"
-import type { Ownership } from "../runnerStorage.ts"
+import { monotonicMs, type Ownership } from "../runnerStorage.ts"
 import { isError } from "./block.ts"
 import type { Receipt } from "./commit.ts"
 
@@ -45,70 +48,119 @@ const additionOf = (what: string, found: Found<Job | Request>, key: string, text
   )
 }
 
-export const ofJob = ({ database }: Node, job: ClaimedJob, name: string): Receipt => {
-  const { _id: id, claim } = job
+/** What the receipts and the fences of a job share. */
+const accessToJob = ({ database }: Node, job: ClaimedJob) => {
+  const { _id: id, claim, hasReplacedItself } = job
+  const { collection } = Jobs
   const owner = job.name === undefined ? "a queue" : `the queue ${job.name}`
-  const key = receiptKeyOf(name)
-  let current: Found<Job>
-  return {
-    owner,
-    pause,
-    isLeased: job.isLeased,
-    find: Effect.flatMap(getLocal<Job>(database, Jobs.collection, id), (found) => {
-      if (found?.document.claim !== claim)
-        return Effect.die(
-          new JobLost(
-            `this attempt at a job of ${owner} ends here, because another worker has taken the job over, or an operator has removed it`
-          )
+  const whyLost = () =>
+    hasReplacedItself
+      ? new Error(
+          `a job of ${owner} has replaced itself, and so commits nothing more; offer its successor in its last transaction`
         )
-      current = found
-      // After a crash the job has been delivered more often.
-      return Effect.succeed(resultIn(found.document, key, job.deliveries === 1))
-    }),
-    writesOf: (text) =>
-      Effect.map(additionOf(`a job of ${owner}`, current, key, text), ({ changes, isNew }) => [
-        {
-          _tag: "UpdateDocument",
-          collection: Jobs.collection,
-          id,
-          ...changes,
-          if: { claim, ...isNew }
-        }
-      ])
+      : new JobLost(
+          `this attempt at a job of ${owner} ends here, because the job was withdrawn, or another worker has taken it over`
+        )
+  return {
+    shared: { owner, pause, isLeased: job.isLeased },
+    get: Effect.flatMap(getLocal<Job>(database, collection, id), (found) =>
+      found?.document.claim === claim ? Effect.succeed(found) : Effect.die(whyLost())
+    ),
+    // A transaction that replaces the job has read its claim, and so can commit only once.
+    update: (changes: Operators, condition?: object) =>
+      Effect.map(DbWrite, (write): ReadonlyArray<SingleOperation> =>
+        replacesOwnJob.has(write)
+          ? []
+          : [{ _tag: "UpdateDocument", collection, id, ...changes, if: { claim, ...condition } }]
+      )
   }
 }
 
-export const ofMessage = (
-  { database, ownership }: Node,
-  message: Message,
-  name: string
-): Receipt => {
-  const owner = `the ${describeType(message.entityType)}`
+export const ofJob = (node: Node, job: ClaimedJob, name: string): Receipt => {
+  const { get, shared, update } = accessToJob(node, job)
   const key = receiptKeyOf(name)
-  let current: Found<Request>
-  let fence: ReturnType<Ownership["fence"]>
+  let current: Found<Job>
   return {
-    owner,
-    pause,
-    isLeased: Effect.sync(ownership.isLeaseLive),
-    find: Effect.gen(function* () {
-      const found = yield* getLocal<Request>(database, Requests.collection, message.id)
-      fence = ownership.fence(message.shard)
-      if (fence === undefined) return yield* abandon
-      if (found?.document.isPending !== true)
-        return yield* Effect.die(
-          new Error(
-            `transact needs a message that is stored and has no reply yet, but ${message.tag} of ${owner} is none; annotate it with ClusterSchema.Persisted, and let the handler wait for the block`
-          )
-        )
-      current = found
-      return resultIn(found.document, key, message.isRetry === true)
-    }),
+    ...shared,
+    // After a crash the job has been delivered more often.
+    find: Effect.map(get, (found) =>
+      resultIn((current = found).document, key, job.deliveries === 1)
+    ),
     writesOf: (text) =>
-      Effect.map(additionOf(`a message of ${owner}`, current, key, text), ({ changes, isNew }) => [
-        ...fence!,
-        updateOf(current, { ...changes, if: { isPending: true, ...isNew } })
-      ])
+      Effect.flatMap(
+        additionOf(`a job of ${shared.owner}`, current, key, text),
+        ({ changes, isNew }) => update(changes, isNew)
+      )
+  }
+}
+
+/** A claim that no other worker wants can outlast the idempotency key of a commit in doubt. */
+const waitMaxMs = 5 * 60_000
+
+export const fenceOfJob = (node: Node, job: ClaimedJob): Receipt => {
+  const { get, shared, update } = accessToJob(node, job)
+  let startMs: number | undefined
+  return {
+    ...shared,
+    fenceOf: "checkpoint",
+    find: Effect.flatMap(Effect.andThen(get, monotonicMs), (nowMs) =>
+      nowMs - (startMs ??= nowMs) < waitMaxMs
+        ? Effect.undefined
+        : Effect.die(
+            new JobLost("this attempt ends, because it has waited 5 minutes for the database")
+          )
+    ),
+    // It changes nothing, because no count is below 0.
+    writesOf: () => update({ max: { attempts: 0 } })
+  }
+}
+
+/** What the receipts and the fences of a message share. */
+const accessToMessage = ({ database, ownership }: Node, message: Message, caller: string) => {
+  const owner = `the ${describeType(message.entityType)}`
+  const get = Effect.gen(function* () {
+    const found = yield* getLocal<Request>(database, Requests.collection, message.id)
+    const checks = ownership.fence(message.shard)
+    if (checks === undefined) return yield* abandon
+    if (found?.document.isPending !== true)
+      return yield* Effect.die(
+        new Error(
+          `${caller} needs a message that is stored and has no reply yet, but ${message.tag} of ${owner} is none; annotate it with ClusterSchema.Persisted, and let the handler wait for the block`
+        )
+      )
+    return { found, checks }
+  })
+  return { get, shared: { owner, pause, isLeased: Effect.sync(ownership.isLeaseLive) } }
+}
+
+export const ofMessage = (node: Node, message: Message, name: string): Receipt => {
+  const { get, shared } = accessToMessage(node, message, "transact")
+  const key = receiptKeyOf(name)
+  let current: Effect.Success<typeof get>
+  return {
+    ...shared,
+    find: Effect.map(get, (got) =>
+      resultIn((current = got).found.document, key, message.isRetry === true)
+    ),
+    writesOf: (text) =>
+      Effect.map(
+        additionOf(`a message of ${shared.owner}`, current.found, key, text),
+        ({ changes, isNew }) => [
+          ...current.checks,
+          updateOf(current.found, { ...changes, if: { isPending: true, ...isNew } })
+        ]
+      )
+  }
+}
+
+export const fenceOfMessage = (node: Node, message: Message): Receipt => {
+  const { get, shared } = accessToMessage(node, message, "checkpoint")
+  let current: Effect.Success<typeof get>
+  return {
+    ...shared,
+    fenceOf: "checkpoint",
+    find: Effect.map(get, (got) => void (current = got)),
+    writesOf: () => Effect.succeed(current.checks)
   }
 }
 

@@ -4,38 +4,54 @@ import * as Effect from "effect/Effect"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { getLocal } from "../collections.ts"
-import { CurrentReplay, CurrentStep } from "../journal/replay.ts"
+import { CurrentReplay, CurrentStep, type Replay } from "../journal/replay.ts"
 import * as Store from "../journal/store.ts"
 import type { Receipt } from "./commit.ts"
 import type { Node } from "./receipts.ts"
 
+const checksOf = ({ claim, leaseCheck, run }: Replay) => [
+  leaseCheck,
+  Store.updateRun(run._id, { ...Store.unchanged, if: { claim } })
+]
+
+export const fenceOfRun = (
+  { ownership }: Node,
+  replay: Replay,
+  instance: WorkflowInstance["Service"]
+): Receipt => ({
+  fenceOf: "checkpoint",
+  owner: `the workflow ${replay.run.workflow}`,
+  // A compensation may run in a fiber that is interrupted already, so `find` ends the wait instead.
+  pause: Effect.sleep,
+  isLeased: Effect.sync(ownership.isLeaseLive),
+  find: Effect.suspend(() => {
+    if (replay.holdsClaim) return Effect.undefined
+    replay.cut()
+    return Workflow.suspend(instance)
+  }),
+  writesOf: () => Effect.succeed(checksOf(replay))
+})
+
 /** Runs inside the activity that stands for the block. The engine stores nothing for a step that has its result. */
 export const asStep = Effect.fnUntraced(function* (
-  { database, ownership }: Node,
+  node: Node,
   commit: (receipt: Receipt) => Effect.Effect<string>
 ) {
   const [replay, start] = [yield* CurrentReplay, yield* CurrentStep]
-  const instance = yield* WorkflowInstance
+  const { fenceOf: _, ...fence } = fenceOfRun(node, replay, yield* WorkflowInstance)
   const ended = (exit: string) =>
     Effect.map(Clock.currentTimeMillis, (endedAt) => ({ ...start, exit, endedAt }))
   let stored: Store.Step | undefined
   const text = yield* commit({
-    owner: `the workflow ${replay.run.workflow}`,
-    // A compensation may run in a fiber that is interrupted already, so `find` ends the wait instead.
-    pause: Effect.sleep,
-    isLeased: Effect.sync(ownership.isLeaseLive),
+    ...fence,
     find: Effect.gen(function* () {
-      if (!replay.holdsClaim) {
-        replay.cut()
-        return yield* Workflow.suspend(instance)
-      }
-      stored = (yield* getLocal<Store.Step>(database, Store.steps, start._id))?.document
+      yield* fence.find
+      stored = (yield* getLocal<Store.Step>(node.database, Store.steps, start._id))?.document
       return stored?.exit
     }),
     writesOf: (exit) =>
       Effect.map(ended(exit), (step) => [
-        replay.leaseCheck,
-        Store.updateRun(replay.run._id, { ...Store.unchanged, if: { claim: replay.claim } }),
+        ...checksOf(replay),
         // An entry without a result is that of a transactional activity, which the block has replaced in a deploy.
         stored === undefined
           ? Store.addStep(step)

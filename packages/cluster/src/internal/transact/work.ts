@@ -88,7 +88,7 @@ const refusedInBlock = () =>
     "a block of transact may run several times, and so has no step, sleep, signal or child workflow; put that before or after the block, or use ClusterDistri.start"
   )
 
-const noEngine: WorkflowEngine["Service"] = {
+export const noEngine: WorkflowEngine["Service"] = {
   register: refusedInBlock,
   execute: refusedInBlock,
   poll: refusedInBlock,

@@ -107,11 +107,30 @@ export const refusalsMax = 100
 /** A payload alone can exceed these (GW70). */
 const ofPayload = new Set([outcome, reads, readsOfQuery, searches, skipped, writes])
 
-export const errorOf = (name: string, met: Limit, cause?: Error): Error =>
-  Object.assign(
+/** The same transaction would exceed these again, whatever else changes. */
+const ofSize = new Set([
+  changes,
+  commitBytes,
+  documentBytes,
+  outcome,
+  reads,
+  searches,
+  updatedBytes,
+  writes
+])
+const oversized = new WeakSet<object>()
+
+/** Whether `error` has ended a transaction that is too large. */
+export const isOversized = (error: object): boolean => oversized.has(error)
+
+export const errorOf = (name: string, met: Limit, cause?: Error): Error => {
+  const error = Object.assign(
     new Error(`${name} may have at most ${met.max} ${met.what}; ${met.cure}`, cause && { cause }),
     ofPayload.has(met) && { [shownToCaller]: reasonFor("TooLarge") }
   )
+  if (ofSize.has(met)) oversized.add(error)
+  return error
+}
 
 export const tooLargeToCorrect = (name: string, collection: string) =>
   new Error(

@@ -24,6 +24,7 @@ import { Topics } from "../Topics.ts"
 
 export type { Explained, Seen } from "../../rpc/internal/misfit.ts"
 export { type Bypass, type Steps, toHandler, type WithoutSlip } from "../internal/definition.ts"
+export { isOversized } from "../internal/limits.ts"
 
 /** The cloud has a fault that may pass. The block may still commit. @category errors */
 export class NotCommitted extends Data.TaggedError("NotCommitted")<{ readonly message: string }> {}
@@ -31,14 +32,16 @@ export class NotCommitted extends Data.TaggedError("NotCommitted")<{ readonly me
 /**
  * `block` gets the services of the calling fiber, and `db`. Its result and its error are texts, which the caller
  * encodes. `name` appears in errors and metrics, so a node should have few. Of the runs with one
- * `idempotencyKey`, on any nodes, one takes effect.
+ * `idempotencyKey`, on any nodes, one takes effect. With `beforeRetry`, a run does not fail with `NotCommitted`, but
+ * tries again under the same key.
  *
  * @category models
  */
 export type Run = (
   name: string,
   block: Effect.Effect<string, string>,
-  idempotencyKey?: string
+  idempotencyKey?: string,
+  beforeRetry?: (error: NotCommitted) => Effect.Effect<void>
 ) => Effect.Effect<string, string | NotCommitted>
 
 /** Whether this fiber runs a `"query"`, a `"mutation"` or a `"transaction"`. @category getters */
@@ -60,9 +63,9 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
   const withSlot = makeSlots(yield* mutations.random.ulid)
   const serviceOf = makeServices()
 
-  return ((name, block, idempotencyKey) =>
-    withSlot((ownKey) =>
-      Effect.withFiber((fiber) => {
+  return ((name, block, idempotencyKey, beforeRetry) =>
+    withSlot((ownKey) => {
+      const once = Effect.withFiber((fiber) => {
         const request = {
           idempotencyKey: idempotencyKey ?? ownKey,
           seen: 0,
@@ -76,7 +79,14 @@ export const make: Effect.Effect<Run, never, Database | Scope.Scope> = Effect.ge
         const definition = { service: serviceOf(name), context, handler: () => block }
         return Effect.catchCause(serve(definition, undefined, { context }), orNotCommitted)
       })
-    )) as Run
+      if (beforeRetry === undefined) return once
+      const untilKnown: typeof once = Effect.catchIf(
+        once,
+        (error) => error instanceof NotCommitted,
+        (error) => Effect.andThen(beforeRetry(error), untilKnown)
+      )
+      return untilKnown
+    })) as Run
 }) as never
 
 /** A request would go to another node after these. */

@@ -1,0 +1,93 @@
+import { db } from "@distri/core"
+import { assert } from "@effect/vitest"
+import { Clock, Effect, Schema } from "effect"
+import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
+import { checkpoint, Queue, RetryAfterError, transact, UnrecoverableError } from "../src/index.ts"
+import { type Commit, intercept, noReply } from "./commits.ts"
+import { Mails, makeDiary, untilJobs } from "./jobs.ts"
+import { makeCloud, Notes, written } from "./runners.ts"
+
+const fatal = new UnrecoverableError({ message: "no such address" })
+
+const onFailed = (value: string, { attempts, error }: Queue.FailedJobInfo) =>
+  db(Notes).add({ text: `${value} ${attempts} ${String(error)}` })
+
+simulated("[WF87] an unrecoverable error and an oversized transaction are not retried", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const half = { text: "x".repeat(480_000) }
+    const worker = Mails.consume(function* (kind) {
+      if (kind === "failed") yield* fatal
+      if (kind === "thrown") yield* Effect.die(new Error("wrapped", { cause: fatal }))
+      if (kind === "document") yield* checkpoint(db(Notes).add({ text: half.text + half.text }))
+      yield* transact(() => Effect.asVoid(db(Notes).addAll([half, half, half])))
+    })
+    yield* deploy(worker)
+    for (const kind of ["failed", "thrown", "document", "commit"]) yield* run(Mails.offer(kind))
+    const jobs = yield* run(untilJobs("failed", 4))
+    assert.deepEqual(
+      jobs.map(({ attempts }) => attempts),
+      [1, 1, 1, 1]
+    )
+  })
+)
+
+simulated("[WF87] [WF88] a valid delay replaces the schedule, and uses up an attempt", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const times: Array<number> = []
+    const worker = Mails.consume(
+      function* (_, { attempts }) {
+        times.push(yield* Clock.currentTimeMillis)
+        return yield* new RetryAfterError({ message: "busy", delay: attempts === 1 ? 1500 : NaN })
+      },
+      { onFailed }
+    )
+    yield* Effect.all([deploy(worker), run(Mails.offer("a")), run(untilJobs("failed", 1))])
+    assert.isAtLeast(times[1]! - times[0]!, 1450)
+    assert.isAtLeast(times[2]! - times[1]!, 350)
+    assert.deepEqual(yield* run(written), ["a 3 RetryAfterError: busy"])
+  })
+)
+
+long(simulated)(
+  "[WF88] onFailed commits once, through crashes before and in it, and a lost reply",
+  () =>
+    Effect.gen(function* () {
+      const { crash, deploy, run } = yield* makeCloud({ options: { lease: 1000 } })
+      const { lines, note, until } = makeDiary()
+      const Once = Queue.make(Mails.queue, Schema.String, { maxAttempts: 1 })
+      const worker = Once.consume(() => Effect.andThen(note("attempt"), Effect.never), { onFailed })
+      let arrives = false
+      const send = (commit: Commit) => Effect.andThen(arrives ? commit : note("commit"), noReply)
+      yield* Effect.all([run(intercept(send)), deploy(worker), run(Once.offer("a")), until(1)])
+      yield* Effect.all([crash, deploy(worker), until(2), crash, deploy(worker)])
+      arrives = true
+      yield* Effect.andThen(run(untilJobs("failed", 1)), Effect.sleep("2 seconds"))
+      assert.equal(lines.lastIndexOf("attempt"), 0)
+      assert.match(
+        (yield* run(written)).join("|"),
+        /^a 1 Error: its last attempt had no outcome[^|]*$/
+      )
+    })
+)
+
+simulated("[WF88] an onFailed that fails is logged, and one that withdraws frees the key", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, run } = yield* makeCloud()
+    const worker = Mails.consume(() => Effect.fail(fatal), {
+      *onFailed(text, { id }) {
+        yield* db(Notes).add({ text })
+        if (text === "second") yield* db(Notes).getOrFail("none")
+        yield* Mails.withdraw(id)
+      }
+    })
+    yield* deploy(worker)
+    for (const text of ["first", "second"]) yield* run(Mails.offer(text, { key: "k" }))
+    const [job] = yield* run(untilJobs("failed", 1))
+    assert.match(job!.cause!, /onFailed has failed too.*no such address/)
+    assert.match(logs.at(-1)!, /onFailed of the job .* no effect.*DocumentNotFound/)
+    assert.deepEqual(yield* run(written), ["first"])
+  })
+)
