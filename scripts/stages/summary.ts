@@ -14,6 +14,11 @@ const secondsOf = (test: TestCase) => (test.diagnostic()?.duration ?? 0) / 1000
 
 const nameOf = ({ fullName, module }: TestCase) => `${module.relativeModuleId} > ${fullName}`
 
+const timeOf = (test: TestCase) => `${secondsOf(test).toFixed(1).padStart(6)} s  ${nameOf(test)}`
+
+const isNearTimeout = (test: TestCase) =>
+  3000 * secondsOf(test) > (test.options.timeout || Infinity)
+
 /** The reason of a test that has skipped itself, or else its name. */
 const whySkipped = (test: TestCase) => {
   const result = test.result()
@@ -62,7 +67,11 @@ export default class extends MinimalReporter {
     const withState = (state: string) => tests.filter((test) => test.result().state === state)
     this.log("\nThe slowest tests:")
     for (const test of tests.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, 5))
-      this.log(`${secondsOf(test).toFixed(1).padStart(6)} s  ${nameOf(test)}`)
+      this.log(timeOf(test))
+
+    const atRisk = tests.filter(isNearTimeout)
+    if (atRisk.length > 0) this.log("\nA busier machine may exceed the timeout of:")
+    for (const test of atRisk) this.log(timeOf(test))
 
     const reasons = withState("skipped").map(whySkipped)
     if (reasons.length > 0) this.log("\nSkipped:")
