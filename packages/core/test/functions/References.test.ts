@@ -102,6 +102,21 @@ for (const isDeleteFirst of [true, false])
     assert.equal(yield* storedIds(cloud, "comments"), "cb")
   })
 
+for (const [what, read] of Object.entries<Effect.Effect<unknown, never, any>>({
+  "its parent": tickets.find({ filter: { org: "a" } }),
+  "the parent's id in another collection": staff.get("ta")
+}))
+  test(`[RF2] no orphan comes of a delete during an add that has read ${what}`, function* (cloud) {
+    yield* fill(cloud)
+    yield* run(cloud, staff.add({ _id: "ta", org: "b" }))
+    const outside = yield* Effect.context<never>()
+    const between = yield* Effect.cached(
+      Effect.setContext(run(cloud, tickets.delete("ta")), outside)
+    )
+    yield* run(cloud, Effect.all([read, comments.add({ _id: "new", ticket: "ta" }), between]))
+    assert.equal(yield* storedIds(cloud, "comments"), "cb")
+  })
+
 test("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
   yield* fill(cloud)
   const set = { owner: "x", reviewer: "x", watchers: ["x", "sb"] }

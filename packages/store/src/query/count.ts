@@ -1,10 +1,12 @@
 /** Counts the documents of a query, and explains how they are found. */
 import * as Limits from "../command/Limits.ts"
 import type { ReadRefused } from "../command/Refusal.ts"
-import type { State } from "../state/State.ts"
-import type * as Work from "../Work.ts"
+import type { Expression } from "../filter/Filter.ts"
+import type { Collection, State } from "../state/State.ts"
+import type { LogTime } from "../value/LogIndex.ts"
+import * as Work from "../Work.ts"
 import { describe, type AccessPath } from "./AccessPath.ts"
-import { locate, openMatches, type Search } from "./locate.ts"
+import { locate, openMatches, type Search, searchOf } from "./locate.ts"
 import { plan, type AccessPlan } from "./plan.ts"
 import type { Prepared } from "./Prepared.ts"
 import type { Explained, Query } from "./Query.ts"
@@ -34,6 +36,17 @@ export const count = (state: State, query: Query | Prepared): Reader<Counted> | 
     return { _tag: "Counted", count: matched }
   })
 }
+
+/** Like `count`, for a filter that is parsed already. @category getters */
+export const countIn = Work.fn(function* (
+  collection: Collection,
+  filter: Expression,
+  time: LogTime
+): Work.Steps<number> {
+  const search = searchOf(collection, filter, time)
+  const { matched } = yield* countMatches(search, plan(collection, search.clauses))
+  return matched
+})
 
 /**
  * Returns the plan of a query, with the numbers of entries that reading all its pages scans, and of matches.

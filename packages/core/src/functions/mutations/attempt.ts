@@ -147,6 +147,7 @@ export class Attempt extends DraftReader {
         return uncounted.get(collection)!
       },
       get: (collection, id) => this.get(collection, id),
+      hasRead: (collection, id) => this.hasRead(collection, id),
       select: (definition, read) => this.open(definition) ?? this.find(read, Limits.matches),
       inTurn: (request, send) => this.lock.withPermit(this.validate(request, send)),
       apply: (request, hooks) => Effect.suspend(() => this.apply(request, hooks)),

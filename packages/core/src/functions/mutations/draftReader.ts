@@ -153,7 +153,7 @@ export class DraftReader extends Journal {
     if (result._tag !== "ReadResult") return this.abort(errorOf(result))
     const overloaded = this.meter.hold(result.matches)
     if (overloaded !== undefined) return this.leave(overloaded)
-    const excess = this.addRead({ ...query, position, hash: result.hash })
+    const excess = this.addRead({ ...query, position, hash: result.hash }, result.matches)
     if (excess !== undefined) return this.abort(excess)
     if (this.stop?.(query) !== true) return Effect.succeed(result)
     this.stoppedAt ??= query

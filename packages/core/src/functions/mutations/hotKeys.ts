@@ -51,9 +51,12 @@ export const make = Effect.fnUntraced(function* (
     })
   const newName = Effect.sync(kind === "mutation" ? newId : () => marksHot + newId())
   const queue = { reserve: host.reserve, newName, leaseMinMs: 1000, scope }
-  // A read that follows a write cannot be repeated without it.
-  const hasChanged = ({ hash, position, ...read }: RecordedRead) =>
-    position > 0
+  // A read that may have seen a write of its own run cannot be repeated without that.
+  const hasChanged = (
+    { hash, position, ...read }: RecordedRead,
+    firstWrites: Map<string, number>
+  ) =>
+    position > (firstWrites.get(read.collection) ?? Infinity)
       ? Effect.succeed(true)
       : Effect.match(
           Effect.suspend(() => {
@@ -65,6 +68,11 @@ export const make = Effect.fnUntraced(function* (
             onFailure: () => true
           }
         )
+  const changedReads = ({ reads, writes }: Attempt) => {
+    const positions = writes.map(({ operation }, at) => [operation.collection, at] as const)
+    const firstWrites = new Map(positions.toReversed())
+    return Effect.filter(reads, (read) => hasChanged(read, firstWrites))
+  }
 
   return {
     newTurn: () => new Turn(queue),
@@ -80,8 +88,8 @@ export const make = Effect.fnUntraced(function* (
         writes.map(keyOfWrite).filter((key) => isHot(key) || isHot(collectionKeyOf(key)))
       ),
     /** Returns the keys of the reads that have changed, which are hot from now on. */
-    afterConflict: (turn: Turn, { reads }: Attempt) =>
-      Effect.map(Effect.filter(reads, hasChanged), (changed) => {
+    afterConflict: (turn: Turn, attempt: Attempt) =>
+      Effect.map(changedReads(attempt), (changed) => {
         const exact = changed.map(keyOfRead)
         turn.conflicts += 1
         const keys = turn.conflicts > conflictsBeforeEscalation ? exact.map(collectionKeyOf) : exact

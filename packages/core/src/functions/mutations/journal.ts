@@ -9,9 +9,10 @@ import { type Draft, getCollection } from "@distri/store/apply/Draft"
 import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
 import { batchMax, readsMax } from "@distri/store/command/Limits"
 import { isSearch } from "@distri/store/query/Selection"
-import { keysOf } from "@distri/store/state/IndexKeys"
+import { haveSameKeys, keysOf } from "@distri/store/state/IndexKeys"
 import type { Stored } from "@distri/store/state/State"
 import { hasWords } from "@distri/store/text/TextIndex"
+import type { Change } from "@distri/store/watch/Change"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
@@ -32,6 +33,8 @@ export class Journal {
   readonly reads: Array<RecordedRead> = []
   readonly writes: Array<RecordedWrite> = []
   readonly meter: Meter
+  /** By id, the collection of a document that a read has returned. Not complete. */
+  readonly #returned = new Map<string, string>()
   #searches = 0
   #changes = 0
 
@@ -39,8 +42,14 @@ export class Journal {
     this.meter = meter
   }
 
-  protected addRead(read: RecordedRead): Error | undefined {
+  /** If true, the commit fails unless that document is unchanged. */
+  protected hasRead(collection: string, id: string): boolean {
+    return this.#returned.get(id) === collection
+  }
+
+  protected addRead(read: RecordedRead, matches: ReadonlyArray<Stored> = []): Error | undefined {
     const { meter, reads } = this
+    if (matches.length === 1) this.#returned.set(matches[0]!.document._id, read.collection)
     if (isSearch(read)) this.#searches += 1
     return (
       meter.check(Limits.reads, reads.push(read)) ?? meter.check(Limits.searches, this.#searches)
@@ -65,18 +74,19 @@ export class Journal {
   }
 
   #noteLargest(draft: Draft): void {
-    let largest: Stored | undefined
+    let largest: Change | undefined
     for (const change of draft.changes)
-      if ("after" in change && change.after!.bytes > (largest?.bytes ?? smallBytes))
-        largest = change.after
+      if ("after" in change && change.after!.bytes > (largest?.after!.bytes ?? smallBytes))
+        largest = change
     if (largest === undefined) return
-    const { collection } = draft.changes[0]!
-    this.meter.note(Limits.documentBytes, largest.bytes, collection)
+    const { before, collection } = largest
+    const { bytes, document } = largest.after!
+    this.meter.note(Limits.documentBytes, bytes, collection)
     for (const index of getCollection(draft, collection)!.indexes) {
-      const found =
-        index.multi && !hasWords(index.keys) ? keysOf(index, largest.document) : undefined
-      if (found?._tag === "Keys")
-        this.meter.note(Limits.indexEntries, found.keys.length, collection)
+      if (!index.multi || hasWords(index.keys)) continue
+      if (before && haveSameKeys(index, before.document, document)) continue
+      const found = keysOf(index, document)
+      if (found._tag === "Keys") this.meter.note(Limits.indexEntries, found.keys.length, collection)
     }
   }
 }

@@ -49,6 +49,8 @@ export interface Writer extends Reader {
   readonly newId: Effect.Effect<string>
   readonly uncounted: (collection: string) => Uncounted
   readonly get: (collection: string, id: string) => Effect.Effect<Stored | undefined>
+  /** If true, the commit already depends on that document. */
+  readonly hasRead: (collection: string, id: string) => boolean
   readonly select: (definition: Any, read: Read) => Effect.Effect<ReadonlyArray<Stored>>
   /** Validates a write of the handler, and calls `send` with it when no other write is running. */
   readonly inTurn: (request: WriteRequest, send: (valid: WriteRequest) => Writing) => Writing
@@ -90,8 +92,10 @@ export type SendWrite = (request: WriteRequest, run: WritingRun) => Writing
 
 export interface Stage extends Partial<Hooks> {
   readonly appliesTo: (host: FunctionHost, definition: Any) => boolean
+  /** Whether its `read` would pass on every request for this collection unchanged. */
+  readonly ignoresReads?: (host: FunctionHost, definition: Any) => boolean
   readonly read?: (request: ReadRequest, run: Run, next: SendRead) => Effect.Effect<Answer>
   readonly write?: (request: WriteRequest, run: WritingRun, next: SendWrite) => Writing
-  /** Gets each result that a mutation's handler gets. */
+  /** Gets each result that a mutation's handler gets, if a caller has sent it a payload. */
   readonly observe?: (result: unknown, run: WritingRun) => void
 }

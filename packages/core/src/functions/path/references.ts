@@ -30,10 +30,12 @@ export const references: Stage = {
     return (needsMarker ? writer.open(Cascades) : undefined) ?? next(request, run)
   },
 
-  check: (applied, { writer }) => checkAll(applied, writer),
+  check: (applied, { writer }) =>
+    Checks.keepsReferences(applied) ? undefined : checkAll(applied, writer),
 
   follow: (applied, { writer }) => {
     const { changes, definition } = applied
+    if (changes.every(({ after }) => after !== undefined)) return undefined
     const deleted = [...Checks.deletedIn(changes), ...Checks.evictedIn(changes)]
     if (deleted.length === 0) return undefined
     return Effect.flatMap(
@@ -51,6 +53,8 @@ const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Wri
     dependOnIds: dependOnIdsFor(writer),
     visibleIn: applied.visibleIn ?? (() => Effect.undefined)
   }
+  const isReferredTo = applied.after.host.references.to(applied.definition.collection).length > 0
+  if (!isReferredTo) return yield* Checks.checkTargets(applied, steps)
   yield* Checks.checkReuse(applied, steps)
   yield* dependOnUpserted(applied, writer)
   yield* Checks.checkTargets(applied, steps)
@@ -128,11 +132,14 @@ const writePastOrphans = (
   )
 
 /** Records a count, so that a change of such a document is no conflict. */
-const dependOnIdsFor = perAttempt(({ select }: Writer): Checks.Steps["dependOnIds"] => {
+const dependOnIdsFor = perAttempt(({ hasRead, select }: Writer): Checks.Steps["dependOnIds"] => {
   const required = new Set<string>()
   return (definition, ids) => {
     const { collection } = definition
-    const fresh = ids.filter((id) => !required.has(`${collection}/${id}`))
+    const fresh = ids.filter(
+      (id) => !hasRead(collection, id) && !required.has(`${collection}/${id}`)
+    )
+    if (fresh.length === 0) return Effect.void
     for (const id of fresh) required.add(`${collection}/${id}`)
     return Effect.forEach(Arr.chunksOf(fresh, pageMax), ($in) =>
       select(definition, { collection, filter: { _id: { $in } }, count: true })

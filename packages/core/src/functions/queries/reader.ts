@@ -1,14 +1,13 @@
 /** Serves the reads of a query from one state of the database, and records them for a live query. */
 import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
-import { countMatches } from "@distri/store/apply/conflicts"
 import type { Read } from "@distri/store/command/Command"
-import { prepare } from "@distri/store/query/Prepared"
+import { countIn } from "@distri/store/query/count"
 import * as Selection from "@distri/store/query/Selection"
 import * as Base from "@distri/store/state/Base"
 import type { Collection, State, Stored } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
-import * as Work from "@distri/store/Work"
+import type * as Work from "@distri/store/Work"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { GroupAt } from "../../database/node/internal/aggregations.ts"
@@ -129,8 +128,9 @@ const storedIn = (
         const collection = open(definition)
         readSet?.addRange(definition.collection, selection, [])
         if (collection === undefined) return Effect.succeed(0)
+        const count = () => countIn(collection, selection.filter, state.time)
         return Effect.flatMapEager(untilNextExpiry(collection), () =>
-          run(() => host.observe("count", state, read, () => countIn(state, read, prepare)))
+          run(() => host.observe("count", state, read, count))
         )
       }),
     group: (definition, query, grouping) =>
@@ -192,5 +192,3 @@ const resultOf = (meter: Meter, read: Read, found: ReadonlyArray<Stored> | Mista
   meter.noteMatches(read, Limits.found, found.length)
   return Effect.succeed(found)
 }
-
-const countIn = Work.fn(countMatches)

@@ -18,7 +18,7 @@ import { upgraded } from "../stored/upgraded.ts"
 import type { DbOperation } from "../DbWrite.ts"
 import { IsAwaited } from "./awaited.ts"
 import { edgesTo, getTarget, goneWith, idsOf, referring, visitReferrers } from "./edges.ts"
-import { Orphans } from "./orphans.ts"
+import { Orphans, orphansAt } from "./orphans.ts"
 import { addedIn, findTaken, takenError } from "./reuse.ts"
 import { begunIn, valuesMax } from "./storage.ts"
 
@@ -56,6 +56,12 @@ const mayWrite = (operation: DbOperation, path: string): boolean =>
     return paths.some((each) => fieldOf(each) === fieldOf(path))
   })
 
+/** Whether it is an update that can neither add a document nor change a reference, and so needs no check. */
+export const keepsReferences = ({ after, definition, operation }: Applied): boolean =>
+  operation._tag.startsWith("Update") &&
+  !("upsert" in operation) &&
+  !after.host.references.from(definition.collection).some(({ path }) => mayWrite(operation, path))
+
 /** An id that a document had before is not checked, so that one from before the reference can still be changed. */
 export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps: Steps) {
   const { after: source, changes, definition, operation } = applied
@@ -85,19 +91,22 @@ const requireAll = Effect.fnUntraced(function* (
 ) {
   const { to } = edge
   yield* steps.followCascades()
-  const orphans = new Orphans(source, yield* begunIn(source))
+  const orphans = yield* orphansAt(source)
   const visible = yield* steps.visibleIn(to)
   for (const id of ids) {
     const target = isId(id) ? yield* getTarget(source, edge, id) : undefined
     const exists =
       target !== undefined &&
-      !(orphans.concern(to) && (yield* orphans.isGone(edge, id))) &&
+      !(orphans?.concern(to) && (yield* orphans.isGone(edge, id))) &&
       (visible === undefined ||
         // The rule may depend on a field that a cascade has yet to clear.
-        visible.has(yield* upgraded(to, (yield* orphans.correct(to, target)) ?? target)))
+        visible.has(
+          yield* upgraded(to, (orphans && (yield* orphans.correct(to, target))) ?? target)
+        ))
     if (exists) continue
     // A cascade that is under way would delete what a restore has just written.
-    if ((yield* IsAwaited)(to.collection, id) && !(yield* orphans.isGone(edge, id))) continue
+    if ((yield* IsAwaited)(to.collection, id) && !(orphans && (yield* orphans.isGone(edge, id))))
+      continue
     yield* steps.get(to.collection, id)
     return yield* new DocumentNotFound({ collection: to.collection, id })
   }
