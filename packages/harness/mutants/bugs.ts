@@ -287,11 +287,11 @@ export const storageBugs = {
 
 /** Each leaves out a copy between a program and Distri. */
 export const sharingBugs = {
-  readNotCopied: bug("FN20", [
-    "core/src/functions/path/ownRun.ts",
-    "copy(stored.document)",
-    "{ ...stored.document }"
-  ]),
+  readNotCopied: bug(
+    "FN20",
+    ["core/src/functions/internal/ownDecoder.ts", "copy(document)", "{ ...document }"],
+    ["core/src/functions/internal/ownDecoder.ts", "date(stored.getTime())", "stored"]
+  ),
   writeNotCopied: bug("FN20", [
     "core/src/functions/path/ownRun.ts",
     "copy(operation)",

@@ -9,7 +9,7 @@ import type { Any } from "../database/collection/Collection.ts"
 import type { DbRead } from "./DbRead.ts"
 import type { Meter } from "./internal/meter.ts"
 
-export type ReadRequest = { readonly definition: Any } & (
+export type ReadRequest = { readonly definition: Any; readonly mayShare?: boolean | undefined } & (
   | { readonly _tag: "get"; readonly id: string }
   | { readonly _tag: "find"; readonly query: Read & { readonly skip?: number } }
   | { readonly _tag: "count"; readonly query: Read }
@@ -29,8 +29,9 @@ export const toReader = (
 ): Required<DbRead["Service"]> => ({
   meter,
   skips,
-  get: (definition, id) => send({ _tag: "get", definition, id }) as never,
-  find: (definition, query) => send({ _tag: "find", definition, query }) as never,
+  get: (definition, id, mayShare) => send({ _tag: "get", definition, id, mayShare }) as never,
+  find: (definition, query, mayShare) =>
+    send({ _tag: "find", definition, query, mayShare }) as never,
   count: (definition, query) => send({ _tag: "count", definition, query }) as never,
   group: (definition, query, grouping) =>
     send({ _tag: "group", definition, query, grouping }) as never

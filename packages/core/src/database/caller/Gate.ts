@@ -79,6 +79,13 @@ export class Gate {
     return this.options.isClosed || this.options.ruled.size > 0
   }
 
+  /** Whether `decide` lets any actor use the whole collection, without a warning. */
+  isOpenToAll({ collection, needsNoRules }: Use): boolean {
+    const { listed, ruled } = this.options
+    if (ruled.has(collection) || listed?.has(collection) === false) return false
+    return needsNoRules === true || this.#open.has(collection)
+  }
+
   decide(
     { collection, needsNoRules }: Use,
     door: Door,

@@ -8,6 +8,8 @@ import type { SendWrite, Stage, WriteRequest, WritingRun } from "./Stage.ts"
 export const access: Stage = {
   appliesTo: (host) => host.gate.options.hasUsers,
 
+  ignoresReads: (host, definition) => host.gate.isOpenToAll(definition),
+
   read: (request, run, next) => run.rules.read(request, (allowed) => next(allowed, run)),
 
   write: (request, run, next) =>

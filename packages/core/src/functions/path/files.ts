@@ -17,8 +17,7 @@ export const files: Stage = {
   appliesTo: (_, { collection }) => !isSystemCollection(collection),
 
   observe: (result, { host, writer }) => {
-    if (writer.sent && hasFiles(host.current()) && mayAttachResults(host.gate))
-      seenBy(writer).push(result)
+    if (hasFiles(host.current()) && mayAttachResults(host.gate)) seenBy(writer).push(result)
   },
 
   write: (request, run, next) =>

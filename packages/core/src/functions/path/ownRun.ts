@@ -204,11 +204,14 @@ export class Run {
     const refusal = this.#refusal(definition, _tag === "group" ? "grouping" : _tag)
     if (refusal !== undefined) return refusal
     const own = request._tag === "get" ? request : { ...request, query: copy(request.query) }
-    return Effect.mapEager(send(own as ReadRequest, this), (answer) => copyAnswer(answer, request))
+    const reading = send(own as ReadRequest, this)
+    return request.mayShare
+      ? reading
+      : Effect.mapEager(reading, (answer) => copyAnswer(answer, request))
   }
 
   #observed<A, E>(path: Path, result: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    if (this.writer === undefined) return result
+    if (this.writer?.sent === undefined) return result
     return Effect.mapEager(result, (value) => {
       path.observe(value, this as WritingRun)
       return value

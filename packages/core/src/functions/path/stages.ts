@@ -27,9 +27,10 @@ export interface Path {
 export const pathsOn = memoize((host: FunctionHost) =>
   memoize((definition: Any): Path => {
     const used = stages.filter((stage) => stage.appliesTo(host, definition))
+    const reading = used.filter((stage) => !stage.ignoresReads?.(host, definition))
     return {
-      read: joinReads(used),
-      readWithoutAccess: joinReads(used.filter((stage) => stage !== access)),
+      read: joinReads(reading),
+      readWithoutAccess: joinReads(reading.filter((stage) => stage !== access)),
       write: joinWrites(used),
       observe: (result, run) => {
         for (const stage of used) stage.observe?.(result, run)

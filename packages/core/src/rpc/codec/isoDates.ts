@@ -36,7 +36,7 @@ export const parseDate = (text: string): Date | undefined => {
 const twoDigits = Array.from({ length: 100 }, (_, n) => String(n).padStart(2, "0"))
 
 /** Equals `toISOString`, which takes longer than all else in the JSON of a typical document. */
-const formatDate = (date: Date): string => {
+export const formatDate = (date: Date): string => {
   const year = date.getUTCFullYear()
   if (!(year >= 1000 && year <= 9999)) return date.toISOString()
   const ms = date.getUTCMilliseconds()
