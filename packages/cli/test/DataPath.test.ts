@@ -172,6 +172,49 @@ it.live(
     })
 )
 
+class Folders extends Collection.make("folders", {
+  document: Schema.Struct({ _id, parent: text }),
+  references: { parent: { to: "folders", onDelete: "cascade" } }
+}) {}
+
+it.live("[BK19] a restore follows a document that has moved deeper below the match", () =>
+  Effect.gen(function* () {
+    const { backUp, ids, store, succeed } = yield* startWith([Folders])
+    const parents = Object.entries({ b: "a", c: "b", moved: "a", lost: "moved" })
+    yield* store("folders", { _id: "a" }, ...parents.map(([id, parent]) => ({ _id: id, parent })))
+    const restore = yield* backUp
+    yield* succeed('db update folders moved {"parent":"c"}')
+    yield* succeed("db delete folders lost")
+    yield* succeed(`${restore} --collection folders --filter {"_id":"a"} --yes`)
+    assert.equal(yield* ids("folders"), "a b c lost moved")
+  })
+)
+
+class Seats extends Collection.make("seats", {
+  document: Schema.Struct({ _id, version: Schema.tag(2) }),
+  upgrades: [
+    Collection.upgrade(Schema.Struct({ _id, code: Schema.String }), (old) => ({
+      ...old,
+      version: 2
+    }))
+  ]
+}) {}
+
+it.live("[DB81] the index of a removed field names the migration that drops it", () =>
+  Effect.gen(function* () {
+    const { context, error, store, succeed } = yield* startWith([Seats])
+    yield* store("seats", { _id: "a", code: "x" })
+    const index = { name: "code", keys: ["code"], unique: true }
+    const { documents } = Context.get(context, Database)
+    yield* documents.execute({ _tag: "CreateIndex", collection: "seats", index })
+    const [load, file] = ["db import seats --on-conflict", lines({ _id: "b", code: "x" })]
+    for (const choice of ["fail", "replace"])
+      assert.include(yield* error(`${load} ${choice}`, file), '"distri migrate" removes it')
+    yield* succeed("migrate")
+    yield* succeed(`${load} fail`, file)
+  })
+)
+
 class Holds extends Collection.make("holds", {
   document: Schema.Struct({
     _id,

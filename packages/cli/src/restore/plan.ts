@@ -152,18 +152,21 @@ type Plans = ReadonlyMap<string, Plan>
 /** The ids of the backup's documents, by the id that they refer to. */
 type LinksOf = ReturnType<typeof makeLinksOf>
 
+const addLinks = (byTarget: Map<string, Array<string>>, document: Document, path: string) => {
+  for (const target of idsAt(document, path)) {
+    if (!byTarget.has(target)) byTarget.set(target, [])
+    byTarget.get(target)!.push(document._id)
+  }
+}
+
 const makeLinksOf = (plans: Plans) => {
   const known = new Map<ReferenceInfo, Map<string, Array<string>>>()
   return Effect.fnUntraced(function* (reference: ReferenceInfo) {
     if (known.has(reference)) return known.get(reference)!
     const byTarget = new Map<string, Array<string>>()
-    yield* Stream.runForEach(documentsOf(plans.get(reference.from)!.source), (document) => {
-      for (const target of idsAt(document, reference.path)) {
-        if (!byTarget.has(target)) byTarget.set(target, [])
-        byTarget.get(target)!.push(document._id)
-      }
-      return Effect.void
-    })
+    yield* Stream.runForEach(documentsOf(plans.get(reference.from)!.source), (document) =>
+      Effect.succeed(addLinks(byTarget, document, reference.path))
+    )
     known.set(reference, byTarget)
     return byTarget
   })
@@ -183,11 +186,16 @@ const addCascaded = Effect.fnUntraced(function* (
     ])
   )
   const queue = [...reached].map(([name, ids]) => ({ name, ids: [...ids] }))
+  /** The documents that have moved, by their present parent, which may still be reached. */
+  const moved = new Map(cascades.map((each) => [each, new Map<string, Array<string>>()]))
   for (const { ids, name } of queue)
     for (const reference of cascades.filter(({ to }) => to === name && ids.length > 0)) {
       const { from, path } = reference
       const [links, seen] = [yield* linksOf(reference), reached.get(from)!]
-      const referring = ids.flatMap((id) => links.get(id) ?? []).filter((id) => !seen.has(id))
+      const waiting = moved.get(reference)!
+      const referring = ids
+        .flatMap((id) => [links, waiting].flatMap((each) => each.get(id) ?? []))
+        .filter((id) => !seen.has(id))
       for (const batch of Arr.chunksOf(referring, idsAtOnce)) {
         const byId = yield* getAll(request, from, batch)
         // One that belongs to somebody else by now has taken its own documents with it.
@@ -196,6 +204,7 @@ const addCascaded = Effect.fnUntraced(function* (
             !byId.has(id) || idsAt(byId.get(id)!, path).some((each) => reached.get(name)!.has(each))
         )
         for (const id of own) seen.add(id)
+        for (const [id, document] of byId) if (!seen.has(id)) addLinks(waiting, document, path)
         for (const id of batch) if (!byId.has(id)) plans.get(from)!.missing.add(id)
         queue.push({ name: from, ids: own })
       }

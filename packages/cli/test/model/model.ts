@@ -212,10 +212,10 @@ export const restore = (release: Release, data: Data, backup: Data, how: Restore
   const current = (each: Doc) => find(data, each._id) ?? each
   const own = backup.filter((each) => isMatch(each) && isMatch(current(each)))
   const reached = new Set(own.map(({ _id }) => _id))
-  for (const id of reached)
+  for (const _ of backup)
     for (const each of backup)
       for (const field of ["up", "across"])
-        if (each[field] === id && reached.has(current(each)[field])) reached.add(each._id)
+        if (reached.has(each[field]) && reached.has(current(each)[field])) reached.add(each._id)
   let written = backup.filter((each) =>
     find(data, each._id)
       ? !how.keep && own.includes(each) && !isDeepStrictEqual(each, current(each))

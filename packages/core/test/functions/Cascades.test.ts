@@ -208,6 +208,19 @@ test(
   withDesks
 )
 
+test("[RF2] [RF5] an id that a cascade has yet to clear cannot be written again", function* (cloud) {
+  yield* fill(cloud)
+  const writes: Record<string, Step> = {
+    x: tickets.update("tb", { set: { owner: "x" } }),
+    y: tickets.replace({ _id: "tb", org: "b", watchers: ["sb", "y"] })
+  }
+  for (const [id, write] of Object.entries(writes)) {
+    assert.equal(yield* run(cloud, inOrder(staff.add({ _id: id, org: "a" }), write)), "done")
+    const again = inOrder(later(staff.delete(id)), write)
+    assert.equal(yield* run(cloud, again), `"staff" has no document "${id}"`)
+  }
+})
+
 test(
   "[RF6] a cascade that fails blocks no other",
   function* (cloud) {

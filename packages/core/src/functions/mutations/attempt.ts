@@ -45,7 +45,7 @@ import {
 } from "../../database/collection/internal/transaction/validators.ts"
 import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
-import { explainIndex } from "../../database/node/internal/removedFields.ts"
+import { explainDuplicate } from "../../database/node/internal/removedFields.ts"
 import { DbRead } from "../DbRead.ts"
 import { type DbError, type DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Returned } from "../dbWrites.ts"
@@ -267,7 +267,7 @@ export class Attempt extends DraftReader {
     const ids = new Set(singles.flatMap(idsOf))
     if (error._tag === "DuplicateKey") {
       ids.add(error.id)
-      const cause = explainIndex(this.draft.state, definition, error.index)
+      const cause = explainDuplicate(this.draft.state, definition, error.index)
       if (cause) Object.defineProperty(error, "message", { value: `${error.message}; ${cause}` })
     }
     const { collection } = singles[0]!

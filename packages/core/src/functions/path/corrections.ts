@@ -31,9 +31,14 @@ export const corrections: Stage = {
     const store = (correction: SingleOperation) => {
       const merged =
         correction._tag === "UpdateDocument" ? withChangesOf(operation, correction) : undefined
-      return merged === undefined
-        ? next({ definition, operation: correction as DbOperation, isCorrection: true }, run)
-        : next({ ...request, operation: merged }, run)
+      const alone = () =>
+        next({ definition, operation: correction as DbOperation, isCorrection: true }, run)
+      if (merged === undefined) return alone()
+      const together = () => next({ ...request, operation: merged }, run)
+      // Together, to write back an id that a cascade clears may be no change, which no stage would check.
+      return keptIn(writer.source().state)
+        ? Effect.catchTag(alone(), "DuplicateKey", together)
+        : together()
     }
     const steps: Steps = { ...writer, findStored: (read) => writer.select(definition, read), store }
     return Effect.flatMap(prepare(steps, definition, operation, permit?.fields ?? []), (guarded) =>

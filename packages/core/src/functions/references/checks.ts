@@ -72,7 +72,7 @@ export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps
   )) {
     const [all, added] = [new Set<string>(), new Set<string>()]
     for (const { after, before } of written) {
-      const earlier = before ? yield* idsOf(definition, edge.path, before) : []
+      const earlier = before ? yield* shownIds(applied, edge, before) : []
       for (const id of yield* idsOf(definition, edge.path, after!)) {
         all.add(id)
         if (!earlier.includes(id)) added.add(id)
@@ -82,6 +82,17 @@ export const checkTargets = Effect.fnUntraced(function* (applied: Applied, steps
     if (added.size > 0) yield* requireAll(source, edge, added, steps)
   }
 })
+
+/** Without those that a cascade has yet to clear. */
+const shownIds = ({ after: source, definition }: Applied, edge: Edge, stored: Stored) => {
+  const all = idsOf(definition, edge.path, stored)
+  if (edge.onDelete !== "clear") return all
+  return Effect.flatMapEager(orphansAt(source), (orphans) => {
+    if (orphans === undefined) return all
+    const stays = (id: string) => Effect.map(orphans.isGone(edge, id), (isGone) => !isGone)
+    return Effect.flatMap(all, (ids) => Effect.filter(ids, stays))
+  })
+}
 
 const requireAll = Effect.fnUntraced(function* (
   source: Source,

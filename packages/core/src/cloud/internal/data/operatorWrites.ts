@@ -4,14 +4,15 @@
  */
 import * as Effect from "effect/Effect"
 import type { UpdateDocument } from "@distri/store/command/Command"
-import { RevisionMismatch } from "@distri/store/command/Refusal"
+import { InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { withTags } from "../../../database/collection/internal/typedOperations.ts"
+import { migrationAdvice } from "../../../database/node/internal/removedFields.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
-import { DbWrite } from "../../../functions/DbWrite.ts"
+import { type DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
 import { type EditByFilter, EditRefused } from "../../BulkEditServices.ts"
 import { DocumentMisfit, type Edit } from "../../EditServices.ts"
 import { findIssues } from "./misfits.ts"
@@ -19,6 +20,16 @@ import { type Origin, placeholderId, toStored, upgraded } from "./wholeDocuments
 
 /** An export or a backup may have the fields of another release, so any field passes there. */
 const known = (origin: Origin, before: Fields = {}) => (origin === "operator" ? before : undefined)
+
+/** A `DuplicateKey` would lose that advice on the wire. */
+const writer = DbWrite.useSync(
+  (write) => (definition: Collection.Any, operation: DbOperation) =>
+    Effect.mapError(write(definition, operation), (error) =>
+      error._tag === "DuplicateKey" && error.message.endsWith(migrationAdvice)
+        ? new InvalidDocument({ path: "", issue: error.message })
+        : error
+    )
+)
 
 export const toAdd = Effect.fnUntraced(function* (
   definition: Collection.Any,
@@ -36,7 +47,7 @@ export const editOne = Effect.fnUntraced(function* (
   given: Edit,
   origin: Origin
 ) {
-  const [{ get }, write] = [yield* DbRead, yield* DbWrite]
+  const [{ get }, write] = [yield* DbRead, yield* writer]
   const { collection } = definition
   if (given._tag === "AddDocument") {
     const { id } = yield* write(definition, {
@@ -78,7 +89,7 @@ export const editMatches = Effect.fnUntraced(function* (
   definition: Collection.Any,
   edit: EditByFilter
 ) {
-  const [{ find }, write] = [yield* DbRead, yield* DbWrite]
+  const [{ find }, write] = [yield* DbRead, yield* writer]
   const { collection, filter } = edit
   const matches = yield* find(definition, { collection, filter })
   const matched = matches.length

@@ -11,13 +11,21 @@ import { equals } from "@distri/store/value/Compare"
 import type { Any } from "../../collection/Collection.ts"
 import type { Documents } from "../../protocol/Documents.ts"
 import { alter } from "./createDeclared.ts"
-import { type Index, isUnknown, pathOf, prefix, sparse, storedIn } from "./transitions.ts"
+import {
+  type Index,
+  isRetired,
+  isUnknown,
+  pathOf,
+  prefix,
+  sparse,
+  storedIn
+} from "./transitions.ts"
 
 const unknownKeysOf = (definition: Any, { keys, name }: Index) =>
   name.startsWith(prefix) ? [] : keys.filter((key) => isUnknown(definition, key) && !isSparse(key))
 
 /** Names the cause and the command, if the stored index `name` is on such a field. */
-export const explainIndex = (state: State, definition: Any, name: string): string | undefined => {
+const explainIndex = (state: State, definition: Any, name: string): string | undefined => {
   const { collection } = definition
   const index = storedIn(state, definition)?.indexes.find((each) => each.name === name)
   const key = index && unknownKeysOf(definition, index)[0]
@@ -26,6 +34,16 @@ export const explainIndex = (state: State, definition: Any, name: string): strin
     `the index "${name}" of "${collection}" is on "${pathOf(key)}", which the schema lacks. Unless another release needs it, run "distri db index ${collection} --drop ${name}"`
   )
 }
+
+export const migrationAdvice = `that index belongs to an earlier schema, and "distri migrate" removes it`
+
+/** An upgrade that spreads its input keeps a removed field. Its index holds until the migration, for a rollback. */
+export const explainDuplicate = (state: State, definition: Any, name: string) =>
+  storedIn(state, definition)
+    ?.indexes.find((each) => each.name === name)
+    ?.keys.some((key) => isRetired(definition, key))
+    ? migrationAdvice
+    : explainIndex(state, definition, name)
 
 export const handleRemovedFields = Effect.fnUntraced(function* (
   documents: Documents,
