@@ -26,7 +26,7 @@ export const openTicket = OpenTicket.toLayer(function* ({ title }) {
 export const remind = Reminders.consume(
   function* ({ ticketId }, job) {
     const { title } = yield* read(db(Tickets).getOrFail(ticketId))
-    yield* sendMail(`Please look at "${title}"`, { idempotencyKey: job.id })
+    yield* sendMail(`Please look at "${title}"`, { idempotencyKey: job.idempotencyKey })
     yield* transact(function* () {
       yield* db(Tickets).update(ticketId, { inc: { reminders: 1 } })
     })

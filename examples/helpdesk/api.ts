@@ -241,7 +241,11 @@ export class Suggest extends Mutation.make("Suggest", {
 export class Suggestion extends Query.make("Suggestion", {
   user: Me,
   payload: Schema.Struct({ ticketId: Id }),
-  success: Schema.Struct({ text: Schema.String, done: Schema.Boolean }),
+  success: Schema.Struct({
+    text: Schema.String,
+    done: Schema.Boolean,
+    failed: Schema.optionalKey(Schema.Boolean)
+  }),
   error: Problem
 }) {}
 

@@ -1,6 +1,6 @@
 /** A job writes a model's reply into a document as it arrives, so the reply is live, and survives a reload. */
 import { db } from "distri"
-import { Queue, transact } from "distri/cluster"
+import { checkpoint, Queue, RetryAfterError, UnrecoverableError } from "distri/cluster"
 import { Config, Schema, Stream } from "effect"
 import { HttpBody, HttpClient } from "effect/http"
 import { Suggestions } from "./model.ts"
@@ -18,17 +18,16 @@ const Prompt = Schema.Struct({
 export class Prompts extends Queue.make("prompts", Prompt) {}
 
 export const completion = Prompts.consume(
-  function* ({ _id, orgId, body }, job) {
-    // A step of one name runs once, so each save has its own. Once a newer job has the document, none matches.
+  function* ({ _id, orgId, body }) {
     const save = (text: string, done: boolean) =>
-      transact(`${job.attempts} ${text.length} ${done}`, function* () {
-        yield* db(Suggestions)
-          .updateOne({ _id, job: job.id }, { set: { text, done } })
-          .pipe(asDeskOf(orgId))
-      })
+      checkpoint(db(Suggestions).update(_id, { set: { text, done } }).pipe(asDeskOf(orgId)))
 
-    const http = HttpClient.filterStatusOk(yield* HttpClient.HttpClient)
-    const response = yield* http.post(yield* modelUrl, { body: HttpBody.text(body) })
+    const response = yield* HttpClient.post(yield* modelUrl, { body: HttpBody.text(body) })
+    const { status, headers } = response
+    const message = `the model answered ${status}`
+    if (status === 429 || status >= 500)
+      return yield* new RetryAfterError({ message, delay: Number(headers["retry-after"]) * 1000 })
+    if (status >= 300) return yield* new UnrecoverableError({ message })
 
     let text = ""
     yield* response.stream.pipe(
@@ -41,5 +40,12 @@ export const completion = Prompts.consume(
     )
     yield* save(text, true)
   },
-  { concurrency: 8 }
+  {
+    concurrency: 8,
+    interruptible: true,
+    onFailed: ({ _id, orgId }) =>
+      db(Suggestions)
+        .update(_id, { set: { done: true, failed: true } })
+        .pipe(asDeskOf(orgId))
+  }
 )

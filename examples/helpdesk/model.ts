@@ -71,9 +71,8 @@ export class Suggestions extends Collection.make("suggestions", {
     /** The id of the ticket. */
     _id: Schema.String,
     orgId: Schema.String,
-    /** The job that writes `text`. */
-    job: Schema.String,
     text: Schema.String,
-    done: Schema.Boolean
+    done: Schema.Boolean,
+    failed: Schema.optionalKey(Schema.Boolean)
   })
 }) {}

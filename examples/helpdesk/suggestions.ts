@@ -11,8 +11,9 @@ export const suggest = Api.Suggest.toLayer(function* ({ ticketId }) {
     Effect.mapError(() => new Api.Refused({ message: "Set MODEL_URL on the nodes." }))
   )
   const { _id, orgId, body } = yield* db(Tickets).getOrFail(ticketId)
-  const job = yield* Prompts.offer({ _id, orgId, body })
-  yield* db(Suggestions).replace({ _id, orgId, job, text: "", done: false }, { upsert: true })
+  yield* db(Suggestions).replace({ _id, orgId, text: "", done: false }, { upsert: true })
+  // This stops a job that still writes the earlier one.
+  yield* Prompts.offer({ _id, orgId, body }, { id: _id, ifExists: "replace" })
 })
 
 export const suggestion = Api.Suggestion.toLayer(({ ticketId }) =>

@@ -30,7 +30,7 @@ export const notify = Effect.fnUntraced(function* (ticketId: string, event: stri
 export const delivery = Hooks.consume(
   function* ({ url, raw, signature }, job) {
     const http = HttpClient.filterStatusOk(yield* HttpClient.HttpClient)
-    const headers = { "x-signature": signature, "x-delivery": job.id }
+    const headers = { "x-signature": signature, "x-delivery": job.idempotencyKey }
     const body = HttpBody.text(raw, "application/json")
     yield* http.post(url, { headers, body }).pipe(Effect.timeout("10 seconds"))
   },

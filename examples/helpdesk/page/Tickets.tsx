@@ -92,6 +92,7 @@ export const Ticket = ({ orgId, ticketId }: { orgId: string; ticketId: string })
       <Reply ticketId={ticketId} />
       <Form label="Suggest a reply" run={() => suggest.mutate({ ticketId })} />
       {suggestion && <output>{suggestion.done ? suggestion.text : `${suggestion.text}▌`}</output>}
+      {suggestion?.failed && <p role="alert">The model has failed. Please try again.</p>}
     </section>
   )
 }

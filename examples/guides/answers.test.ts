@@ -1,0 +1,54 @@
+// @module-tag long
+import { assert, it } from "@effect/vitest"
+import { Client } from "distri"
+import { TestCloud } from "distri/simulation"
+import { Effect, Latch, Option, Stream } from "effect"
+import { FetchHttpClient } from "effect/http"
+import { Answer, app, Ask, Me, Stop } from "./answers.ts"
+
+const aborted = Latch.makeUnsafe()
+let breakOff: () => void
+
+const model: typeof fetch = async (url, init) => {
+  const { prefix, question } = JSON.parse(await new Request(url, init).text())
+  if (question === "invalid") return new Response("", { status: 400 })
+  if (question === "long") return new Response("x".repeat(100_000))
+  if (prefix === "It ") return new Response("depends.")
+  if (question === "endless") init!.signal!.addEventListener("abort", () => aborted.openUnsafe())
+  const start = (body: ReadableStreamDefaultController) => {
+    body.enqueue(new TextEncoder().encode("It "))
+    breakOff = () => body.error(new Error("the connection broke"))
+  }
+  return new Response(new ReadableStream({ start }))
+}
+
+it.live(
+  "an answer resumes, stops, fails, and ends at the quota",
+  () =>
+    Effect.gen(function* () {
+      const client = yield* Client
+      const until = (id: string, wanted: string) =>
+        client.live(Answer, id).pipe(
+          Stream.map(({ value }) => Option.getOrThrow(value)),
+          Stream.filter(({ status, text }) => status === wanted || text === wanted),
+          Stream.runHead,
+          Effect.map((found) => Option.getOrThrow(found).text)
+        )
+      const broken = yield* client.call(Ask, "broken")
+      yield* until(broken, "It ")
+      breakOff()
+      assert.equal(yield* until(broken, "done"), "It depends.")
+
+      const endless = yield* client.call(Ask, "endless")
+      yield* Effect.all([until(endless, "It "), client.call(Stop, endless), aborted.await])
+
+      yield* until(yield* client.call(Ask, "invalid"), "failed")
+      yield* until(yield* client.call(Ask, "long"), "overQuota")
+      assert.equal(yield* until(yield* client.call(Ask, "long"), "overQuota"), "")
+    }).pipe(
+      Me.as({ id: "ada" }),
+      Effect.provide(TestCloud.layer(app)),
+      Effect.provideService(FetchHttpClient.Fetch, model)
+    ),
+  60_000
+)
