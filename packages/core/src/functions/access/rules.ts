@@ -69,6 +69,7 @@ export class Rules {
         : Effect.flatMap(Effect.all([visible, this.#restrictionOf(definition, "write")!]), (both) =>
             next(new Permit(collection, ...both, mayBeRefused), this.#visibleIn)
           )
+    if (this.#host.gate.options.ruled.size === 0) return writing
     return Effect.map(writing, (written) => {
       if (this.#sources?.has(collection) || this.#cascadesToSource(collection, operation))
         this.#known = []

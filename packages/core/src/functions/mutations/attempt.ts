@@ -149,7 +149,8 @@ export class Attempt extends DraftReader {
       get: (collection, id) => this.get(collection, id),
       hasRead: (collection, id) => this.hasRead(collection, id),
       select: (definition, read) => this.open(definition) ?? this.find(read, Limits.matches),
-      inTurn: (request, send) => this.lock.withPermit(this.validate(request, send)),
+      inTurn: (request, send) =>
+        this.lock.withPermit(Effect.suspend(() => this.validate(request, send))),
       apply: (request, hooks) => Effect.suspend(() => this.apply(request, hooks)),
       open: (definition) => this.open(definition),
       abort: (error) => this.abort(error)
@@ -158,7 +159,7 @@ export class Attempt extends DraftReader {
 
   private validate(request: WriteRequest, send: (valid: WriteRequest) => Writing): Writing {
     const { definition } = request
-    return Effect.flatMap(
+    return Effect.flatMapEager(
       withIds(this.random, request.operation) as Effect.Effect<DbOperation>,
       (operation) =>
         this.open(definition) ?? this.check(operation) ?? send({ definition, operation })
@@ -239,13 +240,13 @@ export class Attempt extends DraftReader {
     const run = this.own as WritingRun
     const changes = draft.changes as ReadonlyArray<Change>
     const applied = { ...request, draft, changes, after: this.sourceOf(draft) }
-    const publishing = Effect.suspend(() =>
+    const publish = () =>
       Effect.flatMapEager(this.publish(tried), (written) =>
         Effect.mapEager(hooks.follow(applied, run) ?? Effect.void, () => written)
       )
-    ).pipe(Effect.uninterruptible)
+    const publishing = Effect.uninterruptibleMask(publish)
     const checking = request.isCorrection ? undefined : hooks.check(applied, run)
-    return checking ? Effect.andThen(checking, publishing) : publishing
+    return checking ? Effect.flatMapEager(checking, () => publishing) : publishing
   }
 
   private publish({ draft, writes, written }: Tried): Writing {

@@ -30,8 +30,7 @@ export const references: Stage = {
     return (needsMarker ? writer.open(Cascades) : undefined) ?? next(request, run)
   },
 
-  check: (applied, { writer }) =>
-    Checks.keepsReferences(applied) ? undefined : checkAll(applied, writer),
+  check: (applied, { writer }) => check(applied, writer),
 
   follow: (applied, { writer }) => {
     const { changes, definition } = applied
@@ -45,7 +44,8 @@ export const references: Stage = {
   }
 }
 
-const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Writer) {
+const check = (applied: AppliedWrite, writer: Writer) => {
+  if (Checks.keepsReferences(applied)) return undefined
   const steps: Checks.Steps = {
     get: writer.get,
     source: writer.source,
@@ -54,7 +54,14 @@ const checkAll = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Wri
     visibleIn: applied.visibleIn ?? (() => Effect.undefined)
   }
   const isReferredTo = applied.after.host.references.to(applied.definition.collection).length > 0
-  if (!isReferredTo) return yield* Checks.checkTargets(applied, steps)
+  return isReferredTo ? checkBothWays(applied, steps, writer) : Checks.checkTargets(applied, steps)
+}
+
+const checkBothWays = Effect.fnUntraced(function* (
+  applied: AppliedWrite,
+  steps: Checks.Steps,
+  writer: Writer
+) {
   yield* Checks.checkReuse(applied, steps)
   yield* dependOnUpserted(applied, writer)
   yield* Checks.checkTargets(applied, steps)
