@@ -168,12 +168,21 @@ it("renders each attempt of a run, and when a sleep will end", () => {
   ])
 })
 
+const hintOf = (steps: Array<Work.Step>, stepCount = steps.length) =>
+  render.runHints({ ...runOf("a", "failed"), isDefect: true, steps, stepCount }).join()
+
 it("suggests a retry of a failed run only if its steps are not undone", () => {
   const step = { name: "a", attempt: 1, state: "completed", startedAt: at(0) } as const
   const hints = (kind: Work.Step["kind"]) =>
     render.runHints({ ...runOf("a", "failed"), steps: [{ ...step, kind }], stepCount: 1 }).join()
   assert.include(hints("activity"), "distri workflows retry Pay a")
   assert.include(hints("compensation"), "distri workflows delete Pay a")
+  const undone = { ...step, kind: "compensation" } as const
+  const failed = { ...undone, state: "failed" } as const
+  assert.include(hintOf([failed, { ...undone, attempt: 2 }]), "are undone")
+  assert.include(hintOf([failed, { ...undone, name: "b" }]), "has failed. To repeat")
+  assert.include(hintOf([{ ...failed, cause: "StepNameReused: a" }]), "by hand")
+  assert.include(hintOf([undone], 2000), "may have failed")
 })
 
 long(it.live)("[CM7] lists runs and jobs through all pages, and prints their text as text", () =>

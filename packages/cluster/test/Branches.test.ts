@@ -9,6 +9,7 @@ import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
 import {
+  describeRun,
   Flow,
   makeCloud,
   nap,
@@ -144,6 +145,46 @@ simulated("[WF77] a step that a deploy has removed is reported when its run fail
     yield* run(decline)
     assert.deepEqual(yield* outcome, ["declined", ["old"]])
     assert.match(logs.join(), /cannot compensate its step "old"/)
+  })
+)
+
+const reserve = (name: string, ms: number, undo = "put back") =>
+  Flow.withCompensation(call(name, ms), () => step(undo))
+
+for (const [what, body] of [
+  ["in a row", Effect.all([reserve("a", 0), reserve("b", 0), verdict])],
+  ["in a later branch", together(verdict, Effect.all([reserve("a", 0), reserve("b", 0)]))],
+  [
+    "before and in a branch",
+    Effect.andThen(reserve("a", 0), together(verdict, reserve("b", 2000)))
+  ],
+  ["and its step", together(verdict, reserve("a", 0, "a"))]
+] as const)
+  simulated(`[WF16] [WF86] a compensation that reuses a name is shown as failed: ${what}`, () =>
+    Effect.gen(function* () {
+      const { id, logs, outcome, run } = yield* start(body)
+      yield* run(decline)
+      yield* Effect.exit(outcome)
+      const { steps } = yield* run(describeRun(id))
+      const failed = steps.filter(
+        ({ kind, state }) => kind === "compensation" && state === "failed"
+      )
+      assert.deepEqual(
+        failed.map(({ name }) => name),
+        ["compensation of a"]
+      )
+      assert.include(failed[0]!.cause, "StepNameReused")
+      assert.include(logs.join(), "StepNameReused")
+    })
+  )
+
+simulated("[WF86] a name that the compensations of a race share is logged", () =>
+  Effect.gen(function* () {
+    const body = Effect.andThen(race(reserve("a", 0), reserve("b", 500)), verdict)
+    const { logs, outcome, run } = yield* start(body)
+    yield* run(decline)
+    yield* Effect.exit(outcome)
+    assert.include(logs.join(), `"put back"`)
   })
 )
 

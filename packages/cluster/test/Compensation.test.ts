@@ -1,10 +1,19 @@
 /** Compensations that wait, start children, or fail. */
 import { Client, SteerRun } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Layer } from "effect"
+import { Cause, Effect, Layer, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { Flow, makeCloud, nap, step, untilState, workflow, written } from "./runners.ts"
+import {
+  describeRun,
+  Flow,
+  makeCloud,
+  nap,
+  step,
+  untilState,
+  workflow,
+  written
+} from "./runners.ts"
 
 const payload = { id: "one" }
 const Refund = workflow("Refund")
@@ -76,6 +85,40 @@ simulated("[WF18] a compensation that is retried gets the cause that it had", ()
     assert.equal(yield* Effect.flip(run(Flow.execute(payload))), "declined")
     assert.deepEqual(causes, ["declined", "declined"])
   })
+)
+
+simulated(
+  "[WF86] a retry repeats a compensation that has failed outside a step, and no other",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      let [isDown, attempts] = [true, 0]
+      const refund = Effect.suspend(() => (isDown ? Effect.die("down") : step("refund")))
+      const release = Activity.make({
+        name: "release",
+        error: Schema.String,
+        execute: Effect.suspend(() => (++attempts === 1 ? Effect.fail("busy") : Effect.void))
+      }).pipe(Activity.retry({ times: 1 }), Effect.orDie)
+      const body = Effect.gen(function* () {
+        yield* Flow.withCompensation(step("book"), () => release)
+        yield* Flow.withCompensation(step("pay"), () => refund)
+        return yield* Effect.fail("declined")
+      })
+      yield* deploy(Flow.toLayer(() => body))
+      const id = yield* Flow.executionId(payload)
+      const failedSteps = Effect.exit(Flow.execute(payload)).pipe(
+        Effect.andThen(describeRun(id)),
+        Effect.map(({ steps }) =>
+          steps.flatMap(({ name, state }) => (state === "failed" ? name : []))
+        )
+      )
+      assert.deepEqual(yield* run(failedSteps), ["release", "compensation of pay"])
+      isDown = false
+      yield* run(retry(id))
+      assert.deepEqual(yield* run(failedSteps), ["release"])
+      assert.sameMembers(yield* run(written), ["book", "pay", "refund"])
+      assert.equal(attempts, 2)
+    })
 )
 
 simulated("[WF18] a run whose child has undone its steps is not retried", () =>

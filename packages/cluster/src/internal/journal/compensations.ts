@@ -5,6 +5,7 @@
  * the scope gains between two results belongs to the first, and is known by that entry of the journal.
  */
 import type { Found } from "@distri/core/database/protocol/Documents"
+import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
@@ -12,6 +13,14 @@ import { isSignalId, type Step } from "./store.ts"
 import { takeFinalizers } from "../effectInternals.ts"
 
 export type Finalizer = (exit: Exit.Exit<unknown, unknown>) => Effect.Effect<void>
+
+export interface Compensation {
+  readonly finalizer: Finalizer
+  /** The id of the entry that it follows. */
+  readonly after: string
+  /** The executions that have added it, by their number. */
+  readonly executions: ReadonlySet<number>
+}
 
 interface Group {
   /** The id of an entry. Empty at the start of the body. */
@@ -21,11 +30,17 @@ interface Group {
   readonly finalizers: ReadonlyArray<Finalizer>
   /** This execution has got an entry by now that no earlier one has. */
   readonly mayBeNew: boolean
+  readonly executions: Set<number>
 }
 
 export class Compensations {
   /** The entries whose results the body has got. */
   readonly met = new Set<string>()
+  running: Compensation | undefined
+  /** The entry whose result the running compensation has got last. */
+  lastResult = ""
+  /** Those whose failure is not that of a stored step. */
+  readonly failed: Array<{ readonly after: string; readonly cause: Cause.Cause<unknown> }> = []
   readonly #scope: Scope.Scope
   #own: ReadonlyArray<Group> = []
   readonly #recalled: Array<Group> = []
@@ -34,13 +49,10 @@ export class Compensations {
   #last = ""
   #lastStep = ""
   #mayBeNew = false
+  #execution = 0
 
   constructor(scope: Scope.Scope) {
     this.#scope = scope
-  }
-
-  get hasRecalled(): boolean {
-    return this.#recalled.length > 0
   }
 
   /** The body gets the result of the entry `id` now. */
@@ -60,12 +72,16 @@ export class Compensations {
   /** Keeps what a further execution has added to that, and returns the repeats. */
   endPass(): ReadonlyArray<Finalizer> {
     const known = new Map<string, number>()
-    for (const { after, finalizers } of [...this.#own, ...this.#recalled])
+    const kept = [...this.#own, ...this.#recalled]
+    const keptAfter = new Map(kept.map((group) => [group.after, group]))
+    const execution = this.#execution
+    for (const { after, finalizers } of kept)
       known.set(after, (known.get(after) ?? 0) + finalizers.length)
     return this.#takeGroups().flatMap((group) => {
       const { after, finalizers, mayBeNew } = group
       const count = known.get(after) ?? 0
       known.set(after, Math.max(0, count - finalizers.length))
+      if (finalizers.length === count) keptAfter.get(after)?.executions.add(execution)
       // A compensation of several steps together follows the last of them, which may be a known one.
       if (!mayBeNew || finalizers.length <= count) return finalizers
       this.#recalled.push({ ...group, finalizers: finalizers.slice(count) })
@@ -74,12 +90,14 @@ export class Compensations {
   }
 
   /** In the order of their steps. They run in the opposite one. */
-  inOrder(journal: ReadonlyMap<string, Found<Step>>): ReadonlyArray<Finalizer> {
+  inOrder(journal: ReadonlyMap<string, Found<Step>>): ReadonlyArray<Compensation> {
     const revOf = (id: string) => journal.get(id)?.rev ?? 0
     const placeOf = ({ after, afterStep }: Group) => Math.max(revOf(after), revOf(afterStep))
     const groups = [...this.#own, ...this.#recalled]
-    if (this.hasRecalled) groups.sort((one, other) => placeOf(one) - placeOf(other))
-    return groups.flatMap(({ finalizers }) => finalizers)
+    if (this.#recalled.length > 0) groups.sort((one, other) => placeOf(one) - placeOf(other))
+    return groups.flatMap(({ after, executions, finalizers }) =>
+      finalizers.map((finalizer) => ({ after, executions, finalizer }))
+    )
   }
 
   #takeGroup(): void {
@@ -89,7 +107,8 @@ export class Compensations {
       after: this.#last,
       afterStep: this.#lastStep,
       finalizers,
-      mayBeNew: this.#mayBeNew
+      mayBeNew: this.#mayBeNew,
+      executions: new Set([this.#execution])
     })
   }
 
@@ -97,6 +116,7 @@ export class Compensations {
     this.#takeGroup()
     this.#last = this.#lastStep = ""
     this.#mayBeNew = false
+    this.#execution++
     return this.#groups.splice(0)
   }
 }

@@ -7,6 +7,7 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
+import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
 import { WebCrypto } from "effect/crypto/WebCrypto"
@@ -19,7 +20,7 @@ import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Children from "./children.ts"
-import type { Finalizer } from "./compensations.ts"
+import type { Compensation, Finalizer } from "./compensations.ts"
 import { watching } from "./digests.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
@@ -97,8 +98,8 @@ const conclude = Effect.fnUntraced(function* (
       ? yield* replay.untilHalted(unwind(owner, replay, body, ending === "is cancelled"))
       : Exit.succeed(undefined)
   const journal = Exit.isSuccess(unwound) ? unwound.value : undefined
-  for (const finalizer of compensations.inOrder(journal ?? new Map()))
-    yield* Scope.addFinalizerExit(instance.scope, noticingSuspension(replay, finalizer))
+  for (const compensation of compensations.inOrder(journal ?? new Map()))
+    yield* Scope.addFinalizerExit(instance.scope, watched(replay, compensation))
   if (Exit.isFailure(unwound)) replay.halt()
   if (Exit.isFailure(unwound) && Exit.hasDies(unwound))
     yield* Effect.logError(`${describe(replay.run)} has stopped, and is replayed`, unwound.cause)
@@ -162,10 +163,21 @@ const sealCancellation = (replay: Replay) =>
       : Effect.orElseSucceed(replay.write([], 0, { set: { cancel: "now" } }), () => replay.cut())
   )
 
-/** A compensation that a branch of a race has added suspends a copy of the instance, and not the run. */
-const noticingSuspension =
-  (replay: Replay, finalizer: Finalizer): Finalizer =>
-  (exit) =>
-    Effect.onInterrupt(finalizer(exit), () =>
-      Effect.sync(() => void (replay.instance.suspended ||= replay.missed.size > 0))
+/** Notes which compensation runs, and whether it fails or suspends. */
+const watched =
+  (replay: Replay, compensation: Compensation): Finalizer =>
+  (exit) => {
+    const { compensations, instance, missed, steps } = replay
+    compensations.running = compensation
+    compensations.lastResult = ""
+    return Effect.onError(compensation.finalizer(exit), (cause) =>
+      Effect.sync(() => {
+        // One that a branch of a race has added suspends a copy of the instance, and not the run.
+        if (Cause.hasInterrupts(cause)) instance.suspended ||= missed.size > 0
+        const last = steps.get(compensations.lastResult)
+        const isStored = last?.kind === "compensation" && Store.isFailure(last)
+        if (Exit.isFailure(exit) && !isStored)
+          compensations.failed.push({ after: compensation.after, cause })
+      })
     )
+  }

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Workflow from "effect/workflow/Workflow"
 import { toJson } from "../collections.ts"
-import { messageOf, shorten } from "../envelopes.ts"
+import { messageOf, shorten, textOfCause } from "../envelopes.ts"
 import { execute } from "./execution.ts"
 import { outcomeOfResult } from "./outcomes.ts"
 import type { Owner } from "./owner.ts"
@@ -17,6 +17,7 @@ import { codecsOf } from "./values.ts"
 type Result = Workflow.Result<unknown, unknown>
 
 const awaitsMax = 20
+const failedCompensationsMax = 100
 /** A run that has come to rest has not ended its process (WF13). */
 const crashCounts = ["crashes", "strikes"]
 
@@ -32,6 +33,7 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
   if (Exit.isFailure(payload))
     replay.halt(`its payload does not fit the schema of this release: ${messageOf(payload.cause)}`)
   else if (!replay.isHalted) {
+    replay.payload = payload.value
     replay.isUndoing = [...replay.steps.values()].some(Store.isUndoing)
     const exit = yield* Effect.exit(execute(owner, replay, payload.value))
     if (!replay.isHalted) return yield* settle(owner, replay, yield* resultOf(replay, exit))
@@ -44,8 +46,13 @@ export const play = Effect.fnUntraced(function* (owner: Owner, replay: Replay, i
 })
 
 /** Gives the node a defect with its stack, which the journal does not store. Returns the line to log. */
-const kept = (run: Store.Run, what: string, cause: Cause.Cause<unknown>) =>
-  keepDefect(`${describe(run)} ${what}`, { cause, service: run.workflow, payloadJson: run.payload })
+const kept = ({ payload, run }: Replay, what: string, cause: Cause.Cause<unknown>) =>
+  keepDefect(`${describe(run)} ${what}`, {
+    cause,
+    service: run.workflow,
+    payload,
+    payloadJson: run.payload
+  })
 
 const causeOf = (result: Result) =>
   result._tag === "Complete" && Exit.isFailure(result.exit) ? result.exit.cause : Cause.empty
@@ -54,7 +61,7 @@ const resultOf = Effect.fnUntraced(function* (replay: Replay, exit: Exit.Exit<Re
   if (Exit.isSuccess(exit)) return exit.value
   if (!Cause.hasDies(exit.cause)) return new Workflow.Complete({ exit })
   // With `CaptureDefects` off, a defect is no result.
-  yield* Effect.logError(kept(replay.run, "has died, and is replayed", exit.cause), exit.cause)
+  yield* Effect.logError(kept(replay, "has died, and is replayed", exit.cause), exit.cause)
   replay.wakeAt = (yield* Clock.currentTimeMillis) + 1000
   return new Workflow.Suspended({})
 })
@@ -70,6 +77,25 @@ const serialize = ({ definition, run }: Replay, result: Result) => {
   )
 }
 
+/** A compensation that fails outside its steps gets an entry, so that an operator sees it and can retry it (WF18). */
+const failedCompensationsOf = (
+  { compensations, run, steps }: Replay,
+  from: number,
+  nowMs: number
+) =>
+  compensations.failed.slice(0, failedCompensationsMax).map(({ after, cause }, at): Store.Step => {
+    const defect = textOfCause(cause)
+    return {
+      _id: Store.stepId(run._id, "x", `compensation ${at}`),
+      kind: "compensation",
+      name: `compensation of ${steps.get(after)?.name ?? run.workflow}`,
+      from,
+      startedAt: nowMs,
+      endedAt: nowMs,
+      exit: JSON.stringify({ _tag: "Failure", cause: [{ _tag: "Die", defect }] })
+    }
+  })
+
 const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result: Result) {
   const { json, text } = yield* serialize(replay, result)
   const { cause, isDefect, state } = outcomeOfResult(json)
@@ -82,7 +108,10 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
   const end = (nowMs: number) => {
     const { crashes, parents } = replay.run
     const toWake = parents.filter((parent) => !Store.isDetached(parent))
-    return replay.write(toWake.length === 0 ? texts : [...texts, Store.wake(toWake)], text.length, {
+    const failed = failedCompensationsOf(replay, owner.version(), nowMs)
+    const writes = [...texts, ...failed.map((each) => Store.putStep(each))]
+    const length = failed.reduce((sum, { exit }) => sum + exit!.length, text.length)
+    return replay.write(toWake.length === 0 ? writes : [...writes, Store.wake(toWake)], length, {
       if: { parents: { $size: parents.length } },
       set: { ...set, at: nowMs, ended: owner.version(), ...(isDefect && { isDefect }) },
       ...(crashes !== undefined && { unset: crashCounts })
@@ -95,7 +124,15 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
     const written = yield* Effect.result(state === "suspended" ? suspend(nowMs) : end(nowMs))
     // A signal or a new parent refuses the write, and `replay.run` has it by then.
     if (written._tag === "Success" && isDefect)
-      yield* Effect.logError(kept(run, `has failed with a defect: ${cause}`, causeOf(result)))
+      yield* Effect.logError(kept(replay, `has failed with a defect: ${cause}`, causeOf(result)))
+    else if (
+      written._tag === "Success" &&
+      state !== "suspended" &&
+      replay.compensations.failed.length > 0
+    )
+      yield* Effect.logError(
+        `a compensation of ${describe(run)} has not completed; see "distri workflows show"`
+      )
     if (written._tag === "Success" || !replay.holdsClaim) return
     if (replay.run !== run) continue
     yield* Effect.logError(`${describe(run)} cannot store its outcome: ${written.failure.message}`)

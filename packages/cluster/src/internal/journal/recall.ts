@@ -71,6 +71,10 @@ export const recall = Effect.fnUntraced(function* (
       pass.reach(goal._id)
     }
   }
+  if (missed.size > 0 && !replay.isHalted)
+    yield* Effect.logWarning(
+      `${describe(replay.run)} has many signals that its body does not await, so ${missed.size} more are not searched for compensations; if one has an effect, undo it by hand`
+    )
   return journal
 })
 

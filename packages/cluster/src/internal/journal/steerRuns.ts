@@ -107,12 +107,17 @@ const checkParents = Effect.fnUntraced(function* (store: Store.Store, run: Run) 
   }
 })
 
+/** Without the failed attempts of one that has then succeeded, which would take effect again. */
 const failedCompensationsOf = (store: Store.Store, run: Run) =>
-  Effect.map(store.journalOf(run._id), (all) =>
-    all.flatMap(({ document }) =>
-      document.kind === "compensation" && Store.isFailure(document) ? document._id : []
+  Effect.map(store.journalOf(run._id), (all) => {
+    const steps = all.map(({ document }) => document).filter(({ kind }) => kind === "compensation")
+    const succeeded = new Set(
+      steps.flatMap((step) => (step.exit === undefined || Store.isFailure(step) ? [] : step.name))
     )
-  )
+    return steps.flatMap((step) =>
+      Store.isFailure(step) && !succeeded.has(step.name) ? step._id : []
+    )
+  })
 
 /** The ids of the failed steps after which none began. Without them, a replay runs those steps again. */
 const lastFailuresOf = Effect.fnUntraced(function* (store: Store.Store, run: Run) {
