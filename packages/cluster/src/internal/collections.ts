@@ -231,23 +231,18 @@ export const getLocal = <A>({ getAll }: Database["Service"], collection: string,
 
 /** Creates the five collections. Retries until the log has a leader. */
 export const createAll = Effect.gen(function* () {
-  const { describe } = (yield* Database).documents
-  const stored = yield* Effect.orElseSucceed(
-    retryTransient(describe!(Jobs.collection)),
-    () => undefined
+  const { documents } = yield* Database
+  // Not by `create`, which would warn of the index of `JobsWithKeys`. Another node may add that at any time.
+  const createJobs = documents
+    .execute({ _tag: "CreateCollection", collection: Jobs.collection, indexes: Jobs.indexes })
+    .pipe(
+      Effect.catchTag("CollectionExists", () => Effect.void),
+      retryTransient
+    )
+  const others = ([Leases, Locks, Requests, Replies] as ReadonlyArray<Collection.Any>).map(
+    (collection) => Effect.flatMap(open(collection), ({ create }) => retryTransient(create))
   )
-  const hasKeys = stored?.indexes.some(({ name }) => name === "line")
-  yield* Effect.forEach(
-    [
-      Leases,
-      Locks,
-      Requests,
-      Replies,
-      hasKeys ? JobsWithKeys : Jobs
-    ] as ReadonlyArray<Collection.Any>,
-    (collection) => Effect.flatMap(open(collection), ({ create }) => retryTransient(create)),
-    { concurrency: "unbounded", discard: true }
-  )
+  yield* Effect.all([...others, createJobs], { concurrency: "unbounded", discard: true })
 })
 
 /** Tests the error of the operation that failed, whether it ran alone or in a batch. */
