@@ -194,6 +194,26 @@ simulated("[WF18] a failed job keeps its cause, and is retried, cancelled and de
   })
 )
 
+simulated("[DA51] the summary counts the pending jobs whose attempt has failed", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const mails = PersistedQueue.make({
+      name: "mails",
+      schema: Schema.String,
+      retrySchedule: Schedule.spaced("1 hour")
+    })
+    yield* deploy(Layer.empty)
+    const { offer, take } = yield* run(mails)
+    yield* offer("later", { delay: "1 hour" })
+    for (const count of [1, 2]) {
+      yield* offer("now")
+      yield* Effect.ignore(take(() => Effect.fail("no route")))
+      const { queues } = yield* eventually(run(summary), (all) => all.queues[0]!.retrying === count)
+      assert.equal(queues[0]!.jobs.pending, count + 1)
+    }
+  })
+)
+
 long(simulated)("[WF18] the metrics show runs, their age and the space", () =>
   Effect.gen(function* () {
     const { run } = yield* withRuns

@@ -46,6 +46,7 @@ long(it.live)(
         await press("Delete", ".runs")
         await shows("[role=status]", "Deleted the run r1.")
 
+        await shows(".over[data-label=Retrying]", "1")
         await press(queue)
         await press("Next")
         await press("j2")

@@ -17,9 +17,17 @@ const noRuns = {
 const noJobs = { pending: 0, waiting: 0, completed: 0, failed: 0 }
 
 /** The summary of a cloud with one workflow and one queue. */
-export const summaryOf = ({ runs = {}, jobs = {}, bytes = 0, heldCount = 0 }): WorkSummary => ({
+export const summaryOf = ({
+  runs = {},
+  jobs = {},
+  bytes = 0,
+  heldCount = 0,
+  retrying = 0
+}): WorkSummary => ({
   workflows: [{ name: `Order ${markup}`, runs: { ...noRuns, ...runs } }],
-  queues: [{ name: `mails ${markup}`, jobs: { ...noJobs, ...jobs } }],
+  queues: [
+    { name: `mails ${markup}`, jobs: { ...noJobs, ...jobs }, ...(retrying > 0 && { retrying }) }
+  ],
   crons: [{ name: markup, schedule: "0 6 * * *", nextAt: at, skipped: markup }],
   backlog: { messages: 0 },
   held: Array.from({ length: heldCount }, (_, index) => ({
@@ -71,7 +79,14 @@ export const startRunner = Effect.fnUntraced(function* (overrides?: Partial<Hand
   } as const
   const handlers: Handlers = {
     "distri/SummarizeWork": () =>
-      Effect.succeed(summaryOf({ runs: { failed: 1 }, jobs: { failed: 2 }, heldCount: 1 })),
+      Effect.succeed(
+        summaryOf({
+          runs: { failed: 1 },
+          jobs: { failed: 2, pending: 3 },
+          retrying: 1,
+          heldCount: 1
+        })
+      ),
     "distri/ListRuns": ({ states = ["failed"] }) =>
       Effect.succeed(
         states.includes("failed") ? { runs: [run], total: 1 } : { runs: [], total: 0 }

@@ -170,7 +170,15 @@ export const runDetail = (run: Work.RunDetail, nowMs: number) => {
 }
 
 /** Why a run does not go on, or what to do about it. */
-export const runHints = ({ id, isShrunk, state, steps, workflow }: Work.RunDetail) => {
+export const runHints = ({
+  id,
+  isDefect,
+  isShrunk,
+  state,
+  stepCount,
+  steps,
+  workflow
+}: Work.RunDetail) => {
   const command = (action: string) =>
     `distri workflows ${action} ${shellWord(workflow)} ${shellWord(id)}`
   if (state === "waiting") return ["It goes on when a node runs a release that can read it."]
@@ -183,9 +191,18 @@ export const runHints = ({ id, isShrunk, state, steps, workflow }: Work.RunDetai
     return ["No step is open, so it waits for a deferred, a job of a queue, or a retry."]
   if (state !== "failed") return []
   if (isShrunk) return [`It cannot be retried. To free its key for a new run: ${command("delete")}`]
-  if (steps.some((step) => step.kind === "compensation" && step.state === "failed"))
-    return [`A compensation has failed. To repeat it: ${command("retry")}`]
-  return steps.some(({ kind }) => kind === "compensation")
+  // The last attempt of each.
+  const compensations = new Map(
+    steps.filter(({ kind }) => kind === "compensation").map((step) => [step.name, step])
+  )
+  const failed = [...compensations.values()].filter((step) => step.state === "failed")
+  // A retry after a rename would repeat the compensation that has run under the old name.
+  if (failed.some(({ cause }) => cause?.includes("StepNameReused")))
+    return ["A compensation has failed, because it reuses a step name. Undo its step by hand."]
+  if (failed.length > 0) return [`A compensation has failed. To repeat it: ${command("retry")}`]
+  if (compensations.size > 0 && isDefect && stepCount > steps.length)
+    return [`A compensation that is not listed may have failed. To repeat it: ${command("retry")}`]
+  return compensations.size > 0
     ? [`Its steps are undone. To free its key for a new run: ${command("delete")}`]
     : [`To repeat its last step: ${command("retry")}`]
 }
@@ -198,10 +215,11 @@ export const queueColumns = (nowMs: number): Columns<QueueSummary> => ({
   OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs)
 })
 
-/** What to do about waiting and failed jobs. */
-export const queueHints = ({ jobs, name }: QueueSummary) => {
+/** What to do about retrying, waiting and failed jobs. */
+export const queueHints = ({ jobs, name, retrying = 0 }: QueueSummary) => {
   const list = `distri queues list ${shellWord(name)}`
   return [
+    retrying > 0 && `${plural(retrying, "job")} retrying after a failure: ${list} --state pending`,
     jobs.waiting > 0 &&
       `${plural(jobs.waiting, "job")} waiting for another release: ${list} --state waiting`,
     jobs.failed > 0 && `${plural(jobs.failed, "job")} failed: ${list}`

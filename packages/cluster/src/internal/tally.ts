@@ -12,10 +12,11 @@ export interface Group {
   readonly count: number
 }
 
-/** Makes an effect with the groups that this node has applied. An absent field counts as null. */
+/** Makes an effect with the groups that this node has applied. An absent field counts as null. With `required`, only documents with that field count. */
 export const make = Effect.fnUntraced(function* (
   collection: string,
-  fields: ReadonlyArray<string>
+  fields: ReadonlyArray<string>,
+  required?: string
 ) {
   const { documents, host } = yield* Database
   /** By the JSON of the values. Undefined while they have to be counted. */
@@ -25,8 +26,12 @@ export const make = Effect.fnUntraced(function* (
   /** The changes that come during the count, of which it may have seen some. */
   let during: Array<Change> | undefined
 
+  const watched = required === undefined ? fields : [...fields, required]
+  const only = required === undefined ? {} : { filter: { [required]: { $exists: true } } }
+
   const add = (stored: Stored | undefined, amount: number) => {
     if (stored === undefined) return
+    if (required !== undefined && stored.document[required] === undefined) return
     const key = JSON.stringify(fields.map((field) => stored.document[field] ?? null))
     const count = (counts!.get(key) ?? 0) + amount
     if (count === 0) counts!.delete(key)
@@ -34,7 +39,7 @@ export const make = Effect.fnUntraced(function* (
   }
   const apply = ({ after, before, index }: Change) => {
     if (index <= countedAt) return
-    if (fields.every((field) => before?.document[field] === after?.document[field])) return
+    if (watched.every((field) => before?.document[field] === after?.document[field])) return
     add(before, -1)
     add(after, 1)
   }
@@ -59,7 +64,7 @@ export const make = Effect.fnUntraced(function* (
     // Changes are announced before they can be read. Those from before this line must be in the count.
     yield* host!.latest
     const { groups, version } = yield* documents.aggregate(
-      { collection, groupBy: fields, fields: { count: { $count: {} } } },
+      { collection, ...only, groupBy: fields, fields: { count: { $count: {} } } },
       fromLocalReplica
     )
     if (during === undefined) return

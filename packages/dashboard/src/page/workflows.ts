@@ -94,11 +94,12 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
       labelled("Oldest open", ageOf(oldestAt))
     ])
   )
-  const queueRows = queues.flatMap(({ jobs, name, oldestAt }) =>
+  const queueRows = queues.flatMap(({ jobs, name, oldestAt, retrying = 0 }) =>
     rows.queue(name, undefined, [
       ...jobStates.map((state) =>
         countCell(state, jobs[state], isHeld(state) || state === "failed")
       ),
+      labelled("Retrying", number(retrying), retrying === 0 ? "muted" : "over"),
       labelled("Oldest due", ageOf(oldestAt))
     ])
   )
@@ -120,7 +121,7 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
         "queues",
         "Queues",
         "open one to see its jobs",
-        part("counts", ["Queue", ...jobStates.map(titleOf), "Oldest due"], queueRows)
+        part("counts", ["Queue", ...jobStates.map(titleOf), "Retrying", "Oldest due"], queueRows)
       ),
     crons.length > 0 &&
       section(

@@ -89,12 +89,19 @@ export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
     return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
   })
 
-  const countsOf = yield* makeCounts
+  const countsOf = yield* makeCounts()
+  const countsWithCauseOf = yield* makeCounts("cause")
   const summarize = Effect.fnUntraced(function* ([queue, name]: readonly [string, string]) {
     const counts = yield* countsOf(queue)
+    const retrying = counts.pending === 0 ? 0 : (yield* countsWithCauseOf(queue)).pending
     const next = yield* first({ ...filters.pending, queue })
     const isDue = next !== undefined && next.at.getTime() <= (yield* Clock.currentTimeMillis)
-    return { name, jobs: counts, ...(isDue && { oldestAt: next.at }) }
+    return {
+      name,
+      jobs: counts,
+      ...(retrying > 0 && { retrying }),
+      ...(isDue && { oldestAt: next.at })
+    }
   })
 
   const { readPage, readPending } = yield* makePages
@@ -116,18 +123,20 @@ export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
 })
 
 /** Builds a function that counts the jobs of a queue without a scan (WF54). */
-const makeCounts = Effect.map(
-  Tally.make(collection, ["state", "queue", "waits"]),
-  (tally) => (wanted: string) =>
-    Effect.map(tally, (groups) => {
-      const counts = Record.map(filters, () => 0)
-      for (const { count, values } of groups) {
-        const [state, queue, waits] = values
-        if (queue === wanted) counts[stateOf({ state, waits: waits ?? undefined } as Job)] += count
-      }
-      return counts
-    })
-)
+const makeCounts = (required?: string) =>
+  Effect.map(
+    Tally.make(collection, ["state", "queue", "waits"], required),
+    (tally) => (wanted: string) =>
+      Effect.map(tally, (groups) => {
+        const counts = Record.map(filters, () => 0)
+        for (const { count, values } of groups) {
+          const [state, queue, waits] = values
+          if (queue === wanted)
+            counts[stateOf({ state, waits: waits ?? undefined } as Job)] += count
+        }
+        return counts
+      })
+  )
 
 const makePages = Effect.map(open(Jobs), (jobs) => {
   const readPage = (filter: Fields, limit: number, cursor?: string) =>

@@ -113,6 +113,8 @@ export const WorkflowSummary = Schema.Struct({
 export const QueueSummary = Schema.Struct({
   name: Schema.String,
   jobs: Schema.Record(JobState, Schema.Int),
+  /** How many of the pending jobs have had a failed attempt. Absent if none has. */
+  retrying: optional(Schema.Int),
   /** Since when the oldest job that no worker has taken is due. */
   oldestAt: optional(Schema.Date)
 })
