@@ -73,6 +73,32 @@ type OrRefused<Parts, Slips extends string> = [
     ? Text
     : Slips
 
+/** The built-in services whose names lack the prefix `distri/`. No release adds one. */
+type ReservedName =
+  | "AddDocument"
+  | "AppendEntry"
+  | "CountDocuments"
+  | "CreateCollection"
+  | "DeleteCollection"
+  | "DeleteDocument"
+  | "Execute"
+  | "ExecuteAll"
+  | "ExplainQuery"
+  | "GetDocument"
+  | "JoinLog"
+  | "LeaveLog"
+  | "LogBarrier"
+  | "OpenSession"
+  | "ReadCollection"
+  | "ReadEntries"
+  | "ReadSnapshot"
+  | "Stats"
+  | "UpdateDocument"
+  | "Watch"
+
+type Reserved<Served> =
+  `${Extract<NamesIn<Served>, ReservedName>} is the name of a built-in service; rename yours`
+
 type Unlisted<Served, Handlers> =
   string extends Handled<Made<Handlers>>
     ? never
@@ -87,11 +113,31 @@ type Unhandled<Served, Handlers> =
         : never
       : never
 
+/**
+ * In an array that is no tuple, a layer that provides nothing, such as that of rules, absorbs the types of the others.
+ * Then only the node can tell what is missing.
+ */
+type Absorbs<T, IsNested = false> = T extends Layer.Any | Function
+  ? never
+  : T extends ReadonlyArray<infer Item>
+    ? | (number extends T["length"] ? ProvidesNothing<Item> : never)
+      | (IsNested extends true ? never : Absorbs<Item>)
+    : IsNested extends true
+      ? never
+      : Absorbs<T[keyof T], true>
+type ProvidesNothing<L> = L extends Layer.Any
+  ? [Layer.Success<L>] extends [never]
+    ? true
+    : never
+  : never
+
 type OfNode = NodeServices | ClusterDistri.Services | Client
 
 type SlipsOfHandlers<Served, Handlers, Provide> =
-  | Unhandled<Served, Handlers>
-  | `the middleware ${NameOf<Exclude<MiddlewareOf<ServicesIn<Served>>, Made<Handlers | Provide>>>} has no layer; add it to handlers`
+  | (true extends Absorbs<Handlers>
+      ? never
+      : | Unhandled<Served, Handlers>
+        | `the middleware ${NameOf<Exclude<MiddlewareOf<ServicesIn<Served>>, Made<Handlers | Provide>>>} has no layer; add it to handlers`)
   | ([Extract<Needed<Handlers>, OfNode>] extends [never]
       ? never
       : "something in handlers needs a running node; a job, consumer or workflow belongs in workers, and a handler that awaits one needs ClusterDistri.provide")
@@ -161,7 +207,7 @@ export type Checked<
   I = Given<"internal", Names, Internal>,
   P = Given<"provide", Names, Provide>
 > = Options<
-  Unless<Unlisted<Api | I, Handlers>, Api | I | Handlers, Api>,
+  Unless<Reserved<Api | I> | Unlisted<Api | I, Handlers>, Api | I | Handlers, Api>,
   Internal,
   Unless<
     OrRefused<Handlers, SlipsOfHandlers<Api | I, Handlers, P>>,

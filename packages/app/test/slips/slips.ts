@@ -12,6 +12,7 @@ class Audit extends RpcMiddleware.Service<Audit>()("Audit") {}
 class Send extends Mutation.make("Send", { payload: Schema.String }) {}
 class Count extends Query.make("Count", { success: Schema.Int }) {}
 class Audited extends Query.make("Audited", { middleware: [Audit] }) {}
+class AddDocument extends Mutation.make("AddDocument", { payload: Schema.String }) {}
 class Sent extends Topic.make("Sent", Schema.String) {}
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 
@@ -20,6 +21,7 @@ const count = Count.toLayer(() => Effect.succeed(0))
 const writing = Count.toLayer(() => Effect.as(Sent.publish("a"), 0))
 const mine = Count.toLayer(() => Effect.as(Me, 0))
 const audited = Audited.toLayer(() => Effect.void)
+const add = AddDocument.toLayer(() => Effect.void)
 const mailer = Mails.consume(() => Effect.void)
 const greeter = Mails.consume(() => Greeting)
 const route = HttpRouter.add("GET", "/", Effect.map(Greeting, HttpServerResponse.text))
@@ -28,6 +30,8 @@ const provide = [Layer.succeed(Greeting, "Hello")]
 declare const broken: any
 
 App.make({ api: [Count], handlers: [count] })
+const listed = [count, Layer.empty]
+App.make({ api: [Count], handlers: listed })
 App.make({ api: [Count, Send], handlers: [{ count, broken }], workers: [broken] })
 App.make({ api: { Count, broken }, handlers: [count, broken] })
 App.make({ api: { Count, Send }, handlers: [count, send], provide })
@@ -43,6 +47,11 @@ App.make({
   api: [Count, Send],
   // Send has no handler; add Send.toLayer(...) to handlers
   handlers: [count]
+})
+App.make({
+  // AddDocument is the name of a built-in service
+  api: [Count, AddDocument],
+  handlers: [count, add]
 })
 App.make({
   // Send has a handler, and is not listed

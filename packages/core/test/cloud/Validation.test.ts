@@ -17,6 +17,7 @@ it("rejects invalid service names before the node starts", () => {
   assert.include(problemOf(""), "1 to 128 characters")
   assert.include(problemOf("x".repeat(129)), "this one has 129")
   assert.include(problemOf("Shout", "AddDocument"), "give yours another name")
+  assert.include(problemOf("AddDocument", "Shout", "DeleteDocument"), "AddDocument, DeleteDocument")
 })
 
 it.each<readonly [options: object, problem: string | undefined]>([

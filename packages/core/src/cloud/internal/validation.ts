@@ -45,11 +45,14 @@ export const offeredIssue = (
   builtIn: Services,
   host: "node" | "peer"
 ): string | undefined => {
+  const taken = [...custom.keys()].filter((name) => builtIn.has(name))
+  if (taken.length > 1)
+    return `every ${host} has the services ${taken.join(", ")} of its own, which would shadow yours; give yours other names`
+  if (taken.length > 0)
+    return `every ${host} has a service ${taken[0]} of its own, which would shadow yours; give yours another name`
   for (const [name, service] of custom) {
     if (name === "" || name.length > serviceNameMaxLength)
       return `a service has a name of 1 to ${serviceNameMaxLength} characters, and this one has ${name.length}: "${name.slice(0, 40)}"`
-    if (builtIn.has(name))
-      return `every ${host} has a service ${name} of its own, which would shadow yours; give yours another name`
     const { access, callers, concurrency, repeat } = optionsOf(service as Service.Any)
     // Without `callers`, `access` decides which callers are admitted. Unchecked, a mistake such as
     // `access: "nodes"` would admit all clients.
