@@ -36,6 +36,20 @@ test("[AC35] [AC36] a mail that fails is sent again, and waits encrypted", funct
   assert.equal(yield* onNode(waitingMails), "[]")
 })
 
+test("[DA48] the log has no token of a mail whose failure quotes it", function* () {
+  const tokens: Array<string> = []
+  const mail = ({ url }: BetterAuth.Mail) => {
+    tokens.push(new URL(url).pathname.split("/").at(-1)!)
+    return Effect.fail(new Error(`blocked: ${url} ${encodeURIComponent(url)}`))
+  }
+  const { auth, logs, signUp } = yield* start(BetterAuth.make(Me, { emailAndPassword, mail }))
+  yield* signUp("ada")
+  yield* auth("/request-password-reset", { email })
+  yield* Effect.sleep("2 seconds")
+  assert.include(logs.join(), "blocked: ***")
+  assert.notInclude(logs.join(), tokens.at(-1)!)
+})
+
 long(test)(
   "[AC35] one other node sends the mail of a node that has ended, and gives up in the end",
   function* () {

@@ -8,6 +8,7 @@
 import { Address, Client, CloudNode } from "@distri/core"
 import * as Options from "@distri/core/Options"
 import { OnStart, type StartProgress } from "@distri/core/StartProgress"
+import { guardLoggers } from "@distri/core/unstable/cloud/internal/failures/output"
 import { Gateway } from "@distri/gateway"
 import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
 import { DistriNode } from "@distri/node"
@@ -53,6 +54,8 @@ export const serve = (options: ServeOptions): void => {
     throw new TypeError(
       "serve takes an App, or two functions that return layers: serve({ node, gateway })"
     )
+  // A node does this itself, but a gateway may run alone.
+  guardLoggers(Context.empty())
   const program = (onReady?: OnReady) => Effect.provide(run(options, onReady), DistriNode.layer)
   const offerToDev = agentSlot.get()
   if (offerToDev) offerToDev(restartable((options as { readonly page?: string }).page, program))

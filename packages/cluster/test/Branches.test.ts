@@ -160,7 +160,7 @@ for (const [what, body] of [
   ],
   ["and its step", together(verdict, reserve("a", 0, "a"))]
 ] as const)
-  simulated(`[WF16] [WF86] a compensation that reuses a name is shown as failed: ${what}`, () =>
+  simulated(`[WF16] [WF92] a compensation that reuses a name is shown as failed: ${what}`, () =>
     Effect.gen(function* () {
       const { id, logs, outcome, run } = yield* start(body)
       yield* run(decline)
@@ -178,7 +178,7 @@ for (const [what, body] of [
     })
   )
 
-simulated("[WF86] a name that the compensations of a race share is logged", () =>
+simulated("[WF92] a name that the compensations of a race share is logged", () =>
   Effect.gen(function* () {
     const body = Effect.andThen(race(reserve("a", 0), reserve("b", 500)), verdict)
     const { logs, outcome, run } = yield* start(body)

@@ -88,7 +88,7 @@ simulated("[WF18] a compensation that is retried gets the cause that it had", ()
 )
 
 simulated(
-  "[WF86] a retry repeats a compensation that has failed outside a step, and no other",
+  "[WF92] a retry repeats a compensation that has failed outside a step, and no other",
   () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud()

@@ -60,9 +60,14 @@ export const tracingEnabledKey = "effect/rpc/Rpc/TracingEnabled"
 /** `RpcMiddleware.layerClient` provides a function under the key of its middleware, with this suffix. */
 export const clientSuffix = "/Client"
 
-/** Adds to a value of `Logger.CurrentLoggers`, and so to every context that has this value. */
-export const addLogger = <Logger>(loggers: ReadonlySet<Logger>, logger: Logger): void => {
-  if (loggers instanceof Set) loggers.add(logger)
+/** Changes a value of `Logger.CurrentLoggers`, and so every context that has this value. */
+export const replaceLoggers = <Logger>(
+  loggers: ReadonlySet<Logger>,
+  next: ReadonlyArray<Logger>
+): void => {
+  if (!(loggers instanceof Set)) return
+  loggers.clear()
+  for (const logger of next) loggers.add(logger)
 }
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>

@@ -12,6 +12,7 @@ import { Simulator } from "@distri/core/cloud/Simulator"
 import * as Collection from "@distri/core/database/collection/Collection"
 import { Database } from "@distri/core/database/node/Database"
 import { RawDatabase, rawOf } from "@distri/core/unstable/database/node/RawDatabase"
+import { maskCause } from "@distri/core/unstable/cloud/internal/failures/output"
 import { inBackground } from "@distri/core/rpc/Actor"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -127,7 +128,14 @@ const deliver = ({ options }: Settings, mail: Mail) =>
   Effect.suspend((): Effect.Effect<unknown, unknown> => {
     const sent = options.mail!(mail)
     return Effect.isEffect(sent) ? (sent as never) : Effect.promise(async () => sent)
-  })
+  }).pipe(Effect.catchCause((cause) => Effect.failCause(maskCause(cause, secretsOf(mail)))))
+
+/** The error of a mail service may quote the link, or only a token or a code. */
+const secretsOf = ({ subject, text, url }: Mail) => {
+  const words: ReadonlyArray<string> = `${url} ${subject} ${text}`.match(/[\w-]{4,}/g) ?? []
+  const codes = words.filter((word) => word.length >= 16 || /\d|.[A-Z]/.test(word))
+  return url ? [String(url), ...codes] : codes
+}
 
 /** If its outcome cannot be stored, the mail becomes due at the end of the lease. */
 const attempt = Effect.fnUntraced(function* (

@@ -60,7 +60,7 @@ const addsLoggers = () => {
   let hasLogged = false
   const logger = Logger.make(() => void (hasLogged = true))
   const addAndLog = Effect.withFiber((fiber) => {
-    Internals.addLogger(fiber.getRef(Logger.CurrentLoggers), logger)
+    Internals.replaceLoggers(fiber.getRef(Logger.CurrentLoggers), [logger])
     return Effect.logWarning()
   })
   Effect.runSync(Effect.provide(addAndLog, Logger.layer([])))

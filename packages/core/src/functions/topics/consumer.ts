@@ -11,10 +11,12 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import { mutationsMax } from "@distri/store/command/Limits"
 import * as Tree from "@distri/store/tree/Tree"
 import { toWellFormed } from "@distri/store/value/Text"
 import type { Halt } from "../../Halt.ts"
+import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { keepDefect } from "../../rpc/FailureSink.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import * as HotKeys from "../mutations/hotKeys.ts"
@@ -193,7 +195,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
 
 /** Frees the consumer, so that any node may retry the event after the backoff. */
 const recordFailure = Effect.fnUntraced(function* (
-  { host, id }: Local,
+  { host, id, schema }: Local,
   { id: event, json }: { readonly id: string; readonly json: string },
   handled: number,
   cause: Cause.Cause<unknown>
@@ -208,7 +210,11 @@ const recordFailure = Effect.fnUntraced(function* (
   // A runner of `@distri/cluster` that starts or stops beside the consumer is no fault.
   if (isRedirect && count < lastingFailures) return
   const line = `the consumer ${id} has failed on the event ${event} (attempt ${count}), and retries it while later events wait: ${message}. If that lasts, deploy a handler and a schema that accept the event, or run: distri consumers skip ${id} ${event}`
-  if (!isRedirect) keepDefect(line, { cause, service: id, payloadJson: json })
+  // Decoded, so that the log can mask its secrets. The schema may be what has thrown.
+  const payload = Result.getOrUndefined(
+    Result.try(() => Result.getOrUndefined(jsonText(schema).decodeStored(json)))
+  )
+  if (!isRedirect) keepDefect(line, { cause, service: id, payload, payloadJson: json })
   yield* (count < lastingFailures ? Effect.logWarning : Effect.logError)(
     line,
     ...(isRedirect ? [] : [cause])

@@ -14,31 +14,43 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import { CurrentLogAnnotations } from "effect/References"
+import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import { DbRead } from "../../../functions/DbRead.ts"
-import { FailureSink, sinkIn, subjectOf, subjectOn } from "../../../rpc/FailureSink.ts"
+import { RestartsOften } from "../../../RestartsOften.ts"
+import {
+  FailureSink,
+  sinkIn,
+  type Subject,
+  subjectOf,
+  subjectOn
+} from "../../../rpc/FailureSink.ts"
 import { taskIn } from "../../../rpc/internal/task.ts"
 import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import { auditAnnotation } from "../../audit.ts"
 import { ListFailures } from "../../FailureService.ts"
 import { describe, type Described, describeDefect, describeRefusal } from "./describe.ts"
 import { FailureLog } from "./FailureLog.ts"
-import { addLogger } from "../../../effectInternals.ts"
+import { secretsIn } from "./mask.ts"
+import { guardLoggers, isFailure, type KnowsSecrets } from "./output.ts"
 
-interface Keeper extends FailureSink {
+interface Keeper extends FailureSink, KnowsSecrets {
   readonly log: (options: Logger.Options<unknown>) => void
 }
 
 const logger = Logger.make((options) => {
-  const { fiber, logLevel } = options
-  if (logLevel === "Warn" || logLevel === "Error" || logLevel === "Fatal")
-    (sinkIn(fiber.context) as Partial<Keeper>).log?.(options)
+  if (isFailure(options)) (sinkIn(options.fiber.context) as Partial<Keeper>).log?.(options)
 })
+
+/** By node. Under `distri dev`, a save restarts the node in the same process (DA50). */
+const acrossSaves = new Map<string, FailureLog>()
 
 /** `sink` is for the node and all that is built on it, `handler` for its server, and `context` gains the sink. */
 export const make = (node: string, context: Context.Context<never>) => {
   const clock = Context.get(context, Clock.Clock)
-  const failures = new FailureLog(node, clock.currentTimeMillisUnsafe())
+  const earlier = Context.get(context, RestartsOften) ? acrossSaves : undefined
+  const failures = earlier?.get(node) ?? new FailureLog(node, clock.currentTimeMillisUnsafe())
+  earlier?.set(node, failures)
   const keep = (describeIt: () => Described | undefined) => {
     try {
       const described = describeIt()
@@ -47,20 +59,22 @@ export const make = (node: string, context: Context.Context<never>) => {
       // A getter of the program's error or payload has thrown. That must not fail the code that reports.
     }
   }
-  /** The lines of defects that are about to be logged. The log level may keep them from ever arriving. */
-  const expected = new Set<unknown>()
+  /** The lines of defects that are about to be logged, with their secrets. The log level may keep them from ever arriving. */
+  const expected = new Map<unknown, ReadonlyArray<string>>()
   const keeper: Keeper = {
     defect: (line, defect) => {
       if (expected.size >= 64) expected.clear()
-      if (line.length < 2000) expected.add(line)
+      if (line.length < 8000) expected.set(line, secretsOf(defect))
       keep(() => describeDefect(line, defect))
     },
     refusal: (error, subject) => keep(() => describeRefusal(error, subject)),
     log: (options) => {
       if (!expected.delete([options.message].flat()[0])) keep(() => describeLine(options))
     },
+    secretsOf: ({ fiber, message }) =>
+      expected.get([message].flat()[0]) ?? secretsOf(subjectIn(fiber)),
     attach: (other) => {
-      addLogger(Context.get(other, Logger.CurrentLoggers), logger)
+      guardLoggers(other, logger)
       return Context.add(other, FailureSink, keeper)
     }
   }
@@ -70,6 +84,17 @@ export const make = (node: string, context: Context.Context<never>) => {
     handler: handlerOf(failures)
   }
 }
+
+const subjectIn = (fiber: Logger.Options<unknown>["fiber"]) =>
+  subjectOn(Context.getOrUndefined(fiber.context, DbRead)) ??
+  subjectOf(fiber.getRef(CurrentRequest))
+
+/** A getter of the payload may throw. */
+const secretsOf = ({ payload }: Subject) =>
+  Result.getOrElse(
+    Result.try(() => secretsIn(payload)),
+    () => []
+  )
 
 const handlerOf = (failures: FailureLog) => {
   const handler = ({ after, limit = Infinity, ...filter }: Rpc.Payload<typeof ListFailures>) =>
@@ -92,9 +117,7 @@ const describeLine = ({ cause: given, fiber, logLevel, message }: Logger.Options
     .map((part) => (Object(part) === part ? "[object]" : String(part)))
     .join(" ")
   const { account, service } = taskIn(fiber.context, "")
-  const subject =
-    subjectOn(Context.getOrUndefined(fiber.context, DbRead)) ??
-    subjectOf(fiber.getRef(CurrentRequest))
+  const subject = subjectIn(fiber)
   // An audit line names the document or the user of its payload on purpose.
   if (fiber.getRef(CurrentLogAnnotations)[auditAnnotation] === true)
     return describe("operator", line, cause, {})

@@ -4,6 +4,9 @@
  * A message is free text, so there are three nets: the values that the call is known to have had, any values in
  * JSON, and whatever looks like a secret. Each pattern takes linear time, since a user may have chosen the text.
  */
+import * as Redacted from "effect/Redacted"
+import * as Result from "effect/Result"
+
 const hidden = "***"
 
 /** Shorter values are too likely to be a part of the sentence around them. */
@@ -13,15 +16,14 @@ const visitsMax = 2000
 const prefixLength = 16
 const textMaxLength = 3000
 
-/** The strings and long numbers in `sources`. */
-export const valuesIn = (sources: ReadonlyArray<unknown>): ReadonlyArray<string> => {
-  const values = new Set<string>()
+/** `sources` and what they hold, breadth first. */
+const partsOf = (sources: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
   const queue = [...sources]
   for (const value of queue) {
-    if (typeof value === "string" || typeof value === "number" || typeof value === "bigint") {
-      const text = String(value).slice(0, textMaxLength)
-      if (text.length >= valueMinLength) values.add(text).add(JSON.stringify(text).slice(1, -1))
-    } else if (typeof value === "object" && value !== null && !ArrayBuffer.isView(value)) {
+    // One that is wiped throws.
+    if (Redacted.isRedacted(value))
+      queue.push(Result.getOrUndefined(Result.try(() => Redacted.value(value))))
+    else if (typeof value === "object" && value !== null && !ArrayBuffer.isView(value)) {
       const isCollection = Array.isArray(value) || value instanceof Map || value instanceof Set
       for (const child of isCollection ? value.values() : Object.values(value)) {
         if (queue.length >= visitsMax) break
@@ -29,12 +31,26 @@ export const valuesIn = (sources: ReadonlyArray<unknown>): ReadonlyArray<string>
       }
     }
   }
+  return queue
+}
+
+/** The strings and long numbers in `sources`. */
+export const valuesIn = (sources: ReadonlyArray<unknown>): ReadonlyArray<string> => {
+  const values = new Set<string>()
+  for (const value of partsOf(sources))
+    if (typeof value === "string" || typeof value === "number" || typeof value === "bigint") {
+      const text = String(value).slice(0, textMaxLength)
+      if (text.length >= valueMinLength) values.add(text).add(JSON.stringify(text).slice(1, -1))
+    }
   return [...values]
 }
 
+/** Those of `valuesIn` that are in a `Redacted`. */
+export const secretsIn = (payload: unknown): ReadonlyArray<string> =>
+  valuesIn(partsOf([payload]).filter(Redacted.isRedacted))
+
 /** Marks first and replaces afterwards, because a value may overlap another, or be the name before a secret. */
-const without = (whole: string, patterns: ReadonlyArray<RegExp>, values: ReadonlyArray<string>) => {
-  const text = whole.slice(0, textMaxLength)
+const without = (text: string, patterns: ReadonlyArray<RegExp>, values: ReadonlyArray<string>) => {
   const marks = new Uint8Array(text.length + 1)
   for (const pattern of patterns)
     for (const { 0: all, 1: kept = "", index } of text.matchAll(pattern))
@@ -80,7 +96,15 @@ const withoutJsonValues = (text: string) => {
 const secretName = String.raw`(?:pass(?:word|wd|phrase|code)|pwd|secret|token|signature|credential|(?:api|access|private|secret)[_-]?key|session[_-]?id)s?`
 const quoted = String.raw`"(?:[^"\\\n]|\\.)*"?|'[^'\n]*'?`
 
-/** If a pattern has a group, that stays. */
+/** No ordinary sentence matches these. If a pattern has a group, that stays. */
+const credentials = [
+  /(\bbearer\s)[\w.~+/=-]{16,}/gi,
+  /(:\/\/[^\s/:]{0,200}:)[^\s/]{1,500}(?=@)/g,
+  /(?<![\w-])eyJ[\w-]{4,}\.[\w-]*(?:\.[\w-]*)?/g,
+  /(?<![\w-])(?:[sr]k[_-]|whsec_|gh[pousr]_|xox[abp]-|AKIA)[\w-]{16,}/g,
+  /(-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----)[^-]*/g
+]
+
 const secrets = [
   /(\b(?:authorization|cookie)["']?\s?[:=]\s?).+/gi,
   /(\bbearer\s)[\w.~+/=-]{6,}/gi,
@@ -88,7 +112,7 @@ const secrets = [
   /(:\/\/)[^\s/]{1,500}(?=@)/g,
   /([?&][\w.-]{1,64}=)[^\s&"')]+/g,
   new RegExp(String.raw`(${secretName}["']?\s?[:=]\s?)(?:${quoted}|[^\s&,;]+)`, "gi"),
-  /(?<![\w-])eyJ[\w-]{4,}\.[\w-]*(?:\.[\w-]*)?/g,
+  ...credentials,
   /\b(?:[sr]k[_-]|whsec_|gh[pousr]_|xox[abp]-|AKIA)[\w-]{12,}/g,
   /(-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----).*/gs
 ]
@@ -101,11 +125,19 @@ const quotations = [
 ]
 
 /** For a line that holds no data, such as a frame of a stack. */
-export const maskSecrets = (text: string): string => without(text, secrets, [])
+export const maskSecrets = (text: string): string =>
+  without(text.slice(0, textMaxLength), secrets, [])
+
+export const maskValues = (text: string, values: ReadonlyArray<string>): string =>
+  without(text, [], values)
+
+/** For the output of the process, which keeps all other data, and its full length. */
+export const maskCredentials = (text: string, values: ReadonlyArray<string>): string =>
+  without(text, credentials, values)
 
 /** `values` come from `valuesIn`. */
 export const mask = (text: string, values: ReadonlyArray<string>): string =>
-  withoutJsonValues(without(text, [...secrets, ...quotations], values))
+  withoutJsonValues(without(text.slice(0, textMaxLength), [...secrets, ...quotations], values))
 
 /**
  * What was expected of a payload, and where. The values of a payload that does not decode are not known, and a
