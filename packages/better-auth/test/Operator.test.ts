@@ -1,9 +1,11 @@
 // @module-tag long
 import { apiKey } from "@better-auth/api-key"
-import { Client } from "@distri/core"
+import { asSystem, Client, db } from "@distri/core"
 import { borrowUser } from "@distri/core/client/borrowUser"
 import { editDocument } from "@distri/core/client/editing"
 import * as Users from "@distri/core/cloud/UserServices"
+import { editByFilter } from "@distri/core/unstable/client/bulkEditing"
+import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
 import { assert } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
@@ -41,6 +43,47 @@ test("[AC46] an edit stores no address or username that a login would not find",
   yield* edit({ email: "Old@example.com" }, true)
   yield* edit({ name: "Ada" })
   yield* edit({ email: "new@example.com" })
+})
+
+test("[AC46] db stores an address in the spelling that a login finds", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword })
+  const { documents, onNode, signIn, signUp } = yield* start(auth)
+  const { id } = (yield* signUp("ada")).json.user
+  const users = db(auth.collections.user)
+  const block = Effect.gen(function* () {
+    yield* users.update(id, { set: { email: "New@example.com" } })
+    yield* users.addAll([{ ...(yield* users.getOrFail(id)), _id: "bo", email: "Bo@example.com " }])
+    return ""
+  })
+  yield* onNode(Effect.flatMap(LocalMutations.make, (run) => run("test", asSystem(block) as never)))
+  assert.equal((yield* signIn("new")).status, 200)
+  assert.equal(yield* documents.count("auth-user", { email: "bo@example.com" }), 1)
+})
+
+test("[AC45] an edit leaves the members of an organisation an owner", function* () {
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] })
+  const { documents, onNode, operator } = yield* startWith(auth)
+  const collection = "auth-member"
+  const join = Effect.fnUntraced(function* (name: string, role: string) {
+    const { id: userId } = yield* onNode(auth.addUser({ name }))
+    const document = { _id: name, organizationId: "o", userId, role, createdAt: new Date() }
+    yield* editDocument(operator, { _tag: "AddDocument", collection, document })
+    return editDocument(operator, { _tag: "DeleteDocument", collection: "auth-user", id: userId })
+  })
+  const setRole = (id: string, role: string) =>
+    editDocument(operator, { _tag: "UpdateDocument", collection, id, set: { role } })
+  const all = { _tag: "DeleteDocuments", collection, filter: {} } as const
+  const [deleteAda, deleteBo] = [yield* join("ada", "owner"), yield* join("bo", "co-owner")]
+  const refused: Array<Effect.Effect<unknown, unknown>> = [
+    deleteAda,
+    setRole("ada", "admin"),
+    Stream.runDrain(editByFilter(operator, all, ["ada"], false))
+  ]
+  for (const edit of refused)
+    assert.include(String(yield* Effect.flip(edit)), `"o" would have members but no owner`)
+  yield* Stream.runDrain(editByFilter(operator, { ...all, isOfRestore: true }, ["ada"], true))
+  yield* Effect.all([setRole("bo", "admin,owner"), deleteAda, deleteBo])
+  assert.equal(yield* documents.count(collection), 0)
 })
 
 test("[DA37] finds accounts by id, address and name, in pages", function* () {

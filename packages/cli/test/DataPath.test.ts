@@ -254,12 +254,15 @@ it.live(
         assert.include(yield* error(`db update holds ${target} {"ends":"2027-01-01"}`), '{"$date":')
       assert.match(yield* warnings("find holds --count"), /1 outdated document.*distri migrate/)
       yield* succeed("migrate")
+      const guarded = 'update holds a {"items":[]} --if {"end":null}'
+      for (const line of ["find holds --sort end:desc", "export holds --fields end", guarded])
+        assert.include(yield* warnings(line), 'mean "ends"')
       const valid = {
         ends: date,
         "items.0.sku": null,
         items: { $elemMatch: { sku: { $in: ["x"] } } }
       }
-      assert.equal(yield* warnings(`find holds ${JSON.stringify(valid)}`), "")
+      assert.equal(yield* warnings(`find holds ${JSON.stringify(valid)} --sort _id,ends`), "")
     })
 )
 

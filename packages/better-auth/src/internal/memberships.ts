@@ -10,6 +10,7 @@ import { APIError } from "better-auth/api"
 import * as Arrays from "effect/Array"
 import * as Record from "effect/Record"
 import { AsyncLocalStorage } from "node:async_hooks"
+import { hasRole, ownerRoleOf } from "./owners.ts"
 
 interface Member {
   readonly id: string
@@ -44,10 +45,9 @@ interface Context {
   readonly ownerRole: string
 }
 
-export const guard = (committed: DBAdapter, { plugins = [] }: BetterAuthOptions): DBAdapter => {
-  const plugin = plugins.find(({ id }) => id === "organization")
-  const ownerRole = plugin?.options?.["creatorRole"] || "owner"
-  return plugin ? guarded(committed, { committed, ownerRole }) : committed
+export const guard = (committed: DBAdapter, options: BetterAuthOptions): DBAdapter => {
+  const ownerRole = ownerRoleOf(options)
+  return ownerRole ? guarded(committed, { committed, ownerRole }) : committed
 }
 
 const guarded = (adapter: DBAdapter, context: Context): DBAdapter => ({
@@ -151,11 +151,6 @@ const keepingOwners = async <A>(
     return remove(tx)
   })
 }
-
-const hasRole =
-  (name: string) =>
-  ({ role }: Pick<Member, "role">) =>
-    role.split(",").some((each) => each.trim() === name)
 
 const mayHaveRole = (value: string): Where => ({ field: "role", operator: "contains", value })
 

@@ -11,6 +11,7 @@ import { type BetterAuthDBSchema, type DBFieldAttribute, getAuthTables } from "b
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
+import { makeGuard, ownerRoleOf } from "./owners.ts"
 
 type Table = BetterAuthDBSchema[string]
 
@@ -39,7 +40,7 @@ const ban = { banned: Schema.optional(Schema.NullOr(Schema.Boolean)) }
 export const make = (options: BetterAuthOptions): Models => {
   const core = getAuthTables({})
   const tables = getAuthTables(options)
-  return Record.map(tables, (table, name) => {
+  const models: Models = Record.map(tables, (table, name) => {
     const { id: _, ...fields } = table.fields
     // Documents may be older than a field that the program or another plugin adds to their model.
     const schemas = Record.map(fields, (field, key) =>
@@ -62,6 +63,12 @@ export const make = (options: BetterAuthOptions): Models => {
     })
     return { name, fields, definition, accepts }
   })
+  const [{ member, user }, role] = [models, ownerRoleOf(options)]
+  if (member && role) {
+    Object.assign(member.definition, { guardEdit: makeGuard(member.definition, role, "_id") })
+    Object.assign(user!.definition, { guardEdit: makeGuard(member.definition, role, "userId") })
+  }
+  return models
 }
 
 /** better-auth normalizes these before it searches, so any other spelling locks a user out (AC46). */

@@ -50,7 +50,7 @@ export const exportCommand = Command.make(
     const formatOfExtension = formats.find((name) => out.toLowerCase().endsWith(`.${name}`))
     const format = flags.format ?? formatOfExtension ?? "jsonl"
     const query = yield* queryOf(flags)
-    yield* warnReader(query.collection, query.filter)
+    yield* warnReader(query)
     const readOptions = consistencyOf(local)
     const expectedTotal = Math.min(
       limit,

@@ -56,7 +56,7 @@ export const find = Command.make(
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
     const query = yield* Arguments.queryOf(flags)
-    yield* warnReader(query.collection, query.filter)
+    yield* warnReader(query)
     const options = consistencyOf(local)
     const countMatches = documents.count(query.collection, query.filter, options)
     if (count) {
@@ -122,7 +122,7 @@ export const watch = Command.make(
   },
   Effect.fnUntraced(function* ({ collection, from = "now", limit = Infinity, ...flags }) {
     const filter = yield* Arguments.readObject("FILTER", flags.filter)
-    yield* warnReader(collection, filter)
+    yield* warnReader({ collection, filter })
     const isJson = yield* JsonFlag
     const events = (yield* Client).documents.watch({
       collection,

@@ -21,6 +21,7 @@ import { askForYes, editAll } from "./byFilter.ts"
 import { announce, edit, unchecked } from "./checks.ts"
 import { listChecked } from "./dataPath.ts"
 import { fetchReferences } from "./deletions.ts"
+import { warnOfMistakes } from "./filterChecks.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
@@ -137,6 +138,8 @@ export const update = Command.make(
       return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
     const parsedChanges = yield* readObject("CHANGES", changes)
     const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
+    const guard = condition === undefined ? undefined : yield* readObject("--if", condition)
+    if (guard && !unchecked) yield* Effect.ignore(warnOfMistakes(collection, guard))
     const written = yield* edit(
       yield* Schema.decodeUnknownEffect(UpdateDocument)({
         _tag: "UpdateDocument",
@@ -144,7 +147,7 @@ export const update = Command.make(
         id,
         upsert,
         ...ifRevField,
-        ...(condition !== undefined && { if: yield* readObject("--if", condition) }),
+        ...(guard && { if: guard }),
         ...fields
       }),
       unchecked

@@ -6,6 +6,7 @@ import { findMatches } from "@distri/core/unstable/client/bulkEditing"
 import { DescribeDocuments } from "@distri/core/unstable/cloud/StoredTypes"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
+import type { Query } from "@distri/store/query/Query"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -22,10 +23,18 @@ const mistakesOf = Effect.fnUntraced(function* (collection: string, filter: Fiel
   return types ? findMistakes(types.current, filter) : []
 })
 
+export const warnOfMistakes = (collection: string, filter: Fields) =>
+  Effect.flatMap(mistakesOf(collection, filter), (all) =>
+    Effect.forEach(all, ({ message }) => note(message))
+  )
+
 /** A read must also work while the nodes that have the schema do not answer. */
 export const warnReader = Effect.fnUntraced(
-  function* (collection: string, filter: Fields) {
-    for (const { message } of yield* mistakesOf(collection, filter)) yield* note(message)
+  function* ({ collection, filter = {}, projection, sort = [] }: Query) {
+    const paths = [...sort.map(([path]) => path), ...Object.values(projection ?? {}).flat()]
+    // A path with "$", as for the score of a search, is no field.
+    const named = paths.filter((path) => !path.includes("$")).map((path) => [path, null])
+    yield* warnOfMistakes(collection, { ...Object.fromEntries(named), ...filter })
     const client = yield* Client
     const asking = client.call(ListMigrations, { count: false })
     const all = yield* ifAvailable(client, ListMigrations, asking)

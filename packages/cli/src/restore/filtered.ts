@@ -261,7 +261,7 @@ const deleteNewer = Effect.fnUntraced(function* (
     const edit = { _tag: "DeleteDocuments", collection: source.name, filter } as const
     const ids = [...remove].filter((id) => isDue(source.name, id))
     if (checked.has(source.name))
-      yield* editByFilter(client, edit, ids, false).pipe(
+      yield* editByFilter(client, { ...edit, isOfRestore: true }, ids, false).pipe(
         Stream.runForEach(({ matched }) => onProgress(matched)),
         Effect.catchTag("EditRefused", incomplete)
       )

@@ -47,7 +47,13 @@ export const Load = Schema.TaggedStruct("Load", {
 })
 export type Load = typeof Load.Type
 
-export const BulkEdit = Schema.Union([UpdateDocuments, DeleteDocuments, Load])
+/** A restore deletes before it loads, so it may leave an organisation without an owner for that time. */
+const Deletion = Schema.Struct({
+  ...DeleteDocuments.fields,
+  isOfRestore: Schema.optionalKey(Schema.Literal(true))
+})
+
+export const BulkEdit = Schema.Union([UpdateDocuments, Deletion, Load])
 export type BulkEdit = typeof BulkEdit.Type
 export type EditByFilter = Exclude<BulkEdit, Load>
 

@@ -39,6 +39,23 @@ const guardWrites = guard(
   dieWith
 )
 
+/** Converts the strings that `operation` stores to the spelling in which the collection's owner looks them up (AC46). */
+const respelled = (definition: Any, operation: DbOperation): DbOperation => {
+  const { lookupSpellings } = definition
+  if (lookupSpellings === undefined) return operation
+  const result: Record<string, any> = { ...operation }
+  if (operation._tag === "Batch")
+    result["operations"] = operation.operations.map((each) => respelled(definition, each))
+  const parts = ["document", "replace", "set", "setOnInsert"]
+  for (const part of result["upsert"] ? [...parts, "filter"] : parts)
+    for (const [name, spell] of Object.entries(lookupSpellings)) {
+      const given = result[part]?.[name]
+      const text = typeof given === "string" && spell(given)
+      if (typeof text === "string") result[part] = { ...result[part], [name]: text }
+    }
+  return result as DbOperation
+}
+
 export const makeWrites = (
   definition: Any,
   codec: DocumentCodec<DocumentSchema["Type"]>
@@ -47,7 +64,7 @@ export const makeWrites = (
   // The casts to `never` narrow the result and the errors to those that the operation can have.
   const write = (build: Effect.Effect<DbOperation, unknown>) =>
     Effect.flatMapEager(Effect.catchEager(build, Effect.die), (operation) =>
-      DbWrite.use((execute) => execute(definition, operation))
+      DbWrite.use((execute) => execute(definition, respelled(definition, operation)))
     )
   const update =
     (method: "update" | "updateOne" | "updateAll") =>

@@ -151,7 +151,7 @@ const attempt = Effect.fnUntraced(function* <A, R>(
   }
   const error = Object(Cause.squash(exit.cause))
   if (error.name === "InvariantViolation") return yield* Effect.die(error)
-  const isTransient = isFault(error) || task.isTransient?.(error) === true
+  const isTransient = isLogFault(error) || task.isTransient?.(error) === true
   const backoff = task.backoff ?? (isTransient ? Agenda.transientBackoff : Agenda.defaultBackoff)
   const nowMs = yield* monotonicMs
   agenda.set(item, Agenda.afterFailure(agenda.get(item), backoff, nowMs))
@@ -160,7 +160,7 @@ const attempt = Effect.fnUntraced(function* <A, R>(
 })
 
 /** Whether the log has failed, and not the item. */
-export const isFault = ({ _tag }: { readonly _tag?: string }): boolean =>
+export const isLogFault = ({ _tag }: { readonly _tag?: string }): boolean =>
   _tag === "Ambiguous" || _tag === "Unavailable" || _tag === "Overloaded"
 
 /** Logs each reason once an hour. */

@@ -122,3 +122,19 @@ simulated(
       assert.equal((yield* read).n, 12)
     }) as never
 )
+
+simulated(
+  "[DB77] an unset stores the default, which a write by filter then finds",
+  () =>
+    Effect.gen(function* () {
+      const { accounts, database, read, reset } = yield* open
+      yield* reset
+      yield* accounts.update("x", { set: { n: 50 } })
+      const operations = [
+        yield* accounts.operations.update("x", { unset: ["n", "list.1.n"] }),
+        yield* accounts.operations.updateAll({}, { inc: { n: -1 } })
+      ]
+      yield* database.documents.execute({ _tag: "Batch", operations })
+      assert.deepInclude(yield* read, { n: 9, list: [{ n: 10 }] })
+    }) as never
+)

@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Collection, db, DbWrite } from "../../src/index.ts"
 import { bodyOf, type Cloud, look, many, once, test } from "./mutations.ts"
+import { removeField } from "./referring.ts"
 
 const { Int, optionalKey, String: Text, Struct, withDecodingDefaultKey: orElse } = Schema
 const defaults = { credits: 10, tags: ["new", "free"], quota: { files: 5, seats: 2 } }
@@ -66,14 +67,21 @@ test("[DB70] increments of a field with a default do not conflict, but notice it
   yield* many(9, cloud.run(counted))
   assert.deepEqual([runs, yield* look(cloud, credits)], [9, 40])
 
-  const reset = yield* once(cloud.client.collection(Accounts).update("a", { unset: ["credits"] }))
+  const reset = yield* once(
+    cloud.client.documents.execute({
+      _tag: "UpdateDocument",
+      collection: Accounts.collection,
+      id: "a",
+      unset: ["credits"]
+    })
+  )
   yield* cloud.run(bodyOf(Effect.andThen(spend, reset)))
   assert.equal(yield* look(cloud, credits), 9)
 })
 
 test("[DB70] a mutation finds a document by the default that its own unset has brought back", function* (cloud) {
   yield* store(cloud, Accounts, { _id: "a", ...defaults, credits: 3 })
-  const reset = accounts.update("a", { unset: ["credits"] })
+  const reset = removeField(Accounts, "a", "credits")
   assert.equal(yield* cloud.run(bodyOf(Effect.andThen(reset, accounts.count({ credits: 10 })))), 1)
 })
 

@@ -11,6 +11,7 @@ import {
   later,
   Orgs,
   orgs,
+  removeField,
   run,
   Staff,
   staff,
@@ -314,7 +315,10 @@ test(
     assert.equal(yield* run(cloud, add("ta")), "done")
     assert.include(yield* run(cloud, tickets.delete("ta")), `"lines.ticket"`)
     const unset = db(Orders).update("o", { unset: ["org"] } as never)
-    assert.include(yield* run(cloud, unset), `no document "none"`)
+    for (const write of [unset, removeField(Orders, "o", "org")])
+      assert.include(yield* run(cloud, write), `no document "none"`)
+    const byClient = cloud.client.collection(Orders).update("o", { unset: ["org"] } as never)
+    assert.include((yield* Effect.flip(byClient)).message, `no document "none"`)
   },
   { collections: [...collections, Orders] }
 )

@@ -15,6 +15,7 @@ import {
   test,
   Tickets
 } from "./tenants.ts"
+import { removeField } from "./referring.ts"
 
 const Before = Schema.Struct({ _id: Schema.String, status: Schema.String })
 class OldDrafts extends Collection.make("drafts", { document: Before }) {}
@@ -87,6 +88,7 @@ test("[AC4] a rule sees the default that an unset brings back", function* () {
   )
   yield* store(db(Roles).add({ _id: "ada", role: "guest" }))
   assert.equal(yield* call(Run, db(Roles).update("ada", { unset: ["role"] })), "NotAuthorized")
+  assert.equal(yield* call(Run, removeField(Roles, "ada", "role")), "NotAuthorized")
 })
 
 const ifHasReplied = ({ id }: { readonly id: string }) =>

@@ -1,6 +1,7 @@
 /** Collections with references of each kind, and a cloud that has them. */
 import { Effect, Schedule, Schema } from "effect"
 import { ListCascades } from "../../src/cloud/DataServices.ts"
+import { DbWrite } from "../../src/functions/DbWrite.ts"
 import { CascadedMax } from "../../src/functions/references/cascade.ts"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, test as testWith } from "./mutations.ts"
@@ -52,6 +53,17 @@ export const run = (cloud: Cloud, step: Step) =>
 
 /** Leaves the whole cascade to the leader. */
 export const later = (step: Step): Step => Effect.provideService(step, CascadedMax, 0)
+
+/** As an operator does it. A typed `unset` would store the default. */
+export const removeField = (definition: Collection.Any, id: string, path: string) =>
+  DbWrite.use((write) =>
+    write(definition, {
+      _tag: "UpdateDocument",
+      collection: definition.collection,
+      id,
+      unset: [path]
+    })
+  )
 
 export const storedIds = ({ client }: Cloud, collection: string) =>
   Effect.map(client.documents.distinct(collection, "_id"), (ids) => ids.join())

@@ -161,6 +161,11 @@ export interface Definition<S extends DocumentSchema> {
   readonly declaredReferences?: ReadonlyArray<DeclaredReference>
   /** By field, the spelling in which the collection's owner looks a string up. @internal */
   readonly lookupSpellings?: Readonly<Record<string, (text: string) => unknown>>
+  /** Runs before an operator's update or delete. Its result runs after that, and returns a reason to refuse it. @internal */
+  readonly guardEdit?: (
+    ids: ReadonlyArray<string>,
+    isDelete: boolean
+  ) => Effect.Effect<Effect.Effect<string | undefined>, never, unknown>
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */

@@ -26,7 +26,7 @@ import {
 } from "../../database/node/internal/fileRecords.ts"
 import type { Documents, Found } from "../../database/protocol/Documents.ts"
 import { idLength } from "../../database/protocol/StoredFile.ts"
-import { isFault, leaderTask } from "../../log/leaderTask.ts"
+import { isLogFault, leaderTask } from "../../log/leaderTask.ts"
 import { NodeStorage } from "../../storage/NodeStorage.ts"
 import { RawDatabase } from "../../database/node/RawDatabase.ts"
 import { mentionedIds } from "../../database/node/internal/mentionedIds.ts"
@@ -72,7 +72,9 @@ const orLater = Effect.catch(({ message }: { readonly message: string }) =>
 /** An unavailable log would fail all other holds too, each after its timeout. */
 const resultOrFault = <A, E extends { readonly _tag: string }>(work: Effect.Effect<A, E>) =>
   Effect.tap(Effect.result(work), (result) =>
-    Result.isFailure(result) && isFault(result.failure) ? Effect.fail(result.failure) : Effect.void
+    Result.isFailure(result) && isLogFault(result.failure)
+      ? Effect.fail(result.failure)
+      : Effect.void
   )
 
 /** Returns whether work is left. */

@@ -1,10 +1,9 @@
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { isLanguageTooOld } from "../../database/protocol/internal/language.ts"
+import { isLogFault } from "../../log/leaderTask.ts"
 
 /** Whether a commit has failed for a fault of the cloud, so that another node or a later try may succeed. */
 export const isFault = (error: WriteError): boolean =>
-  error._tag === "Ambiguous" ||
-  error._tag === "Unavailable" ||
-  error._tag === "Overloaded" ||
+  isLogFault(error) ||
   // Language 2 is enabled at its first use, which has to wait until every member has reported its release.
   isLanguageTooOld(error)

@@ -31,7 +31,7 @@ import {
 } from "../../EditServices.ts"
 import * as BulkEdits from "./bulkEdits.ts"
 import { findIssues } from "./misfits.ts"
-import { editOne } from "./operatorWrites.ts"
+import { editOne, guarded } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
 import { placeholderId, upgraded } from "./wholeDocuments.ts"
@@ -160,7 +160,8 @@ const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit)
   )
 
 const apply = Effect.fnUntraced(function* (definition: Collection.Any, edit: Edit) {
-  const counts = yield* editOne(definition, edit, "operator")
+  const ids = edit._tag === "AddDocument" ? [] : [edit.id]
+  const counts = yield* guarded(definition, edit, ids, editOne(definition, edit, "operator"))
   const result = yield* (yield* DbRead).get(definition, counts.id)
   return { ...counts, ...(result && { hash: hashOf(result.document) }) }
 })

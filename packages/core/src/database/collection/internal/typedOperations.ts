@@ -27,6 +27,8 @@ import * as ReplaceDocument from "./replaceDocument.ts"
 import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
 import type { markDefaults } from "./transaction/defaults.ts"
 import { testedFieldsOf, withValidator } from "./transaction/validators.ts"
+import { withDefaults } from "./upgrades/currentForm.ts"
+import { hasDefault } from "./upgrades/supplied.ts"
 
 /** A client passes `markDefaults` as `mark`. `db` stores the defaults itself. */
 export const make = <S extends DocumentSchema>(
@@ -127,7 +129,15 @@ const enforceSchema = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Update, InvalidDocument> {
   // Pass a malformed update on: `Documents.execute` rejects it.
   if (checkFields(given) !== undefined) return given
-  const update = given.upsert === true ? withTags(given, schema) : given
+  let update = given.upsert === true ? withTags(given, schema) : given
+  for (const path of given.unset ?? []) {
+    const field = fieldWithDefault(schema.ast, path)
+    const value = field && (yield* withDefaults(Schema.Struct({ field }) as never, {}))["field"]
+    if (value === undefined || update.set?.[path] !== undefined) continue
+    // Stores the default, since the operators of a write by filter cannot require the field (DB77).
+    const unset = update.unset!.filter((each) => each !== path)
+    update = { ...update, unset, set: { ...update.set, [path]: value } }
+  }
   for (const [path, value] of Object.entries(update.set ?? {}))
     yield* checkValue(schema, path, value)
   if (update._tag === "UpdateDocument" && update.upsert === true) {
@@ -154,6 +164,18 @@ const enforceSchema = Effect.fnUntraced(function* (
   }
   return constraints.length === 0 ? update : { ...update, constraints }
 })
+
+/** Only inside objects that every document has, because `set` would create a missing one. */
+const fieldWithDefault = (ast: SchemaAST.AST, path: string) => {
+  let field: ReturnType<typeof schemaAt>
+  for (const name of path.split(".")) {
+    const parent = field?.ast ?? ast
+    field = schemaAt(parent, name)
+    if (!field || SchemaAST.isOptional(parent) || SchemaAST.toEncoded(parent)._tag !== "Objects")
+      return undefined
+  }
+  return hasDefault(field!.ast) ? field : undefined
+}
 
 /** Gives the document that an upsert adds the fields that can have only one value, as `version` (DB69). */
 export const withTags = (update: Update, { ast }: DocumentSchema): Update => {

@@ -36,7 +36,7 @@ export const currentForm = (definition: Any, found: Found): Effect.Effect<Fields
   })
 
 /** Adds what reads show and the document does not store: the defaults for decoding. */
-const withDefaults = Effect.fnUntraced(function* (schema: DocumentSchema, stored: Fields) {
+export const withDefaults = Effect.fnUntraced(function* (schema: DocumentSchema, stored: Fields) {
   const show = (document: Fields) =>
     Schema.decodeUnknownEffect(schema)(document).pipe(
       Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
