@@ -16,6 +16,7 @@ import * as Snapshots from "../../src/database/node/internal/snapshots.ts"
 import { LogIndex, ReplicatedLog, Unavailable } from "../../src/log/ReplicatedLog.ts"
 import { AppendEntry } from "../../src/log/LogServices.ts"
 import { Overloaded } from "../../src/rpc/RpcError.ts"
+import { CurrentStart, StartProgress } from "../../src/StartProgress.ts"
 import { passing } from "../passing.ts"
 import { overLog, single, writer } from "./nodes.ts"
 
@@ -386,7 +387,10 @@ it.effect("[WA15] rare small writes trigger snapshots of a small database only",
   })
 )
 
-it.effect("[LI15] the snapshot of a calm node rests, until another node needs it", () =>
+it.effect.each([
+  { node: "calm", stage: undefined, batches: [24 * 2 ** 20, 100] },
+  { node: "starting", stage: Effect.never, batches: [200 * 2 ** 20] }
+])("[LI15] the snapshot of a $node node rests, until another node needs it", ({ batches, stage }) =>
   Effect.gen(function* () {
     const mebibyte = 1024 * 1024
     const { context, log } = yield* single({})
@@ -397,12 +401,13 @@ it.effect("[LI15] the snapshot of a calm node rests, until another node needs it
       )
     const info = { ...log.info, durability: "disk" as const }
     const kept = { ...log, info, snapshots: { ...log.snapshots, write }, forget: () => {} }
+    const start = Object.assign(new StartProgress(), { stage })
     const { applied, request } = yield* Effect.provide(
-      Snapshots.make(24 * mebibyte),
+      Effect.provideService(Snapshots.make(24 * mebibyte), CurrentStart, start),
       Context.add(context, ReplicatedLog, kept)
     )
     const state = { ...State.empty, bytes: 100 * mebibyte }
-    for (const bytes of [24 * mebibyte, 100]) {
+    for (const bytes of batches) {
       yield* TestClock.adjust("30 seconds")
       yield* applied(state, bytes) ?? Effect.void
     }

@@ -15,6 +15,7 @@
  * compare (`size`, `Index.bytes`) is counted as if each entry were a key of `IndexKeys.keysOf`, as it is on an engine.
  */
 import * as Block from "../text/Block.ts"
+import { WordLists } from "../text/WordLists.ts"
 import * as Rank from "../tree/Rank.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Work from "../Work.ts"
@@ -133,12 +134,11 @@ export function* build(
   )
   const draft = { ...empty, documents, nextNumber: sorted.length }
   const hashes = new Int32Array(sorted.length)
+  const batch = new WordLists()
   for (const [group, numbers] of numbersByGroup) {
-    const batch: Batch = new Map()
     for (const number of numbers) {
-      const code = Block.codeOf(number)
       const words = wordsOf(sorted[number]!)
-      for (const word of words) append(batch, word, code)
+      batch.add(words, Block.codeOf(number))
       hashes[number] = hashOf({ group, words })
       draft.size += words.length
       if (batch.size >= batchWordsMax) yield* flush(draft, group, batch)
@@ -158,9 +158,7 @@ const batchWordsMax = 200_000
 /** A block has room for so many codes after a split. */
 const codesPerWrite = 16
 
-type Batch = Map<string, Array<string>>
-
-function* flush(draft: Draft, group: string, batch: Batch): Work.Steps<void> {
+function* flush(draft: Draft, group: string, batch: WordLists): Work.Steps<void> {
   if (batch.size === 0) return
   const edit = Tree.makeEdit()
   const old = Tree.get(draft.groups, group)
@@ -170,12 +168,11 @@ function* flush(draft: Draft, group: string, batch: Batch): Work.Steps<void> {
   batch.clear()
 }
 
-function* pack(draft: Draft, batch: Batch): Work.Steps<Blocks> {
+function* pack(draft: Draft, batch: WordLists): Work.Steps<Blocks> {
   const packer = new Block.Packer()
-  for (const word of yield* sortTexts([...batch.keys()])) {
-    const codes = batch.get(word)!
-    for (let at = 0; at < codes.length; at += 1) {
-      packer.add(word, codes[at]!)
+  for (const word of yield* sortTexts(batch.words())) {
+    for (let at = batch.first(word); at > 0; at = batch.next(at)) {
+      packer.add(word, batch.codeAt(at))
       Work.spend(Work.entryCost / 4)
       if (Work.shouldYield()) yield
     }
@@ -186,11 +183,13 @@ function* pack(draft: Draft, batch: Batch): Work.Steps<Blocks> {
   return yield* Work.wait(Tree.build(byText, blocks))
 }
 
-function* extend(draft: Draft, old: Blocks, batch: Batch, edit: Tree.Edit): Work.Steps<Blocks> {
+function* extend(draft: Draft, old: Blocks, batch: WordLists, edit: Tree.Edit): Work.Steps<Blocks> {
   let blocks = old
-  for (const [word, codes] of batch)
-    for (let at = 0; at < codes.length; at += codesPerWrite) {
-      const part = codes.slice(at, at + codesPerWrite).join("")
+  for (const word of batch.words())
+    for (let at = batch.first(word); at > 0;) {
+      let part = ""
+      for (let count = 0; count < codesPerWrite && at > 0; count += 1, at = batch.next(at))
+        part += batch.codeAt(at)
       blocks = change(draft, blocks, word, part, Block.add, edit)
       Work.spend(writeCost)
       if (Work.shouldYield()) yield

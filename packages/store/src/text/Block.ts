@@ -142,24 +142,28 @@ export const join = (left: Block, right: Block): Block => {
 /** Fills blocks with pairs that come in order. @category constructors */
 export class Packer {
   private readonly blocks: Array<readonly [key: string, Block]> = []
-  private parts: Array<string> = []
+  private readonly units: Array<number> = []
   private length = 0
   private word = ""
 
   add(word: string, code: string): void {
     if (this.length >= packedLength) this.end(concat(word, code))
     if (word !== this.word) {
-      this.parts.push(runStart, (this.word = word))
-      this.length += 1 + word.length
+      this.put(runStart)
+      this.put((this.word = word))
     }
-    this.parts.push(code)
-    this.length += code.length
+    this.put(code)
+  }
+
+  private put(text: string): void {
+    const { length, units } = this
+    for (let at = 0; at < text.length; at += 1) units[length + at] = text.charCodeAt(at)
+    this.length += text.length
   }
 
   /** Ends the current block, under `key`. Returns all blocks so far, each under the first pair of the next. */
   end(key: string): ReadonlyArray<readonly [key: string, Block]> {
-    this.blocks.push([key, this.parts.join("")])
-    this.parts = []
+    this.blocks.push([key, String.fromCharCode(...this.units.slice(0, this.length))])
     this.length = 0
     this.word = ""
     return this.blocks

@@ -41,6 +41,7 @@ import { ReplicatedLog, Unavailable } from "../../../log/ReplicatedLog.ts"
 import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { restartsOften } from "../../../RestartsOften.ts"
 import * as Sha256 from "../../../sha256.ts"
+import { CurrentStart } from "../../../StartProgress.ts"
 import type { AppliedState } from "./appliedState.ts"
 
 const mebibyte = 1024 * 1024
@@ -93,7 +94,7 @@ export const make = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   const writeLock = yield* Semaphore.make(1)
   const isOnDisk = log.info.durability !== "memory"
-  const growth = makeGrowthTracker(compactAfterBytes, yield* Random.next, yield* Clock.Clock)
+  const growth = yield* makeGrowthTracker(compactAfterBytes)
   /** The index of the snapshot being written. Entries after it must not be compacted. */
   let writingIndex: LogIndex | undefined
   /**
@@ -181,8 +182,10 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Counts the log's growth since the last compaction and the last snapshot, and says when the next is due. */
-const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clock.Clock) => {
-  const jitter = 1 + random / 2
+const makeGrowthTracker = Effect.fnUntraced(function* (compactAfterBytes: number) {
+  const clock = yield* Clock.Clock
+  const start = yield* CurrentStart
+  const jitter = 1 + (yield* Random.next) / 2
   const isEager = restartsOften()
   const endsCalmWindow = makeCalmTracker(clock, jitter)
   let isCalm = false
@@ -222,14 +225,15 @@ const makeGrowthTracker = (compactAfterBytes: number, random: number, clock: Clo
         (isEager && hasGrown(state, eagerMinBytes, 1 / 4)) ||
         hasGrown(state, jitter * twiceSizeClamped(state, 24, logGrowthMaxMiB), jitter / 2) ||
         diskBytesSinceSnapshot >= twiceSizeClamped(state, 128, 512)
-      if (isDue) return "due"
+      // A long replay makes a snapshot due, which must not take half of the thread from the rest of the start.
+      if (isDue) return start.stage === undefined || isEager ? "due" : "calm"
       if (!isCalm) return undefined
       return hasGrown(state, jitter * calmMinBytes, jitter / 8) || isSparse(state)
         ? "calm"
         : undefined
     }
   }
-}
+})
 
 /** The function takes the bytes of a batch, and returns true if that ends a window with few writes. */
 const makeCalmTracker = (clock: Clock.Clock, jitter: number) => {
