@@ -19,15 +19,17 @@ const percents = (...rates: ReadonlyArray<number>) => {
 }
 
 it.each([
-  [0, 0.5],
+  [0, 0.1],
+  [1, 0.1],
+  [5, 0.5],
   [20, 0.5],
-  [100, 2.5],
-  [200, 5],
-  [10_000, 5]
+  [40, 1],
+  [200, 2],
+  [10_000, 2]
 ])("[DB50] at %d entries a second, the audit takes %d percent of a core", (rate, expected) => {
   assert.approximately(percents(rate, rate)[1]!, expected, expected / 20)
 })
 
 it("[DB50] a running audit slows down within seconds when the writes end", () => {
-  assert.isBelow(percents(10_000, 0)[1]!, 0.8)
+  assert.isBelow(percents(10_000, 0)[1]!, 0.3)
 })

@@ -23,28 +23,59 @@ import type { Collection, Index, State, Stored } from "./State.ts"
 type Damage = string | undefined
 
 /**
- * Audits the states that `latest` returns. They must not have a base.
+ * Audits the states that `latest` returns. They must not have a base. With `afterIndex`, it examines only the
+ * documents that later entries of the log have written, and the sizes of their indexes.
  *
  * @category getters
  */
-export const findDamage = (latest: () => State): Work.Work<Damage> =>
+export const findDamage = (latest: () => State, afterIndex?: number): Work.Work<Damage> =>
   // Damage can break any assumption of the code that reads it.
   Work.orElse(
-    () => audit(latest),
+    () => audit(latest, afterIndex),
     (defect) => `its data cannot be read (${String(defect)})`
   )
 
-const audit = Work.fn(function* (latest: () => State): Work.Steps<Damage> {
+const audit = Work.fn(function* (
+  latest: () => State,
+  afterIndex: number | undefined
+): Work.Steps<Damage> {
   const names = Array.from(Tree.entries(latest().collections), ([name]) => name)
   for (const name of names) {
     const collection = () => Tree.get(latest().collections, name)
-    const damage = (yield* checkDocuments(collection)) ?? (yield* checkTotals(collection()))
+    const damage =
+      afterIndex === undefined
+        ? ((yield* checkDocuments(collection, -Infinity)) ?? (yield* checkTotals(collection())))
+        : yield* checkWritten(collection, afterIndex)
     if (damage !== undefined) return `in the collection "${name}", ${damage}`
   }
-  return yield* checkResults(latest())
+  return afterIndex === undefined ? yield* checkResults(latest()) : undefined
 })
 
-function* checkDocuments(latest: () => Collection | undefined): Work.Steps<Damage> {
+function* checkWritten(
+  latest: () => Collection | undefined,
+  afterIndex: number
+): Work.Steps<Damage> {
+  if ((latest()?.version ?? 0) <= afterIndex) return undefined
+  return checkCounts(latest()!) ?? (yield* checkDocuments(latest, afterIndex))
+}
+
+const checkCounts = ({ documents, indexes }: Collection): Damage => {
+  const index = indexes.find((each) => !hasRightCount(each, documents.size))
+  return index && strayEntriesIn(index)
+}
+
+const hasRightCount = ({ entries, multi, postings }: Index, documentCount: number) =>
+  postings === undefined
+    ? multi || entries.size === documentCount
+    : postings.documents.size === documentCount
+
+const strayEntriesIn = ({ name }: Index) =>
+  `the index "${name}" has entries that no document accounts for`
+
+function* checkDocuments(
+  latest: () => Collection | undefined,
+  afterIndex: number
+): Work.Steps<Damage> {
   let lastId: string | undefined
   // Generated ids ascend. Without an end, the audit would never leave a collection that grows fast enough.
   const first = latest()
@@ -57,7 +88,9 @@ function* checkDocuments(latest: () => Collection | undefined): Work.Steps<Damag
     const scan = Tree.scan(collection.documents, { within })
     do {
       if (!scan.next()) return undefined
-      const damage = checkDocument(collection, scan.key, scan.value)
+      Work.spend(Work.entryCost / 4)
+      const damage =
+        scan.value.rev <= afterIndex ? undefined : checkDocument(collection, scan.key, scan.value)
       if (damage !== undefined) return damage
       lastId = scan.key
     } while (!Work.shouldYield())
@@ -111,22 +144,19 @@ function* checkTotals(collection: Collection | undefined): Work.Steps<Damage> {
   })
   if (!isCounted || sum !== collection.sum) return "the documents do not match their checksum"
   for (const index of collection.indexes) {
-    if (!(yield* hasRightTotals(index, collection.documents.size)))
-      return `the index "${index.name}" has entries that no document accounts for`
+    if (!(yield* hasRightTotals(index, collection.documents.size))) return strayEntriesIn(index)
     bytes += index.bytes
   }
   return bytes === collection.bytes ? undefined : "the size is wrong"
 }
 
 function* hasRightTotals(index: Index, documentCount: number): Work.Steps<boolean> {
-  const { entries, multi, postings } = index
-  if (postings !== undefined)
-    return (
-      postings.documents.size === documentCount && (yield* PostingsAudit.hasRightBlocks(postings))
-    )
+  const { entries, postings } = index
+  if (!hasRightCount(index, documentCount)) return false
+  if (postings !== undefined) return yield* PostingsAudit.hasRightBlocks(postings)
   let keyBytes = 0
   const isCounted = yield* visit(entries, (key) => void (keyBytes += KeyText.size(key)))
-  return isCounted && keyBytes === index.bytes && (multi || entries.size === documentCount)
+  return isCounted && keyBytes === index.bytes
 }
 
 function* checkResults({ keys, keysSum, sessions }: State): Work.Steps<Damage> {

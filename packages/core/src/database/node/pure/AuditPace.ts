@@ -1,11 +1,15 @@
 /**
  * Decides how long an audit rests after each step (DB50). Bugs damage a replica while it is used, so the audit keeps
- * pace with the log: it takes 5 % of a core under 200 entries a second or more, and 0.5 % under 20 or fewer.
+ * pace with the log: it takes 2 % of a core under 80 entries a second or more, 0.5 % under 20 or fewer, and 0.1 % in
+ * an idle cloud.
  */
 
+const shareIdle = 0.001
+/** An idle cloud still renews its leases. */
+const idleEntriesPerSecond = 2
 const shareMin = 0.005
-const shareMax = 0.05
-const fullPaceEntriesPerSecond = 200
+const shareMax = 0.02
+const fullPaceEntriesPerSecond = 80
 /** Over less time, the rate of entries is mostly chance. */
 const windowMs = 2000
 
@@ -23,7 +27,10 @@ export class AuditPace {
     if (elapsedMs >= windowMs) {
       const entriesPerSecond = (1000 * (index - this.#since.index)) / elapsedMs
       const share = (shareMax * entriesPerSecond) / fullPaceEntriesPerSecond
-      this.#share = Math.min(shareMax, Math.max(shareMin, share))
+      this.#share =
+        entriesPerSecond <= idleEntriesPerSecond
+          ? shareIdle
+          : Math.min(shareMax, Math.max(shareMin, share))
       this.#since = { atMs: nowMs, index }
     }
     return stepMs / this.#share - stepMs

@@ -20,6 +20,7 @@ import { monotonicMsOf } from "../../../../monotonicMs.ts"
 import { coarseSleep } from "../../../../sharedTimer.ts"
 import * as Pacer from "../../../caller/internal/pacer.ts"
 import type { Integrity } from "../../Integrity.ts"
+import { Auditor, periodMs } from "../../pure/Auditor.ts"
 import { AuditPace } from "../../pure/AuditPace.ts"
 import { type Digest, judge } from "../../pure/Majority.ts"
 import type { OwnReplica } from "../replica.ts"
@@ -30,8 +31,6 @@ import * as Repair from "./repair.ts"
 const compareEveryMs = 5000
 /** A dispute counts after this many comparisons in a row: the node that would settle it may only lag. */
 const disputesMin = 3
-/** The time between two audits. */
-const auditGapMs = 15_000
 
 /** Starts the checks and the repair. `onCondemned` drops what else refers to the damaged state. */
 export const start = Effect.fnUntraced(function* (
@@ -72,13 +71,16 @@ export const start = Effect.fnUntraced(function* (
 const makeAudit = Effect.fnUntraced(function* (replica: OwnReplica) {
   const clock = yield* Clock.Clock
   const nowMs = () => monotonicMsOf(clock)
+  const auditor = new Auditor(replica.current, nowMs)
+  const pace = new AuditPace(nowMs(), replica.current().index)
+  let beganMs = nowMs()
 
   return Effect.gen(function* () {
-    const pace = new AuditPace(nowMs(), replica.current().index)
-    yield* coarseSleep(auditGapMs)
+    yield* coarseSleep(beganMs + periodMs - nowMs())
     yield* replica.awaitRepair
+    beganMs = nowMs()
     const audited = replica.generation()
-    let work: Work.Work<string | undefined> = new Work.Paused(() => findDamage(replica.current))
+    let work: Work.Work<string | undefined> = new Work.Paused(auditor.pass)
     while (Work.isPaused(work)) {
       const startMs = nowMs()
       work = Work.step<string | undefined>(work.resume)
