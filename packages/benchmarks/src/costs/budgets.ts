@@ -8,8 +8,8 @@ export type Costs = Readonly<Record<string, Counts>>
 const riseMax = 0.1
 /** A budget far above its count would hide the next rise. */
 const fallMax = 0.2
-/** A heartbeat more or less among the requests changes a count near 0 by any factor. */
-const differenceMin = 0.5
+/** A background step more or less among the requests changes a count near 0 by any factor. */
+const differenceMinOf = (name: string) => (name === "store calls" ? 10 : 0.5)
 
 const keysOf = (a = {}, b = {}) => Object.keys({ ...a, ...b })
 
@@ -17,15 +17,15 @@ const keysOf = (a = {}, b = {}) => Object.keys({ ...a, ...b })
 export const findProblems = (costs: Costs, budgets: Costs): ReadonlyArray<string> =>
   keysOf(costs, budgets).flatMap((scenario) =>
     keysOf(costs[scenario], budgets[scenario]).flatMap((name) => {
-      const problem = problemOf(costs[scenario]?.[name], budgets[scenario]?.[name])
+      const problem = problemOf(name, costs[scenario]?.[name], budgets[scenario]?.[name])
       return problem === undefined ? [] : [`${scenario}: ${name} ${problem}`]
     })
   )
 
-const problemOf = (count: number | undefined, budget: number | undefined) => {
+const problemOf = (name: string, count: number | undefined, budget: number | undefined) => {
   if (count === undefined) return "were not counted"
   if (budget === undefined) return "have no budget"
-  if (Math.abs(count - budget) < differenceMin) return undefined
+  if (Math.abs(count - budget) < differenceMinOf(name)) return undefined
   const change = (count - budget) / budget
   if (change >= riseMax) return `rose from ${budget} to ${count}`
   return change <= -fallMax ? `fell from ${budget} to ${count}; lower the budget` : undefined

@@ -12,7 +12,7 @@ const usage = `Counts the work of one request, and of an idle minute, in the sim
 
   --update           writes the counts to packages/benchmarks/src/costs/budgets.json
   --checkout FOLDER  counts another installed checkout, from 0.2.0 on, against the budgets of this one
-  --seed N           another order of fibers (1)
+  --seed N           of the random numbers, such as those of placement (1)
   --help
 
 Each count is the sum over the caller and all nodes, followed by its ratio to the budget:
