@@ -69,6 +69,10 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
     ]
   },
   Releases: {
+    benchmarks: [
+      "runs the README's benchmarks at a tiny size",
+      "packages/benchmarks/src/smoke/main.ts"
+    ],
     effect: ["runs the tests with another version of Effect", "scripts/checkEffect.ts"],
     handover: ["upgrades 0.1.0 while workflows run", "packages/distri/test/handover/main.ts"],
     packages: ["packs, installs and runs the packages", "scripts/checkPackages.ts"],

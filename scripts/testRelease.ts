@@ -20,6 +20,8 @@
  *   proxy         two gateways behind nginx, restarted in turn under load
  *   torture       a minute of kills, pauses and partitions of real processes
  *   fuzz          a minute of bad and costly requests to a node and a gateway
+ *   costs         counts the work of requests and idle nodes, against budgets
+ *   benchmarks    each benchmark of the README, at a tiny size
  *   limits        only if named: the steps of a node at its limits                 it
  *   repair        only if named: the repair of damaged replicas                    it
  *   conformance   the suites of etcd, Porcupine, RealWorld and MongoDB, if DISTRI_DATA has them
@@ -41,7 +43,15 @@ answerHelp()
 process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "../node_modules/.cache/compile")
 
 /** These start nodes from the sources, which the same hook as in the tests makes a third quicker. */
-const fromSources = new Set(["upgrade", "handover", "proxy", "torture", "fuzz", "conformance"])
+const fromSources = new Set([
+  "upgrade",
+  "handover",
+  "proxy",
+  "torture",
+  "fuzz",
+  "conformance",
+  "benchmarks"
+])
 const resolveOnce = new URL("../packages/harness/resolveOnce.js", import.meta.url)
 const withHook = {
   ...process.env,
@@ -139,6 +149,8 @@ const checks: Record<string, (run: Run) => Promise<boolean>> = {
   torture: (run) => run("pnpm", "torture", ...oneMinute),
   // On a shared machine, a slow reply must not look like a stalled node.
   fuzz: (run) => run("pnpm", "fuzz", ...oneMinute, "--slow-ms", "5000"),
+  costs: (run) => run("pnpm", "check", "costs"),
+  benchmarks: (run) => run("pnpm", "check", "benchmarks"),
   limits: (run) => run("pnpm", "check", "limits"),
   repair: (run) => run("pnpm", "check", "repair"),
   conformance: async (run) =>
@@ -154,11 +166,12 @@ const checks: Record<string, (run: Run) => Promise<boolean>> = {
 const rounds = [
   // The first lane needs the ports of the README. The second shares the projects of `projects.ts`.
   [
-    ["commands", "tutorial"],
+    ["commands", "tutorial", "costs"],
     ["packages", "runtimes", "template", "recorded"]
   ],
   // These load real clouds, and need the machine.
   [["releases", "upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],
+  [["benchmarks"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]
 ]

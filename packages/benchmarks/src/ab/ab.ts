@@ -13,6 +13,7 @@ import { choose, exitWithError, exitWithHelp, integerOf, parseFlags } from "../f
 import { type Runner, runRounds, startRunner } from "../harness.ts"
 import { times } from "../limits/operations.ts"
 import { cpuByServer, extraMetric, perSecond, serversCpu } from "../metrics.ts"
+import { describeNodes, type NodeCount, nodeCounts } from "../site/Site.ts"
 import { formatTable } from "../summary.ts"
 import { transfers } from "../transfers/transfers.ts"
 import * as Perf from "./perf.ts"
@@ -25,7 +26,8 @@ const usage = `Compares checkouts of Distri, and the rivals, by the processor ti
 Contenders:
 
   NAME=FOLDER      the nodes of a checkout. Flags for Node.js may follow: big=.:--max-semi-space-size=64
-  hono, standbys   Hono with one PostgreSQL server, or with two standbys too; only for tasks over HTTP
+  hono             Hono with one PostgreSQL server: the rival of one node, for tasks over HTTP
+  standbys         the same with two standbys, one of which must sync: the rival of three nodes
 
 Options:
 
@@ -33,6 +35,7 @@ Options:
                    over HTTP, Conduit: list, list by tag, feed, one article, favourite, comment
                    over HTTP, transfers: even, hot
                    from this checkout's client: query, mutation, echo (in memory), add (on disks)
+  --nodes N,M      1, 3 or both, in turn. Default: those of the named rivals, or else 3
   --operations N   requests of one run (2500)
   --warm N         requests before the rounds, rounded up to whole runs (10000)
   --rounds N       measured rounds, in which the contenders take turns (5)
@@ -49,6 +52,21 @@ an option is wrong or a contender fails. Needs Linux.
 
 const text = (value: string) => ({ type: "string", default: value }) as const
 
+/** Each rival runs only beside the number of nodes that has the same durability. */
+const rivals = new Map<string, NodeCount>([
+  ["hono", 1],
+  ["standbys", 3]
+])
+
+const chooseNodeCounts = (list: string | undefined, contenders: ReadonlyArray<string>) => {
+  const named = [...rivals].filter(([rival]) => contenders.includes(rival))
+  const byDefault = named.map(([, nodes]) => nodes).join() || "3"
+  const isChosen = choose("number of nodes", list ?? byDefault, nodeCounts.map(String))
+  for (const [rival, nodes] of named)
+    if (!isChosen(String(nodes))) exitWithError(`${rival} is the rival of --nodes ${nodes}`)
+  return nodeCounts.filter((nodes) => isChosen(String(nodes)))
+}
+
 const parseOptions = (args: ReadonlyArray<string>) => {
   const { positionals, values: flags } = parseFlags({
     args,
@@ -60,6 +78,7 @@ const parseOptions = (args: ReadonlyArray<string>) => {
       rounds: text("5"),
       connections: text("64"),
       articles: text("5000"),
+      nodes: { type: "string" },
       curve: { type: "boolean" },
       perf: { type: "string" },
       help: { type: "boolean" }
@@ -73,6 +92,7 @@ const parseOptions = (args: ReadonlyArray<string>) => {
   return {
     ...flags,
     contenders: positionals,
+    nodes: chooseNodeCounts(flags.nodes, positionals),
     operations,
     warmUpRuns: Math.ceil(integerOf("warm", flags.warm, flags.curve ? 1 : 0) / operations),
     rounds: integerOf("rounds", flags.rounds),
@@ -85,30 +105,45 @@ type Options = ReturnType<typeof parseOptions>
 /** Tasks that share their processes. */
 type Suite = Pick<Benchmark, "title" | "tasks" | "contenders">
 
-const callSuite = (task: string, file: string, options = {}): Suite => ({
-  title: "Calls of three nodes",
-  tasks: [task],
-  contenders: [["distri", contenderUrl(import.meta.url, file, options)]]
-})
 const calls = [
-  callSuite("query", "../functions/calls", { task: "linearizable" }),
-  callSuite("mutation", "../functions/calls", { task: "mutation" }),
-  callSuite("echo", "../functions/calls", { task: "service" }),
-  callSuite("add", "../log/distri")
-]
+  ["query", "../functions/calls", { task: "linearizable" }],
+  ["mutation", "../functions/calls", { task: "mutation" }],
+  ["echo", "../functions/calls", { task: "service" }],
+  ["add", "../log/distri", {}]
+] as const
 
-export const ab = async (args: ReadonlyArray<string>): Promise<void> => {
-  const options = parseOptions(args)
-  const all = [routes(options.articles), transfers, ...(options.curve ? [] : calls)]
+const callSuites = (nodes: NodeCount) =>
+  calls.map(([task, file, options]): Suite => ({
+    title: `Calls of ${describeNodes(nodes)}`,
+    tasks: [task],
+    contenders: [
+      ["distri", contenderUrl(import.meta.url, file, { ...options, nodes: String(nodes) })]
+    ]
+  }))
+
+const suitesOf = (nodes: NodeCount, options: Options): ReadonlyArray<Suite> => {
+  const all = [
+    routes(nodes, options.articles),
+    transfers(nodes),
+    ...(options.curve ? [] : callSuites(nodes))
+  ]
+  const contenders = options.contenders.filter((word) => (rivals.get(word) ?? nodes) === nodes)
   const known = all.flatMap(({ tasks }) => tasks!)
   const isTask = choose(options.curve ? "curve of" : "task", options.tasks, known)
-  const suites = all
+  return all
     .map((suite) => ({ ...suite, tasks: suite.tasks!.filter(isTask) }))
     .filter(({ tasks }) => tasks.length > 0)
     .map((suite) => ({
       ...suite,
-      contenders: options.contenders.map((each) => contenderOf(each, suite, options))
+      contenders: contenders.map((each) => contenderOf(each, suite, options))
     }))
+}
+
+export const ab = async (args: ReadonlyArray<string>): Promise<void> => {
+  const options = parseOptions(args)
+  if (options.perf !== undefined && options.nodes.length > 1)
+    exitWithError("--perf records one number of nodes at a time")
+  const suites = options.nodes.flatMap((nodes) => suitesOf(nodes, options))
   try {
     if (options.perf !== undefined) Perf.prepare(options.perf)
     for (const suite of suites) await measure(suite, options)
@@ -118,13 +153,11 @@ export const ab = async (args: ReadonlyArray<string>): Promise<void> => {
   }
 }
 
-/** In the order of `compareSites`. */
-const rivals = ["hono", "standbys"]
 const root = join(import.meta.dirname, "../../../..")
 
 const contenderOf = (word: string, { contenders, tasks }: Suite, { perf }: Options) => {
-  if (rivals.includes(word)) {
-    const rival = contenders[1 + rivals.indexOf(word)]
+  if (rivals.has(word)) {
+    const rival = contenders[1]
     return [word, rival?.[1] ?? exitWithError(`${word} has no task ${tasks![0]}`)] as const
   }
   const [, name, place] =
@@ -159,7 +192,7 @@ const measure = async (suite: Suite, options: Options) => {
       process.stdout.write(`${formatTable(table, results)}\n\n`)
       for (const [at, result] of results.entries()) {
         if ("error" in result) process.exitCode = 1
-        else if (perf !== undefined && !rivals.includes(result.contender)) {
+        else if (perf !== undefined && !rivals.has(result.contender)) {
           const path = join(perf, `${result.contender}-${task.replaceAll(" ", "_")}`)
           await Perf.record(path, result.rounds.at(-1)!, () => runners[at]!.run(load))
           process.stdout.write(`Recorded: pnpm bench stages ${path}\n\n`)

@@ -1,14 +1,14 @@
 /** Benchmarks a whole web application: `examples/conduit`, beside the same routes on Hono and PostgreSQL. */
 import { type Benchmark, contenderUrl } from "../Benchmark.ts"
 import { extraMetric } from "../metrics.ts"
-import { compareSites } from "../site/Site.ts"
+import { compareSites, describeNodes, type NodeCount, nodeCounts } from "../site/Site.ts"
 import { tasks } from "./requests.ts"
 
-export const routes = (articles: number): Benchmark => ({
-  name: "conduit-routes",
-  title: `Conduit over HTTP, with ${articles} articles`,
+export const routes = (nodes: NodeCount, articles: number): Benchmark => ({
+  name: `conduit-routes-${nodes}`,
+  title: `Conduit over HTTP on ${describeNodes(nodes)}, with ${articles} articles`,
   tasks,
-  ...compareSites(import.meta.url, { articles: String(articles) })
+  ...compareSites(import.meta.url, nodes, { articles: String(articles) })
 })
 
 const page: Benchmark = {
@@ -23,6 +23,6 @@ const page: Benchmark = {
 }
 
 export const conduit = ({ articles }: { readonly articles: number }): ReadonlyArray<Benchmark> => [
-  routes(articles),
+  ...nodeCounts.map((nodes) => routes(nodes, articles)),
   page
 ]

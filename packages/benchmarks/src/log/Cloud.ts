@@ -25,6 +25,10 @@ export const programOf = (moduleUrl: string): Program => {
   return [...options.getAll("flag"), file]
 }
 
+/** The number of a contender's nodes. */
+export const sizeOf = (moduleUrl: string) =>
+  Number(new URL(moduleUrl).searchParams.get("nodes") ?? 3)
+
 export interface Node extends Programs.Script {
   readonly address: Address
   /** Starts it again, after it was stopped. */
@@ -65,12 +69,12 @@ const startNode = async (
   restart: () => startNode(address, detached, args)
 })
 
-/** Starts three nodes for the contender at `moduleUrl`, and resolves with the port of the first. */
+/** Starts the nodes of the contender at `moduleUrl`, and resolves with the port of the first. */
 export const serve = async (
   storage: Programs.Storage,
   moduleUrl = import.meta.url
 ): Promise<number> => {
-  const [first] = await start(3, storage, { program: programOf(moduleUrl) })
+  const [first] = await start(sizeOf(moduleUrl), storage, { program: programOf(moduleUrl) })
   return Number(first!.address.split(":")[1])
 }
 

@@ -14,10 +14,17 @@ export interface Site {
   readonly inspect: () => Promise<Pick<Run, "leader">>
 }
 
-/** Compares `distri.ts` and `postgres.ts`, which are beside the module `from`. */
+/** A commit is on one disk, or on two of three. */
+export const nodeCounts = [1, 3] as const
+export type NodeCount = (typeof nodeCounts)[number]
+
+export const describeNodes = (nodes: NodeCount) => (nodes === 1 ? "one node" : "three nodes")
+
+/** Compares `distri.ts` and `postgres.ts`, which are beside the module `from`, with as many copies of the data. */
 export const compareSites = (
   from: string,
-  options: Readonly<Record<string, string>> = {}
+  nodes: NodeCount,
+  options: Readonly<Record<string, string>>
 ): Omit<Benchmark, "name" | "title"> => ({
   loads: [64],
   loadLabel: "connections",
@@ -26,9 +33,13 @@ export const compareSites = (
   warmUpRounds: 0,
   metrics: [perSecond("requests/s"), p99, serversCpu, ...cpuByServer, cpuByProcess[0]!],
   contenders: [
-    ["distri, 3 nodes", contenderUrl(from, "distri", options)],
-    ["Hono and PostgreSQL", contenderUrl(from, "postgres", options)],
-    ["Hono, with standbys", contenderUrl(from, "postgres", { ...options, standbys: "" })]
+    [
+      `distri, ${describeNodes(nodes)}`,
+      contenderUrl(from, "distri", { ...options, nodes: String(nodes) })
+    ],
+    nodes === 1
+      ? ["Hono and PostgreSQL", contenderUrl(from, "postgres", options)]
+      : ["Hono, with standbys", contenderUrl(from, "postgres", { ...options, standbys: "" })]
   ]
 })
 

@@ -5,7 +5,9 @@ import type { Contender } from "../Benchmark.ts"
 import { fill } from "../lists/fill.ts"
 import { startCloudSite } from "../site/cloud.ts"
 import { Accounts } from "./app.ts"
-import { accountCount, initialBalance, measureTransfers } from "./transfers.ts"
+import { accountCountOf, initialBalance, measureTransfers } from "./transfers.ts"
+
+const accountCount = accountCountOf(import.meta.url)
 
 export const connect: Contender["connect"] = async () => {
   const { client, site } = await startCloudSite(import.meta.url)
@@ -16,6 +18,7 @@ export const connect: Contender["connect"] = async () => {
   )
   const total = accounts.aggregate({ fields: { sum: { $sum: "balance" } } })
   return measureTransfers(site, {
+    accountCount,
     sum: async () => (await Effect.runPromise(total)).groups[0]!.sum,
     balanceOf: async (n) =>
       Option.getOrThrow(await Effect.runPromise(accounts.get(String(n)))).document.balance

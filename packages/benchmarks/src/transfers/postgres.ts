@@ -2,9 +2,11 @@
 import type { Contender } from "../Benchmark.ts"
 import { connectPostgres, servePostgres } from "../postgres.ts"
 import { startHonoSite } from "../site/hono.ts"
-import { accountCount, initialBalance, measureTransfers } from "./transfers.ts"
+import { accountCountOf, initialBalance, measureTransfers } from "./transfers.ts"
 
 export { version } from "../postgres.ts"
+
+const accountCount = accountCountOf(import.meta.url)
 
 // The function holds no lock during a round trip. It locks the rows in the order of their ids, so it cannot deadlock.
 const schema = `
@@ -31,6 +33,7 @@ export const connect: Contender["connect"] = async () => {
   await sql`vacuum analyze`
   await sql`checkpoint`
   return measureTransfers(await startHonoSite(import.meta.url, port), {
+    accountCount,
     sum: async () => Number((await sql`select sum(balance) from accounts`)[0]!["sum"]),
     balanceOf: async (n) =>
       Number((await sql`select balance from accounts where id = ${n}`)[0]!["balance"])
