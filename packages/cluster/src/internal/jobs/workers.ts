@@ -73,7 +73,7 @@ export const startWorkers = Effect.fnUntraced(function* (
   let isStopping = false
   const work = Effect.fnUntraced(function* (worker: { isBusy: boolean }) {
     const beginCharge = yield* chargeFiber(`the queue ${definition.name}`)
-    const taking = (queue.take as TakeFor)((value, info) => {
+    const taking = (queue.take as unknown as TakeFor)((value, info) => {
       worker.isBusy = true
       beginCharge()
       return attempt(value, info)
