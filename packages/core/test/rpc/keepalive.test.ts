@@ -145,6 +145,30 @@ describe("[CL33] when a node only reports", () => {
     })
   )
 
+  it.effect("an answer to an earlier request does not let a later one wait", () =>
+    Effect.gen(function* () {
+      const node = yield* open
+      const [, later] = [yield* request(node.link), yield* request(node.link)]
+      yield* Effect.andThen(reportFor(3, node), node.says(Wire.encodeProceed(1)))
+      yield* reportFor(10, node)
+      assert.isUndefined(later.pollUnsafe())
+      yield* reportFor(2, node)
+      assert.isDefined(later.pollUnsafe())
+    })
+  )
+
+  it.effect("the late answer to an earlier probe gains no time", () =>
+    Effect.gen(function* () {
+      const node = yield* open
+      yield* Effect.andThen(request(node.link), reportFor(6, node))
+      yield* Effect.andThen(node.says(Wire.encodeProceed(1)), TestClock.adjust(1))
+      const later = yield* request(node.link)
+      yield* Effect.andThen(reportFor(4, node), node.answer)
+      yield* reportFor(8, node)
+      assert.isDefined(later.pollUnsafe())
+    })
+  )
+
   it.effect("a large upload, which may hold up the probe, goes on", () =>
     Effect.gen(function* () {
       const node = yield* open
@@ -187,7 +211,8 @@ const speechless = Effect.fnUntraced(function* (name: string, port: number) {
     return Queue.offer(said, Uint8Array.from([...head, ...body]))
   }
   yield* tells(name, port)
-  return { answer, connection, heard, silence, tells }
+  const says = (frame: Uint8Array) => Queue.offer(said, frame)
+  return { answer, connection, heard, says, silence, tells }
 })
 
 type Speechless = Effect.Success<ReturnType<typeof speechless>>

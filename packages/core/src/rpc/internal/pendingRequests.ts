@@ -84,8 +84,13 @@ export class PendingRequests {
   readonly #countShares = new Shares()
   readonly #byteShares = new Shares()
   #isFlushScheduled = false
-  /** `lastReceivedMs` when the first request since the node's last answer was sent. */
+  /** `lastReceivedMs` when the node began to owe an answer, or last gave one to an earlier question. */
   #askedAtMs: number | undefined = undefined
+  /** The id of the last request or, negated, probe. Only its answer shows that all have arrived (CL33). */
+  #lastAsked = 0
+  #lastProbe = 0
+  /** The probes up to this id were sent before the last reply came, so their answers are no news. */
+  #staleProbe = 0
   /** Opens when a request with `canRetryElsewhere` is added. `keepalive.ts` awaits and closes it. */
   readonly retryableAdded = Latch.makeUnsafe(false)
 
@@ -117,7 +122,8 @@ export class PendingRequests {
   /** Registers a probe, which the caller then sends. Returns its id and its future reply. */
   probe(): readonly [number, Deferred.Deferred<Wire.LoadHead, RequestLost>] {
     const probe = Deferred.makeUnsafe<Wire.LoadHead, RequestLost>()
-    return [this.#probes.add(probe), probe]
+    this.#lastAsked = -(this.#lastProbe = this.#probes.add(probe))
+    return [this.#lastProbe, probe]
   }
 
   /** How many requests wait for a reply. */
@@ -178,7 +184,7 @@ export class PendingRequests {
     const decoded = Wire.decode(this.#options.headCodec, frame)
     if (Result.isFailure(decoded)) return Effect.fail(decoded.failure)
     const message = decoded.success
-    if (message._tag !== "Node" && message._tag !== "Alive") this.#askedAtMs = undefined
+    if ("id" in message) this.#onAnswer(message._tag === "Load" ? -message.id : message.id)
     switch (message._tag) {
       case "Reply":
         return this.#onReply(message.id, message.head, message.body)
@@ -231,6 +237,13 @@ export class PendingRequests {
       if (stream === undefined) request.onLost(this.#options.lostError(isSent))
       else Deferred.doneUnsafe(stream.finalReply, Exit.succeed(undefined))
     }
+  }
+
+  #onAnswer(asked: number): void {
+    if (asked > 0) this.#staleProbe = this.#lastProbe
+    if (asked === this.#lastAsked) this.#askedAtMs = undefined
+    else if (this.#askedAtMs !== undefined && (asked > 0 || -asked > this.#staleProbe))
+      this.#askedAtMs = this.#options.lastReceivedMs()
   }
 
   // Replies to cancelled requests are ignored.
@@ -305,6 +318,7 @@ export class PendingRequests {
 
   #send(id: number, entry: Entry): void {
     entry.isSent = true
+    this.#lastAsked = id
     this.#askedAtMs ??= this.#options.lastReceivedMs()
     this.#count(entry, 1)
     this.#options.send(id, entry.request)
