@@ -4,6 +4,7 @@ import { Array, Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
+import { Leases, open } from "../src/internal/collections.ts"
 import { eventually } from "./cloud.ts"
 import { Flow, makeCloud, nap, summary } from "./runners.ts"
 
@@ -41,6 +42,25 @@ long(simulated)(
     })
 )
 
+long(simulated)("[WF55] a sole runner reads leases and locks when they change", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({ options: { lease: "10 seconds" } })
+    const calls = yield* run(recordCallsOf(/cluster-(leases|locks)/))
+    const reads = () => calls.splice(0).filter((call) => call.startsWith("read"))
+    yield* Effect.andThen(deploy(program), Effect.sleep("12 seconds"))
+    assert.include(reads().join(), "locks")
+    yield* Effect.sleep("10 seconds")
+    const idle = reads()
+    assert.notInclude(idle.join(), "locks")
+    assert.isAtMost(idle.length, 4)
+    const leases = yield* run(open(Leases))
+    for (let round = 0; round < 3; round++) {
+      yield* Effect.andThen(leases.updateAll({}, { inc: { machineId: 1 } }), Effect.sleep(300))
+      assert.include(reads().join(), "leases")
+    }
+  })
+)
+
 simulated("[WF54] the summary and the pages of a list read only what they show", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
@@ -66,24 +86,25 @@ simulated("[WF54] the summary and the pages of a list read only what they show",
 )
 
 /**
- * Returns a list that gets a line for each later read or write of a collection of work. Effect's sharding also looks
+ * Returns a list that gets a line for each later read or write of these collections. Effect's sharding also looks
  * once a second at the changes in memory, which reads no document.
  */
-const recordCalls = Database.useSync((database) => {
-  const calls: Array<string> = []
-  const record = (owner: object, method: string) => {
-    const original = Reflect.get(owner, method) as (...args: unknown[]) => Effect.Effect<unknown>
-    Reflect.set(owner, method, (first: unknown, ...rest: Array<{ limit?: number }>) =>
-      Effect.suspend(() => {
-        const [, name] =
-          /cluster-(runs|steps|jobs|requests|replies)/.exec(JSON.stringify(first)) ?? []
-        if (name !== undefined) calls.push(`${method} ${name}, limit ${rest[0]?.limit}`)
-        return original(first, ...rest)
-      })
-    )
-  }
-  for (const method of ["get", "read", "count", "aggregate", "execute"])
-    record(database.documents, method)
-  record(database, "getAll")
-  return calls
-})
+const recordCallsOf = (collections: RegExp) =>
+  Database.useSync((database) => {
+    const calls: Array<string> = []
+    const record = (owner: object, method: string) => {
+      const original = Reflect.get(owner, method) as (...args: unknown[]) => Effect.Effect<unknown>
+      Reflect.set(owner, method, (first: unknown, ...rest: Array<{ limit?: number }>) =>
+        Effect.suspend(() => {
+          const [, name] = collections.exec(JSON.stringify(first)) ?? []
+          if (name !== undefined) calls.push(`${method} ${name}, limit ${rest[0]?.limit}`)
+          return original(first, ...rest)
+        })
+      )
+    }
+    for (const method of ["get", "read", "count", "aggregate", "execute"])
+      record(database.documents, method)
+    record(database, "getAll")
+    return calls
+  })
+const recordCalls = recordCallsOf(/cluster-(runs|steps|jobs|requests|replies)/)

@@ -5,6 +5,7 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { monotonicMsOf } from "./monotonicMs.ts"
 
 /** The tick interval, which is also how late a waiter can wake. */
 const tickMs = 500
@@ -78,6 +79,13 @@ export const coarseSleep = (ms: number): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
     const dueAtMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + ms
     return coarseSleepUntil(() => dueAtMs)
+  })
+
+/** Like `coarseSleep`, and sleeps on while `isQuiet()`. The wheel asks at each tick, without waking the fiber. */
+export const coarseSleepWhile = (ms: number, isQuiet: () => boolean): Effect.Effect<void> =>
+  Effect.clockWith((clock) => {
+    const dueAtMs = monotonicMsOf(clock) + ms
+    return coarseSleepUntil(() => (isQuiet() ? monotonicMsOf(clock) + 1 : dueAtMs))
   })
 
 /**

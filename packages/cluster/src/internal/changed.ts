@@ -19,3 +19,12 @@ export const makeChanged = (test: (collection: string) => boolean) =>
     })
     return changed
   })
+
+/** Like `makeChanged` for one collection, but the latch opens only once the change can be read. */
+export const makeReadable = Effect.fnUntraced(function* (collection: string) {
+  const changed = yield* makeChanged((name) => name === collection)
+  const readable = Latch.makeUnsafe(true)
+  const { host } = yield* Database
+  host!.onState(() => void (changed.closeUnsafe() && readable.openUnsafe()))
+  return readable
+})

@@ -338,10 +338,10 @@ const warnOfClockJump = (aheadMs: number) =>
   )
 
 const tickLoop = (raftNode: RaftNode, tickMs: number) =>
-  Effect.andThen(
-    Effect.sleep(tickMs),
-    Effect.sync(() => raftNode.tick())
-  ).pipe(Effect.forever({ disableYield: true }))
+  Effect.flatMap(Effect.sleep(tickMs), () => {
+    raftNode.tick()
+    return raftNode.rest()
+  }).pipe(Effect.forever({ disableYield: true }))
 
 /** Whether the log was just bootstrapped and has had no election yet, and this node is a voter in it. */
 const isVoterOfNewLog = (raftNode: RaftNode, { entries, hardState, snapshot }: Restored) => {

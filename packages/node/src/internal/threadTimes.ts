@@ -2,7 +2,7 @@
 import type { ThreadTimes } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { readFileSync } from "node:fs"
+import { closeSync, openSync, readSync } from "node:fs"
 import { performance, PerformanceObserver } from "node:perf_hooks"
 
 /** Bun and Deno may know only the time of the whole process. */
@@ -15,12 +15,23 @@ const cpuMs = () => {
 }
 
 /** Only Linux tells. It includes the time for which a container is throttled. */
-const readRunnableMs = () =>
-  Result.getOrUndefined(
-    Result.try(
-      () => Number(readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[1]) / 1e6
-    )
+const makeReadRunnableMs = Effect.gen(function* () {
+  const buffer = Buffer.alloc(80)
+  /** Stays open, since opening costs far more than reading. */
+  let file: number | undefined
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      if (file !== undefined) closeSync(file)
+      file = -1
+    })
   )
+  const read = () => {
+    file ??= openSync("/proc/thread-self/schedstat", "r")
+    const bytes = readSync(file, buffer, 0, buffer.length, /* position */ 0)
+    return Number(buffer.toString("latin1", 0, bytes).split(" ")[1]) / 1e6
+  }
+  return () => Result.getOrUndefined(Result.try(read))
+})
 
 /** One listener serves all nodes of a process. It does not keep the process alive. */
 let resumes: number | undefined
@@ -36,6 +47,7 @@ export const make = Effect.gen(function* () {
     for (const { duration } of list.getEntries()) gcMs += duration
   })
   yield* Effect.addFinalizer(() => Effect.sync(() => observer.disconnect()))
+  const readRunnableMs = yield* makeReadRunnableMs
   let runnableMs: number | undefined
   let isObserving = false
   // Only a node asks, so a client pays for nothing.

@@ -12,7 +12,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import type { ConfChangeStep } from "@distri/raft/membership/ConfChange"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import { coarseSleep } from "../../sharedTimer.ts"
+import { coarseSleepWhile } from "../../sharedTimer.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import {
   type Candidate,
@@ -141,10 +141,11 @@ export class Autopilot {
       return Effect.raceFirst(raftNode.leaderChanged, Effect.sleep(pruneEveryMs))
     if (!this.#isStable) return shortSleep
     const nodesChanged = Effect.andThen(this.#nodesChanged.await, shortSleep)
+    const isAlone = () => this.#candidates.size + this.#leaving.size === 0 && raftNode.isAtRest
     return Effect.raceAllFirst([
       nodesChanged,
       raftNode.leaderChanged,
-      coarseSleep(reconcileStableEveryMs)
+      coarseSleepWhile(reconcileStableEveryMs, isAlone)
     ])
   }
 

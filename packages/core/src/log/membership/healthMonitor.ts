@@ -9,7 +9,7 @@ import type { IncarnationId } from "@distri/raft/IncarnationId"
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
 import * as Latch from "effect/Latch"
-import { coarseSleep } from "../../sharedTimer.ts"
+import { coarseSleepWhile } from "../../sharedTimer.ts"
 import { type Health, type HealthRequest, LogHealth } from "../LogServices.ts"
 import type { RaftNode } from "../raft/RaftNode.ts"
 import { isDisconnected, type RaftTransport } from "../RaftTransport.ts"
@@ -21,7 +21,7 @@ import { nodeOf } from "./pure/VoterPolicy.ts"
 
 /** The interval of the checks while a node waits for a leader, or the leader for a voter. */
 const checkEveryMs = 100
-/** The interval of the checks otherwise. `coarseSleep` rounds it up to its next tick. */
+/** The interval of the checks otherwise. The shared timer rounds it up to its next tick. */
 const checkStableEveryMs = 250
 /** A voter that has not stored an entry after this long does not keep up. */
 const storeWithinMs = 2000
@@ -107,7 +107,14 @@ export class HealthMonitor {
         ? this.#voters(raftNode).every(({ keepsUp }) => keepsUp) &&
           raftNode.diskProblem === undefined
         : this.#leader !== undefined
-    const sleep = isStable ? coarseSleep(checkStableEveryMs) : Effect.sleep(checkEveryMs)
+    const isQuiet = () =>
+      this.#published?.voters.length === 1 &&
+      this.#disks.size === 0 &&
+      raftNode?.isAtRest === true &&
+      raftNode.diskProblem === undefined
+    const sleep = isStable
+      ? coarseSleepWhile(checkStableEveryMs, isQuiet)
+      : Effect.sleep(checkEveryMs)
     return raftNode?.isMemberWithLeader === true
       ? Effect.raceFirst(sleep, raftNode.leaderChanged)
       : sleep

@@ -37,6 +37,44 @@ it.effect(
     })
 )
 
+const resting = Effect.gen(function* () {
+  const disk = { hangs: false }
+  const node = yield* make("disk", disk, ["a/1"])
+  assert.isFalse(node.raftNode.isAtRest)
+  for (let tick = 0; tick < 30; tick += 1) yield* node.passes(100)
+  const rest = yield* Effect.forkChild(node.raftNode.rest())
+  node.skips(60_000)
+  node.raftNode.barrier(() => {})
+  yield* node.receives()
+  assert.isUndefined(rest.pollUnsafe())
+  return { ...node, disk, rest }
+})
+
+it.effect("[RL23] the only member rests until a write, and notices if that hangs", () =>
+  Effect.gen(function* () {
+    const { disk, passes, raftNode, receives, rest, skips } = yield* resting
+    disk.hangs = true
+    raftNode.propose({ id: "w", data: new Uint8Array(1), deadlineMs: Infinity, reply: () => {} })
+    yield* receives()
+    assert.isDefined(rest.pollUnsafe())
+    // A pause of the process is not held against the disk.
+    skips(60_000)
+    assert.isUndefined(raftNode.diskProblem)
+    for (let tick = 0; tick < 110; tick += 1) yield* passes(100)
+    assert.deepInclude(raftNode.diskProblem, { state: "blocked" })
+  })
+)
+
+it.effect("[RL23] a leader with a learner does not rest", () =>
+  Effect.gen(function* () {
+    const { passes, raftNode, rest } = yield* resting
+    raftNode.proposeConfChange([{ kind: "AddLearner", node: "b/1" }])
+    for (let tick = 0; tick < 5; tick += 1) yield* passes(100)
+    assert.isDefined(rest.pollUnsafe())
+    assert.isFalse(raftNode.isAtRest)
+  })
+)
+
 it.effect("[RA18] a paused node does not replay missed ticks, and starts no election", () =>
   Effect.gen(function* () {
     const { raftNode, passes, receives, sleeps } = yield* make("memory")
@@ -139,10 +177,11 @@ const append: App = {
   commit: 1
 }
 
-/** Builds one of two voters. While its disk hangs, writes never complete. */
+/** Builds the first of the voters. While its disk hangs, writes never complete. */
 const make = Effect.fnUntraced(function* (
   durability: "memory" | "disk",
-  disk: { readonly hangs: boolean } = { hangs: true }
+  disk: { readonly hangs: boolean } = { hangs: true },
+  voters = ["a/1", "b/1"]
 ) {
   let now = 0
   const sent: Array<Message> = []
@@ -150,7 +189,7 @@ const make = Effect.fnUntraced(function* (
   const raftNode = new RaftNode({
     id: "a/1",
     log: "log",
-    restored: bootstrapState(withVoters(["a/1", "b/1"])),
+    restored: bootstrapState(withVoters(voters)),
     storage: {
       durability,
       isFull: () => false,
@@ -191,6 +230,7 @@ const make = Effect.fnUntraced(function* (
         raftNode.receive(messages)
         return settle
       }),
+    skips: (ms: number) => void (now += ms),
     /** Delivers this many ticks at once. */
     sleeps: (ticks: number) =>
       Effect.suspend(() => {

@@ -4,6 +4,7 @@
  */
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import * as Effect from "effect/Effect"
+import { coarseSleepWhile } from "../../../sharedTimer.ts"
 import type * as Random from "effect/Random"
 import type { Discovery } from "../../membership/bootstrap.ts"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
@@ -127,11 +128,7 @@ export const consume = (
       return Effect.sync(() => committed.listeners.delete(onCommitted))
     })
     /** Completes when this node has no leader, in which case other nodes may have newer entries. */
-    const leaderLost = Effect.sync(() => options.raftNode()?.isMemberWithLeader !== true).pipe(
-      Effect.delay(leaderCheckInterval),
-      Effect.repeat({ until: (isLost) => isLost }),
-      Effect.asVoid
-    )
+    const leaderLost = coarseSleepWhile(500, () => options.raftNode()?.isMemberWithLeader === true)
     return Effect.suspend(() => readBatch(options, next)).pipe(
       Effect.flatMap((entries) => deliver(entries) ?? Effect.void),
       Effect.andThen(Effect.raceFirst(listen, leaderLost)),

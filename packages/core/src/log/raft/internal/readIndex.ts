@@ -47,6 +47,10 @@ export class ReadIndex {
     }
   }
 
+  get isEmpty(): boolean {
+    return this.#runningReads.size + this.#queuedReads.size === 0
+  }
+
   /** Whether reads wait, and no round is running. */
   get needsRound(): boolean {
     return this.#runningReads.size === 0 && this.#queuedReads.size > 0
@@ -74,7 +78,7 @@ export class ReadIndex {
 
   /** Fails the reads that have timed out. */
   expire(nowMs: number, reason: Unavailable["reason"]): void {
-    if (this.#runningReads.size + this.#queuedReads.size === 0) return
+    if (this.isEmpty) return
     this.#resolve(
       ({ addedAtMs }) => nowMs - addedAtMs >= readTimeoutMs,
       new Unavailable({ reason })

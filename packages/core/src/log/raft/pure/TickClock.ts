@@ -26,6 +26,12 @@ export class TickClock {
     if (this.#recentLateMs.push(lateMs) > ticksKept) this.#recentLateMs.shift()
   }
 
+  /** No tick is due until the next one has come. */
+  pause(): void {
+    this.#lastTickMs = Infinity
+    this.#recentLateMs.length = 0
+  }
+
   /** A clock that stands still while a tick is overdue. */
   runningMs(nowMs: number): number {
     return nowMs - this.#totalLateMs - this.#overdueMs(nowMs)
