@@ -8,7 +8,17 @@ import { ListFailures } from "@distri/core/cloud/FailureService"
 import { type FailureQuery, gatherFailures } from "@distri/core/client/gatherFailures"
 import { Load } from "@distri/core/rpc/Load"
 import { Gateway } from "@distri/gateway"
-import { Context, Effect, Layer, Logger, References, Schedule, Schema, Stream } from "effect"
+import {
+  Context,
+  Effect,
+  Layer,
+  Logger,
+  Redacted,
+  References,
+  Schedule,
+  Schema,
+  Stream
+} from "effect"
 import { HttpRouter } from "effect/http"
 import { Workflow } from "effect/workflow"
 import { DistriNode } from "../../node/src/index.ts"
@@ -16,7 +26,10 @@ import { App } from "../src/index.ts"
 
 const Me = User.make("Me", Schema.Struct({ id: Schema.String, email: Schema.String }))
 const ada = { id: "u17", email: "ada@example.com" }
-const payload = Schema.Struct({ card: Schema.String })
+const payload = Schema.Struct({
+  card: Schema.String,
+  pin: Schema.optionalKey(Schema.RedactedFromValue(Schema.String))
+})
 const order = { card: "blue-horse-staple" }
 
 class Pay extends Service.make("Pay", { payload, user: Me }) {}
@@ -31,7 +44,8 @@ class Charges extends Queue.make("charges", payload, { maxAttempts: 1 }) {}
 class Paid extends Topic.make("Paid", payload) {}
 const Ship = Workflow.make("Ship", { payload, idempotencyKey: () => "one" })
 
-const decline = ({ card }: typeof order) => Effect.die(new Error(`declined ${card}`))
+const decline = ({ card, pin }: typeof payload.Type) =>
+  Effect.die(new Error(`declined ${pin ? Redacted.value(pin) : card}`))
 
 const app = App.make({
   name: "shop",
@@ -133,6 +147,22 @@ it.live("[DA30] [DA32] keeps what fails anywhere in an application, without its 
     const leaks = (yield* list()).filter((one) => /horse|ada@|annotated/.test(JSON.stringify(one)))
     assert.deepEqual(leaks, [])
     assert.include(logged.join("\n"), `odd card ${order.card}`)
+  })
+)
+
+it.live("[DA48] logs no Redacted value of a job, an event or a workflow that fails", () =>
+  Effect.gen(function* () {
+    const { list, logged, send } = yield* start()
+    yield* send("/call/Start", { ...order, pin: "hunter2" })
+    for (const search of ["is given up", "has failed on the event", "has failed with a defect"]) {
+      yield* Effect.repeat(list({ search }), { until: () => logged.join().includes(search) })
+      assert.include(
+        logged.find((line) => line.includes(search)),
+        "declined ***",
+        logged.join("\n")
+      )
+    }
+    assert.notInclude(logged.join(), "hunter2")
   })
 )
 

@@ -15,6 +15,8 @@ export type ClaimedJob = Job & {
   readonly isLeased: Effect.Effect<boolean>
   /** Whether one of its transactions has tried to. */
   hasReplacedItself?: boolean
+  /** After a failure: its decoded value, so that the log can mask its secrets. */
+  readonly decoded: { value?: unknown }
 }
 
 /** The options of `consume` that the store needs. Effect's queue passes none on. */

@@ -127,6 +127,7 @@ export interface Held {
   readonly lost: Latch.Latch
   /** Opens when the job is withdrawn, but keeps its claim for this attempt. */
   readonly withdrawn: Latch.Latch
+  readonly decoded: ClaimedJob["decoded"]
 }
 
 const updateOf = ({ _id: id, claim }: Job, changes: Operators): SingleOperation => ({
@@ -188,7 +189,9 @@ const giveUp = Effect.fnUntraced(function* (
   const what = `the job ${JSON.stringify(id)} of the queue ${name}`
   // A cause may quote the job.
   const log = (line: string) =>
-    Effect.logError(keepDefect(line, { cause: Cause.empty, service: name, payload }))
+    Effect.logError(
+      keepDefect(line, { cause: Cause.empty, service: name, payload: [job.decoded.value, payload] })
+    )
   yield* log(`${what} is given up until an operator retries it${andKey}: ${cause}`)
   const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
   // Once a job has ended, `at` is its end time, by which it is deleted.
@@ -259,11 +262,12 @@ const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Writes[
   })
 
   return {
-    hold: (job: Job, rev: number, renewedAtMs: number): Held => {
+    hold: (job: Job, rev: number, renewedAtMs: number, decoded = {}): Held => {
       const held = {
         job,
         rev,
         renewedAtMs,
+        decoded,
         lost: Latch.makeUnsafe(),
         withdrawn: Latch.makeUnsafe()
       }
@@ -282,6 +286,7 @@ const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Writes[
       ),
     jobOf: (held: Held): ClaimedJob => ({
       ...held.job,
+      decoded: held.decoded,
       claim: held.job.claim!,
       isLeased: Effect.map(monotonicMs, (nowMs) => nowMs - held.renewedAtMs < leaseMs)
     }),
@@ -333,11 +338,11 @@ export const makeClaims = Effect.fnUntraced(function* (
 
   /** The lease is renewed while `onFailed` waits for the database. */
   const fail = (
-    { job, renewedAtMs, rev }: Held,
+    { decoded, job, renewedAtMs, rev }: Held,
     options: TakeOptions,
     cause?: Cause.Cause<unknown>
   ) => {
-    const held = hold(job, rev, renewedAtMs)
+    const held = hold(job, rev, renewedAtMs, decoded)
     return Effect.ensuring(
       giveUp(writes, leases.jobOf(held), options, cause),
       Effect.sync(() => drop(held))

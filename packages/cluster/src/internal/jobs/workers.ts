@@ -61,6 +61,7 @@ export const startWorkers = Effect.fnUntraced(function* (
       ? Cause.die(new Error(`${who} has interrupted itself`))
       : given
     const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
+    if (job) job.decoded.value = value
     keepDefect(text, { cause, service: definition.name, payload: value })
     return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
   })

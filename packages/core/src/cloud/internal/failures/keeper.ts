@@ -63,7 +63,7 @@ export const make = (node: string, context: Context.Context<never>) => {
   const expected = new Map<unknown, ReadonlyArray<string>>()
   const keeper: Keeper = {
     defect: (line, defect) => {
-      if (expected.size >= 64) expected.clear()
+      if (expected.size >= 64) expected.delete(expected.keys().next().value)
       if (line.length < 8000) expected.set(line, secretsOf(defect))
       keep(() => describeDefect(line, defect))
     },
