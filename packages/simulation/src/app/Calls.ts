@@ -13,6 +13,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Invariant, SuccessfulCall } from "./CheckOptions.ts"
+import { contentOf } from "./exposures/Marks.ts"
 import { isUpload, withBytes } from "./files.ts"
 import * as Json from "./json.ts"
 import type { Memory } from "./Memory.ts"
@@ -76,7 +77,7 @@ export class Calls {
       this.unmade ??= call
       return undefined
     }
-    this.memory.noteSent(call)
+    this.memory.noteSent(call, isUpload(service) ? [contentOf(call)] : [])
     return { call, service, ...both.value } as Request
   }
 
@@ -153,7 +154,7 @@ export class Calls {
     const options = { timeout, ...(isKeyed && { idempotencyKey: `call-${call.id}` }) } as const
     const sending =
       Parts.of(service).output === undefined
-        ? this.client.call(service, withBytes(service, payload), options)
+        ? this.client.call(service, withBytes(service, payload, call), options)
         : this.client
             .stream(service as never, withState(service, payload) as never, options)
             .pipe(Stream.take(5), Stream.interruptWhen(Effect.sleep(500)), Stream.runCollect)

@@ -207,13 +207,13 @@ export class Memory {
     return leavesOf(json).every(([leaf]) => !isReference(leaf) || this.resolve(leaf) !== undefined)
   }
 
-  noteSent({ call, payload, user }: Call): void {
+  noteSent({ call, payload, user }: Call, contents: ReadonlyArray<string> = []): void {
     const lacks = leavesOf(payload)
       .map(([, path]) => nameOf(path))
       .filter((name) => /.(_id|Id)s?$/.test(name) && !this.hasAnyFor(name))
     for (const name of new Set(lacks))
       this.hints = Coverage.merge(this.hints, Coverage.ofLack(call, name))
-    for (const [leaf] of leavesOf([user, payload])) this.literals.add(leaf)
+    for (const [leaf] of leavesOf([user, payload, ...contents])) this.literals.add(leaf)
   }
 
   noteSignUp(person: Person, user: TestUser): void {

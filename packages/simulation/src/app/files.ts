@@ -7,6 +7,7 @@ import { equals } from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Random } from "../random/Random.ts"
+import { contentOf } from "./exposures/Marks.ts"
 import type { Memory } from "./Memory.ts"
 import { type Call, mapLeaves, type Path } from "./Script.ts"
 
@@ -16,9 +17,15 @@ export const isUpload = (service: Service.Any): boolean =>
   Parts.of(service).file !== undefined && isStoredFile(service.successSchema.ast)
 
 /** A script has only the name and the type of a file. */
-export const withBytes = (service: Service.Any, payload: unknown): unknown => {
+export const withBytes = (
+  service: Service.Any,
+  payload: unknown,
+  call: Partial<Call> = {}
+): unknown => {
   const { file } = Parts.of(service)
-  return file ? join(file, payload, Stream.make(Uint8Array.of(1, 2, 3))) : payload
+  return file
+    ? join(file, payload, Stream.make(new TextEncoder().encode(contentOf(call))))
+    : payload
 }
 
 const isFile = Schema.is(StoredFile)

@@ -21,6 +21,7 @@ import { judgeError, layerReportingDefects, reusesKey } from "./defects.ts"
 import { Director } from "./Director.ts"
 import { drawSteps } from "./drawSteps.ts"
 import { type Access, ofRules } from "./exposures/Exposure.ts"
+import { isCronJob } from "./exposures/Flow.ts"
 import { Watch } from "./exposures/Watch.ts"
 import { setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
@@ -202,6 +203,7 @@ class Run extends Director {
   protected *direct() {
     const { world } = this
     const client = world.clients[0]!
+    world.internet.onFetch = this.watch.tracer.onFetch
     yield* world.advance(runMaxMs, () => client.isDone)
     if (!world.hasFailed && !client.isDone)
       world.recordViolation("Stalled", "setup or an invariant does not end")
@@ -324,7 +326,7 @@ const findProblem = (
   const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
   if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
   const unoffered = Object.keys(exposures).find(
-    (name) => name !== ofRules && !isRoute(name) && !services.has(name)
+    (name) => name !== ofRules && !isRoute(name) && !isCronJob(name) && !services.has(name)
   )
   if (unoffered !== undefined)
     return `the option exposures names ${unoffered}, which the node does not offer; correct or remove it`

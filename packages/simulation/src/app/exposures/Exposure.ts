@@ -1,6 +1,6 @@
 /** What a check has seen of a program's access, and how it is printed. Plain data, so that threads can send it. */
 
-export const verbs = ["shows", "adds", "changes", "deletes", "admits"] as const
+export const verbs = ["shows", "adds", "changes", "deletes", "admits", "mixes"] as const
 export type Verb = (typeof verbs)[number]
 
 /** In the place of a service: the rules themselves let an outsider read or write the documents of a tenant. */
@@ -12,6 +12,7 @@ export const ofRules = "rules"
  * - `shows`: a field of a document that the caller may not read has reached the caller.
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
  * - `admits`: a presence, an upload or a job has accepted the id or the file of a document that the caller may not read.
+ * - `mixes`: work for one tenant has passed on the data of another, or has written its own data to another.
  *
  * @category models
  */
@@ -23,6 +24,8 @@ export interface Exposure {
   /** Such as "a visitor" or "a stranger". */
   readonly audience: string
   readonly isAccepted: boolean
+  /** One call that has caused it, with the value or the document. */
+  readonly example?: string
 }
 
 /** By service and verb. A target is a collection with all its fields, or one field: `staff.name`. @category models */
@@ -45,9 +48,15 @@ export interface Access {
 
 export const none: Access = { exposures: [], grants: [] }
 
-const distinct = <A>(items: ReadonlyArray<A>) => [
-  ...new Map(items.map((item) => [JSON.stringify(item), item])).values()
-]
+/** Of those that differ only in their example, one stays, whichever thread has ended first. */
+const distinct = <A extends object>(items: ReadonlyArray<A>) => {
+  const kept = new Map<string, A>()
+  for (const item of items) {
+    const key = JSON.stringify({ ...item, example: undefined })
+    if (!kept.has(key) || Object(item).example < Object(kept.get(key)).example) kept.set(key, item)
+  }
+  return [...kept.values()]
+}
 
 export const merge = (a: Access, b: Access = none): Access => ({
   exposures: distinct([...a.exposures, ...b.exposures]),
@@ -79,8 +88,9 @@ const aligned = (rows: ReadonlyArray<ReadonlyArray<string>>) => {
 /** The new ones come first. */
 export const describeExposures = (exposures: ReadonlyArray<Exposure>): ReadonlyArray<string> => {
   const keyOf = ({ isAccepted, service, verb }: Exposure) => `${isAccepted} ${service} ${verb}`
-  return aligned(
-    groupBy(exposures, keyOf).map((group) => {
+  const groups = groupBy(exposures, keyOf)
+  const rows = aligned(
+    groups.map((group) => {
       const { isAccepted, service, verb } = group[0]!
       const audiences = sorted(group.map(({ audience }) => audience)).join(", ")
       const targets = sorted(group.map(({ target }) => target)).join(", ")
@@ -88,6 +98,10 @@ export const describeExposures = (exposures: ReadonlyArray<Exposure>): ReadonlyA
       return [service, verb, targets, isAccepted ? `${whom} (accepted)` : whom]
     })
   )
+  return rows.flatMap((row, at) => {
+    const [example] = sorted(groups[at]!.flatMap((each) => each.example ?? []))
+    return example === undefined ? [row] : [row, `    e.g. ${example}`]
+  })
 }
 
 const describeGrants = (grants: ReadonlyArray<Grant>) =>

@@ -1,5 +1,6 @@
 /**
- * Records what a call does with `db`: in its handler, and in the jobs and consumers that it sets off.
+ * Records what a call does with `db`: in its handler, and in the jobs, consumers and workflows that it sets off.
+ * It also records their outputs: what they write, pass on and send.
  *
  * A rule runs in a context of its own, which has no `Origin`. So what it reads is not taken for the call's.
  */
@@ -11,8 +12,13 @@ import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import type { OnFetch } from "../../kernel/platform/fetch.ts"
 import type { Request } from "../Calls.ts"
 import { type Leaf, leavesIn } from "./documents.ts"
+import { type Flow, isCronJob, type Output } from "./Flow.ts"
+import { readRequest } from "./requests.ts"
+import { destinationsOf } from "./uses.ts"
 
 /** One successful call of a method of `db`. */
 export interface Use {
@@ -41,17 +47,21 @@ export interface Trace {
   readonly passedOn: Array<Leaf>
 }
 
-const Origin = Context.Reference<Trace | undefined>("@distri/simulation/app/Origin", {
+const Origin = Context.Reference<Flow | undefined>("@distri/simulation/app/Origin", {
   defaultValue: () => undefined
 })
 
 export class Tracer {
   /** The call that is under way alone. */
-  current: Trace | undefined
+  current: Flow | undefined
+  /** The reader removes those that it has judged. */
+  readonly outputs = new Set<Output>()
   /** Those whose `uses` have grown. The reader empties it. */
   readonly grown = new Set<Trace>()
   /** By the id of a job, or the JSON of an event. Null if two calls have published that event. */
-  private readonly origins = new Map<string, Trace | null>()
+  private readonly origins = new Map<string, Flow | null>()
+  /** By the id of a workflow's run. */
+  private readonly runs = new Map<unknown, Flow>()
   private readonly host: () => FunctionHost | undefined
 
   constructor(host: Tracer["host"]) {
@@ -60,37 +70,70 @@ export class Tracer {
 
   /** Whether a traced call has offered a job or published an event. */
   get hasWork(): boolean {
-    return this.origins.size > 0
+    return [...this.origins.values()].some((flow) => flow === null || flow.trace !== undefined)
   }
 
   /** Puts the tracing around another witness. */
   around(inner: Record<"handler" | "db", Intermediary>): Record<"handler" | "db", Intermediary> {
     return {
       handler: (name, handler, args) => {
-        const trace = this.originOf(name, args[0])
+        const flow = this.originOf(name, args[0])
         const running = inner.handler(name, handler, args)
-        return trace ? Effect.provideService(running, Origin, trace) : running
+        return flow ? Effect.provideService(running, Origin, flow) : running
       },
       db: (name, method, args) =>
         Effect.withFiber((fiber) => {
-          const trace = fiber.getRef(Origin)
-          if (trace === undefined) return inner.db(name, method, args)
+          const flow = this.flowIn(fiber.context)
+          if (name === "WorkflowEngine.execute") {
+            const [{ _tag }, { executionId, payload }] = args as [any, any]
+            this.recordStart(flow, executionId, [_tag, payload])
+            return method(...args)
+          }
+          if (name === "ClusterDistri.start")
+            return Effect.tap(method(...args), (id) =>
+              Effect.sync(() => this.recordStart(flow, id, args))
+            )
+          if (flow === undefined) return inner.db(name, method, args)
           const isRuled = fiber.getRef(Acting)?._tag === "Resolved"
           const isLate = fiber.getRef(CurrentPlace)?.isBackground === true
           const given = copy(args)
           return Effect.map(inner.db(name, method, args), (result) => {
-            this.record(trace, name, { args: given, result, isRuled, isLate })
+            this.record(flow, name, { args: given, result, isRuled, isLate })
             return result
           })
         })
     }
   }
 
+  readonly onFetch: OnFetch = (request, body, context) => {
+    const flow = context && this.flowIn(context)
+    const place = `a request to ${new URL(request.url).host}`
+    if (flow)
+      readRequest(request, body, (leaves) => this.emit({ flow, kind: "request", place, leaves }))
+  }
+
+  emit(output: Omit<Output, "state">): void {
+    const state = this.host()?.current()
+    if (state) this.outputs.add({ ...output, state })
+  }
+
+  private flowIn(context: Context.Context<never>): Flow | undefined {
+    const origin = Context.get(context, Origin)
+    if (origin) return origin
+    const run = Context.getOrUndefined(context, WorkflowInstance)
+    if (run) return this.runs.get(run.executionId)
+    const name = Context.get(context, CurrentPlace)?.name ?? ""
+    const state = isCronJob(name) && this.host()?.current()
+    if (state) return { name, given: [], state, uses: [] }
+    const { current } = this
+    return current?.name === name && isPlain(current.trace!.request.service) ? current : undefined
+  }
+
   private originOf(name: string, payload: unknown) {
     if (/^the (handler of the queue|consumer) /.test(name)) return this.origins.get(keyOf(payload))
     const { current } = this
     if (current === undefined) return undefined
-    const { service, payload: sent } = current.request
+    const { service, payload: sent } = current.trace!.request
     const [, of] = /^the (?:handler|guard) of (.*)/s.exec(name) ?? []
     // A plain handler has no `db`, so whatever query or mutation runs meanwhile is likely its own.
     if (of !== service._tag) return of !== undefined && isPlain(service) ? current : undefined
@@ -100,24 +143,52 @@ export class Tracer {
       : undefined
   }
 
-  private record(
-    trace: Trace,
-    name: string,
-    use: Pick<Use, "args" | "isLate" | "isRuled" | "result">
+  /** Returns the flow of the work that gets `payload`. */
+  private passOn(flow: Flow, place: string, payload: unknown): Flow {
+    const given = leavesIn(payload)
+    this.emit({ flow, kind: "payload", place, leaves: given })
+    return { ...flow, parent: flow, given }
+  }
+
+  private recordStart(
+    flow: Flow | undefined,
+    id: unknown,
+    [workflow, payload]: ReadonlyArray<unknown>
   ) {
-    if (/\.(offer|publish)$/.test(name)) trace.passedOn.push(...leavesIn(use.args[0]))
-    if (name.endsWith(".offer")) return void this.origins.set(keyOf(use.result), trace)
-    if (name.endsWith(".publish")) {
-      const key = keyOf(use.args[0])
+    const run = flow && this.passOn(flow, `the payload of ${workflow}`, payload)
+    if (run) this.runs.set(id, { ...run, isInWorkflow: true })
+  }
+
+  private record(
+    flow: Flow,
+    name: string,
+    call: Pick<Use, "args" | "isLate" | "isRuled" | "result">
+  ) {
+    const trace = flow.isInWorkflow ? undefined : flow.trace
+    if (/\.(offer|publish)$/.test(name)) {
+      const work = this.passOn(flow, `the payload of ${name}`, call.args[0])
+      trace?.passedOn.push(...work.given)
+      if (name.endsWith(".offer")) return void this.origins.set(keyOf(call.result), work)
+      const key = keyOf(call.args[0])
       const known = this.origins.get(key)
-      return void this.origins.set(key, known === undefined || known === trace ? trace : null)
+      return void this.origins.set(
+        key,
+        known === undefined || known?.uses === flow.uses ? work : null
+      )
     }
-    const [, collection, method] = /^db\((.*)\)\.(\w+)$/s.exec(name) ?? []
+    const [, collection, method = ""] = /^db\((.*)\)\.(\w+)$/s.exec(name) ?? []
     const host = this.host()
     if (collection === undefined || host === undefined) return
-    const isRuled = use.isRuled && host.gate.options.ruled.has(collection)
-    const got = isRuled ? [] : leavesIn(use.result)
-    trace.uses.push({ ...use, collection, method: method!, state: host.current(), got, isRuled })
+    const isRuled = call.isRuled && host.gate.options.ruled.has(collection)
+    const got = isRuled ? [] : leavesIn(call.result)
+    const use = { ...call, collection, method, state: host.current(), got, isRuled }
+    flow.uses.push(use)
+    for (const [document, values] of destinationsOf(use.state, collection, method, call.args)) {
+      const [place, written] = [`a document of ${collection}`, { collection, document }]
+      this.emit({ flow, kind: "write", place, leaves: leavesIn(values), written })
+    }
+    if (trace === undefined) return
+    trace.uses.push(use)
     this.grown.add(trace)
   }
 }

@@ -13,6 +13,7 @@ import type { Memory } from "../Memory.ts"
 import { show } from "../Violation.ts"
 import { allOf, leavesIn, Links, seatsIn } from "./documents.ts"
 import * as Exposure from "./Exposure.ts"
+import { callerOf, type Flow } from "./Flow.ts"
 import {
   type Breach,
   type Case,
@@ -23,8 +24,10 @@ import {
   findWritten,
   isWrite
 } from "./judge.ts"
+import { MixWatch } from "./MixWatch.ts"
 import { Rights } from "./Rights.ts"
-import { type Trace, Tracer, type Use } from "./Trace.ts"
+import { brief } from "./texts.ts"
+import { isPlain, type Trace, Tracer, type Use } from "./Trace.ts"
 
 /** The first call of a run with an exposure that is not accepted. */
 export interface Sighting {
@@ -32,6 +35,13 @@ export interface Sighting {
   readonly detail: string
   /** How many steps the run had begun. */
   readonly steps: number
+}
+
+interface Noted {
+  readonly exposure: Exposure.Exposure
+  readonly sighting: Sighting
+  /** Of a mix: the fields that have its value. */
+  readonly sources: ReadonlyArray<string>
 }
 
 interface Parts {
@@ -45,14 +55,18 @@ interface Parts {
 
 /** A job's write that has not shown by then was not committed. */
 const commitMaxMs = 2000
+const linksMax = 16
 
 export class Watch {
-  readonly sightings: Array<Sighting> = []
   readonly tracer: Tracer
   private readonly parts: Parts
   private readonly judged = new WeakSet<Use>()
+  private readonly mixes: MixWatch
+  /** Those of the latest few states. */
+  private readonly links = new Map<State, Links>()
   /** Each by its JSON. */
-  private readonly exposures = new Map<string, Exposure.Exposure>()
+  private readonly noted = new Map<string, Noted>()
+  private readonly pastCallers = new Map<string, Caller>()
   private readonly grants = new Map<string, Exposure.Grant>()
   private readonly roles = new Set<unknown>()
   private readonly userIds = new Set<string>()
@@ -60,10 +74,28 @@ export class Watch {
   constructor(parts: Parts) {
     this.parts = parts
     this.tracer = new Tracer(parts.host)
+    this.mixes = new MixWatch({
+      accepted: parts.accepted,
+      linksAt: (state) => this.linksAt(state),
+      rightsAt: (state, caller) => this.rightsAt(state, caller),
+      callers: () => [...this.callers(), ...this.otherCallers()]
+    })
   }
 
   get access(): Exposure.Access {
-    return { exposures: [...this.exposures.values()], grants: [...this.grants.values()] }
+    const exposures = this.standing.map(({ exposure }) => exposure)
+    return Exposure.merge({ exposures, grants: [...this.grants.values()] })
+  }
+
+  get sightings(): ReadonlyArray<Sighting> {
+    const all = this.standing.flatMap(({ exposure, sighting }) =>
+      exposure.isAccepted ? [] : [sighting]
+    )
+    return all.filter((each) => each === all.find(({ subject }) => subject === each.subject))
+  }
+
+  private get standing(): ReadonlyArray<Noted> {
+    return [...this.noted.values()].filter(({ sources }) => !this.mixes.isPublic(sources))
   }
 
   /** Makes a call while no other is under way. `valueOf` gives its result as the caller has it. */
@@ -84,24 +116,50 @@ export class Watch {
         !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
-      if (request.user) this.userIds.add(request.user.id)
       const trace: Trace = { request, before: host.current(), uses: [], passedOn: [] }
-      this.tracer.current = trace
+      const flow = (this.tracer.current = this.begin(trace))
       const answer = yield* calling
       this.tracer.current = undefined
       trace.after = this.parts.host()!.current()
       const isDone = answer !== undefined && "result" in answer
       // A mutation that has failed has written nothing.
-      if (!isDone) for (const use of trace.uses) this.judged.add(use)
+      if (!isDone) this.forgetWrites(flow)
       const of = this.caseOf(trace)
       const seen = leavesIn(isDone ? valueOf() : answer?.error)
-      this.noteAll(of, yield* findShown(of, seen), answer)
+      const shown = yield* findShown(of, seen)
+      this.noteAll(of, shown, answer)
+      const meant = shown.filter(({ target }) =>
+        Exposure.accepts(this.parts.accepted, flow.name, "shows", target)
+      )
+      for (const each of meant)
+        this.mixes.noteShown(flow, each, of.before.links.audienceOf(request.user, each.document))
+      // One report of an answer is enough.
+      if (meant.length === shown.length)
+        this.tracer.emit({ flow, kind: "answer", place: "the answer", leaves: seen })
       if (isDone) this.noteAll(of, yield* findAdmitted(of))
       if (isDone) this.noteAll(of, yield* findBorrowed(of, seen), answer)
       yield* this.judgeWrites
       return answer
     }
   )
+
+  private begin(trace: Trace): Flow {
+    const { payload, service, user } = trace.request
+    if (user && !this.userIds.has(user.id)) this.links.clear()
+    if (user) this.userIds.add(user.id)
+    const caller = callerOf(trace)
+    if (user) this.pastCallers.set(JSON.stringify([caller.kind, user.id]), caller)
+    const given = leavesIn(payload)
+    this.mixes.marks.learn(given)
+    return { name: service._tag, trace, given, state: trace.before, uses: [] }
+  }
+
+  private forgetWrites(flow: Flow): void {
+    const { outputs } = this.tracer
+    for (const use of flow.uses) this.judged.add(use)
+    for (const each of outputs)
+      if (each.flow === flow && each.kind !== "request") outputs.delete(each)
+  }
 
   /** Judges what calls, and the work that they have started, have written or taken on trust since the last time. */
   readonly judgeWrites = Effect.gen({ self: this }, function* () {
@@ -128,9 +186,20 @@ export class Watch {
         else this.judged.add(use)
       }
     }
+    for (const output of this.tracer.outputs) {
+      const { name, parent, trace, uses } = output.flow
+      this.tracer.outputs.delete(output)
+      const isFunction = trace && !parent && !isPlain(trace.request.service)
+      if (isFunction && uses.every(({ isRuled }) => isRuled)) continue
+      if (seatsIn(output.state).length === 0) continue
+      for (const leak of yield* this.mixes.judge(output)) {
+        const example = `${trace ? describeCall(trace) : name}: ${leak.how}`
+        this.note(name, leak, "another tenant", `as in ${example}`, example, leak.sources)
+      }
+    }
   })
 
-  /** Asks the rules about each user who has signed up, and each document. */
+  /** Asks the rules about each user who has signed up or called, and each document. */
   readonly noteGrants = Effect.gen({ self: this }, function* () {
     const host = this.parts.host()!
     const state = host.current()
@@ -138,7 +207,8 @@ export class Watch {
     const documents = allOf(state).filter(({ collection }) =>
       host.gate.options.ruled.has(collection)
     )
-    for (const caller of this.callers()) {
+    const [signedUp, others] = [this.callers(), this.otherCallers()]
+    for (const caller of [...signedUp, ...others]) {
       const rights = new Rights(host, state, caller, links)
       for (const located of documents)
         for (const use of ["read", "write"] as const) {
@@ -149,10 +219,19 @@ export class Watch {
           const { collection, document } = located
           const grant = { collection, use, audience }
           this.grants.set(JSON.stringify(grant), grant)
+          // A user who has not signed up may be a moderator.
+          if (others.includes(caller)) continue
           if (audience === undefined || !links.isForeign(audience, document)) continue
           const verb = use === "read" ? "shows" : "changes"
           const why = `since the rule ${use} allows that in a tenant where they have no role`
-          this.note(Exposure.ofRules, { verb, target: collection, document }, audience, why)
+          const example = `${audience} may ${use} ${collection} ${brief(document)}`
+          this.note(
+            Exposure.ofRules,
+            { verb, target: collection, document },
+            audience,
+            why,
+            example
+          )
         }
     }
   })
@@ -176,18 +255,29 @@ export class Watch {
     ])
   }
 
-  private linksAt(state: State) {
-    return new Links(state, [...this.userIds, ...this.parts.memory.users.map(({ id }) => id)])
+  /** Those who have called without signing up, or have signed out since. */
+  private otherCallers(): ReadonlyArray<Caller> {
+    const ids = new Set(this.callers().map(({ user }) => Object(user).id))
+    return [...this.pastCallers.values()].filter(({ user }) => !ids.has(Object(user).id))
+  }
+
+  private linksAt(state: State): Links {
+    const { links, parts, userIds } = this
+    if (links.size > linksMax) links.clear()
+    if (!links.has(state))
+      links.set(state, new Links(state, [...userIds, ...parts.memory.users.map(({ id }) => id)]))
+    return links.get(state)!
+  }
+
+  private rightsAt(state: State, caller: Caller): Rights {
+    return new Rights(this.parts.host()!, state, caller, this.linksAt(state))
   }
 
   /** Most calls keep within the rules, and need no rights. */
   private caseOf(trace: Trace): Case {
-    const { service, user } = trace.request
-    const caller = { kind: Service.optionsOf(service).user?.key, user }
     const made = new Map<State, Rights>()
     const rightsAt = (state: State) => {
-      if (!made.has(state))
-        made.set(state, new Rights(this.parts.host()!, state, caller, this.linksAt(state)))
+      if (!made.has(state)) made.set(state, this.rightsAt(state, callerOf(trace)))
       return made.get(state)!
     }
     return {
@@ -206,18 +296,33 @@ export class Watch {
     const got = answer ? `\nThe answer: ${show(Object.values(answer)[0])}` : ""
     for (const breach of breaches) {
       const audience = of.before.links.audienceOf(user, breach.document)
-      this.note(service._tag, breach, audience, `whose rules do not allow that${got}`)
+      const { document, target, value = document, verb } = breach
+      const example = `${describeCall(of.trace)}: ${verb} ${target} ${brief(value)}`
+      this.note(service._tag, breach, audience, `whose rules do not allow that${got}`, example)
     }
   }
 
-  private note(service: string, { document, target, verb }: Breach, audience: string, why: string) {
-    const isAccepted = Exposure.accepts(this.parts.accepted, service, verb, target)
-    const exposure = { service, verb, target, audience, isAccepted }
-    this.exposures.set(JSON.stringify(exposure), exposure)
+  private note(
+    service: string,
+    { document, target, verb }: Breach,
+    audience: string,
+    why: string,
+    example: string,
+    sources: Noted["sources"] = []
+  ) {
     const subject = `${service} ${verb} ${target}`
-    if (isAccepted || this.sightings.some((each) => each.subject === subject)) return
+    const key = JSON.stringify([subject, audience, ...new Set(sources)])
+    if (this.noted.has(key)) return
+    const isAccepted = Exposure.accepts(this.parts.accepted, service, verb, target)
     const whom = `${verb === "shows" ? "to" : "for"} ${audience}`
-    const detail = `${subject} ${whom}, ${why}\nThe document: ${show(document)}`
-    this.sightings.push({ subject, detail, steps: this.parts.steps() })
+    const detail = `${subject} ${whom}, ${why}\nThe document: ${brief(document, 400)}`
+    this.noted.set(key, {
+      exposure: { service, verb, target, audience, isAccepted, example },
+      sighting: { subject, detail, steps: this.parts.steps() },
+      sources
+    })
   }
 }
+
+const describeCall = ({ request: { call, payload, user } }: Trace) =>
+  `${Object(call.user).$user ?? user?.id ?? "a visitor"} calls ${call.call}(${brief(payload)})`

@@ -34,6 +34,10 @@ export const leavesIn = (value: unknown, field = "", key = ""): ReadonlyArray<Le
 
 export const leavesOf = memoize((document: Document) => leavesIn(document))
 
+const textsOf = memoize((document: Document) =>
+  leavesOf(document).filter(({ value }) => typeof value === "string")
+)
+
 export const find = (state: State, collection: string, id: unknown): Document | undefined => {
   const stored = Tree.get(state.collections, collection)
   return typeof id === "string" ? stored && Tree.get(stored.documents, id)?.document : undefined
@@ -70,10 +74,11 @@ export const matching = (state: State, collection: string, filter: unknown = {})
  * they would join all tenants.
  */
 export class Links {
-  private readonly all: ReadonlyArray<Located>
+  readonly all: ReadonlyArray<Located>
   private readonly seats: ReadonlyArray<Document>
   private readonly userIds: ReadonlySet<unknown>
   private readonly byId = new Map<unknown, Array<Located>>()
+  private tenantIds: ReadonlySet<unknown> | undefined
 
   constructor(state: State, userIds: Iterable<string>) {
     this.all = allOf(state)
@@ -95,13 +100,33 @@ export class Links {
     return ids
   })
 
+  /** The ids of the tenants to which a document belongs. A user belongs to none. */
+  readonly tenantsOf = memoize((document: Document): ReadonlyArray<unknown> => {
+    const tenantIds = (this.tenantIds ??= new Set(
+      this.seats
+        .filter((seat) => leavesOf(seat).some(({ value }) => this.userIds.has(value)))
+        .flatMap((seat) => this.namedBy(seat).map((tenant) => tenant.document._id))
+    ))
+    if (tenantIds.size === 0 || this.userIds.has(document._id)) return []
+    return [...this.above(document)].filter((id) => tenantIds.has(id))
+  })
+
+  tenantsOfUser(id: unknown): ReadonlyArray<unknown> {
+    const seats = this.userIds.has(id) ? this.seats.filter((seat) => isHeldBy(seat, id)) : []
+    return seats.flatMap((seat) => this.tenantsOf(seat))
+  }
+
+  withId(id: unknown): ReadonlyArray<Located> {
+    return this.byId.get(id) ?? []
+  }
+
   namesAny(document: Document): boolean {
     return this.namedBy(document).length > 0
   }
 
   /** Without users. A drawn title may be an id too, so the name of the field must say that it is one. */
   private namedBy(document: Document): ReadonlyArray<Located> {
-    return leavesOf(document).flatMap(({ key, value }) =>
+    return textsOf(document).flatMap(({ key, value }) =>
       (this.userIds.has(value) ? [] : (this.byId.get(value) ?? [])).filter(
         (target) =>
           target.document !== document &&

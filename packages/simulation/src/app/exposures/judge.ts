@@ -11,12 +11,15 @@ import type { Verb } from "./Exposure.ts"
 import type { Rights } from "./Rights.ts"
 import { attribute, isAmong, type Secret } from "./shown.ts"
 import { isPlain, isQuery, type Trace, type Use } from "./Trace.ts"
+import { byFilter, isWrite, readBy } from "./uses.ts"
 
 export interface Breach {
   readonly verb: Verb
   readonly target: string
   /** The document that the rules forbid. */
   readonly document: Document
+  /** What has been shown of it. */
+  readonly value?: unknown
 }
 
 /** A call, with the rights of its caller just before it and just after. */
@@ -26,12 +29,7 @@ export interface Case {
   readonly after: Rights
 }
 
-const byId = new Set(["update", "delete"])
-const byFilter = /^(update|delete)(One|All)$|^findOneAnd/
-const totals = new Set(["count", "aggregate", "distinct"])
-
-export const isWrite = ({ method }: Use): boolean =>
-  /^(add|addAll|replace)$/.test(method) || byId.has(method) || byFilter.test(method)
+export { isWrite }
 
 const mayRead = ({ after, before }: Case, located: Located) =>
   Effect.flatMap(before.allow("read", located), (may) =>
@@ -40,27 +38,6 @@ const mayRead = ({ after, before }: Case, located: Located) =>
 
 const hiddenOf = (of: Case, documents: ReadonlyArray<Located>) =>
   Effect.filter(documents, (each) => Effect.map(mayRead(of, each), (may) => !may))
-
-/** The stored documents behind the result of a read, and the values that the program has got of them. */
-const readBy = ({ args, collection, got, method, state }: Use) => {
-  if (totals.has(method)) {
-    const filter = { count: args[0], distinct: args[1], aggregate: Object(args[0]).filter }[method]
-    // The program chooses the names under which it returns these.
-    const field = method === "distinct" ? String(args[0]) : "(totals)"
-    const leaves = got.filter(({ value }) => value !== 0).map((leaf) => ({ ...leaf, field }))
-    return matching(state, collection, filter).map((located) => ({
-      located,
-      leaves,
-      isTotal: true
-    }))
-  }
-  return got.flatMap(({ key, value }) => {
-    const document = key === "_id" ? find(state, collection, value) : undefined
-    return document
-      ? [{ located: { collection, document }, leaves: leavesOf(document), isTotal: false }]
-      : []
-  })
-}
 
 /** The fields of hidden documents that the call has read, and whose values are among `seen`. */
 export const findShown = Effect.fnUntraced(function* (of: Case, seen: ReadonlyArray<Leaf>) {
@@ -84,11 +61,14 @@ export const findShown = Effect.fnUntraced(function* (of: Case, seen: ReadonlyAr
   const readable = yield* Effect.filter(allOf(before), (each) => mayRead(of, each))
   const known = readable.flatMap(({ document }) => leavesOf(document))
   const unknown = secrets.filter((each) => each.field === "(totals)" || !isAmong(each, known))
-  return (attribute(unknown, seen) as typeof secrets).map(({ document, target }): Breach => ({
-    verb: "shows",
-    target,
-    document
-  }))
+  return (attribute(unknown, seen) as typeof secrets).map(
+    ({ document, target, value }): Breach => ({
+      verb: "shows",
+      value,
+      target,
+      document
+    })
+  )
 })
 
 /** A presence or an upload shows no document, but lets its caller take part in one. */

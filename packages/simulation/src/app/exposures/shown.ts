@@ -6,25 +6,11 @@
  * counts only under the name of its field. A value that the caller could have known counts never.
  */
 import type { Leaf } from "./documents.ts"
+import { contains, isDistinctive } from "./texts.ts"
 
 /** A value of a hidden document. `target` is its collection and field. */
 export interface Secret extends Leaf {
   readonly target: string
-}
-
-const isDistinctive = ({ isDate, value }: Leaf): boolean =>
-  !isDate &&
-  typeof value === "string" &&
-  value.length >= 5 &&
-  /[a-z]/i.test(value) &&
-  /[\d@]/.test(value) &&
-  !/^\d{4}-\d\d-\d\d/.test(value)
-
-/** `name1` is not in `name12`. */
-const contains = (text: string, part: string) => {
-  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + 1))
-    if (!/\d/.test(text[at + part.length] ?? "")) return true
-  return false
 }
 
 export const isAmong = (secret: Leaf, leaves: ReadonlyArray<Leaf>): boolean =>

@@ -1,9 +1,18 @@
 /** Sends the requests of `fetch` to a function of the test, with delays and failures from the seed (SIM17). */
+import type * as Context from "effect/Context"
 import { Random } from "../../random/Random.ts"
 import type { SimProcess } from "../SimProcess.ts"
+import { callingContext } from "./microtasks.ts"
 import { replace } from "./replace.ts"
 
 export type Respond = (request: Request) => Response | Promise<Response>
+
+/** `body` is as the program has given it, and `context` that of the fiber which has caused the request. */
+export type OnFetch = (
+  request: Request,
+  body: unknown,
+  context: Context.Context<never> | undefined
+) => void
 
 /** The share of requests that are lost, and of responses. */
 const lossRatio = 0.05
@@ -15,6 +24,7 @@ const lost = (what: string) =>
 export class Internet {
   /** Whether requests and responses get lost. */
   isFaulty = false
+  onFetch: OnFetch | undefined
   /** Runs `respond`, so that a request takes effect even if its sender crashes. */
   private readonly server: SimProcess
   private readonly respond: Respond | undefined
@@ -36,6 +46,7 @@ export class Internet {
     }
     const { signal } = request
     signal.throwIfAborted()
+    this.onFetch?.(request, args[1]?.body, callingContext())
     const travel = (to: SimProcess, arrive: () => void) =>
       void to.kernel.setTimer(to, random.between(1, random.chance(0.05) ? 1_000 : 50), arrive)
     const isLost = () => random.chance(lossRatio) && this.isFaulty

@@ -1,4 +1,6 @@
 /** Tells the kernel when a task has left microtasks, and which process each of them belongs to. */
+import type * as Context from "effect/Context"
+import * as Fiber from "effect/Fiber"
 import * as v8 from "node:v8"
 import type { SimProcess } from "../SimProcess.ts"
 import { active, type AnyFunction, replace, type Replacement, replaceValue } from "./replace.ts"
@@ -6,6 +8,13 @@ import { active, type AnyFunction, replace, type Replacement, replaceValue } fro
 const { nextTick } = process
 
 const owners = new WeakMap<object, SimProcess>()
+
+const contexts = new WeakMap<object, Context.Context<never> | undefined>()
+let resumed: Context.Context<never> | undefined
+
+/** That of the running fiber, or after an `await`, of the fiber that has begun the chain of promises. */
+export const callingContext = (): Context.Context<never> | undefined =>
+  Fiber.getCurrent()?.context ?? resumed
 
 /** False on a runtime without promise hooks. There, every task may have left microtasks. */
 export let seesPromises = true
@@ -18,16 +27,19 @@ const hooks: v8.HookCallbacks = {
   init: (promise) => {
     const owner = active.kernel?.currentProcess
     if (owner !== undefined) owners.set(promise, owner)
+    if (owner?.kernel.internet?.onFetch) contexts.set(promise, callingContext())
     touch()
   },
   settled: touch,
   before: (promise) => {
     const { kernel } = active
     if (kernel === undefined) return
+    resumed = contexts.get(promise)
     const owner = owners.get(promise)
     if (owner?.kernel === kernel) kernel.currentProcess = owner
     if (!kernel.admitMicrotask()) cutPromises()
-  }
+  },
+  after: () => void (resumed = undefined)
 }
 
 let isCut = false

@@ -1,0 +1,41 @@
+/** The work that a check follows data through, and the places where data leaves it. */
+import * as Service from "@distri/core/rpc/Service"
+import type { Caller } from "@distri/core/unstable/functions/node/Inspection"
+import type { State } from "@distri/store/state/State"
+import type { Leaf, Located } from "./documents.ts"
+import type { Trace, Use } from "./Trace.ts"
+
+/** A call or a cron run, or a job, an event or a workflow that stems from one. */
+export interface Flow {
+  /** That of the service or the cron job. */
+  readonly name: string
+  readonly trace?: Trace
+  readonly parent?: Flow
+  /** The values in its own payload. */
+  readonly given: ReadonlyArray<Leaf>
+  /** The database when the first of its ancestors began. */
+  readonly state: State
+  /** Shared with its parent. */
+  readonly uses: Array<Use>
+  /** A workflow and its work are not held to the rules of the caller, so their uses stay out of the trace. */
+  readonly isInWorkflow?: boolean
+}
+
+/** Values that leave a flow. */
+export interface Output {
+  readonly flow: Flow
+  readonly kind: "answer" | "write" | "payload" | "request"
+  /** Such as "a request to example.com". */
+  readonly place: string
+  readonly leaves: ReadonlyArray<Leaf>
+  readonly state: State
+  readonly written?: Located
+}
+
+export const callerOf = ({ request: { service, user } }: Trace): Caller => ({
+  kind: Service.optionsOf(service).user?.key,
+  user
+})
+
+/** The name under which the work of a cron job is reported. */
+export const isCronJob = (name: string): boolean => name.startsWith("the cron job ")

@@ -1,0 +1,53 @@
+/** Tells which documents a call of `db` has read, and which it writes. */
+import type { State } from "@distri/store/state/State"
+import type { Document } from "@distri/store/value/Value"
+import { find, leavesOf, matching } from "./documents.ts"
+import type { Use } from "./Trace.ts"
+
+export const byFilter = /^(update|delete)(One|All)$|^findOneAnd/
+const whole = /^(add|addAll|replace)$/
+
+export const isWrite = ({ method }: Use): boolean =>
+  whole.test(method) || /^(update|delete)$/.test(method) || byFilter.test(method)
+
+/** The documents that get values, as far as the arguments tell, each with those values. */
+export const destinationsOf = (
+  state: State,
+  collection: string,
+  method: string,
+  [first, update, options]: ReadonlyArray<unknown>
+): ReadonlyArray<readonly [Document, unknown]> => {
+  if (whole.test(method)) return [first].flat().map((each) => [each as Document, each])
+  if (!/update/i.test(method)) return []
+  const found = byFilter.test(method)
+    ? matching(state, collection, first).map(({ document }) => document)
+    : [find(state, collection, first) ?? []].flat()
+  // Any of them may be the one.
+  if (found.length > 1 && method !== "updateAll") return []
+  const isAdded = found.length === 0 && Object(options).upsert === true
+  const bases = isAdded ? [typeof first === "string" ? { _id: first } : first] : found
+  return bases.map((base) => [{ ...Object(base), ...Object(update).set }, update])
+}
+
+const totals = new Set(["count", "aggregate", "distinct"])
+
+/** The stored documents behind the result of a read, and the values that the program has got of them. */
+export const readBy = ({ args, collection, got, method, state }: Use) => {
+  if (totals.has(method)) {
+    const filter = { count: args[0], distinct: args[1], aggregate: Object(args[0]).filter }[method]
+    // The program chooses the names under which it returns these.
+    const field = method === "distinct" ? String(args[0]) : "(totals)"
+    const leaves = got.filter(({ value }) => value !== 0).map((leaf) => ({ ...leaf, field }))
+    return matching(state, collection, filter).map((located) => ({
+      located,
+      leaves,
+      isTotal: true
+    }))
+  }
+  return got.flatMap(({ key, value }) => {
+    const document = key === "_id" ? find(state, collection, value) : undefined
+    return document
+      ? [{ located: { collection, document }, leaves: leavesOf(document), isTotal: false }]
+      : []
+  })
+}
