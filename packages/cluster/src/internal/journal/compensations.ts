@@ -20,6 +20,8 @@ export interface Compensation {
   readonly after: string
   /** The executions that have added it, by their number. */
   readonly executions: ReadonlySet<number>
+  /** Another execution has got that entry without adding it, so it belongs to several steps, or to none. */
+  readonly hasMoved: boolean
 }
 
 interface Group {
@@ -31,6 +33,8 @@ interface Group {
   /** This execution has got an entry by now that no earlier one has. */
   readonly mayBeNew: boolean
   readonly executions: Set<number>
+  /** How many finalizers after the same entry precede these. */
+  readonly offset?: number
 }
 
 export class Compensations {
@@ -46,6 +50,8 @@ export class Compensations {
   readonly #recalled: Array<Group> = []
   /** Of the current execution. */
   readonly #groups: Array<Group> = []
+  /** By entry: the fewest finalizers that any execution has added after it. */
+  readonly #fewest = new Map<string, number>()
   #last = ""
   #lastStep = ""
   #mayBeNew = false
@@ -84,7 +90,7 @@ export class Compensations {
       if (finalizers.length === count) keptAfter.get(after)?.executions.add(execution)
       // A compensation of several steps together follows the last of them, which may be a known one.
       if (!mayBeNew || finalizers.length <= count) return finalizers
-      this.#recalled.push({ ...group, finalizers: finalizers.slice(count) })
+      this.#recalled.push({ ...group, finalizers: finalizers.slice(count), offset: count })
       return finalizers.slice(0, count)
     })
   }
@@ -95,13 +101,20 @@ export class Compensations {
     const placeOf = ({ after, afterStep }: Group) => Math.max(revOf(after), revOf(afterStep))
     const groups = [...this.#own, ...this.#recalled]
     if (this.#recalled.length > 0) groups.sort((one, other) => placeOf(one) - placeOf(other))
-    return groups.flatMap(({ after, executions, finalizers }) =>
-      finalizers.map((finalizer) => ({ after, executions, finalizer }))
+    return groups.flatMap(({ after, executions, finalizers, offset = 0 }) =>
+      finalizers.map((finalizer, at) => ({
+        after,
+        executions,
+        finalizer,
+        hasMoved: offset + at >= this.#fewest.get(after)!
+      }))
     )
   }
 
   #takeGroup(): void {
     const finalizers = takeFinalizers(this.#scope)
+    const fewest = Math.min(finalizers?.length ?? 0, this.#fewest.get(this.#last) ?? Infinity)
+    this.#fewest.set(this.#last, fewest)
     if (finalizers === undefined) return
     this.#groups.push({
       after: this.#last,

@@ -2,7 +2,8 @@
  * Finds a step name that a replay uses twice (WF16).
  *
  * Compensations come from several executions of the body, and one that follows no single step may be collected from
- * two of them (`compensations.ts`). So two are known to differ only if one execution has added both.
+ * two of them (`compensations.ts`). So two are known to differ only if one execution has added both. If one has
+ * moved, they are taken for the same.
  */
 import type { Compensation } from "./compensations.ts"
 
@@ -23,7 +24,7 @@ export class StepNames {
       [...executions].some((each) => user.executions.has(each))
     if (this.#ofPasses.has(name) || [...users].some(differs)) return "reused"
     this.#ofCompensations.set(name, users.add(user))
-    return users.size > 1 ? "shared" : "free"
+    return users.size > 1 && ![...users].some(({ hasMoved }) => hasMoved) ? "shared" : "free"
   }
 
   release(name: string, user: Compensation | undefined): void {
