@@ -11,6 +11,7 @@ import type { Caller, OpenStream, Respond, Server } from "../Server.ts"
 import type { Connection, ConnectionLost } from "../../transport/Transport.ts"
 import { Duplex } from "../Duplex.ts"
 import type { ServerContext } from "../ServerConnection.ts"
+import { RequestMap } from "../pure/RequestMap.ts"
 import * as Wire from "../Wire.ts"
 import { timeoutMaxMs } from "./admit.ts"
 
@@ -41,7 +42,7 @@ export class ServedRequests {
   readonly #server: Server["Service"]
   readonly #caller: Caller
   readonly #nodeCallbacks: NodeCallbacks
-  readonly #idByWireId = new Map<number, number>()
+  readonly #idByWireId = new RequestMap<number>()
   readonly #uploads = new Map<number, Upload>()
   readonly #streams = new Map<number, Pick<Duplex, "handleFrame">>()
   /** Requests that the caller cancelled in the current batch of frames. */
@@ -163,7 +164,7 @@ export class ServedRequests {
       )
     }
     id = admission.id
-    this.#idByWireId.set(wireId, id)
+    this.#idByWireId.add(wireId, id)
     if (!isInline) {
       this.#uploads.set(wireId, { id, assembler: new Wire.BodyAssembler(head.size) })
       return this.#connection.send(Wire.encodeProceed(wireId))

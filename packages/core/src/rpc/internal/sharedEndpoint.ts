@@ -26,9 +26,8 @@ export const shared = (endpoint: Endpoint, context: Context.Context<never>): End
       if (turn === undefined) task.mayRest = false
       else turn = Effect.map(turn, () => void (task.mayRest = false))
     }
-    const fiber = timeshare.run(task, () =>
-      endpoint.start(target, body, request, identity, onEnd, stream, span, turn)
-    )
+    const begin = () => endpoint.start(target, body, request, identity, onEnd, stream, span, turn)
+    const fiber = timeshare.run(task, begin, /* isChosen */ false, nowMs)
     if (fiber !== undefined) timeshare.follow(fiber, task)
     return fiber
   }

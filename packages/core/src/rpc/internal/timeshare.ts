@@ -107,11 +107,14 @@ export class Timeshare {
     this.#listeners.push(listener)
   }
 
-  /** Runs `body` as a stretch of `task`. With `isChosen`, it has its turn, also if its party is heavy. */
-  run<A>(task: Task, body: () => A, isChosen = false): A {
+  /**
+   * Runs `body` as a stretch of `task`. With `isChosen`, it has its turn, also if its party is heavy.
+   * `nowMs` spares a reading of the clock.
+   */
+  run<A>(task: Task, body: () => A, isChosen = false, nowMs?: number): A {
     const outer = this.#frame
     if (outer?.task === task && !isChosen) return body()
-    const frame = { task, startMs: this.nowMs(), isChosen, innerMs: 0 }
+    const frame = { task, startMs: nowMs ?? this.nowMs(), isChosen, innerMs: 0 }
     this.#frame = frame
     try {
       return body()

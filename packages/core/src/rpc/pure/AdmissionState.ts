@@ -12,6 +12,7 @@
  */
 import { invariant } from "../../invariant.ts"
 import { withDefaults } from "../../withDefaults.ts"
+import { RequestMap } from "./RequestMap.ts"
 import { FairQueue, Shares } from "./Shares.ts"
 
 /** A subset of `NodeState`. A node that is not ready serves only `always` services. */
@@ -166,12 +167,12 @@ export interface State {
   mode: Mode
   readonly limits: Limits
   readonly bulkheads: ReadonlyMap<string, Bulkhead>
-  readonly requests: Map<number, AdmittedRequest>
+  readonly requests: RequestMap<AdmittedRequest>
   /**
    * Resource usage by `usageKey`. A connection has up to three entries: for `always` services, for long polls
    * and streams, and for other requests. One kind at its limit therefore does not block the others.
    */
-  readonly usages: Map<number, ConnectionUsage>
+  readonly usages: RequestMap<ConnectionUsage>
   readonly counters: Counters
   /** Requests that are queued or uploading. `queued`, `running` and `heldBytes` omit `always` services. */
   queued: number
@@ -222,8 +223,8 @@ export const make = (
       return [options.service, bulkhead]
     })
   ),
-  requests: new Map(),
-  usages: new Map(),
+  requests: new RequestMap(),
+  usages: new RequestMap(),
   counters: {
     received: 0,
     accepted: 0,
@@ -313,7 +314,7 @@ export const updateUsage = (
   usage.bytes += sign * bytes
   heldShares.add(party, sign * bytes)
   if (party !== undefined && bulkhead.isLongLived) (usage.shares ??= new Shares()).add(party, sign)
-  if (existing === undefined) usages.set(key, usage)
+  if (existing === undefined) usages.add(key, usage)
   else if (usage.requests === 0) usages.delete(key)
 }
 
