@@ -12,6 +12,7 @@ import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
+import { memoize } from "effect/Function"
 import * as SubscriptionRef from "effect/SubscriptionRef"
 import { NodeTable, type NodeView } from "../../nodes/NodeTable.ts"
 import { NodeRequests } from "../NodeRequests.ts"
@@ -38,7 +39,8 @@ export const makeDecide = Effect.fnUntraced(function* (self: string) {
 
   /** The nodes that come before this one, in the order of `key`. */
   const countersOf = (key: string) => {
-    const order = ranked(readyNodes(SubscriptionRef.getUnsafe(nodes)), key)
+    const ready = allReady(SubscriptionRef.getUnsafe(nodes))
+    const order = ready.length === 1 ? ready : ranked(ready, key)
     return order.includes(self) ? order.slice(0, order.indexOf(self)) : order
   }
 
@@ -63,6 +65,8 @@ export const readyNodes = (nodes: ReadonlyMap<string, NodeView>, service?: strin
       ({ info }) => service === undefined || info.services.some(({ name }) => name === service)
     )
     .map(({ info }) => info.node)
+
+const allReady = memoize((nodes: ReadonlyMap<string, NodeView>) => readyNodes(nodes))
 
 interface Batch {
   readonly questions: Array<Question>

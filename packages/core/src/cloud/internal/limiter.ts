@@ -55,11 +55,14 @@ const countCalls = (
         ? Outcomes.callIdOf(
             service,
             payload,
-            { idempotencyKey, ...(sent && { sent }) },
+            sent ? { idempotencyKey, sent } : { idempotencyKey },
             userId,
             keyring
           )
         : undefined
+    // Middleware could change the payload in place.
+    if (callId && service.middlewares.size === 0)
+      Outcomes.noteCallId({ id: callId, request, payload, userId })
     const hasEnded = () =>
       Effect.mapEager(
         Outcomes.recall(host, host.current(), callId!),

@@ -43,10 +43,9 @@ export const make = Effect.fnUntraced(function* ({ keysMax, ...storedBounds } = 
     Effect.map(ownName, (name) => {
       const nowMs = clock.currentTimeMillisUnsafe()
       const id = `${key} ${name}`
-      const texts = stored.read(key)
-      const tally: Tally.Tally = JSON.parse(own.get(key) ?? texts.get(id) ?? "[]")
-      texts.delete(id)
-      const entries = tally.concat(...Array.from(texts.values(), (text) => JSON.parse(text)))
+      const { ofOthers, ownText } = stored.read(key, id)
+      const tally: Tally.Tally = JSON.parse(own.get(key) ?? ownText)
+      const entries = tally.concat(ofOthers)
       if (Tally.has(entries, call, nowMs)) return 0
       const waitMs = Tally.waitMs(entries, call, nowMs)
       if (waitMs > 0) return waitMs
@@ -99,14 +98,18 @@ const makeStored = Effect.fnUntraced(function* (
   )
 
   return {
-    /** The tallies of `key` in this node's replica, by the id of their document. */
-    read: (key: string) => {
-      const texts = new Map<string, string>()
+    /** The tallies of `key` in this node's replica, where this process has the document `ownId`. */
+    read: (key: string, ownId: string) => {
+      let ownText = "[]"
+      const ofOthers: Array<Tally.Entry> = []
       const tree = current()?.documents
       const within = (id: string) => (id < key ? -1 : id.startsWith(key) ? 0 : 1)
-      for (const [id, { document }] of tree ? Tree.entries(tree, { within }) : [])
-        texts.set(id, document["tally"] as string)
-      return texts
+      for (const scan = tree && Tree.scan(tree, { within }); scan?.next();) {
+        const text = scan.value.document["tally"] as string
+        if (scan.key === ownId) ownText = text
+        else ofOthers.push(...JSON.parse(text))
+      }
+      return { ownText, ofOthers }
     },
     writeLater: (id: string, document: Document) => {
       if (pending.size < pendingMax || pending.has(id)) pending.set(id, document)

@@ -36,6 +36,8 @@ export const waitMs = (
   { calls, perMs }: Call,
   nowMs: number
 ): number => {
+  // Most keys are far from their limit, and need no sorting.
+  if (entries.reduce((sum, entry) => sum + entry[1], 0) < calls) return 0
   const current = entries.filter((entry) => isCurrent(entry, nowMs, perMs))
   let sum = 0
   for (const [atMs, count] of current.toSorted(([one], [other]) => other - one)) {

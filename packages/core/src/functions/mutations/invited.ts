@@ -17,15 +17,18 @@ export const serve = <A, E>(call: Call, reply: Effect.Effect<A, E>): Effect.Effe
   if (admitted === undefined || host.isFollower === undefined) return reply
   const isInvited = admitted.isInvited === true
   const mayLag = isInvited && host.isFollower()
-  return Effect.acquireUseRelease(
-    Effect.sync(() => spread.began(nowMs())),
-    () => (mayLag ? Effect.flatMapEager(awaitRecent(call), () => reply) : reply),
-    () =>
-      Effect.sync(() => {
-        const { isContended, service } = call
-        admitted.invites = spread.ended({ service: service._tag, isInvited, isContended }, nowMs())
-      })
-  )
+  let hasBegun = false
+  const running = Effect.suspend(() => {
+    hasBegun = true
+    spread.began(nowMs())
+    return mayLag ? Effect.flatMapEager(awaitRecent(call), () => reply) : reply
+  })
+  return Effect.onExitPrimitive(running, () => {
+    const { isContended, service } = call
+    if (hasBegun)
+      admitted.invites = spread.ended({ service: service._tag, isInvited, isContended }, nowMs())
+    return undefined
+  })
 }
 
 /**

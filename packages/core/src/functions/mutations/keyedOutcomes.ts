@@ -14,8 +14,10 @@ export const fingerprintOf = ({ key, service }: CallId): number =>
 /** With the key, so that equal payloads do not look alike. */
 const textOf = ({ fingerprint, key }: CallId) => `${fingerprint} ${key}`
 
-export const macOf = (id: CallId, secret: Secret = id.keyring()[0]): string =>
-  secret.mac(textOf(id)).slice(0, 12)
+export const macOf = (id: CallId, secret: Secret = id.keyring()[0]): string => {
+  if (id.mac?.secret !== secret) id.mac = { secret, text: secret.mac(textOf(id)).slice(0, 12) }
+  return id.mac.text
+}
 
 export const write = (id: CallId, { json, kind }: Outcome, seals: boolean): Outcome => {
   const [secret] = id.keyring()

@@ -23,11 +23,11 @@ import { hasAmbiguity } from "../../rpc/codec/exactJson.ts"
 import { toWhiteSpace } from "../../rpc/codec/jsonMarks.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { reasonOf } from "../../rpc/refusedValues.ts"
-import { redirect, type Request, shownToCaller } from "../../rpc/RequestContext.ts"
+import { type Admitted, redirect, type Request, shownToCaller } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
 import * as SlotKey from "../../rpc/SlotKey.ts"
 import { digestOf } from "../../keyDigest.ts"
-import type { Keyring } from "../Keyring.ts"
+import type { Keyring, Secret } from "../Keyring.ts"
 import * as KeyedOutcomes from "./keyedOutcomes.ts"
 import * as ScratchOutcomes from "./legacy/scratchOutcomes.ts"
 import * as Limits from "../internal/limits.ts"
@@ -61,6 +61,8 @@ export interface CallId {
   readonly marks: string
   /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
+  /** The last result of `KeyedOutcomes.macOf`, which a limit and the commit both need. */
+  mac?: { readonly secret: Secret; readonly text: string } | undefined
 }
 
 /** Of the 128 bytes of a key, the rest is for its number in the chain of `legacy/scratchOutcomes.ts`. */
@@ -95,7 +97,29 @@ export const callIdOf = (
           seq: inSlot.seq,
           fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
         }
-  return { service: service._tag, keyring, key, fingerprint, marks, place }
+  return { service: service._tag, keyring, key, fingerprint, marks, place, mac: undefined }
+}
+
+interface Noted {
+  readonly id: CallId
+  readonly request: Request
+  readonly payload: unknown
+  readonly userId: string | undefined
+}
+type WithNoted = Admitted & { noted?: Noted }
+
+/** A limit needs the id first, and leaves it in the request for the mutation. */
+export const noteCallId = (noted: Noted): void => {
+  const admitted: WithNoted | undefined = noted.request.admitted
+  if (admitted !== undefined) admitted.noted = noted
+}
+
+/** Undefined unless it was made from the same arguments. */
+export const notedCallId = (request: Request, payload: unknown, userId: string | undefined) => {
+  const noted = (request.admitted as WithNoted | undefined)?.noted
+  return noted?.request === request && noted.payload === payload && noted.userId === userId
+    ? noted.id
+    : undefined
 }
 
 export type Status =

@@ -79,13 +79,16 @@ export type Round = Effect.Effect<Effect.Effect<unknown, unknown> | Retry, Wrapp
 export const serve: Serve = ({ handler, service }, payload, { context }) => {
   const node = Context.getUnsafe(context, Mutations)
   const { policies } = Context.getUnsafe(context, Queries)
-  const { headers, idempotencyKey = node.newId(), sent } = Context.get(context, CurrentRequest)
+  const request = Context.get(context, CurrentRequest)
+  const { headers, idempotencyKey = node.newId(), sent } = request
   const user = freshUser(service, context, policies)
   const keys = sent ? { idempotencyKey, sent } : { idempotencyKey }
   const handling = Effect.suspend(() => handler(call.payload()))
   const call: Call = {
     service,
-    id: Outcomes.callIdOf(service, payload, keys, user.id, node.keyring),
+    id:
+      Outcomes.notedCallId(request, payload, user.id) ??
+      Outcomes.callIdOf(service, payload, keys, user.id, node.keyring),
     payload: fresh(service.payloadSchema, payload),
     user,
     handler: user.actor?.run(handling) ?? handling,
