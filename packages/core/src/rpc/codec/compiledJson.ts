@@ -1,28 +1,58 @@
 /** For the schemas that a node converts in each request. A page does not load the compiler. */
-import { memoize } from "effect/Function"
+import { identity, memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaJITCompiler from "effect/schema/SchemaJITCompiler"
 import * as SchemaAST from "effect/SchemaAST"
 import { hasAmbiguity, strictAsCall } from "./exactJson.ts"
 import { formatDate, withIsoDates } from "./isoDates.ts"
+import { mayBeIn } from "./jsonMarks.ts"
 import { type JsonText, jsonText } from "./jsonText.ts"
-import { plainCopier } from "./plainCopier.ts"
+import { isPlain, plainCopier } from "./plainCopier.ts"
 
-/** Like `jsonText`. From now on, generated code converts between `schema` and JSON, several times as fast. */
+/**
+ * Returns `jsonText(schema)`. From now on, that converts with generated code, several times as fast: also for the
+ * clients in this process, which encode a user in each call.
+ */
 export const compiledJson = memoize((schema: Schema.Top): JsonText => {
   const { ast } = withIsoDates(Schema.toCodecJson(strictAsCall(schema)))
   SchemaJITCompiler.enable(ast)
   SchemaJITCompiler.enable(SchemaAST.flip(ast))
-  const general = jsonText(schema)
-  if (hasAmbiguity(schema)) return general
-  const write = plainWriter(schema)
+  const shared = jsonText(schema)
+  if (hasAmbiguity(schema)) return shared
+  const general = { ...shared }
+  const [write, read] = [plainWriter(schema), plainReader(schema)]
   const encode: JsonText["encode"] = (value) => {
     const text = write(value)
     return text === undefined ? general.encode(value) : Result.succeed(text)
   }
-  return { ...general, encode }
+  const decode: JsonText["decode"] = (text) => {
+    const value = mayBeIn(text) ? undefined : read(text)
+    return value === undefined ? general.decode(text) : Result.succeed(value)
+  }
+  return Object.assign(shared, { encode, decode })
 })
+
+/**
+ * Reads the JSON of a plain value that has no date. `fields` replace those of the text. Undefined if the general decoder
+ * has to.
+ */
+export const plainReader = memoize(
+  (schema: Schema.Top): ((text: string, fields?: object) => unknown) => {
+    if (!isPlain(schema.ast) || hasAmbiguity(schema)) return () => undefined
+    const copy = plainCopier(schema.ast, identity)
+    return (text, fields) => {
+      if (fields && text === "{}") return copy(fields)
+      try {
+        const json: unknown = JSON.parse(text)
+        return copy(fields && Predicate.isObject(json) ? { ...json, ...fields } : json)
+      } catch {
+        return undefined
+      }
+    }
+  }
+)
 
 /** Writes the JSON of a plain value (`plainCopier.ts`), without marks. Undefined if the general encoder has to. */
 export const plainWriter = memoize(({ ast }: Schema.Top) => {

@@ -31,7 +31,7 @@ const primitives = new Set(["String", "Number", "Boolean", "Null", "Undefined", 
 const isPrimitive = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Union" ? ast.types.every(isPrimitive) : primitives.has(ast._tag)
 
-const isPlain = (ast: SchemaAST.AST): boolean => {
+export const isPlain = (ast: SchemaAST.AST): boolean => {
   const hasEncodingChecks = "encodingChecks" in ast && ast.encodingChecks !== undefined
   if (ast.encoding || hasEncodingChecks || ast.annotations?.["parseOptions"]) return false
   switch (ast._tag) {

@@ -1,8 +1,8 @@
 /** The shortcut for plain schemas must agree with Effect wherever it gives a result. */
 import { assert, it } from "@effect/vitest"
-import { DateTime, Effect, Schema } from "effect"
+import { DateTime, Effect, Result, Schema } from "effect"
 import * as fc from "fast-check"
-import { compiledJson, plainWriter } from "../../../src/rpc/codec/compiledJson.ts"
+import { compiledJson, plainReader, plainWriter } from "../../../src/rpc/codec/compiledJson.ts"
 import { jsonText } from "../../../src/rpc/codec/jsonText.ts"
 import { plainCopier } from "../../../src/rpc/codec/plainCopier.ts"
 import { plainJson } from "../../../src/rpc/codec/plainJson.ts"
@@ -110,16 +110,40 @@ it("[FN20] a copy equals what Effect decodes, and shares no object with the valu
     return accepted.length
   }))
 
+/** Of a copy, because `compiledJson` changes that of the schema itself. */
+const generalOf = ({ ast }: Schema.Top) => jsonText(Schema.make<Schema.Top>(ast))
+
 it("[FN31] the JSON of a plain value is that of the general encoders", () =>
   forEachSample((schema, values) => {
     const write = plainWriter(schema)
     const accepted = values.filter((value) => write(value) !== undefined)
+    const general = generalOf(schema)
     for (const value of accepted) {
       assert.equal(write(value), Effect.runSync(plainJson(schema)(value)))
-      assert.deepEqual(compiledJson(schema).encode(value), jsonText(schema).encode(value))
+      assert.deepEqual(compiledJson(schema).encode(value), general.encode(value))
     }
     return accepted.length
   }))
+
+it("[FN31] plain JSON is read as by the general decoder", () =>
+  forEachSample((schema, values) => {
+    const [read, general] = [plainReader(schema), generalOf(schema)]
+    const texts = [...values, "NaN", null].map((value) => String(JSON.stringify(value)))
+    const accepted = texts.filter((text) => read(text) !== undefined)
+    for (const text of accepted)
+      assert.deepStrictEqual(read(text), Result.getOrThrow(general.decode(text)))
+    return accepted.length
+  }))
+
+it.each([
+  [Schema.Date, Schema.String, '"1970-01-01T00:00:00.000Z"'],
+  [Schema.Number, Schema.String, '"NaN"'],
+  [Schema.Number, Schema.Literal("NaN"), '"NaN"'],
+  [Schema.Undefined, Schema.Null, "null"]
+])(
+  "[FN31] JSON that two members of a union take is left to the general decoder: %#",
+  (a, b, text) => assert.isUndefined(plainReader(Schema.Union([a, b]))(text))
+)
 
 it("a document with a date and a list takes the shortcut", () => {
   const schema = Schema.Struct({

@@ -108,7 +108,8 @@ const runRoute = (auth: Auth, route: Route, exchange: Exchange) => {
   )
 }
 
-const noRequest = CurrentRequest.defaultValue()
+/** It has every field, because a spread that adds one is far slower. */
+const noRequest = { ...CurrentRequest.defaultValue(), party: undefined }
 
 /** The calls that `effect` makes count against the shares of the request's party, up to the nodes (FA20). */
 export const asParty = <A, E, R>({ body: { party } }: Exchange, effect: Effect.Effect<A, E, R>) =>
