@@ -10,8 +10,8 @@ import type { Counts } from "./budgets.ts"
 import * as Counters from "./counters.ts"
 
 const inFlight = 16
-/** The first requests compile functions, fill caches and open sessions. */
-const warmUpWaves = 2
+/** The first requests compile functions and fill caches. After 66, mutations spread over the nodes (FN60). */
+const warmUpWaves = 5
 const countedWaves = 4
 
 const costs: Record<string, Counts> = {}
