@@ -9,16 +9,17 @@ import { Answer, app, Ask, Me, Stop } from "./answers.ts"
 const aborted = Latch.makeUnsafe()
 let breakOff: () => void
 
+const start = (body: ReadableStreamDefaultController) => {
+  body.enqueue(new TextEncoder().encode("It "))
+  breakOff = () => body.error(new Error("the connection broke"))
+}
+
 const model: typeof fetch = async (url, init) => {
   const { prefix, question } = JSON.parse(await new Request(url, init).text())
   if (question === "invalid") return new Response("", { status: 400 })
   if (question === "long") return new Response("x".repeat(100_000))
   if (prefix === "It ") return new Response("depends.")
   if (question === "endless") init!.signal!.addEventListener("abort", () => aborted.openUnsafe())
-  const start = (body: ReadableStreamDefaultController) => {
-    body.enqueue(new TextEncoder().encode("It "))
-    breakOff = () => body.error(new Error("the connection broke"))
-  }
   return new Response(new ReadableStream({ start }))
 }
 
