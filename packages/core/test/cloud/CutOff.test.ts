@@ -120,3 +120,20 @@ test(
   },
   { ports: [1, 2], limits: { nodeSubscriptionsMax: 4 } }
 )
+
+long(test)(
+  "[RL23] a node that has rested alone grows to three, which go on without it",
+  function* (cloud) {
+    yield* Effect.andThen(cloud.set("x", 1), Effect.sleep("5 seconds"))
+    const others = yield* Effect.forEach([2, 3], (port) =>
+      cloud.network.start(port, [1], { log: { tick: 100 } })
+    )
+    yield* Effect.forEach(others, (node) => until(node, ({ survives }) => survives === 1))
+    yield* cutOff(cloud, 1)
+    const items = (yield* connect([2, 3])).collection(Items)
+    yield* Effect.sleep("5 seconds")
+    assert.equal((yield* items.updateAll({ count: 1 }, { inc: { count: 1 } })).matched, 1)
+    yield* cutOff(cloud)
+  },
+  { ports: [1], tick: 100 }
+)
