@@ -317,8 +317,8 @@ export const UserOperation = Schema.Union([...singleOperations, Batch])
 /** @category models */
 export type UserOperation = typeof UserOperation.Type
 
-const userTags: ReadonlySet<string> = new Set(
-  UserOperation.members.map(({ fields }) => fields._tag.schema.literal)
+const userTags: ReadonlySet<string> = /* @__PURE__ */ new Set(
+  /* @__PURE__ */ UserOperation.members.map(({ fields }) => fields._tag.schema.literal)
 )
 
 /** Whether applications may send the operation. @category guards */

@@ -36,9 +36,9 @@ export interface Home {
 }
 
 /** `CloudNode.layer` provides it, beside the services in its type. */
-export const Home = Context.Service<Home & { readonly table: NodeTable["Service"] }>(
-  "@distri/core/cloud/Home"
-)
+export const Home = /* @__PURE__ */ Context.Service<
+  Home & { readonly table: NodeTable["Service"] }
+>("@distri/core/cloud/Home")
 
 export const layerHome = (home: Home) =>
   Layer.effect(

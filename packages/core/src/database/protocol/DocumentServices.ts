@@ -66,20 +66,22 @@ const ModifiedReply = Schema.Struct({ modified: Schema.Natural, version: LogInde
  * @category protocols
  * @since 0.1.0
  */
-export class CreateCollection extends Service.make("CreateCollection", {
-  ...writeOptions,
-  payload: CreateRequest,
-  success: VersionReply,
-  bytes: { decode: JsonApi.decodeCreate }
-}) {}
+export class CreateCollection
+  extends /* @__PURE__ */ Service.make("CreateCollection", {
+    ...writeOptions,
+    payload: CreateRequest,
+    success: VersionReply,
+    bytes: { decode: JsonApi.decodeCreate }
+  }) {}
 
 /** By name: data is the collection's name, bare or as JSON. @category protocols @since 0.1.0 */
-export class DeleteCollection extends Service.make("DeleteCollection", {
-  ...writeOptions,
-  payload: Schema.Struct({ collection: Schema.String }),
-  success: VersionReply,
-  bytes: { decode: JsonApi.decodeCollectionName }
-}) {}
+export class DeleteCollection
+  extends /* @__PURE__ */ Service.make("DeleteCollection", {
+    ...writeOptions,
+    payload: Schema.Struct({ collection: Schema.String }),
+    success: VersionReply,
+    bytes: { decode: JsonApi.decodeCollectionName }
+  }) {}
 
 /**
  * Adds a document, under a new ULID when it has no `_id`. By name: data is the document.
@@ -87,12 +89,13 @@ export class DeleteCollection extends Service.make("DeleteCollection", {
  * @category protocols
  * @since 0.1.0
  */
-export class AddDocument extends Service.make("AddDocument", {
-  ...writeOptions,
-  payload: packed(DocumentRequest),
-  success: IdReply,
-  bytes: { decode: JsonApi.decodeCollectionAnd("document") }
-}) {}
+export class AddDocument
+  extends /* @__PURE__ */ Service.make("AddDocument", {
+    ...writeOptions,
+    payload: packed(DocumentRequest),
+    success: IdReply,
+    bytes: { decode: JsonApi.decodeCollectionAnd("document") }
+  }) {}
 
 /**
  * Replaces the document of the same `_id`, or adds it. By name: data is the document.
@@ -100,12 +103,13 @@ export class AddDocument extends Service.make("AddDocument", {
  * @category protocols
  * @since 0.1.0
  */
-export class UpdateDocument extends Service.make("UpdateDocument", {
-  ...writeOptions,
-  payload: packed(DocumentRequest),
-  success: IdReply,
-  bytes: { decode: JsonApi.decodeCollectionAnd("document") }
-}) {}
+export class UpdateDocument
+  extends /* @__PURE__ */ Service.make("UpdateDocument", {
+    ...writeOptions,
+    payload: packed(DocumentRequest),
+    success: IdReply,
+    bytes: { decode: JsonApi.decodeCollectionAnd("document") }
+  }) {}
 
 /**
  * Deletes every match, up to `limit`; `{}` matches all. By name: data is the filter.
@@ -113,12 +117,13 @@ export class UpdateDocument extends Service.make("UpdateDocument", {
  * @category protocols
  * @since 0.1.0
  */
-export class DeleteDocument extends Service.make("DeleteDocument", {
-  ...writeOptions,
-  payload: packed(DeleteRequest),
-  success: ModifiedReply,
-  bytes: { decode: JsonApi.decodeCollectionAnd("filter") }
-}) {}
+export class DeleteDocument
+  extends /* @__PURE__ */ Service.make("DeleteDocument", {
+    ...writeOptions,
+    payload: packed(DeleteRequest),
+    success: ModifiedReply,
+    bytes: { decode: JsonApi.decodeCollectionAnd("filter") }
+  }) {}
 
 /** Opens a session of numbered writes. @category protocols @since 0.1.0 */
 export class OpenSession extends Service.make("OpenSession", {
