@@ -178,6 +178,16 @@ for (const [what, body] of [
     })
   )
 
+simulated("[WF92] a compensation that is added inside an activity is logged", () =>
+  Effect.gen(function* () {
+    const inside = Activity.make({ name: "outer", execute: Effect.asVoid(reserve("a", 0)) })
+    const { logs, outcome, run } = yield* start(Effect.all([step("plain"), inside, verdict]))
+    yield* run(decline)
+    yield* Effect.exit(outcome)
+    assert.include(logs.join(), `the activity "outer" has added a compensation`)
+  })
+)
+
 simulated("[WF92] a name that the compensations of a race share is logged", () =>
   Effect.gen(function* () {
     const body = Effect.andThen(race(reserve("a", 0), reserve("b", 500)), verdict)

@@ -27,6 +27,8 @@ export const parentKey = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey
 
 export const isClosed = (scope: Scope.Scope | undefined): boolean => scope?.state._tag === "Closed"
 
+export const hasFinalizers = (scope: Scope.Scope): boolean => scope.state._tag === "Open"
+
 /** Removes the finalizers of `scope`, and returns them in the order in which they were added. */
 export const takeFinalizers = (scope: Scope.Scope) => {
   const { state } = scope

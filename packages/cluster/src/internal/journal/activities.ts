@@ -15,7 +15,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { toJson } from "../collections.ts"
 import { IsBlock, IsInActivity } from "../currentRun.ts"
-import { sleepPrefix } from "../effectInternals.ts"
+import { hasFinalizers, sleepPrefix } from "../effectInternals.ts"
 import { hashOfWrites, shorten } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import type { Ownership } from "../runnerStorage.ts"
@@ -158,7 +158,10 @@ const perform = Effect.fnUntraced(function* (
     Context.add(IsInActivity, true),
     Context.add(MaxOpsBeforeYield, replay.opsBeforeYield)
   )
-  const result = yield* Workflow.intoResult(activity.execute).pipe(
+  const execution = Effect.tap(activity.execute, () =>
+    hasFinalizers(own.scope) ? warnOfFinalizer(replay, start.name) : Effect.void
+  )
+  const result = yield* Workflow.intoResult(execution).pipe(
     Effect.provideContext(context),
     Effect.onExit(() => Effect.sync(() => void (buffer.isOpen = false)))
   )
@@ -171,6 +174,18 @@ const perform = Effect.fnUntraced(function* (
   yield* Steps.record(store, replay, { ...start, exit, endedAt }, writes)
   return undefined
 })
+
+/** The definitions of workflows, since a finalizer may be intended, and each run would repeat the warning. */
+const warned = new WeakSet<object>()
+
+/** A replay does not enter a completed activity, and so cannot find what that has added (WF92). */
+const warnOfFinalizer = ({ definition, run }: Replay, name: string) => {
+  if (warned.has(definition)) return Effect.void
+  warned.add(definition)
+  return Effect.logWarning(
+    `in ${describe(run)}, the activity "${name}" has added a compensation or a finalizer, which does not run if a later step fails; wrap the activity with withCompensation in the body of the workflow instead`
+  )
+}
 
 /** A result that does not fit its schema, or is too large, becomes a defect, and its writes are dropped (WF6). */
 const serialize = (
