@@ -59,9 +59,9 @@ it.effect("[RL23] the only member rests until a write, and notices if that hangs
     assert.isDefined(rest.pollUnsafe())
     // A pause of the process is not held against the disk.
     skips(60_000)
-    assert.isUndefined(raftNode.diskProblem)
+    assert.equal(raftNode.diskProblem, undefined)
     for (let tick = 0; tick < 110; tick += 1) yield* passes(100)
-    assert.deepInclude(raftNode.diskProblem, { state: "blocked" })
+    assert.equal(raftNode.diskProblem?.state, "blocked")
   })
 )
 
