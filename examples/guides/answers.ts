@@ -6,7 +6,7 @@ import { FetchHttpClient, HttpBody, HttpClient } from "effect/http"
 
 export class Me extends User.make("Me", Schema.Struct({ id: Schema.String })) {}
 
-class Answers extends Collection.make("answers", {
+export class Answers extends Collection.make("answers", {
   document: Schema.Struct({
     _id: Schema.String,
     userId: Schema.String,
@@ -85,7 +85,11 @@ const complete = Effect.fn(function* (question: string, prefix: string) {
 })
 
 const streamAnswer = Effect.fn(function* (id: string) {
-  const { userId, question, text, status } = yield* read(db(Answers).getOrFail(id))
+  const { userId, question, text, status } = yield* checkpoint(function* () {
+    // An operator may retry a job that has failed.
+    yield* db(Answers).updateOne({ _id: id, status: "failed" }, { set: { status: "streaming" } })
+    return yield* db(Answers).getOrFail(id)
+  })
   if (status !== "streaming") return
   if (yield* read(hasQuota(userId))) {
     const tokens = yield* complete(question, text)
@@ -100,7 +104,14 @@ const streamAnswer = Effect.fn(function* (id: string) {
   })
 })
 
-const worker = Answering.consume((id) => asSystem(Effect.timeout(streamAnswer(id), "10 minutes")), {
+const attempt = (id: string) =>
+  asSystem(streamAnswer(id)).pipe(
+    // The answer has been deleted, so nothing is left to do.
+    Effect.catchTag("DocumentNotFound", () => Effect.void),
+    Effect.timeout("10 minutes")
+  )
+
+const worker = Answering.consume(attempt, {
   concurrency: 100,
   interruptible: true,
   onFailed: (_id) =>

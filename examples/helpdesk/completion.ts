@@ -19,8 +19,13 @@ export class Prompts extends Queue.make("prompts", Prompt) {}
 
 export const completion = Prompts.consume(
   function* ({ _id, orgId, body }) {
+    // An operator may retry a job that has failed.
     const save = (text: string, done: boolean) =>
-      checkpoint(db(Suggestions).update(_id, { set: { text, done } }).pipe(asDeskOf(orgId)))
+      checkpoint(
+        db(Suggestions)
+          .update(_id, { set: { text, done }, unset: ["failed"] })
+          .pipe(asDeskOf(orgId))
+      )
 
     const response = yield* HttpClient.post(yield* modelUrl, { body: HttpBody.text(body) })
     const { status, headers } = response
@@ -45,7 +50,7 @@ export const completion = Prompts.consume(
     interruptible: true,
     onFailed: ({ _id, orgId }) =>
       db(Suggestions)
-        .update(_id, { set: { done: true, failed: true } })
+        .updateOne({ _id }, { set: { done: true, failed: true } })
         .pipe(asDeskOf(orgId))
   }
 )

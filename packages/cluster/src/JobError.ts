@@ -1,6 +1,8 @@
 /** The errors by which the handler of a job or a cron run decides on its next attempt. */
 import * as Data from "effect/Data"
-import type * as Duration from "effect/Duration"
+import * as Duration from "effect/Duration"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 
 interface Reason {
   readonly message: string
@@ -13,14 +15,29 @@ interface Reason {
  *
  * @category errors
  */
-export class UnrecoverableError extends Data.TaggedError("UnrecoverableError")<Reason> {}
+export class UnrecoverableError extends Data.TaggedError("UnrecoverableError")<Reason> {
+  constructor(reason: Reason | string) {
+    super(typeof reason === "string" ? { message: reason } : reason)
+  }
+}
 
 /**
  * Fails this attempt, and delays the next one by `delay`, as for a `Retry-After` header. The attempt counts towards
- * `maxAttempts`. Unless `delay` is positive and finite, the usual schedule applies.
+ * `maxAttempts`. Unless `delay` is positive and finite, the usual schedule applies. A date, or a string without a
+ * unit, throws a `TypeError`.
  *
  * @category errors
  */
 export class RetryAfterError extends Data.TaggedError("RetryAfterError")<
   Reason & { readonly delay: Duration.Input }
-> {}
+> {
+  constructor(reason: Reason & { readonly delay: Duration.Input }) {
+    super(reason)
+    const { delay, message = reason } = reason
+    const lacksUnit = typeof delay === "string" && Option.isNone(Duration.fromInput(delay))
+    if (typeof reason === "string" || lacksUnit || Predicate.isDate(delay))
+      throw new TypeError(
+        `the RetryAfterError ${JSON.stringify(message)} has the delay ${JSON.stringify(delay)}; write { message, delay: "3 seconds" }, or give milliseconds, such as Number(header) * 1000`
+      )
+  }
+}

@@ -85,7 +85,8 @@ export interface ConsumeOptions {
 export interface FailureOptions<Value, Body> {
   /**
    * A transaction that commits once, together with the permanent failure of a job, also if crashes have used up the
-   * attempts. It uses `db` directly, and may offer jobs. It does not run for a withdrawn or cancelled job.
+   * attempts. It uses `db` directly, and may offer jobs. It does not run for a withdrawn or cancelled job. If an
+   * operator retries the job and it fails again, this commits again.
    */
   readonly onFailed?:
     | (Handler<[value: Value, info: FailedJobInfo], Body> & NoInfer<OnlyDb<NeedsOf<Body>>>)
@@ -104,7 +105,7 @@ export interface JobInfo {
 
 /** @category models */
 export interface FailedJobInfo extends JobInfo {
-  /** The error or defect of the last attempt. After a crash, an `Error` that says so. */
+  /** The error or defect of the last attempt, without the wrapper of `Effect.tryPromise`. After a crash, an `Error` that says so. */
   readonly error: unknown
 }
 

@@ -1,11 +1,12 @@
 /** Compensations that wait, start children, or fail. */
-import { Client, SteerRun } from "@distri/core"
+import { Client, ListRuns, SteerRun } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Effect, Layer, Schema } from "effect"
-import { Activity } from "effect/workflow"
+import { Cause, Effect, Layer, Redacted, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import {
   describeRun,
+  failureOf,
   Flow,
   makeCloud,
   nap,
@@ -137,5 +138,28 @@ simulated("[WF18] a run whose child has undone its steps is not retried", () =>
     yield* Effect.exit(run(Flow.execute(payload)))
     const { message } = yield* Effect.flip(run(Effect.flatMap(Flow.executionId(payload), retry)))
     assert.include(message, "has undone its steps")
+  })
+)
+
+simulated("[WF92] [WF93] the log names failed compensations, and an operator sees no secret", () =>
+  Effect.gen(function* () {
+    const { deploy, logs, run } = yield* makeCloud()
+    const Pay = Workflow.make("Pay", {
+      payload: { pin: Schema.Redacted(Schema.String) },
+      idempotencyKey: () => "one"
+    })
+    const text = `bad hunter2 Bearer ${"z".repeat(20)}`
+    const body = Effect.gen(function* () {
+      yield* Pay.withCompensation(step("book"), () => Effect.die(text))
+      yield* Pay.withCompensation(step("pay"), () => inStep(Effect.die(text)))
+      return yield* Effect.die(text)
+    })
+    yield* deploy(Pay.toLayer(() => body))
+    assert.include(yield* failureOf(run(Pay.execute({ pin: Redacted.make("hunter2") }))), text)
+    const detail = yield* run(describeRun("one", "Pay"))
+    const list = yield* run(Client.use(({ call }) => call(ListRuns, {})))
+    assert.include(detail.cause, "bad *** Bearer ***")
+    assert.notMatch(JSON.stringify([detail, list]), /hunter2|zzz/)
+    assert.include(logs.join(), `in the compensation "undo" and the compensation of "book"`)
   })
 )

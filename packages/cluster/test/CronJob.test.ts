@@ -4,7 +4,7 @@ import { Clock, Context, Cron, DateTime, Effect, Layer } from "effect"
 import { ClusterCron, Sharding } from "effect/cluster"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
-import { CronJob, transact } from "../src/index.ts"
+import { CronJob, RetryAfterError, transact, UnrecoverableError } from "../src/index.ts"
 import { MachineZone } from "../src/internal/messages/cronZone.ts"
 import { isScheduled } from "../src/internal/messages/cron.ts"
 import { eventually } from "./cloud.ts"
@@ -55,6 +55,21 @@ simulated("[WF37] a cron run that fails is repeated until the next time, and wri
     assert.deepEqual(attempts, [first, first, first, second])
     assert.deepEqual(yield* run(written), [first, `${first} again`, second, `${second} again`])
     assert.include(logs.at(-1), "a run of the cron job report is given up after attempt 3")
+  })
+)
+
+simulated("[WF87] the error of a cron run delays its next attempt, or gives it up", () =>
+  Effect.gen(function* () {
+    const { deploy, logs } = yield* makeCloud()
+    const times: Array<number> = []
+    const job = CronJob.make("report", "2 0 0 * * *", utc, function* () {
+      if (times.push(yield* Clock.currentTimeMillis) > 1)
+        return yield* new UnrecoverableError("no printer")
+      return yield* new RetryAfterError({ message: "busy", delay: "3 seconds" })
+    })
+    yield* deploy(job)
+    yield* eventually(Effect.void, () => logs.join().includes("is given up after attempt 2"))
+    assert.isAtLeast(times[1]! - times[0]!, 2900)
   })
 )
 

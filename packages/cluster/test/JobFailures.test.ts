@@ -1,11 +1,12 @@
 import { db } from "@distri/core"
-import { assert } from "@effect/vitest"
-import { Clock, Effect, Schema } from "effect"
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, Redacted, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { checkpoint, Queue, RetryAfterError, transact, UnrecoverableError } from "../src/index.ts"
+import { eventually } from "./cloud.ts"
 import { type Commit, intercept, noReply } from "./commits.ts"
-import { Mails, makeDiary, untilJobs } from "./jobs.ts"
+import { Mails, makeDiary, steer, untilJobs } from "./jobs.ts"
 import { makeCloud, Notes, written } from "./runners.ts"
 
 const fatal = new UnrecoverableError({ message: "no such address" })
@@ -91,3 +92,39 @@ simulated("[WF88] an onFailed that fails is logged, and one that withdraws frees
     assert.deepEqual(yield* run(written), ["first"])
   })
 )
+
+simulated("[WF88] onFailed gets what a promise has thrown, and runs again after a retry", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const send = Effect.tryPromise(() => Promise.reject(new UnrecoverableError("refused")))
+    yield* deploy(Mails.consume(() => send, { onFailed }))
+    const id = yield* run(Mails.offer("a"))
+    const [job] = yield* run(untilJobs("failed", 1))
+    assert.match(job!.cause!, /^handled by onFailed: UnrecoverableError: refused/)
+    yield* run(Effect.andThen(steer("retry", id), untilJobs("failed", 1)))
+    assert.deepEqual(yield* run(written), Array(2).fill("a 1 UnrecoverableError: refused"))
+  })
+)
+
+simulated("[WF93] the cause of a job has no secret, before and after its last attempt", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const Pins = Queue.make(Mails.queue, Schema.Redacted(Schema.String), { maxAttempts: 2 })
+    yield* deploy(
+      Pins.consume((pin) => Effect.fail(`bad ${Redacted.value(pin)} sk-${"a".repeat(20)}`))
+    )
+    yield* run(Pins.offer(Redacted.make("hunter2")))
+    for (const state of ["pending", "failed"] as const) {
+      const [job] = yield* run(eventually(untilJobs(state, 1), ([one]) => one!.cause !== undefined))
+      assert.include(job!.cause, "bad *** ***")
+    }
+  })
+)
+
+const busyFor = (delay: unknown) => () =>
+  new RetryAfterError({ message: "busy", delay: delay as 0 })
+
+it("[WF87] a delay without a unit is refused", () => {
+  assert.throws(busyFor("3"), /"busy" has the delay "3"; write/)
+  for (const delay of ["3 seconds", NaN, undefined]) assert.doesNotThrow(busyFor(delay))
+})

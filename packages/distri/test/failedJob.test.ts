@@ -1,4 +1,4 @@
-import { ClusterDistri, Queue } from "@distri/cluster"
+import { ClusterDistri, Queue, UnrecoverableError } from "@distri/cluster"
 import { CloudNode, type CloudNodeOptions, Mutation } from "@distri/core"
 import { Sim } from "@distri/simulation"
 import { assert, it } from "@effect/vitest"
@@ -14,17 +14,19 @@ const askProvider = async () => {
   if (status !== 200) throw new Error(`the provider has answered ${status}`)
 }
 
-const app = (options: CloudNodeOptions) =>
-  Letters.consume(() => Effect.tryPromise(askProvider)).pipe(
-    Layer.provide(ClusterDistri.layer()),
-    Layer.provideMerge(CloudNode.layer(RpcGroup.make(Send), options)),
-    Layer.provide(Send.toLayer(() => Effect.asVoid(Letters.offer("hello"))))
-  )
+const appOf =
+  (job: Effect.Effect<void, unknown>, onFailed?: () => Effect.Effect<void>) =>
+  (options: CloudNodeOptions) =>
+    Letters.consume(() => job, { onFailed }).pipe(
+      Layer.provide(ClusterDistri.layer()),
+      Layer.provideMerge(CloudNode.layer(RpcGroup.make(Send), options)),
+      Layer.provide(Send.toLayer(() => Effect.asVoid(Letters.offer("hello"))))
+    )
 
 it.effect("[SIM66] a check shows the cause of a failed job, and names the option fetch", () =>
   Effect.gen(function* () {
     const { message } = yield* Effect.flip(
-      Sim.check(app, {
+      Sim.check(appOf(Effect.tryPromise(askProvider)), {
         fetch: () => new Response(null, { status: 404 }),
         replay: { seed: 1, nodes: 1, steps: [{ call: "Send" }, { wait: "jobs" }] }
       })
@@ -32,4 +34,20 @@ it.effect("[SIM66] a check shows the cause of a failed job, and names the option
     assert.match(message, /^JobFailed: .*has answered 404\n +at askProvider .*option fetch/s)
     assert.notInclude(message, "node_modules")
   })
+)
+
+const refused = Effect.fail(new UnrecoverableError("refused"))
+
+it.effect.each([
+  ["passes a deliberate failure that is handled", refused, () => Effect.void, /^passed$/],
+  ["reports one that is not", refused, undefined, /^JobFailed: .*the option onFailed/s],
+  ["reports a failed onFailed", refused, () => Effect.die("typo"), /^JobFailed: onFailed.*typo/s],
+  ["reports a bug despite onFailed", Effect.die("bug"), () => Effect.void, /^JobFailed: .*bug/s]
+] as const)("[SIM30] a check %s", ([, job, onFailed, wanted]) =>
+  Sim.check(appOf(job, onFailed), {
+    replay: { seed: 1, nodes: 1, steps: [{ call: "Send" }, { wait: "jobs" }] }
+  }).pipe(
+    Effect.match({ onSuccess: () => "passed", onFailure: ({ message }) => message }),
+    Effect.map((text) => assert.match(text, wanted))
+  )
 )

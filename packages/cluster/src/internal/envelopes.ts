@@ -1,4 +1,5 @@
 /** The hashes, names and texts by which work is stored and shown. */
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
 import { toWellFormed } from "@distri/store/value/Text"
@@ -58,11 +59,11 @@ export const hashOfWrites = (operations: ReadonlyArray<unknown>): string =>
 
 export const asText = (value: unknown): string => shorten(JSON.stringify(value) ?? "null")
 
-/** A program may throw anything, also what throws when it is read. */
-export const textOfCause = (cause: Cause.Cause<unknown>): string =>
+/** Without the secrets of `payload` (WF93). A program may throw anything, also what throws when it is read. */
+export const textOfCause = (cause: Cause.Cause<unknown>, payload: unknown): string =>
   shorten(
     Result.getOrElse(
-      Result.try(() => Cause.pretty(cause)),
+      Result.try(() => maskFor(payload)(Cause.pretty(cause))),
       () => "it has failed with a value that cannot be printed"
     )
   )

@@ -16,9 +16,13 @@ const withCauses = (error: unknown, depth = 0): ReadonlyArray<object> =>
     ? [error, ...withCauses(error["cause"], depth + 1)]
     : []
 
+const errorOf = (reason: Cause.Reason<unknown>) => Cause.squash(Cause.fromReasons([reason]))
+
+const isTooLarge = (error: object) => error instanceof MessageTooLarge || isOversized(error)
+
 const wishOf = (error: object): "never" | number | undefined => {
-  if (error instanceof UnrecoverableError || error instanceof MessageTooLarge) return "never"
-  if (!(error instanceof RetryAfterError)) return isOversized(error) ? "never" : undefined
+  if (error instanceof UnrecoverableError || isTooLarge(error)) return "never"
+  if (!(error instanceof RetryAfterError)) return undefined
   const ms = Duration.toMillis(Option.getOrElse(Duration.fromInput(error.delay), () => 0))
   return ms > 0 && ms <= Duration.toMillis(delayMax) ? ms : undefined
 }
@@ -28,8 +32,35 @@ export const retryOf = ({ reasons }: Cause.Cause<unknown>): "never" | number | u
   Result.getOrUndefined(
     Result.try(() =>
       reasons
-        .flatMap((reason) => withCauses(Cause.squash(Cause.fromReasons([reason]))))
+        .flatMap((reason) => withCauses(errorOf(reason)))
         .map(wishOf)
         .find(Predicate.isNotUndefined)
     )
+  )
+
+/** Whether the handler has chosen to fail permanently, and nothing else has gone wrong. */
+export const isDeliberate = ({ reasons }: Cause.Cause<unknown>): boolean =>
+  Result.getOrElse(
+    Result.try(() =>
+      reasons.every((reason) => {
+        if (reason._tag === "Interrupt") return true
+        const errors = withCauses(errorOf(reason))
+        return errors.some((each) => each instanceof UnrecoverableError) && !errors.some(isTooLarge)
+      })
+    ),
+    () => false
+  )
+
+const unwrap = (reason: Cause.Reason<unknown>) => {
+  const error = errorOf(reason)
+  return Cause.isUnknownError(error) && error.cause instanceof Error
+    ? Cause.makeFailReason(error.cause).annotate(Cause.reasonAnnotations(reason))
+    : reason
+}
+
+/** `Effect.try` and `Effect.tryPromise` wrap a thrown error in one that says nothing. */
+export const unwrapped = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> =>
+  Result.getOrElse(
+    Result.try(() => Cause.fromReasons(cause.reasons.map(unwrap))),
+    () => cause
   )

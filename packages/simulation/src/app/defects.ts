@@ -56,8 +56,12 @@ const makeJobJudge = () => {
   return (line: string, cause: Cause.Cause<unknown>): Violation | undefined => {
     const [, failed] = /^attempt \d+ of (the job .* of the queue .*) has failed$/s.exec(line) ?? []
     if (failed !== undefined) return void causes.set(failed, cause)
-    const [, job = "", id, queue] =
-      /^(the job "(.*?)" of the queue (.*?)) is given up /s.exec(line) ?? []
+    const [, tag] = /^onFailed of the job .*? and retry the job: ([A-Z]\w*)/s.exec(line) ?? []
+    if (tag !== undefined && !isOfTheCloud(tag))
+      return new Violation({ rule: "JobFailed", subject: "", detail: line })
+    const [, job = "", id, queue, how] =
+      /^(the job "(.*?)" of the queue (.*?)) is given up ([^:]*)/s.exec(line) ?? []
+    if (how?.includes("is left to onFailed")) return undefined
     const last = causes.get(job)
     if (last === undefined || isOfTheCloud(Object(Cause.squash(last))._tag)) return undefined
     const text = describeCause(last)
@@ -66,7 +70,9 @@ const makeJobJudge = () => {
       text.replaceAll(/^\s+at .*/gm, "")
     )
       ? "It seems to need an answer from outside, which in a check comes only from the option fetch. Let that answer as the real server does."
-      : "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
+      : text.includes("UnrecoverableError")
+        ? "If this failure is intended, handle it with the option onFailed of consume."
+        : "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
     const detail = `a job of the queue ${queue}, id ${id}, has failed for good: ${text}\n${cure}`
     return new Violation({ rule: "JobFailed", subject: "", detail })
   }

@@ -274,7 +274,8 @@ const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
     "is refused",
     "No retry can mend that."
   )
-  return [...problems, ...failed, ...retried.filter(({ cause }) => cause?.includes("asSystem("))]
+  const unhandled = failed.filter(({ cause }) => !cause?.startsWith("handled by onFailed: "))
+  return [...problems, ...unhandled, ...retried.filter(({ cause }) => cause?.includes("asSystem("))]
 })
 
 const listJobs = Effect.fnUntraced(function* (ask: Ask, state: JobState) {

@@ -7,6 +7,7 @@
 import { Database } from "@distri/core/database/node/Database"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
@@ -30,7 +31,7 @@ import {
 import { dateOf, messageOf, shorten, textOfCause } from "../envelopes.ts"
 import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
-import { retryOf } from "../retries.ts"
+import { isDeliberate, retryOf, unwrapped } from "../retries.ts"
 import { monotonicMs } from "../runnerStorage.ts"
 import type { ClaimedJob, Consumer } from "./currentJob.ts"
 import { followJobs } from "./jobChanges.ts"
@@ -68,7 +69,7 @@ const whyUnreadable = (cause: Cause.Cause<unknown>) => {
 /** The update that records how an attempt ended, unless the job is given up. An interrupted attempt does not count. */
 const outcomeUpdate = Effect.fnUntraced(function* (
   exit: Exit.Exit<unknown, unknown>,
-  job: Job,
+  { decoded, job }: Held,
   options: TakeOptions
 ): Effect.fn.Return<Operators | undefined> {
   const { attempts, waits = 0 } = job
@@ -87,7 +88,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   if (Cause.hasInterruptsOnly(exit.cause)) return notAttempted
   const unreadable = whyUnreadable(exit.cause)
   if (unreadable !== undefined) {
-    const cause = shorten(unreadable)
+    const cause = shorten(maskFor(decoded.value)(unreadable))
     if (job.cause !== cause)
       yield* Effect.logWarning(
         `the job ${JSON.stringify(id)} of the queue ${options.name} waits for a worker that can read it: ${cause}`
@@ -98,7 +99,8 @@ const outcomeUpdate = Effect.fnUntraced(function* (
   const retry = retryOf(exit.cause)
   if (attempts >= options.maxAttempts || retry === "never") return undefined
   const delay = retry ?? (yield* options.retryDelay(attempts))
-  return { set: { cause: textOfCause(exit.cause) }, unset: ["waits"], ...dueIn(delay) }
+  const cause = textOfCause(unwrapped(exit.cause), decoded.value)
+  return { set: { cause }, unset: ["waits"], ...dueIn(delay) }
 })
 
 /** The job has just been claimed, so its last delivery is this one. */
@@ -183,7 +185,7 @@ const giveUp = Effect.fnUntraced(function* (
   failure?: Cause.Cause<unknown>
 ) {
   const { name, onFailed } = options
-  const cause = failure ? textOfCause(failure) : refusalOf(job, options)!
+  const cause = failure ? textOfCause(failure, job.decoded.value) : refusalOf(job, options)!
   const andKey = job.key === undefined ? "" : ", and later jobs with its key wait for it"
   const { element: payload, id } = itemOf(job)
   const what = `the job ${JSON.stringify(id)} of the queue ${name}`
@@ -192,7 +194,10 @@ const giveUp = Effect.fnUntraced(function* (
     Effect.logError(
       keepDefect(line, { cause: Cause.empty, service: name, payload: [job.decoded.value, payload] })
     )
-  yield* log(`${what} is given up until an operator retries it${andKey}: ${cause}`)
+  // A check reads this from the log line and from the stored cause (SIM30).
+  const isHandled = onFailed !== undefined && failure !== undefined && isDeliberate(failure)
+  const andHandler = isHandled ? ", and is left to onFailed" : ""
+  yield* log(`${what} is given up until an operator retries it${andHandler}${andKey}: ${cause}`)
   const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
   // Once a job has ended, `at` is its end time, by which it is deleted.
   const failed = (text: string) => ({
@@ -210,11 +215,14 @@ const giveUp = Effect.fnUntraced(function* (
   if (historyOf(job).strikes >= strikesMax) return yield* skip("its process has ended each time")
   if (!failure) yield* Effect.ignore(update(job, { inc: { strikes: 1 } }))
   const error = failure ? Cause.squash(failure) : new Error(cause)
-  const ending = updateOf(job, withRelease(failed(cause)))
+  const ending = updateOf(
+    job,
+    withRelease(failed(isHandled ? `handled by onFailed: ${cause}` : cause))
+  )
   // A worker that stops here leaves the job claimed, so the next one gets here too.
   yield* Effect.interruptible(
     Effect.catchCause(onFailed({ ...job, attempts }, error, ending), (own) =>
-      skip(textOfCause(own))
+      skip(textOfCause(own, job.decoded.value))
     )
   )
 })
@@ -358,10 +366,10 @@ export const makeClaims = Effect.fnUntraced(function* (
     drop(held)
     // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
     if (held.lost.isOpen()) return
-    const failure = exit._tag === "Failure" ? exit.cause : undefined
+    const failure = exit._tag === "Failure" ? unwrapped(exit.cause) : undefined
     if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
     if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
-    const outcome = yield* outcomeUpdate(exit, job, options)
+    const outcome = yield* outcomeUpdate(exit, held, options)
     if (outcome === undefined) return yield* fail(held, options, failure)
     const next = !failure && job.key !== undefined ? [passOn(job.key)] : []
     yield* release(job, outcome, ...next)

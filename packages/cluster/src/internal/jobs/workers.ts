@@ -54,6 +54,7 @@ export const startWorkers = Effect.fnUntraced(function* (
     info: JobInfo
   ) {
     const [job, error] = [yield* CurrentJob, Cause.squash(given)]
+    if (job) job.decoded.value = value
     if (error instanceof ResultUnreadable || (job && node && (yield* wasStopped(node, job, error))))
       return yield* Effect.failCause(given)
     // A worker that is stopped does not get here. An interrupted attempt would be repeated at once, without end.
@@ -61,7 +62,6 @@ export const startWorkers = Effect.fnUntraced(function* (
       ? Cause.die(new Error(`${who} has interrupted itself`))
       : given
     const text = `attempt ${info.attempts} of the job ${JSON.stringify(info.id)} of the queue ${definition.name} has failed`
-    if (job) job.decoded.value = value
     keepDefect(text, { cause, service: definition.name, payload: value })
     return yield* Effect.andThen(Effect.logWarning(text, cause), Effect.failCause(cause))
   })
@@ -126,6 +126,7 @@ const commitWith =
     const body = Effect.gen(function* () {
       yield* Effect.orDie(writeAll(yield* DbWrite, [ending]))
       const value = yield* Schema.decodeUnknownEffect(exactJson(definition.schema))(element)
+      job.decoded.value = value
       yield* attemptOf(whoOf(definition), () => onFailed(value, info), id)
     }) as Effect.Effect<void, unknown>
     const fence = { ...fenceOfJob(node, job), writesOf: () => Effect.succeed([]) }

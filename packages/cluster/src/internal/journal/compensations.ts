@@ -45,6 +45,8 @@ export class Compensations {
   lastResult = ""
   /** Those whose failure is not that of a stored step. */
   readonly failed: Array<{ readonly after: string; readonly cause: Cause.Cause<unknown> }> = []
+  /** For the others: the name of that step. */
+  readonly failedSteps: Array<string> = []
   readonly #scope: Scope.Scope
   #own: ReadonlyArray<Group> = []
   readonly #recalled: Array<Group> = []

@@ -176,7 +176,8 @@ const watched =
         if (Cause.hasInterrupts(cause)) instance.suspended ||= missed.size > 0
         const last = steps.get(compensations.lastResult)
         const isStored = last?.kind === "compensation" && Store.isFailure(last)
-        if (Exit.isFailure(exit) && !isStored)
+        if (isStored) compensations.failedSteps.push(last.name)
+        else if (Exit.isFailure(exit))
           compensations.failed.push({ after: compensation.after, cause })
       })
     )

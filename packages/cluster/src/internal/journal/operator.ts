@@ -11,6 +11,7 @@ import { fromLocalReplica } from "../collections.ts"
 import { dateOf, entityOfRun } from "../envelopes.ts"
 import { defaultLimit, notFound } from "../operator/parts.ts"
 import { type Count, makeCounts, oldestOpenMsOf } from "./census.ts"
+import type { Definition } from "./replay.ts"
 import type { Retention } from "./retention.ts"
 import { describeRun, showRun } from "./showRuns.ts"
 import { expand, storedStatesOf } from "./shrunk.ts"
@@ -50,13 +51,13 @@ export type Operator = Effect.Success<ReturnType<typeof make>>
 export const make = Effect.fnUntraced(function* (
   store: Store.Store,
   retention: Retention,
-  registered: () => ReadonlyArray<string>
+  registered: ReadonlyMap<string, Definition>
 ) {
   const { documents } = yield* Database
   const steering = yield* SteerRuns.make(store, retention)
   const census = Effect.map(yield* makeCounts, (counts) => ({
     counts,
-    names: [...new Set([...registered(), ...counts.map(({ workflow }) => workflow)])]
+    names: [...new Set([...registered.keys(), ...counts.map(({ workflow }) => workflow)])]
   }))
 
   const summarizeOne = Effect.fnUntraced(function* (name: string, counts: ReadonlyArray<Count>) {
@@ -92,7 +93,9 @@ export const make = Effect.fnUntraced(function* (
       (startedAfter ?? startedBefore) === undefined
         ? Num.sumAll(workflows.flatMap((name) => states.map((each) => totalOf(counts, name, each))))
         : yield* documents.count(Store.runs, { ...filter, startedAt }, fromLocalReplica)
-    const runs = yield* Effect.forEach(found, (run) => showRun(store, run))
+    const runs = yield* Effect.forEach(found, (run) =>
+      showRun(store, run, registered.get(run.workflow))
+    )
     return { runs, total, ...(next !== undefined && { next }) }
   })
 
@@ -102,7 +105,9 @@ export const make = Effect.fnUntraced(function* (
     ),
     list,
     describe: (reference: Reference) =>
-      Effect.flatMap(find(reference), ({ document }) => describeRun(store, document)),
+      Effect.flatMap(find(reference), ({ document }) =>
+        describeRun(store, document, registered.get(document.workflow))
+      ),
     steer: Effect.fnUntraced(function* ({ action, ...reference }: Rpc.Payload<typeof SteerRun>) {
       yield* steering[action](yield* find(reference))
     })

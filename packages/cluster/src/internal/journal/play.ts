@@ -1,5 +1,6 @@
 /** Takes a replay from its claim to its last write: loads the journal, runs the body, and stores the outcome. */
 import { keepDefect } from "@distri/core/rpc/FailureSink"
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -79,12 +80,12 @@ const serialize = ({ definition, run }: Replay, result: Result) => {
 
 /** A compensation that fails outside its steps gets an entry, so that an operator sees it and can retry it (WF18). */
 const failedCompensationsOf = (
-  { compensations, run, steps }: Replay,
+  { compensations, payload, run, steps }: Replay,
   from: number,
   nowMs: number
 ) =>
   compensations.failed.slice(0, failedCompensationsMax).map(({ after, cause }, at): Store.Step => {
-    const defect = textOfCause(cause)
+    const defect = textOfCause(cause, payload)
     return {
       _id: Store.stepId(run._id, "x", `compensation ${at}`),
       kind: "compensation",
@@ -96,11 +97,22 @@ const failedCompensationsOf = (
     }
   })
 
+/** The first few compensations that have failed, for the log. */
+const namesOfFailed = ({ compensations: { failed, failedSteps }, run, steps }: Replay) =>
+  [
+    ...failedSteps.map((name) => `the compensation "${name}"`),
+    ...failed.map(({ after }) => `the compensation of "${steps.get(after)?.name ?? run.workflow}"`)
+  ]
+    .slice(0, 5)
+    .join(" and ")
+
 const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result: Result) {
   const { json, text } = yield* serialize(replay, result)
   const { cause, isDefect, state } = outcomeOfResult(json)
   const { entries, fields } = Store.placeText(replay.run._id, "result", text)
-  const set = { ...fields, state, claim: null, ...(cause !== undefined && { cause }) }
+  // The program reads the result. The cause is for the operator, and outlasts the payload.
+  const shown = cause !== undefined && { cause: shorten(maskFor(replay.payload)(cause)) }
+  const set = { ...fields, state, claim: null, ...shown }
   const texts = entries.map((each) => Store.putStep(each))
 
   const suspend = (nowMs: number) =>
@@ -122,17 +134,15 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
     const { run } = replay
     const nowMs = yield* Clock.currentTimeMillis
     const written = yield* Effect.result(state === "suspended" ? suspend(nowMs) : end(nowMs))
-    // A signal or a new parent refuses the write, and `replay.run` has it by then.
-    if (written._tag === "Success" && isDefect)
-      yield* Effect.logError(kept(replay, `has failed with a defect: ${cause}`, causeOf(result)))
-    else if (
-      written._tag === "Success" &&
-      state !== "suspended" &&
-      replay.compensations.failed.length > 0
-    )
+    const failed = namesOfFailed(replay)
+    if (written._tag === "Success" && isDefect) {
+      const what = `has failed with a defect${failed && ` in ${failed}`}: ${cause}`
+      yield* Effect.logError(kept(replay, what, causeOf(result)))
+    } else if (written._tag === "Success" && state !== "suspended" && failed !== "")
       yield* Effect.logError(
-        `a compensation of ${describe(run)} has not completed; see "distri workflows show"`
+        `${describe(run)} has not completed ${failed}; see "distri workflows show"`
       )
+    // A signal or a new parent refuses the write, and `replay.run` has it by then.
     if (written._tag === "Success" || !replay.holdsClaim) return
     if (replay.run !== run) continue
     yield* Effect.logError(`${describe(run)} cannot store its outcome: ${written.failure.message}`)

@@ -58,7 +58,7 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, options: Op
     commit,
     version,
     awaitRun: watchers.awaitRun,
-    names: () => [...definitions.all.keys()],
+    definitions: definitions.all,
     /** The claim with which this node starts a run, or null if it leaves the run to the owner of its shard. */
     claimFor: (name: string) =>
       definitions.all.has(name) && active.size < startedHereMax && !trials.onlyEntities()

@@ -1,12 +1,15 @@
 /** Turns a run and its journal into what an operator sees. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as Effect from "effect/Effect"
 import { retryPrefix, sleepPrefix } from "../effectInternals.ts"
 import { asText, dateOf } from "../envelopes.ts"
 import { endOfTime } from "../sweep.ts"
 import { type Exit, type Outcome, outcomeOfExit } from "./outcomes.ts"
+import type { Definition } from "./replay.ts"
 import type * as Store from "./store.ts"
+import { codecsOf } from "./values.ts"
 
 type Run = Store.Run
 
@@ -16,7 +19,23 @@ export const stepsMax = 1000
 export const isStep = (step: Store.Step): step is Store.Step & Pick<Work.Step, "kind"> =>
   step.kind !== "text" && step.kind !== "job" && !step.name.startsWith(retryPrefix)
 
-export const showRun = Effect.fnUntraced(function* (store: Store.Store, run: Run) {
+type Texts = Partial<Pick<Work.RunDetail, "cause" | "payload" | "result" | "steps">>
+
+/** The journal stays exact, since the program reads it back (WF93). */
+const masked = <A extends Texts>(shown: A, mask: (text: string) => string): A => ({
+  ...shown,
+  ...(shown.cause && { cause: mask(shown.cause) }),
+  ...(shown.payload && { payload: mask(shown.payload) }),
+  ...(shown.result && { result: mask(shown.result) }),
+  ...(shown.steps && { steps: shown.steps.map((step) => masked(step, mask)) })
+})
+
+/** Only the schema of the workflow tells which values are `Redacted`. */
+const readRun = Effect.fnUntraced(function* (
+  store: Store.Store,
+  run: Run,
+  definition?: Definition
+) {
   const payload = run.isShrunk ? undefined : yield* store.textOf(run, "payload")
   const shown: Work.Run = {
     workflow: run.workflow,
@@ -29,8 +48,15 @@ export const showRun = Effect.fnUntraced(function* (store: Store.Store, run: Run
     ...(run.isDefect === true && { isDefect: true }),
     ...(run.isShrunk && { isShrunk: true })
   }
-  return shown
+  const decoded =
+    definition && payload
+      ? yield* Effect.exit(codecsOf(definition.workflow).payload.parse(payload))
+      : undefined
+  return { shown, mask: maskFor(decoded?._tag === "Success" ? decoded.value : undefined) }
 })
+
+export const showRun = (store: Store.Store, run: Run, definition?: Definition) =>
+  Effect.map(readRun(store, run, definition), ({ mask, shown }) => masked(shown, mask))
 
 /** How a step stands, and when it has ended or will. `child`: the run that it has started. */
 const progressOf = (
@@ -85,7 +111,11 @@ export const awaitedBy = ({ awaits = [] }: Pick<Run, "awaits">, sinceMs: number)
       startedAt: dateOf(sinceMs)
     }))
 
-export const describeRun = Effect.fnUntraced(function* (store: Store.Store, run: Run) {
+export const describeRun = Effect.fnUntraced(function* (
+  store: Store.Store,
+  run: Run,
+  definition?: Definition
+) {
   const journal = (yield* store.journalOf(run._id)).toSorted(
     (one, other) => one.document.from - other.document.from || one.rev - other.rev
   )
@@ -95,11 +125,12 @@ export const describeRun = Effect.fnUntraced(function* (store: Store.Store, run:
   const steps = [...stored.flat(), ...awaitedBy(run, run.now)]
   const text = run.state === "completed" ? yield* store.textOf(run, "result") : undefined
   const result = text && outcomeOfExit((JsonMarks.parse(text) as { exit: Exit }).exit)
+  const { mask, shown } = yield* readRun(store, run, definition)
   const detail: Work.RunDetail = {
-    ...(yield* showRun(store, run)),
+    ...shown,
     ...(result && { result: asText(result.value) }),
     steps: steps.slice(-stepsMax),
     stepCount: steps.length
   }
-  return detail
+  return masked(detail, mask)
 })

@@ -2,6 +2,7 @@
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListJobs, SteerJobs } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
+import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -55,7 +56,8 @@ const jobOf = (queue: string, job: Job): Work.Job => {
     payload,
     attempts,
     at,
-    ...(cause !== undefined && { cause })
+    // An earlier release has stored it unmasked.
+    ...(cause !== undefined && { cause: maskFor()(cause) })
   }
 }
 

@@ -14,17 +14,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import { CurrentLogAnnotations } from "effect/References"
-import * as Result from "effect/Result"
 import type * as Rpc from "effect/rpc/Rpc"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { RestartsOften } from "../../../RestartsOften.ts"
-import {
-  FailureSink,
-  sinkIn,
-  type Subject,
-  subjectOf,
-  subjectOn
-} from "../../../rpc/FailureSink.ts"
+import { FailureSink, sinkIn, subjectOf, subjectOn } from "../../../rpc/FailureSink.ts"
 import { taskIn } from "../../../rpc/internal/task.ts"
 import { CurrentRequest } from "../../../rpc/RequestContext.ts"
 import { auditAnnotation } from "../../audit.ts"
@@ -64,7 +57,7 @@ export const make = (node: string, context: Context.Context<never>) => {
   const keeper: Keeper = {
     defect: (line, defect) => {
       if (expected.size >= 64) expected.delete(expected.keys().next().value)
-      if (line.length < 8000) expected.set(line, secretsOf(defect))
+      if (line.length < 8000) expected.set(line, secretsIn(defect.payload))
       keep(() => describeDefect(line, defect))
     },
     refusal: (error, subject) => keep(() => describeRefusal(error, subject)),
@@ -72,7 +65,7 @@ export const make = (node: string, context: Context.Context<never>) => {
       if (!expected.delete([options.message].flat()[0])) keep(() => describeLine(options))
     },
     secretsOf: ({ fiber, message }) =>
-      expected.get([message].flat()[0]) ?? secretsOf(subjectIn(fiber)),
+      expected.get([message].flat()[0]) ?? secretsIn(subjectIn(fiber).payload),
     attach: (other) => {
       guardLoggers(other, logger)
       return Context.add(other, FailureSink, keeper)
@@ -88,13 +81,6 @@ export const make = (node: string, context: Context.Context<never>) => {
 const subjectIn = (fiber: Logger.Options<unknown>["fiber"]) =>
   subjectOn(Context.getOrUndefined(fiber.context, DbRead)) ??
   subjectOf(fiber.getRef(CurrentRequest))
-
-/** A getter of the payload may throw. */
-const secretsOf = ({ payload }: Subject) =>
-  Result.getOrElse(
-    Result.try(() => secretsIn(payload)),
-    () => []
-  )
 
 const handlerOf = (failures: FailureLog) => {
   const handler = ({ after, limit = Infinity, ...filter }: Rpc.Payload<typeof ListFailures>) =>

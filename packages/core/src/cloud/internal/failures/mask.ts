@@ -45,9 +45,12 @@ export const valuesIn = (sources: ReadonlyArray<unknown>): ReadonlyArray<string>
   return [...values]
 }
 
-/** Those of `valuesIn` that are in a `Redacted`. */
+/** Those of `valuesIn` that are in a `Redacted`. A getter of the payload may throw. */
 export const secretsIn = (payload: unknown): ReadonlyArray<string> =>
-  valuesIn(partsOf([payload]).filter(Redacted.isRedacted))
+  Result.getOrElse(
+    Result.try(() => valuesIn(partsOf([payload]).filter(Redacted.isRedacted))),
+    () => []
+  )
 
 /** Marks first and replaces afterwards, because a value may overlap another, or be the name before a secret. */
 const without = (text: string, patterns: ReadonlyArray<RegExp>, values: ReadonlyArray<string>) => {

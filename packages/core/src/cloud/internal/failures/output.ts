@@ -9,7 +9,7 @@ import * as Context from "effect/Context"
 import * as Logger from "effect/Logger"
 import { replaceLoggers } from "../../../effectInternals.ts"
 import { sinkIn } from "../../../rpc/FailureSink.ts"
-import { maskCredentials, maskValues } from "./mask.ts"
+import { maskCredentials, maskValues, secretsIn } from "./mask.ts"
 import { type Edit, rewrite, rewriteCause } from "./rewrite.ts"
 
 type Line = Logger.Options<unknown>
@@ -29,6 +29,12 @@ export const maskCause = (
   cause: Cause.Cause<unknown>,
   secrets: ReadonlyArray<string>
 ): Cause.Cause<unknown> => rewriteCause(cause, (text) => maskValues(text, secrets))
+
+/** Masks a text about the work with this decoded payload, as a log line of that work is masked. */
+export const maskFor = (payload?: unknown): ((text: string) => string) => {
+  const secrets = secretsIn(payload)
+  return (text) => maskCredentials(text, secrets)
+}
 
 const rewriteParts = (message: unknown, edit: Edit) =>
   Array.isArray(message) ? message.map((part) => rewrite(part, edit)) : rewrite(message, edit)
