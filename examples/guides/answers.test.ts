@@ -63,7 +63,9 @@ it.live(
     }).pipe(
       Me.as({ id: "ada" }),
       // The test is the operator too.
-      Effect.provide(TestCloud.layer((options) => app.node({ ...options, database: () => true }))),
+      Effect.provide(
+        TestCloud.layer((options) => app.node({ ...options, database: () => undefined }))
+      ),
       Effect.provideService(FetchHttpClient.Fetch, model)
     ),
   60_000
