@@ -45,6 +45,7 @@ it("the reference lists the errors that are exported", () => {
     /class (\w+) extends Schema\.Class<\s*\1,\s*Schema\.TaggedStruct/g
   )
   exported.add("AddAllFailed") // it has a type parameter, and so no schema
+  exported.add("UnrecoverableError").add("RetryAfterError") // they never cross the wire
   const listed = namesIn(read("docs/reference/errors.md")).map((name) => name.split(".").at(-1))
   assert.sameMembers([...new Set(listed)], [...exported])
 })

@@ -62,7 +62,7 @@ export interface CallId {
   /** Where its outcome is stored: under `key`, or in the slot that a generated key names. */
   readonly place: Pick<Mutation, "key" | "seq" | "fingerprint">
   /** The last result of `KeyedOutcomes.macOf`, which a limit and the commit both need. */
-  mac?: { readonly secret: Secret; readonly text: string } | undefined
+  mac?: { readonly secret: Secret; readonly text: string }
 }
 
 /** Of the 128 bytes of a key, the rest is for its number in the chain of `legacy/scratchOutcomes.ts`. */
@@ -97,7 +97,7 @@ export const callIdOf = (
           seq: inSlot.seq,
           fingerprint: Fingerprint.of(`${fingerprint} ${text}`)
         }
-  return { service: service._tag, keyring, key, fingerprint, marks, place, mac: undefined }
+  return { service: service._tag, keyring, key, fingerprint, marks, place }
 }
 
 interface Noted {
