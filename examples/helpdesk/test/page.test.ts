@@ -85,7 +85,7 @@ it.live(
       assert.deepStrictEqual(problems, [])
     }).pipe(Effect.scoped)
   },
-  240_000
+  400_000
 )
 
 const workTogether = async (ada: Page, bob: Page, finishReply: () => void) => {

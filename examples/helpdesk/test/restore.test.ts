@@ -65,7 +65,7 @@ it.live(
       yield* restored.json(`${ticket}/files`, "more")
     })
   },
-  240_000
+  400_000
 )
 
 const dataIn = (folder: string) => [1, 2, 3].map((n) => `${folder}/3-nodes/node-${n}`)

@@ -21,4 +21,4 @@ it("[AP3] the compiler reports each slip in one line, at its option", () => {
     assert.include(errors[index], text)
     assert.isBelow(errors[index]!.length, 450)
   }
-}, 120_000)
+})

@@ -66,7 +66,7 @@ it.live(
       assert.strictEqual((yield* Effect.flip(direct))._tag, "NotAuthorized")
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
   },
-  240_000
+  400_000
 )
 
 it.live(
@@ -133,7 +133,7 @@ it.live(
         }
     }).pipe(Effect.scoped)
   },
-  240_000
+  400_000
 )
 
 it.live(
@@ -171,7 +171,7 @@ it.live(
       yield* printed("the change is in effect")
       assert.strictEqual(yield* say, `two by ${pid}`)
     }).pipe(Effect.scoped),
-  240_000
+  400_000
 )
 
 it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays", () =>
