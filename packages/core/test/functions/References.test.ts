@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, Stream } from "effect"
 import { long } from "../../../harness/tags.ts"
+import { DbRead } from "../../src/functions/DbRead.ts"
 import { References } from "../../src/database/node/internal/references.ts"
 import { Collection, db } from "../../src/index.ts"
 import { bodyOf, type Cloud, look, Look } from "./mutations.ts"
@@ -117,6 +118,19 @@ for (const [what, read] of Object.entries<Effect.Effect<unknown, never, any>>({
     yield* run(cloud, Effect.all([read, comments.add({ _id: "new", ticket: "ta" }), between]))
     assert.equal(yield* storedIds(cloud, "comments"), "cb")
   })
+
+test("[FN20] a handler cannot change a reference through what DbRead returns", function* (cloud) {
+  yield* fill(cloud)
+  const change = Effect.gen(function* () {
+    const { find, get } = yield* DbRead
+    const found = yield* find(Tickets, { collection: "tickets", filter: { org: "a" } })
+    for (const stored of [...found, yield* get(Tickets, "ta")])
+      Object.assign(stored!.document, { org: "b" })
+  })
+  assert.equal(yield* run(cloud, change), "done")
+  const { document } = Option.getOrThrow<any>(yield* cloud.client.documents.get("tickets", "ta"))
+  assert.equal(document.org, "a")
+})
 
 test("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
   yield* fill(cloud)
