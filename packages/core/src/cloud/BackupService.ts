@@ -17,6 +17,11 @@ export interface BackupSchedule {
   readonly zone: string
   /** How many verified backups stay. The bytes of a deleted file stay as long as a backup has it. Default 7. */
   readonly keep?: number | undefined
+  /**
+   * Also uploads the log within seconds of each write, so that `distri restore --at` can restore any moment since the
+   * oldest backup. Has no effect on PostgreSQL. Default false.
+   */
+  readonly continuous?: boolean | undefined
   /** Who may take a backup with `distri backup`. Default: holders of the cloud key. */
   readonly callers?: Callers | undefined
 }

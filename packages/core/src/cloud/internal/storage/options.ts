@@ -26,6 +26,7 @@ const findInSchedule = Options.issueFinder<BackupSchedule>(
     cron: Options.text,
     zone: Options.text,
     keep: (value) => (Number.isInteger(value) && Number(value) >= 1) || "a whole number from 1",
+    continuous: (value) => typeof value === "boolean" || "true or false",
     callers: (value) => isCallers(value) || `"anyone", "clients", "nodes", or a function`
   },
   { strict: true, synonyms: { schedule: "cron", timeZone: "zone", retain: "keep" } }
