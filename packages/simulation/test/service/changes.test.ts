@@ -22,16 +22,16 @@ const { name: _, ...unnamed } = fields
 type Version = readonly [fields: Schema.Struct.Fields, ...values: ReadonlyArray<object>]
 const before: Version = [fields, ann, { ...ann, age: null }]
 const changes: Record<string, Version> = {
-  "an optional field more": [
+  "an optional field added": [
     { ...fields, title: Schema.optionalKey(Schema.String) },
     ann,
     { ...ann, title: "Dr" }
   ],
-  "a required field more": [
+  "a required field added": [
     { ...fields, title: Schema.String },
     { ...ann, title: "Dr" }
   ],
-  "a field less": [unnamed, { age: 30, plan: "free" }],
+  "a field removed": [unnamed, { age: 30, plan: "free" }],
   "a field made optional": [
     { ...fields, name: Schema.optionalKey(Schema.String) },
     ann,
@@ -47,7 +47,7 @@ const changes: Record<string, Version> = {
     { ...ann, name: null }
   ],
   "a type narrowed": [{ ...fields, age: Schema.Number }, ann],
-  "a union member more": [
+  "a union member added": [
     { ...fields, plan: Schema.Literals(["free", "paid", "team"]) },
     ann,
     { ...ann, plan: "team" }
@@ -91,7 +91,7 @@ const trial = (name: string, part: (typeof parts)[number], ofCaller: Version, of
       foreseen.map(({ path, severity }) => [path, severity]),
       path ? [[path, isAll ? "all" : "some"]] : []
     )
-    return path === undefined ? "fits" : `${isAll ? "refused" : "by value"}: \`${path}\``
+    return path === undefined ? "compatible" : `${isAll ? "always fails" : "may fail"}: \`${path}\``
   })
   return { offer: [node, handler] as Offer, run }
 }
