@@ -8,7 +8,8 @@ class Tickets extends Collection.make("tickets", {
     subject: Schema.String,
     body: Schema.String
   }),
-  indexes: [{ name: "search", keys: ["orgId", "subject.$words", "body.$words"] }]
+  indexes: [{ name: "search", keys: ["orgId", "subject.$words", "body.$words"] }],
+  open: true // to isolate tenants, use rules instead
 }) {}
 
 class Search extends Query.make("Search", {
@@ -34,7 +35,8 @@ class Contacts extends Collection.make("contacts", {
   indexes: [
     { name: "name", keys: ["orgId", "name.$folded"] },
     { name: "phone", keys: ["orgId", "phone.$sparse"], unique: true }
-  ]
+  ],
+  open: true
 }) {}
 
 export const byName = (orgId: string) =>

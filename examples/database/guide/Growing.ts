@@ -8,6 +8,7 @@ const PriceInEuros = Schema.Struct({ _id: Schema.String, euros: Schema.Finite })
 class Prices extends Collection.make("prices", {
   document: Schema.Struct({ _id: Schema.String, cents: Schema.Int }),
   indexes: [{ name: "cents", keys: ["cents"] }],
+  open: true,
   upgrades: [Collection.upgrade(PriceInEuros, ({ euros }) => ({ cents: Math.round(euros * 100) }))]
 }) {}
 
