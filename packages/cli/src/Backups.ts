@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
 import { sumAll } from "effect/Number"
 import * as Stream from "effect/Stream"
+import { existsSync } from "node:fs"
 import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import * as BackupSource from "./backupSource.ts"
@@ -23,6 +24,7 @@ import {
 } from "./Flags.ts"
 import {
   describe,
+  JsonFlag,
   noteIgnored,
   notFound,
   formatBytes,
@@ -34,6 +36,8 @@ import {
 } from "./Output.ts"
 import { print, StandardStreams, failCommand, type UserError, warn } from "./Program.ts"
 import * as Progress from "./Progress.ts"
+import * as Archived from "./restore/archived.ts"
+import * as Changes from "./restore/changes.ts"
 import * as Filtered from "./restore/filtered.ts"
 import * as Whole from "./restore/whole.ts"
 
@@ -104,8 +108,14 @@ export const backup = Command.make(
 const restoreFlags = {
   location: argument(
     "FILE",
-    "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its newest backup"
+    "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its latest moment"
   ),
+  ...Archived.flags,
+  changes: booleanFlag(
+    "changes",
+    "Only lists the changes per minute and collection, to find the moment for --at"
+  ),
+  window: Changes.flags,
   check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
   data: repeatableFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
   all: booleanFlag("all", "Running cloud: restores all collections"),
@@ -116,7 +126,10 @@ const restoreFlags = {
     "FILTER",
     "Restores only the matches, and what their delete has taken with it. Replaces, unless --on-conflict says keep"
   ),
-  yes: booleanFlag("yes", "Confirms --filter. Without it, the command shows what would change"),
+  yes: booleanFlag(
+    "yes",
+    "Confirms --filter, or --at with --collection. Without it, the command shows what would change"
+  ),
   onConflict,
   drop: booleanFlag(
     "drop",
@@ -145,19 +158,46 @@ const findConflict = (flags: RestoreFlags): string | undefined => {
   if (filter !== undefined && conflicts === "fail")
     return "with --filter, --on-conflict is keep or replace"
   if (filter === undefined && yes)
-    return "--yes is for --filter; without that, a restore does not ask"
+    return "--yes is for --filter, and for --at with --collection; any other restore does not ask"
   return drop && conflicts && filter === undefined
     ? "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
     : undefined
 }
 
+/** A collection goes back in time with a preview, which the filter for all documents gives. */
+const withPreview = (flags: RestoreFlags): RestoreFlags =>
+  flags.at !== undefined &&
+  flags.names.length > 0 &&
+  flags.newName === undefined &&
+  flags.onConflict !== "fail"
+    ? { ...flags, filter: flags.filter ?? "{}" }
+    : flags
+
+const listChanges = Effect.fnUntraced(function* (flags: RestoreFlags) {
+  const { at, changes, check, data, drop, filter, history, location, names, newName, window, yes } =
+    flags
+  if (!changes)
+    return yield* failCommand(
+      "--since, --until and --per are for --changes; to restore a moment, use --at"
+    )
+  if (check || drop || yes || data.length > 0 || (at ?? filter ?? newName) !== undefined)
+    return yield* failCommand(
+      "--changes only lists; it takes --since, --until, --per, --collection and --history"
+    )
+  yield* Changes.list(yield* BackupSource.findWithLog(location, "changes"), window, names, history)
+})
+
 export const restore = Command.make(
   "restore",
   restoreFlags,
   Effect.fnUntraced(
-    function* (flags) {
+    function* (given) {
+      if (given.changes || Object.values(given.window).some((value) => value !== undefined))
+        return yield* listChanges(given)
+      const flags = withPreview(given)
       const { all, check, data, filter, location, names, newName, yes, ...options } = flags
-      const hasMode = check || all || data.length + names.length > 0 || filter !== undefined
+      const hasMode =
+        check || all || data.length + names.length > 0 || (filter ?? flags.at) !== undefined
       if (!hasMode && location !== "-" && (yield* Files.sizeOf(location)) === undefined)
         return yield* listBackups(location)
       const conflict = findConflict(flags)
@@ -168,17 +208,22 @@ export const restore = Command.make(
           { drop: options.drop, "on-conflict": !!options.onConflict },
           "with --check"
         )
-      const { bytes: source, file, size } = yield* BackupSource.open(location)
+      // Before a replay, which may take long.
+      yield* Effect.forEach(
+        data.filter((folder) => existsSync(folder)),
+        requireEmptyFolder
+      )
+      const { bytes: source, file, replayed, size } = yield* BackupSource.open(location, flags)
       const bytes = Progress.ofBytes(source, "verifying", size)
-      if (data.length > 0) return yield* prepareFolders(data, bytes, file)
+      if (data.length > 0) return yield* prepareFolders(data, bytes, file, replayed?.pinned)
       if (check) return yield* Effect.flatMap(verifyWithKeys(bytes, file), (it) => show(file, it))
-      const collections = yield* openCollections(file, source)
+      const collections = yield* openCollections(replayed?.path ?? file, source)
       const known = collections.map(({ name }) => name)
       for (const name of names)
         if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
       const selected = collections.filter(({ name }) => all || names.includes(name))
       if (part !== undefined) {
-        const how = { ...part, ...options, yes, keeps: options.onConflict === "keep" }
+        const how = { ...part, ...options, replayed, yes, keeps: options.onConflict === "keep" }
         return yield* Effect.provide(Filtered.restore(collections, names, how), clientLayer)
       }
       yield* restoreIntoRunningCloud(
@@ -191,8 +236,10 @@ export const restore = Command.make(
   )
 ).pipe(
   describe(
-    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead. A storage without a flag lists its backups",
+    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead. A storage without a flag lists its backups and restorable ranges",
     "distri restore s3://shop/production",
+    "distri restore s3://shop/production --changes",
+    'distri restore s3://shop/production --at "10 minutes ago" --collection orders',
     "distri restore shop.backup --data /var/lib/shop",
     "distri restore shop.backup --collection orders --on-conflict keep",
     `distri restore s3://shop/production --all --filter '{"organizationId":"o1"}'`,
@@ -213,21 +260,28 @@ const show = (file: string, contents: Backup.Summary) => {
 }
 
 const listBackups = Effect.fnUntraced(function* (location: string) {
-  const all = yield* BackupSource.list(location)
+  const opened = yield* BackupSource.find(location)
   yield* reportAll(
-    all.map(({ atMs, file, size }) => ({ file, time: new Date(atMs).toISOString(), bytes: size })),
+    opened.found.map(({ atMs, file, name, size }) => ({
+      file,
+      time: new Date(atMs).toISOString(),
+      bytes: size,
+      ...Archived.rangeAround(opened, name)
+    })),
     {
       TIME: ({ time }) => time,
       SIZE: ({ bytes }) => formatBytes(bytes),
       BACKUP: ({ file }) => file
     }
   )
+  if (opened.hasLog && !(yield* JsonFlag)) yield* print(`\n${Archived.describeRanges(opened)}`)
 })
 
 const prepareFolders = Effect.fnUntraced(function* <E, R>(
   folders: ReadonlyArray<string>,
   bytes: Stream.Stream<Uint8Array, E, R>,
-  file: string
+  file: string,
+  pinned: string | undefined
 ) {
   const [data = "", ...others] = folders
   yield* Effect.forEach(others, requireEmptyFolder)
@@ -238,7 +292,7 @@ const prepareFolders = Effect.fnUntraced(function* <E, R>(
     )
   yield* report(
     { ...json, data },
-    `prepared ${folders.join(", ")} with ${text}\nDo the same for every node of the new cloud, then start each with its folder (DISTRI_DATA).`
+    `prepared ${folders.join(", ")} with ${text}\nDo the same for every node of the new cloud${pinned === undefined ? "" : `, with ${pinned} so that all get the same state`}, then start each with its folder (DISTRI_DATA).`
   )
 })
 

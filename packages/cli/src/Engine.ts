@@ -17,6 +17,7 @@ import { countFlag, optionalFlag, textFlag } from "./Flags.ts"
 import { describe, formatBytes, noteIgnored, report } from "./Output.ts"
 import { UserError, failCommand } from "./Program.ts"
 import * as Progress from "./Progress.ts"
+import * as Archived from "./restore/archived.ts"
 
 const flags = {
   from: textFlag(
@@ -30,6 +31,7 @@ const flags = {
       "A PostgreSQL schema or NATS stream that does not exist yet, or an empty data folder"
     )
   ),
+  ...Archived.flags,
   creds: textFlag("creds", "FILE", "A NATS credentials file"),
   replicas: optionalFlag(
     Flag.Literals("replicas", ["1", "3", "5"]),
@@ -142,19 +144,27 @@ const copyRunningCloud = Effect.fnUntraced(function* (args: Flags) {
   )
 }, Effect.provide(clientLayer))
 
-const copyDatabase = Effect.fnUntraced(function* (args: Flags) {
-  const { from } = args
-  if (from === undefined) return yield* copyRunningCloud(args)
-  if (kindOf(from) === "path" || BackupSource.isInBucket(from)) {
-    const source = yield* BackupSource.open(from)
-    return yield* restoreToDestination(source.bytes, source.file, args)
-  }
-  const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
-    kindOf(from) === "postgres"
-      ? (yield* loadPostgres).take({ url: from })
-      : (yield* loadJetStream).take(yield* natsOptions(from, args))
-  return yield* restoreToDestination(bytes, "the snapshot", args)
-}, Effect.provide(SecureRandom.layerWebCrypto))
+const copyDatabase = Effect.fnUntraced(
+  function* (args: Flags) {
+    const { from } = args
+    const isBackup =
+      from !== undefined && (kindOf(from) === "path" || BackupSource.isInBucket(from))
+    if (!isBackup && (args.at ?? args.history) !== undefined)
+      return yield* failCommand("--at and --history need --from with a storage")
+    if (from === undefined) return yield* copyRunningCloud(args)
+    if (isBackup) {
+      const source = yield* BackupSource.open(from, args)
+      return yield* restoreToDestination(source.bytes, source.file, args)
+    }
+    const bytes: Stream.Stream<Uint8Array, Error, SecureRandom.SecureRandom> =
+      kindOf(from) === "postgres"
+        ? (yield* loadPostgres).take({ url: from })
+        : (yield* loadJetStream).take(yield* natsOptions(from, args))
+    return yield* restoreToDestination(bytes, "the snapshot", args)
+  },
+  Effect.scoped,
+  Effect.provide(SecureRandom.layerWebCrypto)
+)
 
 const checkFlags = Effect.fnUntraced(function* ({
   creds,

@@ -67,7 +67,7 @@ const units = Object.entries({
   ms: Duration.millis
 })
 
-const parseDuration = (text: string): Option.Option<Duration.Duration> => {
+export const parseDuration = (text: string): Option.Option<Duration.Duration> => {
   const [, amount, unit] = /^([\d.]+)\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? []
   if (unit === undefined) return Option.none()
   const toDuration = units.find(([unitName]) => unitName.startsWith(unit))?.[1]

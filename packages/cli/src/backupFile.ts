@@ -22,21 +22,27 @@ import * as Progress from "./Progress.ts"
 
 const programBytes = 64 * 1024 * 1024
 
+/** Returns a function that fails if a database of this size would fill the heap. */
+export const memoryCheck = Effect.map(Effect.provide(Load, NodeLoad.layer), ({ memory }) => {
+  const { heapBytes } = memory!
+  // Building the indexes takes more for a while. A node lets its database grow to 0.4 of its heap.
+  const maxBytes = 0.6 * Math.max(heapBytes - programBytes, heapBytes / 4)
+  return (needed: number, issue: (heap: string) => string): Effect.Effect<void, UserError> =>
+    needed <= maxBytes ? Effect.void : failCommand(issue(formatBytes(heapBytes)))
+})
+
 /** Reads a backup for nodes that hold all of it. The heap of this process stands for theirs. */
 export const load = Effect.fnUntraced(function* <E, R>(
   bytes: Stream.Stream<Uint8Array, E, R>,
   file: string
 ) {
-  const { heapBytes } = (yield* Effect.provide(Load, NodeLoad.layer)).memory!
-  const source = Files.inputNameOf(file)
-  // Building the indexes takes more for a while. A node lets its database grow to 0.4 of its heap.
-  const maxBytes = 0.6 * Math.max(heapBytes - programBytes, heapBytes / 4)
+  const [source, check] = [Files.inputNameOf(file), yield* memoryCheck]
   const checkMemory = (needed: number) =>
-    needed <= maxBytes
-      ? Effect.void
-      : failCommand(
-          `${source} does not fit into a heap of ${formatBytes(heapBytes)}, and without PostgreSQL each node holds all of it. Use "distri engine copy --to postgres://…". If the nodes have more memory, run this command with as much, and with NODE_OPTIONS=--max-old-space-size=MIB`
-        )
+    check(
+      needed,
+      (heap) =>
+        `${source} does not fit into a heap of ${heap}, and without PostgreSQL each node holds all of it. Use "distri engine copy --to postgres://…". If the nodes have more memory, run this command with as much, and with NODE_OPTIONS=--max-old-space-size=MIB`
+    )
   // A document takes more memory than its encoding.
   yield* checkMemory((yield* Files.sizeOf(file)) ?? 0)
   return yield* Backup.read(bytes, source, checkMemory)

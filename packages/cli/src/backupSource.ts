@@ -1,44 +1,42 @@
-/** Finds the backup that a command names: a file, one in a bucket, or the newest of a storage (BK15). */
+/** Finds the backup that a command names: a file, one in a bucket, the newest of a storage (BK15), or a moment of its log. */
 import { Backup, Storage } from "@distri/core"
-import * as History from "@distri/core/storage/History"
 import * as Ownership from "@distri/core/storage/pure/Ownership"
 import * as StoredBackups from "@distri/core/storage/pure/StoredBackups"
+import * as Archive from "@distri/core/unstable/storage/Archive"
 import * as StorageLocation from "@distri/node/StorageLocation"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import { existsSync, statSync } from "node:fs"
 import * as Files from "./Files.ts"
 import { note } from "./Output.ts"
 import { failCommand, UserError } from "./Program.ts"
+import * as Archived from "./restore/archived.ts"
 
 export const isInBucket = (location: string) => location.startsWith("s3:")
 
 const isStorage = (location: string) =>
   isInBucket(location) || (existsSync(location) && statSync(location).isDirectory())
 
-/** The verified backups at `location`, the newest first. Fails if there is none. */
-export const list = (location: string) => Effect.map(find(location), ({ found }) => found)
-
 const toUserError = ({ message }: Error) => new UserError({ issue: message })
 
-const find = Effect.fnUntraced(function* (location: string) {
+/** Opens a storage within the scope. `found` has its verified backups, the newest first. Fails if there is none. */
+export const find = Effect.fnUntraced(function* (location: string) {
   const [, root = "", wanted] = /^(.+?)\/*(?:\/(backups\/[^/]+\.backup))?$/s.exec(location)!
   const layer = yield* StorageLocation.open(root).pipe(Effect.catch(failCommand))
-  const { backups, ownership } = yield* Storage.use(History.reader).pipe(
-    Effect.provide(layer),
-    Effect.mapError(toUserError)
-  )
-  const found = backups.flatMap((backup) => {
+  const storage = Context.get(yield* Layer.build(layer), Storage)
+  const archive = yield* Effect.mapError(Archive.read(storage), toUserError)
+  const found = archive.backups.flatMap((backup) => {
     const key = StoredBackups.keysOf(backup.name).bytes
-    const bytes = Stream.unwrap(Storage.useSync((storage) => storage.get(key))).pipe(
-      Stream.provide(layer),
-      Stream.mapError(toUserError)
-    )
+    const bytes = Stream.mapError(storage.get(key), toUserError)
     return backup.isVerified && (wanted ?? key) === key
       ? { ...backup, file: `${root}/${key}`, bytes }
       : []
   })
-  if (found.length > 0) return { found, ownership, isNamed: wanted !== undefined }
+  const isNamed = wanted !== undefined
+  const hasLog = !isNamed && archive.chains.length > 0
+  if (found.length > 0) return { archive, found, hasLog, isNamed, storage }
   return yield* failCommand(
     `there is no verified backup at ${location}; name a file, or the storage as the nodes have it (DISTRI_STORAGE)`
   )
@@ -50,19 +48,62 @@ export const orEarlier = <A, E, R>(restore: Effect.Effect<A, E, R>, location: st
     restore,
     Effect.fnUntraced(function* (error: E) {
       if (!(error instanceof Backup.BackupError) || !isStorage(location)) return
-      const [, earlier] = yield* list(location)
+      const [, earlier] = (yield* Effect.scoped(find(location))).found
       if (earlier) yield* failCommand(`${error.message}\nthe backup before it is ${earlier.file}`)
     })
   )
 
-/** Says which backup it takes from a storage, before the long work on it begins. */
-export const open = Effect.fnUntraced(function* (location: string) {
-  if (!isStorage(location))
-    return { file: location, size: yield* Files.sizeOf(location), bytes: Files.read(location) }
-  const { found, isNamed, ownership } = yield* find(location)
-  if (!isNamed) yield* Effect.forEach(explain(found, ownership), note)
-  return found[0]!
+const onPostgres = "On PostgreSQL, use the server's own point-in-time recovery"
+
+/** `flag` is the one that needs the log. */
+export const findWithLog = Effect.fnUntraced(function* (location: string, flag: string) {
+  const opened = isStorage(location) ? yield* find(location) : undefined
+  if (opened?.hasLog) return opened
+  return yield* failCommand(
+    opened === undefined || opened.isNamed
+      ? `--${flag} needs a storage, since a backup file has only one moment; name the folder or bucket in DISTRI_STORAGE. ${onPostgres}`
+      : `--${flag} needs an archived log, and this storage has only backups, which "distri restore ${location}" lists. To archive the log from now on, set backup.continuous. ${onPostgres}`
+  )
 })
+
+export interface Source {
+  /** Its name in messages. */
+  readonly file: string
+  readonly size: number | undefined
+  readonly bytes: Files.Bytes
+  /** `pinned` has the flags for the same state. `isMoving`: the given flags may mean a later one next time. */
+  readonly replayed?: { readonly path: string; readonly pinned: string; readonly isMoving: boolean }
+}
+
+/** Says which backup or moment it takes from a storage. The bytes can be read within the scope. */
+export const open = Effect.fnUntraced(
+  function* (
+    location: string,
+    { at, history }: Record<keyof typeof Archived.flags, string | undefined>
+  ) {
+    const moment = yield* Archived.parseMoment("at", at)
+    const flag = moment !== undefined ? "at" : history !== undefined ? "history" : undefined
+    if (flag === undefined && !isStorage(location))
+      return { file: location, size: yield* Files.sizeOf(location), bytes: Files.read(location) }
+    const opened = flag === undefined ? yield* find(location) : yield* findWithLog(location, flag)
+    const { archive, found, hasLog, isNamed } = opened
+    const target = hasLog ? yield* Archived.findTarget(opened, "at", moment, history) : undefined
+    // A backup from after the log's end is streamed: the cloud may have moved to PostgreSQL, and outgrown the memory.
+    const isNewestBackup =
+      flag === undefined &&
+      target?.range.chain === undefined &&
+      target?.range.bases[0]?.name === found[0]!.name
+    if (target === undefined || isNewestBackup) {
+      if (!isNamed) yield* Effect.forEach(explain(found, archive.ownership), note)
+      return found[0]!
+    }
+    const { path, pinned } = yield* Archived.toFile(opened, target)
+    const isMoving = moment === undefined || "isRelative" in moment
+    const size = yield* Files.sizeOf(path)
+    return { file: location, size, bytes: Files.read(path), replayed: { path, pinned, isMoving } }
+  },
+  (effect) => Effect.map(effect, (source): Source => source)
+)
 
 /** The choice among `all`, and each reason to want another. */
 const explain = (

@@ -7,6 +7,7 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import type { Source } from "../backupSource.ts"
 import { readObject } from "../db/Arguments.ts"
 import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
@@ -29,6 +30,8 @@ export interface Options {
   /** Deletes the matches that the backup lacks. */
   readonly drop: boolean
   readonly yes: boolean
+  /** Set if the backup is a moment of an archived log. */
+  readonly replayed?: Source["replayed"]
   readonly restoreAccess: boolean
   readonly unchecked: boolean
 }
@@ -74,7 +77,10 @@ export const restore = Effect.fnUntraced(function* (
   const concerned = plans
     .map((plan) => changesOf(plan, options))
     .filter((each) => each.count + each.same.size + leftIn(each) > 0)
-  if (!plans.some(hasMatches))
+  const { replayed, yes } = options
+  // A collection may have been empty at that moment.
+  const isWhole = replayed !== undefined && Object.keys(options.filter).length === 0
+  if (!isWhole && !plans.some(hasMatches))
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
     )
@@ -91,8 +97,10 @@ export const restore = Effect.fnUntraced(function* (
     concerned,
     (name, id) => isDeleted(name, id) && !mustWait(name, id)
   )
-  if (!options.yes)
-    return yield* failCommand(`this would change ${plural(total, "document")}; confirm with --yes`)
+  if (!yes || replayed?.isMoving)
+    return yield* failCommand(
+      `this would change ${plural(total, "document")}; ${howToConfirm(options)}`
+    )
   yield* announce(`restores ${plural(total, "document")}`)
   yield* Effect.gen(function* () {
     const direct = concerned.reduce((sum, { count }) => sum + count, 0)
@@ -105,6 +113,12 @@ export const restore = Effect.fnUntraced(function* (
   }).pipe(Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
 })
+
+/** Only the moment that was previewed may be confirmed (CB14). */
+const howToConfirm = ({ replayed }: Options) =>
+  replayed?.isMoving
+    ? `nothing was changed yet. This moment moves with the clock, so confirm it by its version: ${replayed.pinned} --yes`
+    : "confirm with --yes"
 
 const hasMatches = ({ changed, foreign, missing, orphaned, same, withheld }: Plan.Plan) =>
   [changed, foreign, missing, orphaned, same, withheld].some(({ size }) => size > 0)

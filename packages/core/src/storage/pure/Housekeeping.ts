@@ -5,6 +5,7 @@
  * An idle cloud cannot keep its entries for ever. So the archive may skip them with an *idle segment*, which is a
  * snapshot of the housekeeping alone.
  */
+import * as Base from "@distri/store/state/Base"
 import { digestWith } from "@distri/store/state/Digest"
 import * as Footprint from "@distri/store/state/Footprint"
 import { type Collection, empty, type State } from "@distri/store/state/State"
@@ -31,7 +32,7 @@ const withCollections = (state: State, all: ReadonlyArray<Collection>): State =>
       (tree, each) => Tree.set(tree, each.name, each, edit),
       empty.collections
     ),
-    documents: sum(({ documents }) => documents.size),
+    documents: sum(Base.size),
     bytes: sum(({ bytes }) => bytes),
     footprint: sum(Footprint.ofCollection)
   }

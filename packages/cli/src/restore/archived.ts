@@ -1,0 +1,200 @@
+/** Turns a moment of a storage's log archive into an ordinary backup file, and says which moment that is (CB10). */
+import type { Storage } from "@distri/core"
+import * as Replay from "@distri/core/unstable/database/node/Replay"
+import * as LogArchive from "@distri/core/unstable/storage/pure/LogArchive"
+import * as RestorePoints from "@distri/core/unstable/storage/pure/RestorePoints"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import { memoryCheck } from "../backupFile.ts"
+import * as Files from "../Files.ts"
+import { textFlag } from "../Flags.ts"
+import { formatBytes, formatNumber, note, table } from "../Output.ts"
+import { failCommand, type UserError } from "../Program.ts"
+import * as Progress from "../Progress.ts"
+import * as Moment from "./moment.ts"
+
+export interface Opened {
+  readonly storage: Storage["Service"]
+  readonly archive: LogArchive.LogArchive
+}
+
+export const flags = {
+  at: textFlag(
+    "at",
+    "MOMENT",
+    'The moment to restore from a storage with continuous backup: "2027-01-31 14:05:30", "14:05 UTC", "10 minutes ago", or a version such as v1234. Default: the latest'
+  ),
+  history: textFlag(
+    "history",
+    "ID",
+    "Selects a history of the storage, such as the one before a restore"
+  )
+}
+
+export const parseMoment = Effect.fnUntraced(function* (flag: string, text: string | undefined) {
+  if (text === undefined || text.toLowerCase() === "latest") return undefined
+  const moment = Moment.parse(text, yield* Clock.currentTimeMillis, Moment.localZone())
+  return typeof moment === "string" ? yield* failCommand(`--${flag} "${text}" ${moment}`) : moment
+})
+
+/** The flags that select this version on any machine, and at any later time. */
+export const flagsFor = (
+  { archive }: Opened,
+  range: LogArchive.Range,
+  version: number | string,
+  flag = "at"
+) => {
+  const histories = RestorePoints.allRanges(archive).map((each) =>
+    RestorePoints.historyOf(archive, each)
+  )
+  const history =
+    new Set(histories).size > 1 ? ` --history ${RestorePoints.historyOf(archive, range)}` : ""
+  return `--${flag} v${version}${history}`
+}
+
+const refuse = (opened: Opened, flag: string, { alternatives, issue }: RestorePoints.Refusal) =>
+  failCommand(
+    [
+      issue,
+      ...alternatives.map(
+        ({ index, label, range, time }) =>
+          `${label} is ${Moment.inBothZones(time)}; to use it, repeat the command with ${flagsFor(opened, range, index, flag)}`
+      )
+    ].join("\n")
+  )
+
+/** `flag` is the one that has given the moment. */
+export const findTarget = Effect.fnUntraced(function* (
+  opened: Opened,
+  flag: string,
+  moment: Moment.Moment | undefined,
+  history: string | undefined
+) {
+  const target = RestorePoints.find(opened.archive, moment, history)
+  if (moment !== undefined && "timeMs" in moment) {
+    yield* note(`--${flag} is ${Moment.inBothZones(moment.timeMs)}`)
+    // The cloud's clock may be ahead of this machine's.
+    const latestMs = Math.max(
+      yield* Clock.currentTimeMillis,
+      "range" in target ? target.range.to.time : 0
+    )
+    if (moment.timeMs > latestMs)
+      return yield* failCommand(
+        `that time is in the future; check the date and the time zone, or leave out --${flag} for the latest moment`
+      )
+  }
+  return "issue" in target ? yield* refuse(opened, flag, target) : target
+})
+
+export const replay = Effect.fnUntraced(function* (
+  opened: Opened,
+  flag: string,
+  target: RestorePoints.Target,
+  options: Replay.Options<UserError> = {}
+) {
+  const [show, checkMemory] = [yield* Progress.line, yield* memoryCheck]
+  const { moment, range } = target
+  const end = RestorePoints.compare(range.to, moment) <= 0 ? { version: range.to.index } : moment
+  let distance: number | undefined
+  return yield* Replay.replay<UserError>(opened.storage, target, {
+    onFallback: noteFallback,
+    onProgress: (bytes, position) => {
+      if (position === undefined) show(`loading: ${formatBytes(bytes)} of the backup`)
+      else {
+        const left = -RestorePoints.compare(position, end)
+        distance = Math.max(distance ?? 1, left)
+        show(
+          `replaying: ${Math.floor(100 * (1 - left / distance))} %, at ${Moment.iso(position.time)}`
+        )
+      }
+      return checkMemory(
+        bytes,
+        (heap) =>
+          `a replay holds the whole database in memory, which does not fit into a heap of ${heap}; run this command with as much memory as a node has, and with NODE_OPTIONS=--max-old-space-size=MIB`
+      )
+    },
+    ...options
+  }).pipe(
+    Effect.catchTags({
+      ReplayError: (refusal) => refuse(opened, flag, refusal),
+      StorageError: ({ issue }) => failCommand(issue)
+    })
+  )
+}, Effect.scoped)
+
+export const noteFallback = (issue: string) => note(`${issue}; starting from an earlier backup`)
+
+/** The file exists within the scope. It takes the place of the state, so that a load does not double the memory. */
+export const toFile = Effect.fnUntraced(function* (opened: Opened, target: RestorePoints.Target) {
+  const { bytes, state } = yield* replay(opened, "at", target)
+  const pinned = flagsFor(opened, target.range, state.index)
+  yield* note(
+    `taking version ${formatNumber(state.index)}, written at ${Moment.inBothZones(state.time)}: ${pinned}`
+  )
+  yield* Effect.forEach(caveats(opened, target), note)
+  const path = yield* Files.toTemporary(Progress.ofBytes(bytes, "saving")).pipe(
+    Effect.catch(({ message }) =>
+      failCommand(`${message}; set TMPDIR to a folder with room for a backup`)
+    )
+  )
+  return { path, pinned }
+})
+
+const caveats = ({ archive }: Opened, { moment, range }: RestorePoints.Target) => {
+  const lines: Array<string> = []
+  const all = RestorePoints.allRanges(archive)
+  const kind = kindOf(archive, range)
+  if (kind !== "current")
+    lines.push(
+      `this is the history of ${kind === "clone" ? "a clone" : "a cloud that a restore has since replaced"}`
+    )
+  if (RestorePoints.compare(range.to, moment) > 0) return lines
+  lines.push(
+    `the archived log ends there. Either the cloud made no later writes, or it has not uploaded them; if it still runs, "distri stats" shows its lag`
+  )
+  const later = all.find(({ cloud, to }) => cloud !== range.cloud && to.time > range.to.time)
+  if (kind === "current" && later !== undefined)
+    lines.push(
+      `another history goes on until ${Moment.iso(later.to.time)}; to take it, add --history ${later.cloud}`
+    )
+  for (const { atMs, isVerified, name, position } of archive.backups)
+    if (isVerified && position === undefined && atMs > range.to.time)
+      lines.push(`the backup ${name} has a later date, but cannot be read`)
+  return lines
+}
+
+const kindOf = (archive: LogArchive.LogArchive, { cloud }: LogArchive.Range) => {
+  const at = LogArchive.lineage(archive).indexOf(cloud)
+  return at === 0 ? "current" : at > 0 ? "replaced" : "clone"
+}
+
+/** The restorable ranges and the gaps between them, the newest first. */
+export const describeRanges = ({ archive }: Opened) => {
+  const rows = RestorePoints.allRanges(archive).flatMap((range, at, all) => {
+    const [{ cloud, from, to }, older] = [range, all[at + 1]]
+    const history = `${RestorePoints.historyOf(archive, range)} (${kindOf(archive, range)})`
+    const row = { history, from, to, versions: `v${from.index} to v${to.index}` }
+    return older?.cloud === cloud && older.to.time < from.time
+      ? [row, { history, from: older.to, to: from, versions: "none: a gap in the log" }]
+      : [row]
+  })
+  return table(rows, {
+    HISTORY: ({ history }) => history,
+    FROM: ({ from }) => Moment.iso(from.time),
+    TO: ({ to }) => Moment.iso(to.time),
+    RESTORABLE: ({ versions }) => versions
+  })
+}
+
+/** What the JSON listing adds to a backup. */
+export const rangeAround = ({ archive }: Opened, backup: string) => {
+  const range = RestorePoints.allRanges(archive).find(
+    ({ bases, chain }) => chain !== undefined && bases.some(({ name }) => name === backup)
+  )
+  if (range === undefined) return {}
+  const [from, to] = [range.from, range.to].map(({ index, time }) => ({
+    version: index,
+    time: Moment.iso(time)
+  }))
+  return { restorable: { history: RestorePoints.historyOf(archive, range), from, to } }
+}
