@@ -40,7 +40,7 @@ export const newestFirst = (chains: ReadonlyArray<ListedChain>) =>
   )
 
 /** The chain that a leader of `cloud` continues. */
-export const currentChain = ({ chains }: LogArchive, cloud: string) =>
+export const currentChain = ({ chains }: Pick<LogArchive, "chains">, cloud: string) =>
   chains.find((chain) => chain.cloud === cloud && chain.last !== undefined)
 
 const isBase = (backup: StoredBackup): backup is Base =>

@@ -11,7 +11,15 @@
  * says which, and has the first index. The checksum covers the key, so a segment is valid in one place only.
  */
 import type { Sha256 } from "@distri/store/value/Sha256"
-import type { LogEntry } from "../../log/ReplicatedLog.ts"
+import type { LogIndex, LogTime } from "@distri/store/value/LogIndex"
+
+/** As in `log/ReplicatedLog.ts`, which is above this folder. */
+export interface LogEntry {
+  readonly index: LogIndex
+  readonly time: LogTime
+  readonly kind: "command" | "internal"
+  readonly data: Uint8Array
+}
 
 /** `storage/segmentTools.ts` has those of the platform. */
 export interface Tools {

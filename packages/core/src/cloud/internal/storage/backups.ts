@@ -1,7 +1,8 @@
 /**
  * Takes backups on a schedule. The storage is the only record of them: a backup is due if the schedule has had a time
  * since this cloud's newest one there. So a missed time is made up once, by whichever node leads, and a restored cloud
- * takes one as soon as it owns the storage (BK11).
+ * takes one as soon as it owns the storage (BK11). A chain of the log archive that has no backup gets one at once, also
+ * in a cloud that is only the heir (CB4, CB6).
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -14,15 +15,20 @@ import * as Backup from "../../../database/node/Backup.ts"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
 import type { History } from "../../../storage/History.ts"
+import type { Link } from "../../../storage/pure/ArchiveKeys.ts"
+import { kindOf } from "../../../storage/pure/LogArchive.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
 import type { Claim } from "./claim.ts"
+import { rotate } from "./rotation.ts"
+import type { Shipper } from "./shipper.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
+const soonMs = 5000
 
 const overdue = "a backup is overdue by more than an hour; see the log of the leader"
 
@@ -31,7 +37,8 @@ export const make = Effect.fnUntraced(function* (
   schedule: BackupSchedule,
   storage: Storage["Service"],
   claimed: Effect.Effect<Claim, StorageError>,
-  history: Effect.Effect<History, StorageError>
+  history: Effect.Effect<History, StorageError>,
+  shipper?: Shipper
 ) {
   const clock = yield* Clock.Clock
   const cron = Cron.parseUnsafe(schedule.cron, schedule.zone)
@@ -39,10 +46,7 @@ export const make = Effect.fnUntraced(function* (
   let dates: StoredBackups.Dates = {}
   let taken: string | undefined
   let failure: string | undefined
-  let isDue = false
-  let wake: (() => void) | undefined
-  // A listing from before a backup must not replace its dates.
-  const lock = Semaphore.makeUnsafe(1)
+  const due = { now: false }
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
@@ -50,13 +54,24 @@ export const make = Effect.fnUntraced(function* (
       : clock.currentTimeMillisUnsafe() - Cron.next(cron, dates.ownMs).getTime()
 
   const attempt = Effect.fnUntraced(
-    function* (cloud: string, earlier: History["backups"]) {
-      const atMs = StoredBackups.freeSecondMs(earlier, yield* Clock.currentTimeMillis)
-      taken = yield* take(storage, cloud, atMs)
-      dates = { newestMs: atMs, ownMs: atMs }
+    function* ({ cloud, earlier, isOwner, kind }: Effect.Success<typeof look>) {
+      if (kind === undefined) return
+      const atMs = StoredBackups.freeSecondMs(earlier.backups, yield* Clock.currentTimeMillis)
+      const name = yield* take(storage, cloud, atMs, kind, shipper)
+      const isNewScheduled = kind === "scheduled"
+      if (isNewScheduled) [taken, dates] = [name, { newestMs: atMs, ownMs: atMs }]
       failure = undefined
-      isDue = false
-      yield* remove(storage, StoredBackups.outdated(earlier, schedule.keep ?? 7))
+      due.now = false
+      const rotation = {
+        earlier,
+        isNewScheduled,
+        keep: schedule.keep ?? 7,
+        shipping: shipper && cloud
+      }
+      // For the status: a rotation may take minutes, and then moves the start of the range.
+      const refresh = shipper ? Effect.ignore(look) : Effect.void
+      yield* refresh
+      if (isOwner) yield* Effect.andThen(rotate(storage, history, rotation), refresh)
     },
     Effect.catchCause((cause) => {
       failure = `a backup has failed: ${Cause.prettyErrors(cause)[0]?.message}`
@@ -65,16 +80,37 @@ export const make = Effect.fnUntraced(function* (
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
-    const { backups } = yield* Effect.tapError(history, ({ issue }) =>
-      Effect.logWarning(`the backups cannot be listed: ${issue}`)
-    )
-    const seen = StoredBackups.datesOf(backups, cloud, taken, yield* Clock.currentTimeMillis)
-    if (seen.ownMs !== dates.ownMs) failure = undefined
+    const { earlier, seen } = yield* list(history, cloud, taken, shipper)
+    if (seen.ownMs !== dates.ownMs || seen.newestMs !== dates.newestMs) failure = undefined
     dates = seen
-    isDue = isOwner && dueForMs() >= 0
-    return { cloud, backups }
+    const kind = kindDue(isOwner, dueForMs() >= 0, shipper)
+    due.now = kind !== undefined
+    return { cloud, earlier, isOwner, kind }
   })
-  /** Every node reports the age of the backups, and a storage announces no changes. */
+  return {
+    run: run(cron, due, look, attempt, shipper),
+    status: () => ({
+      backupAgeMs: ageMsOf(dates, clock.currentTimeMillisUnsafe()),
+      problem: failure ?? (dueForMs() > hourMs ? overdue : undefined)
+    })
+  }
+})
+
+/** Every node looks once a minute: each reports the age of the backups, and a storage announces no changes. */
+const run = <A, R>(
+  cron: Cron.Cron,
+  due: { now: boolean },
+  look: Effect.Effect<A, StorageError>,
+  attempt: (seen: A) => Effect.Effect<void, Error, R>,
+  shipper: Shipper | undefined
+) => {
+  let wake: (() => void) | undefined
+  // A listing from before a backup must not replace its dates.
+  const lock = Semaphore.makeUnsafe(1)
+  shipper?.onNoBackup(() => {
+    due.now = true
+    wake?.()
+  })
   const watch = Effect.gen(function* () {
     // The renewal of the claim reports a storage that cannot be used.
     yield* Effect.ignore(lock.withPermit(look))
@@ -82,26 +118,53 @@ export const make = Effect.fnUntraced(function* (
     const nowMs = yield* Clock.currentTimeMillis
     yield* Effect.sleep(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
   })
-  // It looks again, because the previous leader may have taken the backup.
-  const step = Effect.matchEffect(look, {
-    onFailure: () => Effect.sync(() => void (isDue = false)),
-    onSuccess: ({ backups, cloud }) => (isDue ? attempt(cloud, backups) : Effect.void)
+  const postpone = Effect.sync(() => {
+    due.now = shipper?.view.needsBackup === true
+    return { afterMs: due.now ? soonMs : 0 }
   })
+  // It looks again, because the previous leader may have taken the backup.
+  const step = Effect.matchEffect(look, { onFailure: () => postpone, onSuccess: attempt })
   const task = leaderTask({
     name: "the backup schedule",
     onChange: (listener) => (wake = listener),
-    hasWork: () => isDue,
+    hasWork: () => due.now,
     step: () => lock.withPermit(step),
-    backoff: { firstMs: minuteMs, maxMs: hourMs }
+    backoff: { firstMs: shipper ? soonMs : minuteMs, maxMs: hourMs }
   })
-  return {
-    run: Effect.raceFirst(task, Effect.forever(watch)),
-    status: () => ({
-      backupAgeMs: ageMsOf(dates, clock.currentTimeMillisUnsafe()),
-      problem: failure ?? (dueForMs() > hourMs ? overdue : undefined)
-    })
-  }
-})
+  return Effect.raceFirst(task, Effect.forever(watch))
+}
+
+const list = Effect.fnUntraced(
+  function* (
+    history: Effect.Effect<History, StorageError>,
+    cloud: string,
+    taken: string | undefined,
+    shipper: Shipper | undefined
+  ) {
+    const earlier = yield* history
+    if (shipper) yield* shipper.view.look(cloud, earlier)
+    const nowMs = yield* Clock.currentTimeMillis
+    const scheduled = earlier.backups.filter(
+      (each) => !shipper || kindOf(shipper.view.archive, each) === "scheduled"
+    )
+    const { ownMs } = StoredBackups.datesOf(scheduled, cloud, taken, nowMs)
+    return {
+      earlier,
+      seen: { ...StoredBackups.datesOf(earlier.backups, cloud, taken, nowMs), ownMs }
+    }
+  },
+  Effect.tapError(({ issue }) => Effect.logWarning(`the backups cannot be listed: ${issue}`))
+)
+
+const kindDue = (
+  isOwner: boolean,
+  isTime: boolean,
+  shipper: Shipper | undefined
+): Link["kind"] | undefined => {
+  if (isOwner && isTime) return "scheduled"
+  if (!shipper?.view.needsBackup) return undefined
+  return isOwner ? "extra" : "heir"
+}
 
 const ageMsOf = ({ newestMs }: StoredBackups.Dates, nowMs: number) =>
   newestMs === undefined ? null : Math.max(0, nowMs - newestMs)
@@ -110,10 +173,15 @@ const ageMsOf = ({ newestMs }: StoredBackups.Dates, nowMs: number) =>
 const take = Effect.fnUntraced(function* (
   storage: Storage["Service"],
   cloud: string,
-  atMs: number
+  atMs: number,
+  kind: Link["kind"],
+  shipper: Shipper | undefined
 ) {
   const name = StoredBackups.nameOf(DateTime.formatIso(DateTime.makeUnsafe(atMs)), cloud)
   const keys = StoredBackups.keysOf(name)
+  const link = shipper && Effect.retry(shipper.link(name, kind), { times: 2 })
+  // No fault of the shipper stops the schedule.
+  if (link) yield* kind === "scheduled" ? Effect.ignoreCause(link) : link
   yield* Effect.logInfo(`taking the backup ${name}`)
   const { version } = yield* storage.put(keys.bytes, (yield* RawDatabase).backup).pipe(
     Effect.andThen(Backup.verify(storage.get(keys.bytes), keys.bytes)),
@@ -122,15 +190,4 @@ const take = Effect.fnUntraced(function* (
   yield* storage.put(keys.verified, Stream.empty)
   yield* Effect.logInfo(`stored and verified the backup ${name}, of version ${version}`)
   return name
-})
-
-const remove = Effect.fnUntraced(function* (
-  storage: Storage["Service"],
-  backups: History["backups"]
-) {
-  for (const { name } of backups) {
-    const keys = StoredBackups.keysOf(name)
-    yield* storage.delete(keys.verified)
-    yield* storage.delete(keys.bytes)
-  }
 })

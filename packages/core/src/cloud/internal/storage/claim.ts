@@ -28,7 +28,7 @@ export interface Claim {
   readonly isOwner: boolean
 }
 
-const collection = `${systemPrefix}storage`
+export const collection = `${systemPrefix}storage`
 const ownerKey = Ownership.key
 
 /** How often a node repeats its claim. An heir waits ten times as long. Only tests change it. */
@@ -49,7 +49,7 @@ export const claim = Effect.fnUntraced(
       yield* storage.put(ownerKey, Stream.encodeText(Stream.make(JSON.stringify(changed))))
     if (role === "heir" && changed !== undefined)
       yield* Effect.logInfo(
-        "backups begin in ten minutes, unless the cloud that had this storage still runs"
+        "scheduled backups begin in ten minutes, unless the cloud that had this storage still runs"
       )
     if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
     return yield* refused(

@@ -1,16 +1,19 @@
 /** Gives a node its storage, and runs what belongs to that in the background, so that no start waits for it (SO8). */
+import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { Database } from "../../../database/node/Database.ts"
 import { Halt } from "../../../Halt.ts"
-import { monotonicMs } from "../../../monotonicMs.ts"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
 import { makeWarnOnce } from "../../../Options.ts"
 import * as Instruments from "../../../rpc/Instruments.ts"
 import type { NodeId } from "../../../rpc/UpdateInfo.ts"
 import * as History from "../../../storage/History.ts"
 import { NodeStorage } from "../../../storage/NodeStorage.ts"
+import { LogTail } from "../../../storage/pure/LogTail.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
 import { isNotFound, refused } from "../../../storage/StorageError.ts"
@@ -21,15 +24,22 @@ import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
 import { type Claim, claim, RenewalMs } from "./claim.ts"
 import { isSchedule } from "./options.ts"
+import * as Shipper from "./shipper.ts"
 
 const dayMs = 24 * 3_600_000
 
+/** The replica fills it from its first entry on, so it is made before the database. */
+export const tailFor = ({ backup }: CloudNodeOptions, maxBytes: number, clock: Clock.Clock) =>
+  isSchedule(backup) && backup.continuous
+    ? new LogTail(maxBytes, () => monotonicMsOf(clock))
+    : undefined
+
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, options: CloudNodeOptions & UnderDev) => {
+export const layer = (node: NodeId, options: CloudNodeOptions & UnderDev, tail?: LogTail) => {
   const { backup, data, engine } = options
   const storage = options[storageUnderDev]?.(options.storage) ?? options.storage
   return Layer.provide(
-    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine)),
+    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine, tail)),
     Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
   )
 }
@@ -45,6 +55,9 @@ const missing = Effect.suspend(() =>
 const inMemory =
   "the database is only in memory, so once all nodes have stopped, the cloud is refused by its own storage; set DISTRI_DATA"
 
+const onPostgres =
+  "backup.continuous has no effect on PostgreSQL; use the server's own point-in-time recovery (WAL archiving). Scheduled backups still run"
+
 const unrotated =
   "deleted files stay in the storage, since it has backups that no schedule replaces; set the option backup again, or delete the folder backups there"
 
@@ -54,7 +67,8 @@ const unreadable = (name: string) =>
 const start = Effect.fnUntraced(function* (
   node: NodeId,
   schedule: BackupSchedule | undefined,
-  isInMemory: boolean
+  isInMemory: boolean,
+  tail: LogTail | undefined
 ) {
   const warnOnce = makeWarnOnce()
   if (isInMemory && (yield* StandIn) === undefined) yield* Effect.logWarning(inMemory)
@@ -80,7 +94,10 @@ const start = Effect.fnUntraced(function* (
       return StoredBackups.retainedSinceMs(all, cloud, schedule !== undefined)
     })
   })
-  const backups = schedule && (yield* Backups.make(schedule, storage, claimed, history))
+  const isExternal = (yield* ReplicatedLog).documents !== undefined
+  if (tail && isExternal) yield* Effect.logInfo(onPostgres)
+  const shipper = tail && !isExternal ? yield* Shipper.make(storage, claimed, tail) : undefined
+  const backups = schedule && (yield* Backups.make(schedule, storage, claimed, history, shipper))
   const tidy = Effect.flatMap(owned, () =>
     Effect.catchTag(removeAbandoned(raw), "StorageError", ({ issue }) =>
       Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
@@ -89,7 +106,8 @@ const start = Effect.fnUntraced(function* (
   const loops = [
     Effect.forever(Effect.delay(Effect.ignore(renew), yield* RenewalMs)),
     Effect.repeat(Effect.ignore(tidy), Schedule.spaced("6 hours")),
-    backups?.run ?? Effect.void
+    backups?.run ?? Effect.void,
+    ...(shipper ? [shipper.run] : [])
   ]
   yield* Effect.retry((yield* Database).barrier, Schedule.spaced("100 millis")).pipe(
     Effect.andThen(Effect.ignore(claimed)),
@@ -98,9 +116,24 @@ const start = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
 
+  const stats = yield* report(node, problem, backups, shipper)
+  return Layer.merge(Layer.succeed(NodeStorage, storage), stats)
+})
+
+/** Registers the gauges, and returns the handler of `StorageStats`. */
+const report = Effect.fnUntraced(function* (
+  node: NodeId,
+  problem: () => string | undefined,
+  backups: Effect.Success<ReturnType<typeof Backups.make>> | undefined,
+  shipper: Shipper.Shipper | undefined
+) {
   const status = () => {
-    const ofBackups = backups?.status()
-    return { ...ofBackups, problem: problem() ?? ofBackups?.problem }
+    const [ofBackups, ofArchive] = [backups?.status(), shipper?.view.status()]
+    return {
+      ...ofBackups,
+      ...ofArchive,
+      problem: problem() ?? ofBackups?.problem ?? ofArchive?.problem
+    }
   }
   const { gauge } = yield* Instruments.make(node)
   gauge(
@@ -111,9 +144,33 @@ const start = Effect.fnUntraced(function* (
   const ageSeconds = () => (status().backupAgeMs ?? NaN) / 1000
   if (backups !== undefined)
     gauge("distri.backup.age", "Of the newest verified backup.", ageSeconds, { unit: "s" })
-  const stats = StorageStats.toLayer(() => Effect.sync(status))
-  return Layer.merge(Layer.succeed(NodeStorage, storage), stats)
+  if (shipper !== undefined) archiveGauges(gauge, shipper)
+  return StorageStats.toLayer(() => Effect.sync(status))
 })
+
+const archiveGauges = (gauge: Instruments.Instruments["gauge"], { view }: Shipper.Shipper) => {
+  type Read = (status: ReturnType<typeof view.status>) => number | undefined
+  const seconds = (name: string, description: string, readMs: Read) =>
+    gauge(name, description, () => (readMs(view.status()) ?? NaN) / 1000, { unit: "s" })
+  seconds(
+    "distri.backup.lag",
+    "Age of the oldest write that is not backed up.",
+    (now) => now.archiveLagMs
+  )
+  seconds(
+    "distri.backup.restorable.from",
+    "First restorable moment, in Unix time.",
+    (now) => now.restorable?.fromMs
+  )
+  seconds(
+    "distri.backup.restorable.to",
+    "Last restorable moment, in Unix time.",
+    (now) => now.restorable?.toMs
+  )
+  seconds("distri.backup.gap", "Length of the latest gap in the restorable range.", ({ gap }) =>
+    gap ? gap.toMs - gap.fromMs : 0
+  )
+}
 
 /** The storage dates its uploads, so it is asked for the time too, by writing an empty object (SO9). */
 const removeAbandoned = Effect.fnUntraced(function* (storage: Storage["Service"]) {

@@ -7,6 +7,7 @@
  *
  * A replica that has diverged already is *condemned*: it serves nothing until `integrity/` replaces its state.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
 import * as Option from "effect/Option"
@@ -68,6 +69,15 @@ export interface OwnReplica extends Replica {
   readonly replace: (state: State) => Effect.Effect<void>
 }
 
+/** For continuous backup: gets each state before it is published, with the entries that led to it. */
+export const CurrentTail = Context.Reference<
+  | {
+      readonly push: (entries: ReadonlyArray<LogEntry>, state: State) => void
+      readonly reset: (state: State) => void
+    }
+  | undefined
+>("@distri/core/database/CurrentTail", { defaultValue: () => undefined })
+
 export const isOwn = (replica: Replica): replica is OwnReplica => "replace" in replica
 
 /**
@@ -86,6 +96,7 @@ export const make = Effect.fnUntraced(function* (
   const results = makeRecentResults()
   const decodedCommands = new WeakMap<Uint8Array, Command>()
   const checkpoints = new Checkpoints()
+  const tail = yield* CurrentTail
 
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
@@ -94,6 +105,7 @@ export const make = Effect.fnUntraced(function* (
       issue === undefined ? undefined : logAndStop(appliedState, "Unsupported", issue)
     const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
       const effects = recordApplied(supported, applied, results, listener)
+      tail?.push(issue === undefined ? entries : entries.slice(0, supported.length), state)
       appliedState.publish(state)
       const followUp = stopIfUnsupported ?? onApplied(state, bytesOf(entries), pauses)
       if (followUp !== undefined) effects.push(followUp)
@@ -110,6 +122,7 @@ export const make = Effect.fnUntraced(function* (
   }
 
   const jumpTo = (state: State) => {
+    tail?.reset(state)
     listener.reset(state.index, state.collections)
     appliedState.publish(state)
   }

@@ -1,0 +1,116 @@
+/**
+ * What a node knows of the log archive, and reports (CB9). The leader knows its own uploads. Every node also lists the
+ * archive when it has listed the backups, unless nothing can have changed (CB3).
+ */
+import * as Effect from "effect/Effect"
+import * as Archive from "../../../storage/Archive.ts"
+import type { History } from "../../../storage/History.ts"
+import * as LogArchive from "../../../storage/pure/LogArchive.ts"
+import type { LogTail } from "../../../storage/pure/LogTail.ts"
+import type { Storage } from "../../../storage/Storage.ts"
+import type { Head } from "./chainWriter.ts"
+
+const lagMaxMs = 60_000
+/** A node looks once a minute. */
+const lookMaxAgeMs = 90_000
+
+export class ArchiveView {
+  isLeader = false
+  /** Where this leader continues. Undefined if it must ask the storage. */
+  head: Head | undefined
+  /** Why the last upload has failed. */
+  failure: string | undefined
+  hasListed = false
+  archive: LogArchive.LogArchive = { ownership: undefined, backups: [], chains: [] }
+  #cloud = ""
+  #lastShipped: Head | undefined
+  #noBackupSinceMs: number | undefined
+  #lastLook: { atMs: number; lagMs: number; backups: string; index: number | undefined } | undefined
+  readonly #storage: Storage["Service"]
+  readonly #tail: LogTail
+
+  constructor(storage: Storage["Service"], tail: LogTail) {
+    this.#storage = storage
+    this.#tail = tail
+  }
+
+  /** Lists the chains. One that was already followed by a later chain of this cloud has ended. */
+  readonly list = Effect.suspend(() => {
+    const current = LogArchive.currentChain(this.archive, this.#cloud)
+    const ended = this.archive.chains.filter(({ number }) => number < (current?.number ?? 0))
+    return Effect.tap(Archive.chains(this.#storage, ended), () =>
+      Effect.sync(() => (this.hasListed = true))
+    )
+  })
+
+  look(cloud: string, history: History) {
+    return Effect.gen({ self: this }, function* () {
+      const backups = history.backups.map(({ isVerified, name }) => `${name} ${isVerified}`).join()
+      const [before, index, { head }] = [this.#lastLook, this.#lastShipped?.end.index, this]
+      const isSame =
+        before?.backups === backups && before.index === index && this.#tail.lagMs === undefined
+      this.archive = { ...history, chains: isSame ? this.archive.chains : yield* this.list }
+      this.#cloud = cloud
+      const current = LogArchive.currentChain(this.archive, cloud)
+      if (head !== undefined && head.chain !== current?.name) this.head = undefined
+      if (!this.isLeader && current?.last !== undefined) this.#tail.shipped(current.last.to)
+      const atMs = this.#tail.nowMs()
+      this.#noBackupSinceMs = this.needsBackup ? (this.#noBackupSinceMs ?? atMs) : undefined
+      this.#lastLook = { atMs, lagMs: this.#lagMs(), backups, index }
+    })
+  }
+
+  shipped(head: Head): void {
+    this.head = this.#lastShipped = head
+    this.failure = undefined
+    this.#tail.shipped(head.end)
+    if (this.needsBackup) this.#noBackupSinceMs ??= this.#tail.nowMs()
+  }
+
+  stepDown(): void {
+    this.isLeader = false
+    this.head = this.failure = undefined
+  }
+
+  /** Whether the current chain lacks a backup to start from. */
+  get needsBackup(): boolean {
+    const { archive, head } = this
+    const name = head?.chain ?? LogArchive.currentChain(archive, this.#cloud)?.name
+    const chain = archive.chains.find((each) => each.name === name)
+    return chain ? LogArchive.backupsOf(chain, archive.backups).length === 0 : name !== undefined
+  }
+
+  /** An upload protects nothing until its chain has a backup. */
+  #lagMs(): number {
+    return Math.max(
+      0,
+      this.#tail.lagMs ?? 0,
+      this.#tail.nowMs() - (this.#noBackupSinceMs ?? Infinity)
+    )
+  }
+
+  status() {
+    const [look, shipped] = [this.#lastLook, this.#lastShipped]
+    const isFresh = look !== undefined && this.#tail.nowMs() - look.atMs < lookMaxAgeMs
+    const archiveLagMs = Math.round(isFresh && !this.isLeader ? look.lagMs : this.#lagMs())
+    const all = LogArchive.rangesOf(this.archive, this.#cloud)
+    const chained = all.filter(({ chain }) => chain !== undefined)
+    const [newest, oldest] = [chained[0], chained.at(-1)]
+    const shippedMs = shipped && shipped.chain === newest?.chain?.name ? shipped.end.time : 0
+    const cause =
+      this.failure ??
+      (this.needsBackup ? "it waits for a full backup" : "see the log of the leader")
+    return {
+      archiveLagMs,
+      restorable: newest && {
+        fromMs: oldest!.from.time,
+        toMs: Math.max(newest.to.time, shippedMs)
+      },
+      gap: LogArchive.gaps(all)[0],
+      problem:
+        archiveLagMs > lagMaxMs
+          ? `continuous backup is more than a minute behind: ${cause}`
+          : undefined
+    }
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Lets the leader upload the log within seconds of an application's write (CB2). If it cannot continue the chain in the
+ * storage, it begins a new one, for which `backups.ts` takes a backup (CB4).
+ *
+ * Of the 10 s that may be lost, 4 s collect writes. The rest is for an election, or for one upload that hangs.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
+import { RawDatabase } from "../../../database/node/RawDatabase.ts"
+import { leaderTask } from "../../../log/leaderTask.ts"
+import { monotonicMs } from "../../../monotonicMs.ts"
+import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
+import * as LogArchive from "../../../storage/pure/LogArchive.ts"
+import type { LogTail } from "../../../storage/pure/LogTail.ts"
+import type { Storage } from "../../../storage/Storage.ts"
+import { StorageError } from "../../../storage/StorageError.ts"
+import { ArchiveView } from "./archiveView.ts"
+import * as ChainWriter from "./chainWriter.ts"
+import type { Claim } from "./claim.ts"
+
+const collectMs = 4000
+const timeoutMs = { min: 3000, max: 30_000 }
+/** Each so many bytes extend the timeout by its own length. */
+const bytesPerTimeout = 8 * 1024 * 1024
+const stopTimeoutMs = 2000
+/** After a longer pause the storage is asked again: this process may have been resumed from a snapshot of its machine. */
+const headMaxAgeMs = 60_000
+/** About 8 s of retries. */
+const failuresBeforeWarning = 6
+
+const gap =
+  "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded, or the data folders were set back"
+
+export type Shipper = Effect.Success<ReturnType<typeof make>>
+
+export const make = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  claimed: Effect.Effect<Claim, StorageError>,
+  tail: LogTail
+) {
+  const { barrier } = yield* RawDatabase
+  const writer = yield* ChainWriter.make(storage, tail)
+  const view = new ArchiveView(storage, tail)
+  const lock = Semaphore.makeUnsafe(1)
+  const [listInTime, putInTime] = [makeTimeout(() => 0), makeTimeout(() => tail.bytes)]
+  let onNoBackup: (() => void) | undefined
+
+  const find = Effect.gen(function* () {
+    const [{ cloud }, chains] = [yield* claimed, yield* view.list]
+    const chain = LogArchive.currentChain({ chains }, cloud)
+    const head = chain?.last && { chain: chain.name, end: chain.last.to }
+    if (head !== undefined && tail.continues(head.end)) tail.shipped(head.end)
+    return { cloud, head, next: (chains[0]?.number ?? 0) + 1 }
+  })
+  const resume = Effect.gen(function* () {
+    const { cloud, head, next } = yield* listInTime(find)
+    // After the listing, so that a chain is ahead of this node only if it is of another history.
+    yield* barrier
+    const continued = head && (yield* putInTime(writer.append(head)))
+    if (continued !== undefined) return continued
+    const begun = yield* listInTime(writer.begin(next, cloud))
+    if (head !== undefined) yield* Effect.logWarning(gap)
+    return begun
+  })
+  const ship = Effect.gen(function* () {
+    const known = view.head
+    const isRecent = known !== undefined && tail.state.time - known.end.time < headMaxAgeMs
+    const head = (isRecent && (yield* putInTime(writer.append(known)))) || (yield* resume)
+    view.shipped(head)
+    if (head.chain !== known?.chain && view.needsBackup) onNoBackup?.()
+    return head
+  }).pipe(lock.withPermits(1))
+
+  // Followers too: a leader that stops hands over to a node that may be stopping as well.
+  const flush = Effect.gen(function* () {
+    if (tail.lagMs === undefined || !view.hasListed) return
+    const head = view.head ?? (yield* find).head
+    if (head !== undefined) yield* writer.append(head)
+  }).pipe(
+    Effect.interruptible,
+    Effect.timeout(stopTimeoutMs),
+    Effect.catch(() =>
+      Effect.logWarning("the last writes were not uploaded; the next leader uploads them")
+    )
+  )
+  yield* Effect.addFinalizer(() => flush)
+
+  return {
+    view,
+    run: task(ship, view, tail),
+    onNoBackup: (listener: () => void) => void (onNoBackup = listener),
+    /** Call it before the backup begins, so that the backup is of a version within the chain. */
+    link: (backup: string, kind: ArchiveKeys.Link["kind"]) =>
+      Effect.flatMap(ship, ({ chain }) =>
+        storage.put(ArchiveKeys.linkKey(chain, backup, kind), Stream.empty)
+      )
+  }
+})
+
+/** Handles its own failures, because a step that fails would rest from the budget of the other tasks. */
+const task = (ship: Effect.Effect<unknown, unknown>, view: ArchiveView, tail: LogTail) => {
+  let failures = 0
+  const step = Effect.gen(function* () {
+    const waitMs = collectMs - (tail.lagMs ?? 0)
+    if (view.head !== undefined && waitMs > 0 && tail.bytes < tail.maxBytes / 8)
+      return Math.min(waitMs, 250)
+    const exit = yield* Effect.exit(ship)
+    failures = exit._tag === "Success" ? 0 : failures + 1
+    // An entry that is large for the tail stays in it after its upload.
+    if (exit._tag === "Success") return 10
+    view.failure = Cause.prettyErrors(exit.cause)[0]?.message
+    // From now on a listing tests the storage, before anything is compressed for it.
+    if (failures > 2) view.head = undefined
+    if (failures === failuresBeforeWarning)
+      yield* Effect.logWarning(
+        `continuous backup cannot upload the log, and retries: ${view.failure}`
+      )
+    return Math.min(125 * 2 ** failures, collectMs)
+  })
+  return leaderTask({
+    name: "continuous backup",
+    onChange: (wake) => (tail.onChange = wake),
+    items: () =>
+      Effect.sync(() => {
+        view.isLeader = true
+        return view.head === undefined || tail.lagMs !== undefined ? [""] : []
+      }),
+    step: () => Effect.map(step, (afterMs) => ({ afterMs, weight: 0 })),
+    reset: () => {
+      failures = 0
+      view.stepDown()
+    }
+  })
+}
+
+/** Gives up early on a request that hangs, and adapts to a storage that is only slow. */
+const makeTimeout = (bytes: () => number) => {
+  let baseMs = timeoutMs.min
+  return Effect.fnUntraced(function* <A, E>(work: Effect.Effect<A, E>) {
+    const [startMs, scale] = [yield* monotonicMs, 1 + bytes() / bytesPerTimeout]
+    const result = yield* Effect.timeoutOption(work, Math.ceil(baseMs * scale))
+    const tookMs = (yield* monotonicMs) - startMs
+    baseMs = Math.min(Math.max(timeoutMs.min, (2 * tookMs) / scale), timeoutMs.max)
+    if (result._tag === "Some") return result.value
+    return yield* new StorageError({
+      reason: "Unavailable",
+      issue: "the storage does not answer in time"
+    })
+  })
+}
