@@ -25,6 +25,7 @@ import {
 import {
   describe,
   JsonFlag,
+  note,
   noteIgnored,
   notFound,
   formatBytes,
@@ -157,21 +158,18 @@ const findConflict = (flags: RestoreFlags): string | undefined => {
     return "--filter is for a running cloud, and goes with neither --check, --data nor --as"
   if (filter !== undefined && conflicts === "fail")
     return "with --filter, --on-conflict is keep or replace"
-  if (filter === undefined && yes)
+  if (filter === undefined && yes && !(flags.at !== undefined && rewindsCollections(flags)))
     return "--yes is for --filter, and for --at with --collection; any other restore does not ask"
   return drop && conflicts && filter === undefined
     ? "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
     : undefined
 }
 
-/** A collection goes back in time with a preview, which the filter for all documents gives. */
-const withPreview = (flags: RestoreFlags): RestoreFlags =>
-  flags.at !== undefined &&
-  flags.names.length > 0 &&
-  flags.newName === undefined &&
-  flags.onConflict !== "fail"
-    ? { ...flags, filter: flags.filter ?? "{}" }
-    : flags
+/** Whether a restore from an archived log has a preview even without `--filter` (CB14). */
+const rewindsCollections = (flags: RestoreFlags) =>
+  flags.names.length > 0 && flags.newName === undefined && flags.onConflict !== "fail"
+
+const everything = { filter: {}, matches: () => true }
 
 const listChanges = Effect.fnUntraced(function* (flags: RestoreFlags) {
   const { at, changes, check, data, drop, filter, history, location, names, newName, window, yes } =
@@ -191,10 +189,9 @@ export const restore = Command.make(
   "restore",
   restoreFlags,
   Effect.fnUntraced(
-    function* (given) {
-      if (given.changes || Object.values(given.window).some((value) => value !== undefined))
-        return yield* listChanges(given)
-      const flags = withPreview(given)
+    function* (flags) {
+      if (flags.changes || Object.values(flags.window).some((value) => value !== undefined))
+        return yield* listChanges(flags)
       const { all, check, data, filter, location, names, newName, yes, ...options } = flags
       const hasMode =
         check || all || data.length + names.length > 0 || (filter ?? flags.at) !== undefined
@@ -222,8 +219,21 @@ export const restore = Command.make(
       for (const name of names)
         if (!known.includes(name)) yield* notFound("backed-up collection", name, known)
       const selected = collections.filter(({ name }) => all || names.includes(name))
-      if (part !== undefined) {
-        const how = { ...part, ...options, replayed, yes, keeps: options.onConflict === "keep" }
+      if (
+        part !== undefined ||
+        ((replayed ?? flags.at) !== undefined && rewindsCollections(flags))
+      ) {
+        if (replayed !== undefined && flags.at === undefined)
+          yield* note(
+            "to undo a mistake, give a moment before it with --at; --changes helps to find one"
+          )
+        const how = {
+          ...(part ?? everything),
+          ...options,
+          replayed,
+          yes,
+          keeps: options.onConflict === "keep"
+        }
         return yield* Effect.provide(Filtered.restore(collections, names, how), clientLayer)
       }
       yield* restoreIntoRunningCloud(

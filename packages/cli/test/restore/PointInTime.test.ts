@@ -157,6 +157,10 @@ long(it.live)("[CB14] previews a collection's restore, and confirms only a fixed
     assert.lengthOf(yield* ruined, 2)
     yield* node.succeed(`${restore} v4 --yes`)
     assert.include(yield* node.error(`${restore} now --yes`), "--at v7 --yes")
+    assert.include(
+      yield* node.error(`restore ${folder} --collection items --drop`),
+      "--at v7 --yes"
+    )
     assert.isEmpty(yield* ruined)
     assert.match(yield* node.text(`${restore} v3 --as before`), /before +2 /)
     yield* node.succeed(`${restore} v1 --drop --yes`)
