@@ -11,5 +11,6 @@ export const app = App.make({
   collections: Model,
   handlers: [Handlers],
   accounts: auth,
-  page: "page"
+  page: "page",
+  node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7, continuous: true } }
 })

@@ -140,7 +140,8 @@ const afterExports = ({ code }: Block, next: Block): Block => ({
 
 const on = ({ namespace }: Hosts.Host, block: Block): Block => {
   const script = join(mkdtempSync(join(home, "script-")), "script.sh")
-  writeFileSync(script, block.code)
+  // A folder that the machines share stands in for the bucket.
+  writeFileSync(script, block.code.replace("s3://BUCKET", join(home, "bucket")))
   return { ...block, code: `exec ip netns exec ${namespace} bash -e ${script}` }
 }
 

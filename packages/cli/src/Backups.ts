@@ -1,6 +1,8 @@
 /** `distri backup` and `restore`. */
 import { Backup, Client, TakeBackup } from "@distri/core"
 import { backupName } from "@distri/core/log/storage/DiskStorage"
+import { Disk } from "@distri/core/log/storage/Disk"
+import * as NodeDisk from "@distri/node/NodeDisk"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import * as FileSystem from "effect/FileSystem"
@@ -314,8 +316,12 @@ const requireEmptyFolder = Effect.fnUntraced(function* (folder: string) {
   ).pipe(
     Effect.catch(({ reason }) => failCommand(`cannot use ${folder} as a folder (${reason._tag})`))
   )
-  // A newly formatted volume has `lost+found`.
-  if (entries.some((name) => name !== "lost+found"))
+  // A newly formatted volume has `lost+found`. A node that has refused to start empty leaves the rest (DP2).
+  const hasData = entries.some(
+    (name) => !/^(lost\+found|identity|lock|reserve-\d+\.part)$/.test(name)
+  )
+  const lock = Effect.provide(Effect.scoped(Disk.use((disk) => disk.lock(folder))), NodeDisk.layer)
+  if (hasData || (entries.includes("lock") && (yield* Effect.isFailure(lock))))
     return yield* failCommand(
       `${folder} is not empty; stop its node and move the folder away, or name a new one`
     )

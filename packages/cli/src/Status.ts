@@ -1,6 +1,7 @@
 /** `distri nodes`, `stats` and `top`: show the state, counters and load of the nodes. */
 import { Address, Client, Diagnosis, type EngineServers, Stats, StorageStats } from "@distri/core"
 import { EngineStats, summarize } from "@distri/core/cloud/EngineStats"
+import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
 import { ThreadStats } from "@distri/core/unstable/threads/ThreadStats"
 import * as Command from "effect/cli/Command"
 import * as Duration from "effect/Duration"
@@ -31,6 +32,7 @@ import {
   table
 } from "./Output.ts"
 import { print, StandardStreams } from "./Program.ts"
+import { remove } from "./RemoveNode.ts"
 
 type NodeStatus = Stats.Stats | Unreachable
 
@@ -75,7 +77,11 @@ const describeServers = ({ address, engine, standbys, version }: EngineServers):
 }
 
 /** Says whether writes work, and names the nodes that did not reply. */
-export const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): string => {
+export const describeHealth = (
+  all: ReadonlyArray<NodeStatus>,
+  engine: Engine,
+  views: SingleNode.Views = []
+): string => {
   const replied = all.filter(hasReplied)
   const leader = Stats.leaderOf(replied)
   const isLogExternal = replied.length > 0 && replied.every(Stats.usesExternalEngine)
@@ -87,9 +93,11 @@ export const describeHealth = (all: ReadonlyArray<NodeStatus>, engine: Engine): 
   const writes =
     leader === undefined || leader.survives < 0
       ? outage
-      : leader.survives === 0
-        ? `Writes work, but stop if one ${voterNoun} fails.`
-        : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
+      : SingleNode.isDeliberate(leader, views)
+        ? "Writes work. This is a single-node cloud."
+        : leader.survives === 0
+          ? `Writes work, but stop if one ${voterNoun} fails.`
+          : `Writes work, and ${plural(leader.survives, voterNoun)} may fail.`
   // The nodes stop reporting one that has been down for a while.
   const unlisted = leader?.voters.filter((voter) => !all.some(({ node }) => node === voter)) ?? []
   return [
@@ -122,7 +130,7 @@ export const nodes = Command.make(
     if (yield* JsonFlag) return
     const engine = summarize(servers)
     if (engine !== undefined) yield* print(`\n${escapeControls(describeServers(engine.servers))}`)
-    yield* print(`\n${escapeControls(describeHealth(all, engine))}`)
+    yield* print(`\n${escapeControls(describeHealth(all, engine, yield* currentViews))}`)
     const storages = yield* Effect.forEach(all.filter(hasReplied), fetchStorage, {
       concurrency: 16
     })
@@ -135,7 +143,8 @@ export const nodes = Command.make(
     "distri nodes",
     `distri nodes --json | jq -r 'select(.role == "leader").address'`
   ),
-  withClient
+  withClient,
+  Command.withSubcommands([remove])
 )
 
 /** Undefined if the node does not answer or lacks the service, as one of an earlier release may. */
@@ -218,7 +227,8 @@ export const stats = Command.make(
 export const screen = (
   before: ReadonlyArray<Stats.Stats>,
   all: ReadonlyArray<NodeStatus>,
-  engine?: Engine
+  engine?: Engine,
+  views?: SingleNode.Views
 ): string => {
   const replied = all.filter(hasReplied)
   const newestVersion = Math.max(...replied.map(({ version }) => version))
@@ -253,7 +263,7 @@ export const screen = (
     TOTAL: ({ total }) => total,
     "WORST P99": ({ p99Ms }) => `${p99Ms.toFixed(1)} ms`
   })
-  return `${describeHealth(all, engine)}\n\n${nodeTable}\n\n${serviceTable}\n`
+  return `${describeHealth(all, engine, views)}\n\n${nodeTable}\n\n${serviceTable}\n`
 }
 
 const clearScreen = "\u001B[H\u001B[J"
@@ -273,7 +283,7 @@ export const top = Command.make(
     for (let sample = 0; sample < count; sample += 1) {
       if (sample > 0) yield* Effect.sleep(interval)
       const all = yield* currentStats
-      const text = screen(before, all, summarize(yield* fetchServers(all)))
+      const text = screen(before, all, summarize(yield* fetchServers(all)), yield* currentViews)
       const linesThatFit = text
         .split("\n", (stdout.rows || rowsIfUnknown) - 1)
         .map((line) => line.slice(0, stdout.columns || undefined))

@@ -9,6 +9,7 @@ import { Address, Client, CloudNode } from "@distri/core"
 import * as Options from "@distri/core/Options"
 import { OnStart, type StartProgress } from "@distri/core/StartProgress"
 import { guardLoggers } from "@distri/core/unstable/cloud/internal/failures/output"
+import { expectsData } from "@distri/core/unstable/cloud/Production"
 import { Gateway } from "@distri/gateway"
 import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
 import { DistriNode } from "@distri/node"
@@ -86,7 +87,8 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
       Effect.scoped,
       Effect.provide(Client.layer({ seeds }))
     )
-  const node = options.node(yield* Effect.promise(DistriNode.settings))
+  const settings = { [expectsData]: true, ...(yield* Effect.promise(DistriNode.settings)) }
+  const node = options.node(settings)
   const halted = CloudNode.use((running) => running.halted)
   const dashboard = isApp(options) ? startDashboard(seeds) : Effect.void
   const whileNodeRuns = <E, R>(beside: Effect.Effect<void, E, R>) =>

@@ -193,6 +193,7 @@ it.live("in production, one process is the node and the gateway", () =>
       NODE_ENV: "production",
       // The inherited value is the folder of third-party data.
       DISTRI_DATA: yield* newFolder,
+      DISTRI_STORAGE: yield* newFolder,
       DISTRI_NODES: address,
       DISTRI_HTTP: "127.0.0.1:0",
       DISTRI_SECRET: "s".repeat(32)

@@ -19,6 +19,7 @@ it(
       ".gitignore",
       "Dockerfile",
       "compose.yaml",
+      "compose.single.yaml",
       "app.test.ts"
     ])
     const { dependencies, devDependencies, name } = JSON.parse(read("package.json"))
@@ -31,6 +32,8 @@ it(
       "vite.config.js"
     ])
     assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
+    assert.include(read("app.service"), "WorkingDirectory=/opt/my-cafe")
+    assert.match(dependencies.effect, /^[\d.]+$/, "Distri uses unstable modules of Effect")
     assert.notMatch(read("package.json"), /workspace:|catalog:/)
     for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
       for (const [, imported] of read(file).matchAll(/from "([^./"]+)/g))

@@ -221,3 +221,23 @@ it("lists causes before effects, and what happened to several nodes once", () =>
     "b and c refused requests: Overloaded (queue)."
   ])
 })
+
+it.each([
+  ["a deliberate single node", "ok", ["distri/SingleNode"], ["a"], false],
+  ["the last node of three", "warning", [], ["a"], false],
+  [
+    "a single node that has grown, and lost a voter",
+    "warning",
+    ["distri/SingleNode"],
+    voters,
+    false
+  ],
+  ["one voter in development", "ok", [], ["a"], true],
+  ["a lost voter in development", "warning", [], voters, true]
+])("[DP5] the verdict on %s is %s", (_, level, offered, names, isDevelopment) => {
+  const stats = { ...healthy, node: "a", role: "leader", voters: names, survives: 0 }
+  const info = { node: "a", address: "a", services: offered.map((name) => ({ name })) }
+  const samples = [{ info, reply: { stats } }] as never
+  const { overview } = step(undefined, { atMs: 0, samples, error: undefined, isDevelopment })
+  assert.strictEqual(overview.verdict.level, level)
+})

@@ -72,10 +72,11 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * Reads the options for `CloudNode.layer` from the environment:
  *
  * - `DISTRI_NODES`: all nodes, the same on every machine: `10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400`. This
- *   node finds its entry by host name or IP address. Default: `127.0.0.1:7400` alone.
+ *   node finds its entry by host name or IP address. Default: `DISTRI_SELF` or `127.0.0.1:7400`, alone.
  * - `DISTRI_SELF`: this node's advertised address. Set it if the node cannot find itself in the list.
  * - `DISTRI_NAME`: the node's name. Default: its address. If the node has moved, set it to the old address.
- * - `DISTRI_DATA`: the folder for its data. Default: none, so the data is only in memory.
+ * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Default: memory, but in production a node then warns,
+ *   or does not start if it has continuous backup.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
  * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.
  * - `DISTRI_STORAGE`: where files and scheduled backups go: a folder, or `s3://BUCKET/PREFIX`. Default: none.

@@ -1,7 +1,10 @@
 import { assert, it } from "@effect/vitest"
+import { expectsData } from "@distri/core/unstable/cloud/Production"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
+import { mkdirSync } from "node:fs"
+import { newFolder } from "../../harness/newFolder.ts"
 import { Environment, LocalMachine } from "../src/internal/machine.ts"
 import { optionsIssue } from "../../core/src/cloud/internal/validation.ts"
 import * as Settings from "../src/internal/settings.ts"
@@ -187,5 +190,59 @@ it.effect("[LM30] DISTRI_VOTER is true or false, and the node need not be listed
       (yield* Effect.flip(withVoter("never"))).message,
       `DISTRI_VOTER: "never" is neither`
     )
+  })
+)
+
+it.effect("[DP4] DISTRI_SELF without DISTRI_NODES is a cloud of one, for its clients too", () =>
+  Effect.gen(function* () {
+    const alone = on({ DISTRI_SELF: "b:7500" })
+    assert.deepStrictEqual(yield* alone(Settings.readForNode), self("b:7500", "0.0.0.0:7500"))
+    assert.deepStrictEqual(yield* alone(Settings.readForClient), { seeds: ["b:7500"] })
+  })
+)
+
+it.effect("[DP1] production expects a data folder, unless it is :memory:", () =>
+  Effect.gen(function* () {
+    for (const [more, expected] of [
+      [{}, true],
+      [{ DISTRI_DATA: ":memory:" }, false],
+      [{ DISTRI_UNDER_DEV: "1" }, false]
+    ] as const) {
+      const settings = yield* on({ NODE_ENV: "production", ...more })(Settings.readForNode)
+      assert.deepStrictEqual([settings.data, Object(settings)[expectsData]], [undefined, expected])
+    }
+  })
+)
+
+it.effect("[DP3] quotes, URLs and shell syntax do not become a folder", () =>
+  Effect.gen(function* () {
+    const urls = ["gs://b", "s3+http://u:hunter2@b", "s3//b", "s3:/b", "S3://b", "file:///b"]
+    for (const variable of ["DISTRI_DATA", "DISTRI_STORAGE"]) {
+      for (const value of [...urls, '"s3://b/p"', "'/b'", "~/b", "$HOME/b", "/b # c"]) {
+        const error = yield* Effect.flip(on({ [variable]: value })(Settings.readForNode))
+        assert.strictEqual(error.variable, variable)
+        assert.notInclude(error.message, "hunter2")
+      }
+      for (const value of ["C:/data", "/ana's files/a:7400", "s3/data", "a~#1"])
+        yield* on({ [variable]: value })(Settings.readForNode)
+    }
+    for (const variable of ["DISTRI_NODES", "DISTRI_SELF", "DISTRI_NAME", "DISTRI_VOTER"])
+      yield* Effect.flip(on({ [variable]: '"b:7400"' })(Settings.readForNode))
+  })
+)
+
+it.effect("[DP3] such a folder that exists, and a quoted secret, are used with a warning", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+    const DISTRI_DATA = `${yield* newFolder}/data'`
+    mkdirSync(DISTRI_DATA)
+    const read = on({ DISTRI_DATA, DISTRI_SECRET: '"hunter2"' })(Settings.readForNode)
+    assert.strictEqual((yield* Effect.provide(read, logger)).data, DISTRI_DATA)
+    assert.match(
+      lines.join(),
+      /^DISTRI_SECRET is used with its quotes.*DISTRI_DATA: it contains quotes/
+    )
+    assert.notInclude(lines.join(), "hunter2")
   })
 )

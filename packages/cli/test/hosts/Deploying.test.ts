@@ -33,13 +33,37 @@ it("[SO11] the template's deployments give all nodes one storage, and the keys o
       assert.include(variables, bucket)
 })
 
+it("[DP7] every deployment runs in production, with a data folder", () => {
+  const { compose, kubernetes, singleCompose, singleSystemd, threeMachines } = Deployments
+  const secrets = { DISTRI_SECRET: "secret" }
+  assert.throws(() => singleCompose(secrets), "DISTRI_STORAGE: name a bucket")
+  for (const deployment of [compose, kubernetes, singleCompose, singleSystemd, threeMachines])
+    for (const { variables } of deployment({ ...secrets, DISTRI_STORAGE: "s3://shop" })) {
+      assert.include(variables, { NODE_ENV: "production", DISTRI_STORAGE: "s3://shop" })
+      assert.containsAllKeys(variables, ["DISTRI_DATA", "DISTRI_KEY"])
+    }
+})
+
+it.each(["_gitignore", "_dockerignore"])("[DP7] %s has the secrets and backups", (file) => {
+  const patterns = Deployments.templateFile(file).match(/^[^#!\n].*/gm)!
+  for (const name of [".env", ".env.local", "live.env", "cloud.key", "a.backup", "a.backup.gz"])
+    assert.isTrue(
+      patterns.some((pattern) => path.matchesGlob(name, pattern)),
+      name
+    )
+})
+
+const trialOfOne: Deployment = (dotEnv) =>
+  Deployments.singleCompose({ ...dotEnv, DISTRI_STORAGE: "/storage" })
+
 describe("docs/operating/deploying.md", { timeout: 300_000 }, () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
   long(
     it.live.each([
       ["three machines", Deployments.threeMachines],
-      ["systemd", Deployments.systemd]
+      ["systemd", Deployments.systemd],
+      ["compose.single.yaml", trialOfOne]
     ] as const)
   )("its settings make a cloud: %s", ([, deployment]) =>
     Effect.gen(function* () {
@@ -119,7 +143,7 @@ const deploy = Effect.fnUntraced(function* (deployment: Deployment, program: Pro
     return { cwd, env }
   })
   const started = places.map((place, at) => hosts[at]!.node([program.main], place))
-  const { DISTRI_NODES = "" } = machines[0]!.variables
+  const { DISTRI_SELF = "", DISTRI_NODES = DISTRI_SELF } = machines[0]!.variables
   const run = (args: ReadonlyArray<string>, DISTRI_KEY: string) =>
     Effect.promise(() => {
       const running = client!.node(args, { cwd: home, env: { DISTRI_KEY, DISTRI_NODES } })

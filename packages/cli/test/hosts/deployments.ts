@@ -1,4 +1,4 @@
-/** Reads how docs/operating/deploying.md and the template's files set up each of three machines. */
+/** Reads how docs/operating/deploying.md and the template's files set up each machine. */
 import { assert } from "@effect/vitest"
 import * as fs from "node:fs"
 import * as path from "node:path"
@@ -37,17 +37,32 @@ export const variablesIn = (text: string): Variables =>
 
 const threeOf = (variables: Variables) => [{ variables }, { variables }, { variables }]
 
+export const templateFile = (name: string) => read(`packages/create-distri/files/${name}`)
+
 export const threeMachines: Deployment = (dotEnv) => {
-  const [, line = ""] = /^export \$\(cat \.env\)\n(.*) npm start$/m.exec(page) ?? []
-  return threeOf({ ...dotEnv, ...variablesIn(line) })
+  const [, lines = ""] = /^set -a; \. \.\/\.env; set \+a\n([^`]*) npm start$/m.exec(page) ?? []
+  return threeOf({ ...dotEnv, ...variablesIn(lines) })
 }
 
-export const systemd: Deployment = (dotEnv) => {
-  const unit = files["shop.service"]!
-  assert.include(unit, "EnvironmentFile=/etc/shop/.env")
-  const expanded = unit.replace("${CREDENTIALS_DIRECTORY}", "/run").replace("%S", "/state")
-  return threeOf({ ...variablesIn(expanded), ...dotEnv })
+export const singleSystemd: Deployment = (dotEnv) => {
+  const unit = templateFile("app.service")
+  assert.include(unit, "EnvironmentFile=/opt/my-app/.env")
+  return [{ variables: { ...variablesIn(unit), ...dotEnv } }]
 }
+
+/** The unit on three machines, with the lines that docs/operating/single-machine.md adds to `.env`. */
+export const systemd: Deployment = (dotEnv) => {
+  const [, lines = ""] =
+    /## Grow to three[^]*?```ini\n([^]*?)```/.exec(read("docs/operating/single-machine.md")) ?? []
+  return ["a", "b", "c"].flatMap((name, at) => {
+    const own = lines
+      .replace("NAME=a", `NAME=${name}`)
+      .replace("SELF=10.0.0.1", `SELF=10.0.0.${at + 1}`)
+    return singleSystemd({ ...dotEnv, ...variablesIn(own) })
+  })
+}
+
+const ofImage = { NODE_ENV: variablesIn(templateFile("Dockerfile"))["NODE_ENV"]! }
 
 interface ComposeService {
   readonly hostname: string
@@ -56,22 +71,33 @@ interface ComposeService {
   readonly volumes: ReadonlyArray<string>
 }
 
-export const compose: Deployment = (dotEnv) => {
+const composeFile = (file: string, dotEnv: Variables): ReadonlyArray<Machine> => {
   // `${NAME:-default}`, and `${NAME:?error}` for one that must be set.
-  const text = read("packages/create-distri/files/compose.yaml").replaceAll(
-    /\$\{(\w+):([-?])(.*)\}/g,
-    (_, name, kind, rest) =>
-      JSON.stringify(dotEnv[name] || (kind === "-" ? rest : assert.fail(`${name}: ${rest}`)))
+  const text = templateFile(file).replaceAll(
+    /\$\{(\w+):([-?])(.*)\}(.*)/g,
+    (_, name, kind, rest, suffix) =>
+      JSON.stringify(
+        (dotEnv[name] || (kind === "-" ? rest : assert.fail(`${name}: ${rest}`))) + suffix
+      )
   )
   const { services, volumes: declared } = parse(text, { merge: true })
   return Object.values<ComposeService>(services).map((service) => {
+    assert.property(service, "mem_limit")
     const mounts = service.volumes.map((mount) => mount.split(":").toReversed())
     const volumes = Object.fromEntries(mounts)
     assert.containsAllKeys(declared, Object.values(volumes))
-    const variables = { ...(service.env_file === ".env" && dotEnv), ...service.environment }
+    const variables = {
+      ...ofImage,
+      ...(service.env_file === ".env" && dotEnv),
+      ...service.environment
+    }
     return { name: service.hostname, variables, volumes }
   })
 }
+
+export const compose: Deployment = (dotEnv) => composeFile("compose.yaml", dotEnv)
+
+export const singleCompose: Deployment = (dotEnv) => composeFile("compose.single.yaml", dotEnv)
 
 interface PodVariable {
   readonly name: string
@@ -89,7 +115,7 @@ export const kubernetes: Deployment = (dotEnv) => {
   }
   return Array.from({ length: spec.replicas }, (_, at) => {
     const pod = `distri-${at}`
-    const variables: Record<string, string> = {}
+    const variables: Record<string, string> = { ...ofImage }
     for (const { secretRef } of envFrom) Object.assign(variables, secret(secretRef.name))
     for (const { name, value, valueFrom } of env as ReadonlyArray<PodVariable>) {
       const from = valueFrom?.secretKeyRef

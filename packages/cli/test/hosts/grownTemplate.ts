@@ -1,4 +1,4 @@
-/** The template once it has uploads and scheduled backups, and a visitor who uses them. */
+/** The template once it has uploads, and a visitor who uses them. */
 import * as fs from "node:fs"
 import * as path from "node:path"
 
@@ -28,8 +28,6 @@ export const kept = Kept.toLayer(function* () {
 })`
 }
 
-const backup = 'node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7 } },'
-
 /** Writes the project into `folder`. It uses the packages of the repository. */
 export const write = (folder: string) => {
   for (const file of fs.globSync(["*.ts", "package.json"], { cwd: starter }))
@@ -38,8 +36,6 @@ export const write = (folder: string) => {
   fs.symlinkSync(path.join(starter, "node_modules"), path.join(folder, "node_modules"))
   for (const [file, code] of Object.entries(additions))
     fs.appendFileSync(path.join(folder, file), code)
-  const app = path.join(folder, "app.ts")
-  fs.writeFileSync(app, fs.readFileSync(app, "utf8").replace("App.make({", `App.make({ ${backup}`))
 }
 
 /** A script that uploads a file through the first of its arguments, and prints it as each of them serves it. */

@@ -23,11 +23,12 @@ export const faultToleranceOf = ({ problem, standbys, standbysNeeded }: EngineSe
 
 /** The reports of the nodes, by name. One node that reaches the server is enough for writes. @category getters */
 export const summarize = (
-  reports: ReadonlyArray<readonly [node: string, servers: EngineServers]>
+  reports: ReadonlyArray<readonly [node: string, servers: EngineServers]>,
+  { isDevelopment = false } = {}
 ) => {
   const [, servers] = reports.find(([, { problem }]) => problem === undefined) ?? reports[0] ?? []
   if (servers === undefined) return undefined
-  const overall = verdictOf(servers)
+  const overall = verdictOf(servers, isDevelopment)
   const [node, { problem } = servers] = reports.find((each) => each[1].problem !== undefined) ?? []
   if (problem === undefined || overall.level === "critical") return { servers, ...overall }
   const summary = `Writes go on, but ${node} cannot use ${servers.engine}.`
@@ -40,7 +41,7 @@ const verdict = (level: "ok" | "warning" | "critical", summary: string, detail: 
   detail
 })
 
-const verdictOf = (servers: EngineServers) => {
+const verdictOf = (servers: EngineServers, isDevelopment: boolean) => {
   const { engine, problem, standbysNeeded } = servers
   const spare = faultToleranceOf(servers)
   if (problem !== undefined)
@@ -57,7 +58,7 @@ const verdictOf = (servers: EngineServers) => {
     )
   if (standbysNeeded === 0)
     return verdict(
-      "warning",
+      isDevelopment ? "ok" : "warning",
       `Writes go on. ${engine} has no synchronous standby.`,
       "Unless its storage is replicated, a failover can lose acknowledged writes."
     )

@@ -97,6 +97,8 @@ export interface Options {
    * with it. Default: the node bootstraps an empty log, or joins any.
    */
   readonly initial?: InitialState | undefined
+  /** @internal Runs before this node bootstraps an empty log. A defect stops the node. */
+  readonly beforeEmptyStart?: Effect.Effect<void> | undefined
   /** @internal Overrides of the Raft configuration, for tests. */
   readonly raft?: Partial<RaftConfig> | undefined
 }
@@ -171,6 +173,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
     ...shared,
     votersMax: limits.votersMax,
     initial: options.initial,
+    beforeEmptyStart: options.beforeEmptyStart,
     isLeaving: () => state.isLeaving,
     initialize: (logId, restored) =>
       Effect.andThen(Effect.orDie(storage.begin(logId, restored)), start(logId, restored)),

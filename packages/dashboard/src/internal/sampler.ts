@@ -32,7 +32,8 @@ const monotonicMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos
 
 export const makeSampler = Effect.fnUntraced(function* (
   client: Client["Service"],
-  intervalMs: number
+  intervalMs: number,
+  { isDevelopment = false } = {}
 ) {
   const scope = yield* Effect.scope
   const lock = Semaphore.makeUnsafe(1)
@@ -50,7 +51,11 @@ export const makeSampler = Effect.fnUntraced(function* (
       const previous = nowMs - nextPollAtMs > overdueMaxMs ? undefined : state
       nextPollAtMs = nowMs + intervalMs
       const polled = yield* poll(client)
-      state = Overview.step(previous, { ...polled, work: yield* sampleWork(nowMs, polled.samples) })
+      state = Overview.step(previous, {
+        ...polled,
+        isDevelopment,
+        work: yield* sampleWork(nowMs, polled.samples)
+      })
     }
     return {
       ...state.overview,

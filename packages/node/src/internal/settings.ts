@@ -7,6 +7,7 @@ import { NodeId } from "@distri/core/rpc/UpdateInfo"
 import type { Storage } from "@distri/core/storage/Storage"
 import { storageUnderDev } from "@distri/core/storage/underDev"
 import * as Address from "@distri/core/transport/Address"
+import { expectsData } from "@distri/core/unstable/cloud/Production"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Result from "effect/Result"
@@ -16,6 +17,7 @@ import * as net from "node:net"
 import { resolve, sep } from "node:path"
 import * as StorageLocation from "../StorageLocation.ts"
 import * as DevStorage from "./devStorage.ts"
+import { checkPath, warnOfQuotedSecrets } from "./literalValues.ts"
 import { isLoopback as isLoopbackIp } from "./loopbackOnly.ts"
 import { warnOfMisspelt } from "./misspeltVariables.ts"
 import { Environment, Lookup, LocalMachine } from "./machine.ts"
@@ -58,11 +60,12 @@ export interface Settings {
   readonly storage?: Layer.Layer<Storage>
 }
 
-const defaultNodes = "127.0.0.1:7400"
+const defaultAddress = "127.0.0.1:7400"
 
 const readNodes = Effect.gen(function* () {
   yield* warnOfMisspelt("DISTRI_NODES")
-  const { DISTRI_NODES = defaultNodes } = yield* Environment
+  const { DISTRI_NODES, DISTRI_SELF } = yield* Environment
+  if (DISTRI_NODES === undefined) return [yield* parseSelf(DISTRI_SELF || defaultAddress)]
   const nodes = yield* orSettingError("DISTRI_NODES", Address.list(DISTRI_NODES))
   return yield* Effect.forEach(nodes, (node) => checkDialable("DISTRI_NODES", node))
 })
@@ -70,14 +73,9 @@ const readNodes = Effect.gen(function* () {
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
   yield* warnOfMisspelt("DISTRI_DATA", "DISTRI_NAME", "DISTRI_RESTORE", "DISTRI_SELF")
-  const { DISTRI_DATA, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
-    yield* Environment
-  const data = DISTRI_DATA?.trim()
-  if (data === "")
-    return yield* settingError(
-      "DISTRI_DATA",
-      "it is empty; name a folder, or unset it to keep data in memory"
-    )
+  const { DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } = yield* Environment
+  yield* warnOfQuotedSecrets
+  const { data, ...expectation } = yield* readData
   const nodes = yield* readNodes
   const self = DISTRI_SELF === undefined ? yield* findSelf(nodes) : yield* parseSelf(DISTRI_SELF)
   const name = DISTRI_NAME?.trim() ?? self
@@ -93,12 +91,32 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     listen: Address.isLoopback(self) ? self : yield* wildcardAddress(Address.parts(self).port),
     seeds: nodes.filter((node) => node !== self),
     data,
+    ...expectation,
     ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })
+
+/** `serve` expects data unless this says otherwise. */
+const readData: Effect.Effect<Pick<Settings, "data">, SettingRefused> = Effect.gen(function* () {
+  const { DISTRI_DATA, DISTRI_UNDER_DEV, NODE_ENV } = yield* Environment
+  const data = DISTRI_DATA?.trim()
+  if (data === ":memory:") return { data: undefined, [expectsData]: false }
+  if (data === "")
+    return yield* Effect.fail(
+      "it is empty; name a folder, or write :memory: to keep data in memory"
+    )
+  if (DISTRI_UNDER_DEV) return { data, [expectsData]: false }
+  if (data !== undefined) yield* checkPath("DISTRI_DATA", data)
+  return { data, ...(NODE_ENV === "production" && { [expectsData]: true }) }
+}).pipe(Effect.mapError((issue) => settingError("DISTRI_DATA", issue)))
+
+const openStorage = (variable: string, location: string) =>
+  Effect.tap(StorageLocation.open(location), () =>
+    location.startsWith("s3:") ? Effect.void : checkPath(variable, location)
+  )
 
 const readVoter: Effect.Effect<Pick<Settings, "voter">, SettingRefused> = Effect.gen(function* () {
   yield* warnOfMisspelt("DISTRI_VOTER")
@@ -123,7 +141,7 @@ const readStorage = Effect.fnUntraced(
       (resolve(location) + sep).startsWith(resolve(data) + sep)
     )
       return yield* Effect.fail("it would be lost with the data; name a folder outside DISTRI_DATA")
-    return { storage: yield* StorageLocation.open(location) }
+    return { storage: yield* openStorage("DISTRI_STORAGE", location) }
   },
   Effect.mapError((issue) => settingError("DISTRI_STORAGE", issue))
 )
@@ -131,7 +149,7 @@ const readStorage = Effect.fnUntraced(
 const readStorageUnderDev = Effect.fnUntraced(function* (data: string | undefined) {
   const { DISTRI_DEV_STORAGE: location, DISTRI_STORAGE } = yield* Environment
   if (!location) return yield* readStorage(data)
-  const own = yield* Effect.mapError(StorageLocation.open(location), (issue) =>
+  const own = yield* Effect.mapError(openStorage("DISTRI_DEV_STORAGE", location), (issue) =>
     settingError("DISTRI_DEV_STORAGE", issue)
   )
   const given = DISTRI_STORAGE === location ? {} : yield* readStorage(data)

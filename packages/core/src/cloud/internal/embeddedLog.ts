@@ -17,6 +17,7 @@ import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import type { CloudNodeOptions } from "../CloudNode.ts"
 import { makeRaftTransport } from "../NodeCall.ts"
 import { NoDisk } from "../NoDisk.ts"
+import * as Production from "../Production.ts"
 import { isComputeOnly } from "./computeOnly.ts"
 import { initialState } from "./restore.ts"
 
@@ -24,18 +25,20 @@ import { initialState } from "./restore.ts"
 const segmentBytesFor = (logBytes: number) => (restartsOften() ? 1024 * 1024 : logBytes)
 
 export const embeddedLog = (
-  { data, log, restore, voter }: CloudNodeOptions,
+  options: CloudNodeOptions,
   { cluster, node }: { readonly cluster: ClusterId; readonly node: NodeId },
   logBytes: number,
   seeds: ReadonlyArray<string>
 ) => {
+  const { log, restore, voter } = options
+  const beforeEmptyStart = Production.checkStorage(options)
   const { retainedMaxBytes = logBytes, segmentBytes = segmentBytesFor(logBytes) } = log ?? {}
   return Effect.map(initialState(restore), (initial) =>
-    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial, voter })
+    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial, voter, beforeEmptyStart })
   ).pipe(
     Layer.unwrap,
     Layer.provide(Layer.effect(RaftTransport, transportFor(seeds))),
-    Layer.provide(Layer.unwrap(selectLogStorage(data, segmentBytes, node, cluster)))
+    Layer.provide(Layer.unwrap(selectLogStorage(options, segmentBytes, node, cluster)))
   )
 }
 
@@ -58,11 +61,14 @@ const transportFor = (
   })
 
 const selectLogStorage = Effect.fnUntraced(function* (
-  data: string | undefined,
+  options: CloudNodeOptions,
   segmentBytes: number,
   node: NodeId,
   cluster: ClusterId
 ) {
+  const { data } = options
+  const check = Production.checkDataFolder(options)
+  if (check !== undefined) yield* check
   if (data === undefined) return MemoryStorage.layer()
   const disk = yield* Effect.serviceOption(Disk)
   if (disk._tag === "None") return yield* new NoDisk({ data })

@@ -74,6 +74,7 @@ interface Options {
   readonly voter?: boolean | undefined
   /** The backup that a new cloud starts from. */
   readonly initial?: InitialState | undefined
+  readonly beforeEmptyStart?: Effect.Effect<void> | undefined
   readonly transport: RaftTransport["Service"]
   /** Returns undefined while this node has no log. */
   readonly raftNode: () => RaftNode | undefined
@@ -228,10 +229,11 @@ const joinOrCreateCloud = Effect.fnUntraced(function* (
 })
 
 const createCloud = Effect.fnUntraced(function* (
-  { initialize, cluster, id, initial, votersMax }: Options,
+  { beforeEmptyStart, initialize, cluster, id, initial, votersMax }: Options,
   random: typeof SecureRandom.SecureRandom.Service,
   others: ReadonlyArray<JoinResponse>
 ) {
+  if (initial === undefined && beforeEmptyStart !== undefined) yield* beforeEmptyStart
   const logId = newLogId(yield* random.uuidV4(), initial, yield* Clock.currentTimeMillis)
   const voterCount = voterCountFor(others.length + 1, votersMax)
   const otherIds = others.map((other) => other.id).toSorted()

@@ -15,6 +15,7 @@ export interface Poll {
   /** The error message of the first call that failed in this poll, if any. */
   readonly error: string | undefined
   readonly work?: Work | undefined
+  readonly isDevelopment?: boolean
 }
 
 /** The hash of a node's database at one version. */
@@ -39,7 +40,8 @@ const digestsMax = 500
 const { compare: compareNames } = new Intl.Collator("en", { numeric: true })
 const byVersion = (a: Reply, b: Reply) => b.stats.version - a.stats.version
 
-export const step = (previous: State | undefined, { atMs, error, samples, work }: Poll): State => {
+export const step = (previous: State | undefined, poll: Poll): State => {
+  const { atMs, error, isDevelopment = false, samples, work } = poll
   const previousOverview = previous?.overview
   const replies = samples.flatMap(({ reply }) => reply ?? [])
   const mostUpToDate = replies.toSorted(byVersion)[0]?.stats
@@ -57,10 +59,12 @@ export const step = (previous: State | undefined, { atMs, error, samples, work }
   const absentVoters = voters.filter((name) => !liveStats.some(({ node }) => node === name))
   const { digests, divergentNodes } = compareDigests(previous, byName)
   const engine = summarize(
-    replies.flatMap(({ servers, stats }) => (servers ? [[stats.node, servers] as const] : []))
+    replies.flatMap(({ servers, stats }) => (servers ? [[stats.node, servers] as const] : [])),
+    { isDevelopment }
   )
   const facts = {
     engine,
+    isDevelopment,
     atMs,
     nodes,
     leader,

@@ -2,6 +2,7 @@
 import { usesExternalEngine, type Stats } from "@distri/core/cloud/Stats"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import { describeMissing } from "@distri/core/database/protocol/MissingIndexes"
+import * as SingleNode from "@distri/core/unstable/cloud/SingleNode"
 import { counted, duration, list, number, percent } from "../../page/format.ts"
 import { sum } from "../../page/series.ts"
 import { isNearlyFull } from "../../page/space.ts"
@@ -15,6 +16,8 @@ export interface Facts {
   readonly leader: Stats | undefined
   /** What the servers mean for writes, if the engine reports them. Writes then need no leader. */
   readonly engine: Verdict | undefined
+  /** Under `distri dev`, nobody expects redundancy. */
+  readonly isDevelopment: boolean
   readonly leaderlessForMs: number
   readonly voters: ReadonlyArray<string>
   /** The voters that are silent (`isSilent`), or that are not among `nodes`. */
@@ -106,7 +109,7 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
 }
 
 const cloudVerdict = (facts: Facts): Verdict => {
-  const { divergentNodes, engine, error, leader, nodes, voters } = facts
+  const { divergentNodes, engine, error, leader, nodes } = facts
   if (nodes.every(isSilent))
     return verdict(
       "critical",
@@ -136,6 +139,17 @@ const cloudVerdict = (facts: Facts): Verdict => {
       "Two nodes hold different data.",
       `${list(divergentNodes.map(({ node }) => node))} differ at version ${number(divergentNodes[0]!.version)}. Keep both running, and report this as a bug.`
     )
+  return redundancyVerdict(facts, leader, isLogExternal)
+}
+
+const redundancyVerdict = (facts: Facts, leader: Stats, isLogExternal: boolean): Verdict => {
+  const { isDevelopment, nodes, voters } = facts
+  if (SingleNode.isDeliberate(leader, nodes))
+    return verdict(
+      "ok",
+      "Writes go on. This is a single-node cloud.",
+      nodeProblem(facts) ?? "It has no failover."
+    )
   // The number of further voter failures that the cloud tolerates.
   const { survives } = leader
   const noun = isLogExternal ? "engine server" : "node"
@@ -145,8 +159,10 @@ const cloudVerdict = (facts: Facts): Verdict => {
       `Writes go on. ${survives === 1 ? `One more ${noun}` : `${survives} more ${noun}s`} may be lost.`,
       nodeProblem(facts) ?? `All ${nodes.length} nodes answer.`
     )
+  const isAsPlanned =
+    isDevelopment && nodes.length < 3 && voters.length < 2 && !nodes.some(isSilent)
   return verdict(
-    "warning",
+    isAsPlanned ? "ok" : "warning",
     `Writes go on. No other ${noun} may be lost.`,
     nodeProblem(facts) ??
       (voters.length < 3

@@ -71,12 +71,15 @@ const readMark = Database.use(({ documents }) => documents.get(collection, "mark
   Effect.catchTag("CollectionNotFound", () => Effect.undefined)
 )
 
+/** A backup or file, if the storage has one. */
+export const anyContent = (storage: Storage["Service"]) =>
+  Stream.runHead(Stream.concat(storage.list("backups"), storage.list("files")))
+
 /** All nodes may do this at once. The first write to the database wins. */
 const makeMark = Effect.gen(function* () {
   const storage = yield* Storage
   const { execute } = (yield* Database).documents
-  const used = yield* Stream.runHead(Stream.concat(storage.list("backups"), storage.list("files")))
-  if (Option.isSome(used))
+  if (Option.isSome(yield* anyContent(storage)))
     return (
       (yield* readMark) ??
       (yield* refused(

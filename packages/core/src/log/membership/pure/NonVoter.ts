@@ -32,4 +32,4 @@ export const hasBeenMember = ({ hardState, snapshot }: Restored): boolean =>
   hardState.term > 0 || snapshot.index > 0
 
 export const memberFolderIssue =
-  "this node has voter: false, but its folder (data) is that of a voter, on which the cloud may rely. Start it without voter: false (DISTRI_VOTER). To give up the vote, call leave on its CloudNode, and then restart it without this folder"
+  "this node has voter: false, but its folder (data) is that of a voter, on which the cloud may rely. Start it without voter: false (DISTRI_VOTER). To give up the vote, run distri nodes remove NAME and distri allow node/NAME, and then restart it without this folder"

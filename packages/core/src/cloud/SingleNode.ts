@@ -1,0 +1,30 @@
+/**
+ * Tells a deliberate single node from the last node of a larger cloud (DP5). Both are the only voter, but only the
+ * first was started with a data folder and without the address of another node.
+ */
+import * as Effect from "effect/Effect"
+import * as Service from "../rpc/Service.ts"
+import type { UpdateInfo } from "../rpc/UpdateInfo.ts"
+import type { NodePart } from "./NodePart.ts"
+import type { Stats } from "./Stats.ts"
+
+/** Offering it is the message: neither `Stats` nor a report can gain a field. */
+class SingleNode extends Service.make("distri/SingleNode", { repeat: "read", always: true }) {}
+
+export const partsFor = (
+  { data, engine }: { readonly data?: string | undefined; readonly engine?: unknown },
+  otherSeeds: ReadonlyArray<string>
+): Array<NodePart> => {
+  if (data === undefined || engine !== undefined || otherSeeds.length > 0) return []
+  const handlers = SingleNode.toLayer(() => Effect.void) as never
+  return [{ services: [SingleNode], collections: [], isPrivate: false, handlers }]
+}
+
+export type Views = ReadonlyArray<{ readonly info: Pick<UpdateInfo, "node" | "services"> }>
+
+/** Whether the leader is the only voter, and is meant to be. */
+export const isDeliberate = ({ node, voters }: Stats, views: Views): boolean =>
+  voters.length === 1 &&
+  views.some(
+    ({ info }) => info.node === node && info.services.some(({ name }) => name === SingleNode._tag)
+  )

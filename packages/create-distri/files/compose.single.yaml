@@ -1,0 +1,25 @@
+# One node on this machine. The line COMPOSE_FILE=compose.single.yaml in .env selects this file; see DEPLOYING.md.
+services:
+  app:
+    build: .
+    hostname: app
+    restart: unless-stopped
+    stop_grace_period: 60s # time for the gateway, and then the node, to finish running requests
+    mem_limit: 1g # the node scales its limits to this
+    env_file: .env # the secrets, and any other variable
+    environment:
+      DISTRI_SELF: ${DISTRI_SELF:-app:7400}
+      DISTRI_KEY: /run/secrets/cloud.key
+      DISTRI_DATA: /data
+      # A bucket survives this machine. For a trial, /storage uses the volume below.
+      DISTRI_STORAGE: ${DISTRI_STORAGE:?name a bucket in .env; see DEPLOYING.md}
+      DISTRI_SECRET: ${DISTRI_SECRET:?see DEPLOYING.md}
+    secrets: [cloud.key]
+    volumes: ["data:/data", "storage:/storage"]
+    ports:
+      - 127.0.0.1:8080:8080
+      - 127.0.0.1:7300:7300
+      # Other machines reach the node once .env has this machine's private IP address in DISTRI_SELF.
+      - ${DISTRI_SELF:-127.0.0.1:7400}:7400
+secrets: { cloud.key: { file: cloud.key } }
+volumes: { data: {}, storage: {} }
