@@ -11,5 +11,5 @@ export const app = App.make({
   collections: Model,
   handlers: [Handlers],
   accounts: auth,
-  node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7 } }
+  node: { backup: { cron: "0 3 * * *", zone: "UTC", keep: 7, continuous: true } }
 })

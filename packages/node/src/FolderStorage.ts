@@ -65,9 +65,31 @@ const make = (disk: Disk["Service"], root: string): Storage["Service"] => {
     removeAbandoned: (beforeMs) =>
       Stream.runForEach(filesIn(root, partial), ({ key, modifiedMs }) =>
         modifiedMs < beforeMs ? remove(`${root}/${key}`) : Effect.void
-      )
+      ).pipe(Effect.andThen(removeEmptyFolders(`${root}/log`, beforeMs, 2)))
   }
 }
+
+/** The log archive has a folder for each hour. A recent folder may be about to get its first file. */
+const removeEmptyFolders = Effect.fnUntraced(function* (
+  parent: string,
+  beforeMs: number,
+  depth: number
+): Effect.fn.Return<void> {
+  const entries = yield* Effect.orElseSucceed(
+    attempt(() => fs.readdir(parent, { withFileTypes: true })),
+    () => []
+  )
+  for (const { name } of entries.filter((entry) => entry.isDirectory())) {
+    const folder = `${parent}/${name}`
+    if (depth > 1) yield* removeEmptyFolders(folder, beforeMs, depth - 1)
+    yield* attempt(() => fs.stat(folder)).pipe(
+      Effect.flatMap(({ mtimeMs }) =>
+        mtimeMs < beforeMs ? attempt(() => fs.rmdir(folder)) : Effect.void
+      ),
+      Effect.ignore
+    )
+  }
+})
 
 /** The folder may be missing, and a file may go while it is read. */
 const filesIn = (root: string, folder: string) =>

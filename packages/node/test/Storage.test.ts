@@ -90,6 +90,18 @@ it.live("[SO9] a folder keeps nothing of a failed put, and only for a time of a 
   })
 )
 
+it.live("[CB7] a folder loses the empty hours of the log archive, once they are old", () =>
+  Effect.gen(function* () {
+    const folder = yield* newFolder
+    const storage = yield* Effect.provide(Storage, FolderStorage.layer(folder))
+    for (const hour of "123") yield* storage.put(`log/a/${hour}/b`, Stream.empty)
+    for (const hour of "13") yield* storage.delete(`log/a/${hour}/b`)
+    for (const hour of "12") utimesSync(`${folder}/log/a/${hour}`, 1, 1)
+    yield* storage.removeAbandoned!(2000)
+    assert.sameMembers(readdirSync(`${folder}/log/a`), ["2", "3"])
+  })
+)
+
 it.live.each([
   ["s3:/shop", "s3://BUCKET"],
   ["http://127.0.0.1/shop", "AWS_ENDPOINT_URL"],

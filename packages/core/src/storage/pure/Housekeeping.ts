@@ -49,13 +49,20 @@ export const contentOf = (state: State): string => {
   return Fingerprint.toHex(Fingerprint.of(JSON.stringify([digest, all.map(({ name }) => name)])))
 }
 
-/** Cheaper than `contentOf`. If false, the content is the same. */
-export const mayDiffer = (before: State, after: State): boolean => {
-  if (before.builds !== after.builds || before.collections.size !== after.collections.size)
-    return true
-  for (const [name, collection] of Tree.entries(after.collections))
-    if (!names.has(name) && Tree.get(before.collections, name) !== collection) return true
-  return false
+/** The function is cheaper than `contentOf`. If it returns false, the content is the same. */
+export const makeMayDiffer = () => {
+  // It runs for each batch, and most change the same collection as the one before.
+  let last = ""
+  return ({ builds, collections }: State, after: State): boolean => {
+    if (builds !== after.builds || collections.size !== after.collections.size) return true
+    if (Tree.get(collections, last) !== Tree.get(after.collections, last)) return true
+    for (const [name, collection] of Tree.entries(after.collections)) {
+      if (names.has(name) || Tree.get(collections, name) === collection) continue
+      last = name
+      return true
+    }
+    return false
+  }
 }
 
 /** The state without its content. */

@@ -44,6 +44,7 @@ export class LogTail {
   #blocks: Array<Block> = []
   /** The batches that have changed the content and may be unshipped, joined by second. */
   #writes: Array<{ readonly atMs: number; index: number }> = []
+  readonly #mayDiffer = Housekeeping.makeMayDiffer()
   readonly nowMs: () => number
 
   constructor(maxBytes: number, nowMs: () => number) {
@@ -127,7 +128,7 @@ export class LogTail {
   }
 
   #advance(state: State): void {
-    if (Housekeeping.mayDiffer(this.state, state)) {
+    if (this.#mayDiffer(this.state, state)) {
       const [last, atMs] = [this.#writes.at(-1), this.nowMs()]
       if (last && (atMs - last.atMs < 1000 || this.#writes.length >= 1000)) last.index = state.index
       else this.#writes.push({ atMs, index: state.index })

@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function* (
   const writer = yield* ChainWriter.make(storage, tail)
   const view = new ArchiveView(storage, tail)
   const lock = Semaphore.makeUnsafe(1)
-  const [listInTime, putInTime] = [makeTimeout(() => 0), makeTimeout(() => tail.bytes)]
+  const [inTime, appendInTime] = [makeTimeout(() => 0), makeTimeout(() => tail.bytes)]
   let onNoBackup: (() => void) | undefined
 
   const find = Effect.gen(function* () {
@@ -55,19 +55,19 @@ export const make = Effect.fnUntraced(function* (
     return { cloud, head, next: (chains[0]?.number ?? 0) + 1 }
   })
   const resume = Effect.gen(function* () {
-    const { cloud, head, next } = yield* listInTime(find)
+    const { cloud, head, next } = yield* inTime(find)
     // After the listing, so that a chain is ahead of this node only if it is of another history.
     yield* barrier
-    const continued = head && (yield* putInTime(writer.append(head)))
+    const continued = head && (yield* appendInTime(writer.append(head)))
     if (continued !== undefined) return continued
-    const begun = yield* listInTime(writer.begin(next, cloud))
+    const begun = yield* inTime(writer.begin(next, cloud))
     if (head !== undefined) yield* Effect.logWarning(gap)
     return begun
   })
   const ship = Effect.gen(function* () {
     const known = view.head
     const isRecent = known !== undefined && tail.state.time - known.end.time < headMaxAgeMs
-    const head = (isRecent && (yield* putInTime(writer.append(known)))) || (yield* resume)
+    const head = (isRecent && (yield* appendInTime(writer.append(known)))) || (yield* resume)
     view.shipped(head)
     if (head.chain !== known?.chain && view.needsBackup) onNoBackup?.()
     return head
@@ -94,7 +94,7 @@ export const make = Effect.fnUntraced(function* (
     /** Call it before the backup begins, so that the backup is of a version within the chain. */
     link: (backup: string, kind: ArchiveKeys.Link["kind"]) =>
       Effect.flatMap(ship, ({ chain }) =>
-        storage.put(ArchiveKeys.linkKey(chain, backup, kind), Stream.empty)
+        inTime(storage.put(ArchiveKeys.linkKey(chain, backup, kind), Stream.empty))
       )
   }
 })

@@ -1,0 +1,268 @@
+import { assert } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as Tree from "@distri/store/tree/Tree"
+import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { shiftedClock } from "../../../harness/shiftedClock.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { long } from "../../../harness/tags.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
+import { Extension } from "../../src/cloud/Extension.ts"
+import { rawOf } from "../../src/database/node/RawDatabase.ts"
+import { replay } from "../../src/database/node/Replay.ts"
+import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
+import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
+import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import * as Archive from "../../src/storage/Archive.ts"
+import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
+import { refused } from "../../src/storage/StorageError.ts"
+
+const test = (name: string, body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>) =>
+  simulated(
+    name,
+    () =>
+      Effect.gen(() => body(new MemoryBucket())).pipe(
+        Effect.scoped,
+        Effect.provide(Logger.layer([])),
+        Effect.provide(Base),
+        Effect.provideService(Disk, SimDisk.make(new DiskImage()))
+      ) as never
+  )
+
+test("[CB2] a write is stored within 10 s although an upload hangs, and at a stop", function* (bucket) {
+  let hangs = 0
+  const put: Storage["Service"]["put"] = (key, bytes) =>
+    Effect.suspend(() => (hangs-- > 0 ? Effect.never : bucket.storage.put(key, bytes)))
+  const node = yield* start({ storage: { ...bucket.storage, put } })
+  hangs = 1
+  yield* node.add("a")
+  yield* Effect.sleep("9 seconds")
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+  yield* node.add("b")
+  yield* node.stop
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b"])
+})
+
+long(test)(
+  "[CB2] [CB4] a new leader continues the chain after its log was compacted",
+  function* (bucket) {
+    const ports = [7401, 7402, 7403]
+    let broken: number | undefined
+    const startAt = (port: number) => {
+      const put: Storage["Service"]["put"] = (key, bytes) =>
+        port === broken ? Effect.fail(refused("broken")) : bucket.storage.put(key, bytes)
+      return start(
+        { storage: { ...bucket.storage, put } },
+        { ...smallLog, seeds: ports.map(address) },
+        port
+      )
+    }
+    const nodes = yield* Effect.forEach(ports, startAt, { concurrency: 3 })
+    yield* Effect.sleep("5 seconds")
+    const at = (yield* Effect.forEach(nodes, ({ log }) => log.leads)).indexOf(true)
+    for (let n = 0; n < 40; n += 1) yield* Effect.delay(nodes[at]!.add(`${n}`, 10_000), 100)
+    broken = ports[at]
+    yield* nodes[at]!.add("last")
+    yield* nodes[at]!.stop
+    yield* Effect.sleep("5 seconds")
+    assert.lengthOf(yield* restoredIds(bucket), 41)
+    assert.lengthOf(yield* Archive.chains(bucket.storage), 1)
+  }
+)
+
+test("[CB3] housekeeping causes no upload, and no gap after a compaction and a restart", function* (bucket) {
+  const first = yield* start(bucket, smallLog)
+  yield* first.add("a")
+  yield* Effect.sleep("5 seconds")
+  const before = [...bucket.objects.keys()]
+  for (let n = 0; n < 40; n += 1) yield* first.add("lease", 10_000 + n, "distri--storage")
+  yield* first.snapshot(true)
+  yield* Effect.sleep("5 seconds")
+  yield* first.stop
+  const node = yield* start(bucket, smallLog)
+  yield* Effect.sleep("5 seconds")
+  assert.deepStrictEqual(
+    [[...bucket.objects.keys()], (yield* node.stats).archiveLagMs],
+    [before, 0]
+  )
+  yield* node.add("b")
+  yield* Effect.sleep("5 seconds")
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b"])
+  assert.lengthOf(yield* Archive.chains(bucket.storage), 1)
+})
+
+test("[CB4] a node that restarts from a snapshot ships the writes before it from its log", function* (bucket) {
+  const node = yield* start(bucket)
+  bucket.failureRatio = 1
+  yield* node.add("a")
+  yield* node.snapshot(false)
+  yield* node.stop
+  bucket.failureRatio = 0
+  yield* start(bucket)
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+  assert.lengthOf(yield* Archive.chains(bucket.storage), 1)
+})
+
+test("[CB4] [CB7] [CB9] a long outage blocks no write, and ends in a gap and an extra backup", function* (bucket) {
+  const node = yield* start(bucket, { ...smallLog, backup: { ...backup, keep: 1 } })
+  const { version } = yield* node.add("a")
+  yield* Effect.sleep("5 seconds")
+  const { restorable } = yield* node.stats
+  bucket.failureRatio = 1
+  for (let n = 0; n < 60; n += 1) yield* node.add("b", 10_000 + n)
+  yield* Effect.sleep("10 seconds")
+  assert.isAtLeast((yield* node.stats).archiveLagMs!, 10_000)
+  bucket.failureRatio = 0
+  yield* Effect.sleep("10 seconds")
+  const stats = yield* node.stats
+  assert.deepStrictEqual(
+    [stats.archiveLagMs, stats.restorable?.fromMs, stats.gap?.fromMs],
+    [0, restorable!.fromMs, restorable!.toMs]
+  )
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b"])
+  assert.deepStrictEqual(yield* restoredIds(bucket, { version }), ["a"])
+})
+
+test("[CB5] a disk that was set back begins a new chain, although it has passed the old index", function* (bucket) {
+  const disk = new DiskImage()
+  const startOn = (image: DiskImage) =>
+    Effect.provideService(start(bucket), Disk, SimDisk.make(image))
+  yield* (yield* startOn(disk)).stop
+  const earlier = disk.copy()
+  const abandoned = yield* startOn(disk)
+  yield* abandoned.add("lost")
+  yield* abandoned.stop
+  bucket.failureRatio = 1
+  const node = yield* startOn(earlier)
+  for (const id of "abcde") yield* node.add(id)
+  bucket.failureRatio = 0
+  yield* Effect.sleep("10 seconds")
+  assert.deepStrictEqual(yield* restoredIds(bucket), [..."abcde"])
+})
+
+test("[CB6] a restored cloud ships at once, and so does the next one", function* (bucket) {
+  let node = yield* start(bucket)
+  for (const port of [7411, 7412]) {
+    yield* node.stop
+    node = yield* restore(bucket, port)
+    yield* node.add(`${port}`)
+    yield* Effect.sleep("5 seconds")
+  }
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["7411", "7412"])
+})
+
+test("[CB6] a clone beside its original does not become the newest history", function* (bucket) {
+  const original = yield* start(bucket)
+  const clone = yield* restore(bucket, 7411)
+  yield* original.add("real")
+  yield* Effect.delay(clone.add("drill"), "2 seconds")
+  for (const seconds of [5, 60]) {
+    yield* Effect.sleep(seconds * 1000)
+    assert.deepStrictEqual(yield* restoredIds(bucket), ["real"])
+  }
+})
+
+test("[CB7] the log goes with its backups, also once the option is turned off", function* (bucket) {
+  const hourMs = 3_600_000
+  const { clock, shift } = shiftedClock(yield* Clock.Clock)
+  shift(hourMs - ((yield* Clock.currentTimeMillis) % hourMs) - 5000)
+  const often = { ...backup, cron: "*/10 * * * * *", keep: 2 }
+  const startWith = (continuous: boolean) =>
+    Effect.provideService(start(bucket, { backup: { ...often, continuous } }), Clock.Clock, clock)
+  const hours = Effect.map(Archive.chains(bucket.storage), (all) =>
+    all.flatMap((chain) => chain.hours)
+  )
+  const node = yield* startWith(true)
+  yield* Effect.delay(node.add("a"), "5 seconds")
+  yield* Effect.delay(node.add("b"), "5 seconds")
+  assert.lengthOf(yield* hours, 2)
+  yield* Effect.sleep("20 seconds")
+  assert.lengthOf(yield* hours, 1)
+  yield* node.add("c")
+  yield* node.stop
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b", "c"])
+  yield* startWith(false)
+  yield* Effect.sleep("21 seconds")
+  assert.isEmpty([...bucket.objects.keys()].filter((key) => key.startsWith("log/")))
+})
+
+test("[CB4] a cloud that turns the option on takes a backup for its chain", function* (bucket) {
+  yield* (yield* start(bucket, { backup: { ...backup, continuous: false } })).stop
+  const node = yield* start(bucket)
+  yield* node.add("a")
+  yield* Effect.sleep("5 seconds")
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+  assert.isUndefined((yield* node.stats).gap)
+})
+
+const backup = { cron: "0 3 1 6 *", zone: "UTC", continuous: true }
+const smallLog = { log: { segmentBytes: 65_536, retainedMaxBytes: 256 * 1024 } }
+
+/** Returns once the node has had the time for its first backup. */
+const start = Effect.fnUntraced(function* (
+  bucket: Pick<MemoryBucket, "storage">,
+  options: Partial<CloudNodeOptions> = {},
+  port = 7401
+) {
+  let parts!: readonly [Database["Service"], ReplicatedLog["Service"]]
+  const expose = Effect.gen(function* () {
+    parts = [rawOf(yield* Database), yield* ReplicatedLog]
+  })
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const storage = Layer.succeed(Storage, bucket.storage)
+  const given = { storage, backup, data: `/${port}`, log: { segmentBytes: 65_536 }, ...options }
+  const client = yield* startNode(port, [], given).pipe(
+    Effect.provideService(Extension, Layer.effectDiscard(expose) as never),
+    Effect.andThen(startClient([port])),
+    Scope.provide(scope)
+  )
+  const [database, log] = parts
+  const { execute } = database.documents
+  yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
+  yield* Effect.sleep("2 seconds")
+  return {
+    log,
+    add: (id: string, size = 0, collection = "notes") =>
+      execute({
+        _tag: "UpdateDocument",
+        collection,
+        id,
+        upsert: true,
+        set: { text: "x".repeat(size) }
+      }),
+    snapshot: Effect.fnUntraced(function* (trims: boolean) {
+      const { index } = yield* log.snapshots.write(yield* database.version, database.localBackup!)
+      if (trims) yield* log.trim(index)
+    }),
+    stats: client.call(StorageStats, undefined),
+    stop: Scope.close(scope, Exit.void)
+  }
+})
+
+const restored = Effect.fnUntraced(function* (
+  { storage }: MemoryBucket,
+  at?: RestorePoints.Moment
+) {
+  const target = RestorePoints.find(yield* Archive.read(storage), at)
+  return "issue" in target ? assert.fail(target.issue) : yield* replay(storage, target)
+})
+
+const restoredIds = (bucket: MemoryBucket, at?: RestorePoints.Moment) =>
+  Effect.map(restored(bucket, at), ({ state }) =>
+    Array.from(Tree.entries(Tree.get(state.collections, "notes")!.documents), ([id]) => id)
+  )
+
+const restore = Effect.fnUntraced(function* (bucket: MemoryBucket, port: number) {
+  const disk = yield* Disk
+  const bytes = yield* Stream.mkUint8Array((yield* restored(bucket)).bytes)
+  yield* disk.makeDirectory("/saved")
+  yield* replaceFile({ disk, directory: "/saved" }, "backup", bytes)
+  return yield* start(bucket, { restore: "/saved/backup" }, port)
+})
