@@ -3,6 +3,7 @@ import { Backup, Storage } from "@distri/core"
 import * as Ownership from "@distri/core/storage/pure/Ownership"
 import * as StoredBackups from "@distri/core/storage/pure/StoredBackups"
 import * as Archive from "@distri/core/unstable/storage/Archive"
+import * as LogArchive from "@distri/core/unstable/storage/pure/LogArchive"
 import * as StorageLocation from "@distri/node/StorageLocation"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -19,6 +20,12 @@ export const isInBucket = (location: string) => location.startsWith("s3:")
 const isStorage = (location: string) =>
   isInBucket(location) || (existsSync(location) && statSync(location).isDirectory())
 
+/** With an archived log, a restored cloud has backups before it owns the storage. */
+const newestFirst = (archive: LogArchive.LogArchive) =>
+  archive.chains.length === 0
+    ? archive.backups
+    : StoredBackups.inHistory(archive.backups, LogArchive.lineage(archive))
+
 const toUserError = ({ message }: Error) => new UserError({ issue: message })
 
 /** Opens a storage within the scope. `found` has its verified backups, the newest first. Fails if there is none. */
@@ -27,7 +34,7 @@ export const find = Effect.fnUntraced(function* (location: string) {
   const layer = yield* StorageLocation.open(root).pipe(Effect.catch(failCommand))
   const storage = Context.get(yield* Layer.build(layer), Storage)
   const archive = yield* Effect.mapError(Archive.read(storage), toUserError)
-  const found = archive.backups.flatMap((backup) => {
+  const found = newestFirst(archive).flatMap((backup) => {
     const key = StoredBackups.keysOf(backup.name).bytes
     const bytes = Stream.mapError(storage.get(key), toUserError)
     return backup.isVerified && (wanted ?? key) === key

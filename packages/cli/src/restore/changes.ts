@@ -45,6 +45,10 @@ export const list = Effect.fnUntraced(function* (
   const { from, to } = target.range
   const since = given ?? defaultSince(until, to)
   if (since === undefined) return yield* failCommand("--until with a version needs --since")
+  if (compare(to, since) < 0)
+    return yield* note(
+      `the archived log ends before --since, with v${to.index} at ${Moment.inBothZones(to.time)}`
+    )
   // A backup already has the changes of its own moment.
   const before = "version" in since ? { version: since.version - 1 } : { timeMs: since.timeMs - 1 }
   const isCut = compare(from, before) > 0
