@@ -1,7 +1,7 @@
 /** Users, headers and middleware through a gateway: over HTTP, Server-Sent Events and the WebSocket. */
 import { Client, CloudNode, Collection, db, Query, Service, User } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Cause, Context, Effect, Exit, Layer, Schema, Stream } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Logger, Schema, Stream } from "effect"
 import { RpcClient, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { long } from "../../harness/tags.ts"
 import { bearer, byToken, startGateway, test } from "./support.ts"
@@ -174,4 +174,42 @@ test("[AC1] [AC8] an ended session is 401, a rule's no is 403, and no route skip
     Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "",
     "notes, since that would skip its rules"
   )
+})
+
+const startingWith = (prefix: string) =>
+  Schema.String.check(Schema.isPattern(new RegExp(`^${prefix}`)))
+
+test("[GW79] a gateway warns of two users that no login tells apart", function* () {
+  const { client } = yield* startNode
+  const warningsOf = Effect.fnUntraced(function* (
+    staff: Schema.Struct.Fields,
+    customer: Schema.Struct.Fields
+  ) {
+    const services = Object.entries({ Staff: staff, Customer: customer }).map(([name, fields]) => {
+      const user = User.make(
+        name,
+        Schema.Struct({ id: Schema.String, ...fields }) as never as typeof Me.schema
+      )
+      return Service.make(`For${name}`, { user })
+    })
+    const logged: Array<string> = []
+    const logger = Logger.make(({ message }) => void logged.push(String(message)))
+    yield* startGateway(client, { ...byToken, services }).pipe(
+      Effect.provideService(Logger.CurrentLoggers, new Set([logger]))
+    )
+    return logged.filter((line) => line.includes("same fields"))
+  })
+  const [org, kind] = [Schema.String, Schema.Literal]
+  assert.match(
+    (yield* warningsOf({}, {})).join(),
+    /Staff and Customer.*Schema.Literal\("customer"\)/
+  )
+  assert.lengthOf(
+    yield* warningsOf({ org, id: startingWith("a") }, { id: startingWith("a"), org }),
+    1
+  )
+  assert.lengthOf(yield* warningsOf({ org: Schema.optional(org) }, {}), 1)
+  assert.isEmpty(yield* warningsOf({ kind: kind("staff") }, { kind: kind("customer") }))
+  assert.isEmpty(yield* warningsOf({ id: startingWith("s") }, { id: startingWith("c") }))
+  assert.isEmpty(yield* warningsOf({ org }, {}))
 })

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { GatewayOptions } from "../../GatewayOptions.ts"
 import * as Settings from "../settings.ts"
+import { warningsOfSameShape } from "../userKinds.ts"
 
 export type Deployment = Effect.Success<ReturnType<typeof make>>
 
@@ -23,6 +24,8 @@ export const make = Effect.fnUntraced(function* (given: GatewayOptions) {
     yield* Effect.logWarning(
       `${closed._tag} needs a user, but nobody can log in at this gateway; give it the option accounts or authenticate`
     )
+  if (typeof options.authenticate === "function")
+    for (const warning of warningsOfSameShape(settings.services)) yield* Effect.logWarning(warning)
   const isBalanced = exposesData && (hasProxy || !Address.isLoopback(settings.address))
   const delay = durationOf("stopDelay", stopDelay ?? (isBalanced ? "5 seconds" : 0))
   return {
