@@ -1,10 +1,12 @@
 /** The routes of the page Data. */
+import { Load } from "@distri/core"
+import { editDocument } from "@distri/core/client/editing"
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { long } from "../../harness/tags.ts"
 import { Platform } from "../../gateway/test/support.ts"
 import { isSecret } from "../src/internal/secrets.ts"
-import { hash, startData } from "./dataSupport.ts"
+import { hash, startData, ticket } from "./dataSupport.ts"
 import { send } from "./support.ts"
 
 const test = (name: string, body: () => Generator<Effect.Effect<any, any, any>, void, any>) =>
@@ -142,3 +144,30 @@ long(test)("the shapes name the kind of each field and payload", function* () {
   )
   assert.include(references[0], { from: "tickets", path: "org", to: "orgs" })
 })
+
+const editOf = (length: number, item: string | number | Record<string, never>) => ({
+  collection: "tickets",
+  document: { ...ticket("t2"), tags: Array.from({ length }, () => item) }
+})
+
+long(test)(
+  "[LI31] a large edit is refused before its copies or its issues fill the heap",
+  function* () {
+    const memory = {
+      heapBytes: 48 * 2 ** 20,
+      spare: () => ({ bytes: Infinity }),
+      collect: () => {}
+    }
+    const { client, url } = yield* startData({ allowEdits: true }).pipe(
+      Effect.provideService(Load, { ...(yield* Load), memory })
+    )
+    const add = (...tags: Parameters<typeof editOf>) =>
+      post(url, { _tag: "add", ...editOf(...tags) })
+    assert.include((yield* add(100_000, {})).detail, "more than 8 MiB of memory")
+    assert.include((yield* add(270_000, 0)).detail, "over the limit of 524288 bytes")
+    assert.lengthOf((yield* add(3000, 0)).issues, 1)
+    const direct = editDocument(client, { _tag: "AddDocument", ...editOf(150_000, {}) })
+    assert.include((yield* Effect.flip(direct)).message, "MiB of memory")
+    yield* editDocument(client, { _tag: "AddDocument", ...editOf(20_000, "a") })
+  }
+)

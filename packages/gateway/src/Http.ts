@@ -1,4 +1,6 @@
 /** The gateway's HTTP server without its routes, for `@distri/dashboard` and `serve`. Not a stable API. */
+import * as DecodeBudget from "@distri/core/rpc/codec/DecodeBudget"
+import { Load } from "@distri/core/rpc/Load"
 import * as Effect from "effect/Effect"
 import type { GatewayOptions } from "./GatewayOptions.ts"
 import * as Deployment from "./internal/http/deployment.ts"
@@ -22,6 +24,14 @@ export { parseDate } from "@distri/core/rpc/codec/isoDates"
 const notFound = ({ path }: Exchange) =>
   Effect.fail(new Problem(404, `there is nothing at ${path}`))
 
+/** In a node's process, a request must not hold the memory that the node needs to decode it again. */
+const withOwnBudget = <A, E, R>(serving: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.flatMap(Effect.serviceOption(Load), (load): Effect.Effect<A, E, R> =>
+    load._tag === "None"
+      ? serving
+      : Effect.provideService(serving, DecodeBudget.OwnBudget, DecodeBudget.make(load.value))
+  )
+
 /** Serves `routes` with the gateway's limits, authentication, and Host and Origin checks. Returns the URL. */
 export const serve = Effect.fnUntraced(function* (
   routes: ReadonlyArray<Route>,
@@ -30,4 +40,4 @@ export const serve = Effect.fnUntraced(function* (
   const settings = yield* Deployment.make(options)
   const dispatch = yield* Dispatcher.make(routes, notFound, settings, yield* makeAddressOf(options))
   return yield* Server.listen(settings, makeResources(settings.limits), dispatch)
-})
+}, withOwnBudget)

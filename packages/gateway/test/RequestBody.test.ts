@@ -37,6 +37,21 @@ test("[LI31] HTTP and the WebSocket share a budget for decoded bodies, which fol
     assert.strictEqual((yield* send("POST /call/Keep", rows(8000))).status, 204)
 })
 
+test("[LI31] the JSON fields of a form count together", function* () {
+  const list = Schema.Array(Schema.Struct({}))
+  const Import = Service.make("Import", {
+    payload: Schema.Struct({ a: list, b: list, file: Service.file() })
+  })
+  const { url } = yield* startGateway((yield* start()).client, { services: [Import] }).pipe(
+    Effect.provideService(Load, { ...(yield* Load), memory })
+  )
+  const body = new FormData()
+  for (const name of ["a", "b"]) body.append(name, JSON.stringify(rows(8000)))
+  body.append("file", new File(["x"], "x"))
+  const reply = yield* Effect.promise(() => fetch(`${url}/call/Import`, { method: "POST", body }))
+  assert.include(yield* Effect.promise(() => reply.text()), "more than 1 MiB of memory")
+})
+
 long(test)(
   "[LI33] a client that writes its whole body before it reads gets the refusal",
   function* () {

@@ -117,7 +117,8 @@ const readRequest = (exchange: Exchange) =>
           onExcessProperty: "error"
         })
       ),
-      Effect.mapError((issue) => badRequest(`the edit is invalid: ${String(issue)}`))
+      Effect.mapError((issue) => badRequest(`the edit is invalid: ${String(issue)}`)),
+      (decoder) => exchange.body.decode(decoder)
     )
   )
 

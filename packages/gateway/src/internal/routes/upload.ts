@@ -2,8 +2,10 @@
  * Makes the payload of a service with `Service.file` from a form, or from a body that is the file itself. Reads
  * only up to the start of the file. The handler pulls the rest, so a slow handler slows the client (GW32).
  */
+import { hold, Lease } from "@distri/core/rpc/codec/DecodeBudget"
 import * as JsonCodec from "@distri/core/rpc/codec/JsonCodec"
 import * as Parts from "@distri/core/rpc/codec/Parts"
+import { measureJson, plainJson } from "@distri/core/rpc/codec/ValueLimits"
 import * as Files from "@distri/core/rpc/files"
 import type { HttpRoute } from "@distri/core/rpc/HttpRoute"
 import type * as Service from "@distri/core/rpc/Service"
@@ -57,11 +59,15 @@ export const uploadReceiver = (
 
   const decodeFields = Effect.fnUntraced(function* (exchange: Exchange, opened: Opened) {
     const values = yield* Effect.fromResult(decodeUrl(exchange, opened.form))
-    for (const [name, value] of Object.entries(values))
-      if (!UrlFields.fitsUrl(fields.get(name)!))
-        values[name] = yield* Effect.mapError(parseNested(value), (issue) =>
-          invalidPayload(service, `${name} takes JSON: ${issue}`)
-        )
+    const nested = Object.entries(values).filter(([name]) => !UrlFields.fitsUrl(fields.get(name)!))
+    if (nested.length > 0)
+      yield* Effect.mapError(holdAll(nested.flatMap(([, value]) => value).map(String)), (issue) =>
+        invalidPayload(service, issue)
+      )
+    for (const [name, value] of nested)
+      values[name] = yield* Effect.mapError(alreadyHeld(parseNested(value)), (issue) =>
+        invalidPayload(service, `${name} takes JSON: ${issue}`)
+      )
     const head = { name: opened.name, type: opened.type }
     const isMissing = [...fields].some(
       ([name, ast]) => !(name in values || SchemaAST.isOptional(ast))
@@ -91,6 +97,16 @@ export const uploadReceiver = (
     )
   })
 }
+
+/** A lease holds one size, so the texts of a form are measured together (LI31). `jsonOf` reports one that is too deep. */
+const holdAll = (texts: ReadonlyArray<string>) =>
+  hold(
+    texts.reduce((sum, { length }) => sum + length, 0),
+    () => texts.reduce((sum, text) => sum + (Number(measureJson(text, plainJson)) || 0), 0)
+  )
+
+const alreadyHeld = <A, E>(decoder: Effect.Effect<A, E>) =>
+  new Lease({ bytesMax: Infinity, heldBytes: 0 }).provide(decoder)
 
 /** An object is JSON in a form. A list of them is one such text, or one for each item. */
 const parseNested = (value: unknown) =>

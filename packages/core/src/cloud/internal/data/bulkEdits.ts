@@ -21,6 +21,7 @@ import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
 import { BulkEdit, EditDocuments, EditRefused, FindMatches } from "../../BulkEditServices.ts"
 import { addTogether, type Trace, writeEach } from "./loads.ts"
 import { editMatches } from "./operatorWrites.ts"
+import { unpackAs } from "./unpack.ts"
 import { upgraded } from "./wholeDocuments.ts"
 
 interface Node {
@@ -41,13 +42,8 @@ export const layer = (node: Node) =>
 const invalid = (issue: string) =>
   new EditRefused({ reason: new InvalidCommand({ path: "", issue }) })
 
-const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) => {
-  const decoded = Packed.decode(bytes)
-  return Effect.mapError(
-    Schema.decodeUnknownEffect(schema)(decoded._tag === "Value" ? decoded.value : undefined),
-    ({ message }) => invalid(message)
-  )
-}
+const unpack = <S extends Schema.Codec<unknown, unknown>>(schema: S, bytes: Uint8Array) =>
+  Effect.mapError(unpackAs(schema, bytes), invalid)
 
 const definitionOf = ({ byName }: Node, collection: string) =>
   byName.has(collection) && !isSystemCollection(collection)

@@ -34,6 +34,7 @@ import { findIssues } from "./misfits.ts"
 import { editOne, guarded } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
+import { unpack, unpackAs } from "./unpack.ts"
 import { placeholderId, upgraded } from "./wholeDocuments.ts"
 
 export const layer = (collections: ReadonlyArray<Collection.Any>) =>
@@ -55,7 +56,13 @@ export const layer = (collections: ReadonlyArray<Collection.Any>) =>
             describeProgram(byName.values(), offered.values() as Iterable<Service.Any>)
           )
         ),
-        CheckDocuments.toLayer((request) => checkAll(byName.get(request.collection), request)),
+        CheckDocuments.toLayer((request) =>
+          checkAll(byName.get(request.collection), request).pipe(
+            Effect.catch((message) =>
+              Effect.succeed([{ position: 0, issues: [{ path: [], message }] }])
+            )
+          )
+        ),
         StoredTypes.layer(collections),
         NoteEdit.toLayer(({ action }) => audit(action)),
         EditDocument.toLayer(
@@ -93,21 +100,18 @@ const versionOf = (
     )
   )
 
-const unpack = (bytes: Uint8Array) => {
-  const decoded = Packed.decode(bytes)
-  return decoded._tag === "Value" ? decoded.value : undefined
-}
-
-const documentsIn = (bytes: Uint8Array): ReadonlyArray<Fields> =>
-  [unpack(bytes) ?? []].flat().map((each) => (isObject(each) ? each : {}))
+const documentsIn = (bytes: Uint8Array): Effect.Effect<ReadonlyArray<Fields>, string> =>
+  Effect.map(unpack(bytes), (value) =>
+    [value ?? []].flat().map((each) => (isObject(each) ? each : {}))
+  )
 
 const checkAll = Effect.fnUntraced(function* (
   definition: Collection.Any | undefined,
   { before, documents }: (typeof CheckDocuments.payloadSchema)["Type"]
 ) {
   if (definition === undefined) return []
-  const earlier = before && documentsIn(before)
-  const found = yield* Effect.forEach(documentsIn(documents), (document, position) =>
+  const earlier = before && (yield* documentsIn(before))
+  const found = yield* Effect.forEach(yield* documentsIn(documents), (document, position) =>
     Effect.map(
       Effect.flatMap(upgraded(definition, { _id: placeholderId, ...document }), (current) =>
         findIssues(definition, current, earlier?.[position])
@@ -120,8 +124,8 @@ const checkAll = Effect.fnUntraced(function* (
 
 const decodeEdit = (bytes: Uint8Array) =>
   Effect.mapError(
-    Schema.decodeUnknownEffect(Edit)(unpack(bytes)),
-    ({ message }) => new InvalidCommand({ path: "operation", issue: message })
+    unpackAs(Edit, bytes),
+    (issue) => new InvalidCommand({ path: "operation", issue })
   )
 
 const asText = <S extends Schema.Codec<unknown, unknown>>(schema: S) =>

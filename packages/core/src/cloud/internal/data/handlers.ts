@@ -35,6 +35,7 @@ import * as Agreement from "./agreement.ts"
 import type { Migrator } from "./migrator.ts"
 import { findObstacle } from "./obstacles.ts"
 import * as Rewriting from "./rewriting.ts"
+import { unpack } from "./unpack.ts"
 
 export const layer = (migrator: Migrator, changing: ReadonlyArray<Collection.Any>) =>
   Layer.mergeAll(
@@ -141,11 +142,14 @@ const upgradeDocuments = Effect.fnUntraced(function* (
 ) {
   const definition = changing.find((each) => each.collection === collection)
   if (definition === undefined) return documents
-  const decoded = Packed.decode(documents)
-  if (decoded._tag === "Issue" || !Array.isArray(decoded.value))
+  const decoded = yield* Effect.mapError(
+    unpack(documents),
+    (message) => new ActionRefused({ message })
+  )
+  if (!Array.isArray(decoded))
     return yield* new ActionRefused({ message: "the documents are no packed list" })
   const upgrade = (document: Fields) => currentForm(definition, { document, rev: LogIndex.start })
-  return Packed.encode(yield* Effect.forEach(decoded.value as Array<Fields>, upgrade))
+  return Packed.encode(yield* Effect.forEach(decoded as Array<Fields>, upgrade))
 })
 
 const listCascades = Effect.fnUntraced(function* (host: Host.Host) {

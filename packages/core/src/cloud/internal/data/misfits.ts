@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
+import { documentMaxBytes } from "@distri/store/command/Limits"
 import { own } from "@distri/store/filter/Path"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
@@ -12,6 +13,14 @@ import type { FieldIssue } from "../../EditServices.ts"
 
 const issuesMax = 20
 const messageMaxLength = 300
+/** An issue takes far more memory than its value, so a document with more values gets only its first. */
+const allIssuesValuesMax = 2000
+/** A stored value takes at least two bytes. */
+const valuesMax = documentMaxBytes / 2
+export const tooLarge: FieldIssue = {
+  path: [],
+  message: `it is over the limit of ${documentMaxBytes} bytes for a document; split it, or store a file`
+}
 
 const format = SchemaIssue.makeFormatterStandardSchemaV1()
 
@@ -23,8 +32,11 @@ export const findIssues = (
   { document: schema, lookupSpellings = {} }: Collection.Any,
   document: Fields,
   before: Fields | undefined
-): Effect.Effect<ReadonlyArray<FieldIssue>> =>
-  Schema.decodeUnknownEffect(schema)(document, { errors: "all" }).pipe(
+): Effect.Effect<ReadonlyArray<FieldIssue>> => {
+  const values = countValues(document)
+  if (values > valuesMax) return Effect.succeed([tooLarge])
+  const errors = values > allIssuesValuesMax ? "first" : "all"
+  return Schema.decodeUnknownEffect(schema)(document, { errors }).pipe(
     Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
     Effect.match({
       onSuccess: (shown) =>
@@ -45,6 +57,19 @@ export const findIssues = (
         .map(({ message, path }) => ({ path, message: message.slice(0, messageMaxLength) }))
     )
   )
+}
+
+/** Whether no node would store it, so that any further work on it is wasted. */
+export const isTooLarge = (document: Fields): boolean => countValues(document) > valuesMax
+
+const countValues = (value: Value | undefined): number => {
+  const members: ReadonlyArray<Value | undefined> = Array.isArray(value)
+    ? value
+    : isObject(value)
+      ? Object.values(value)
+      : []
+  return members.reduce<number>((count, member) => count + countValues(member), 1)
+}
 
 /** No check of the schema, because what is stored already must stay readable. */
 export const misspelled = (

@@ -8,7 +8,7 @@ import type { Fields, Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { currentForm } from "../../../database/collection/internal/upgrades/currentForm.ts"
 import { DocumentMisfit, type FieldIssue } from "../../EditServices.ts"
-import { findIssues, misspelled } from "./misfits.ts"
+import { findIssues, isTooLarge, misspelled, tooLarge } from "./misfits.ts"
 
 /** What the operator types is new if it can be. A backup has stored documents. An import may have either. */
 export type Origin = "operator" | "import" | "backup"
@@ -28,6 +28,7 @@ export const toStored = Effect.fnUntraced(function* (
 ) {
   const refuse = (issues: ReadonlyArray<FieldIssue>) =>
     new DocumentMisfit({ collection: definition.collection, issues })
+  if (isTooLarge(given)) return yield* refuse([tooLarge])
   if (origin === "import" && definition.lookupSpellings) {
     const unfindable = misspelled(definition.lookupSpellings, given, before ?? {})
     if (unfindable.length > 0) return yield* refuse(unfindable)
