@@ -1,10 +1,11 @@
 import { Client, Database, ListRuns, SteerJobs } from "@distri/core"
 import { assert } from "@effect/vitest"
-import { Array, Cron, Effect, Exit, Fiber, Latch, Layer, Schema } from "effect"
+import { Array, Clock, Cron, Effect, Exit, Fiber, Latch, Layer, Schema } from "effect"
 import { ClusterCron, ClusterSchema, Entity, MessageRetention } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity, DurableDeferred, DurableQueue } from "effect/workflow"
+import { shiftedClock } from "../../harness/shiftedClock.ts"
 import { simulated } from "../../harness/simulated.ts"
 import { long } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
@@ -65,6 +66,35 @@ long(simulated)(
       yield* run(untilEmpty)
     })
 )
+
+for (const [wrong, whileRunningMs, laterMs] of [
+  ["ahead", 0, 86_400_000],
+  ["behind", -86_400_000, 0]
+] as const)
+  long(simulated)(`[WF94] a clock that is a day ${wrong} deletes no finished work early`, () =>
+    Effect.gen(function* () {
+      const { clock, shift } = shiftedClock(yield* Clock.Clock)
+      const startMs = 2e12
+      shift(startMs)
+      const { deploy, run } = yield* makeCloud({ options: { keepFinished: "1 hour" } }).pipe(
+        Effect.provideService(Clock.Clock, clock)
+      )
+      const entity = Entity.make("Workflow/Flow", []) as never
+      const program = Layer.mergeAll(
+        Flow.toLayer(({ id }) => DurableQueue.process(Labels, { id })),
+        DurableQueue.worker(Labels, () => Effect.void),
+        PersistedQueue.layerCleanup({ timeToLive: "1 hour", interval: 500 }),
+        MessageRetention.make({ entity, retention: "1 hour", interval: 500 })
+      )
+      yield* deploy(program)
+      shift(startMs + whileRunningMs)
+      yield* run(Flow.execute({ id: "a" }))
+      shift(startMs + laterMs)
+      yield* Effect.andThen(deploy(program), Effect.sleep("12 seconds"))
+      const { queues, workflows } = yield* run(summary)
+      assert.deepEqual([workflows[0]?.runs.completed, queues[0]?.jobs.completed], [1, 1])
+    })
+  )
 
 simulated("[WF10] MessageRetention and layerCleanup spare what a sleeping run needs", () =>
   Effect.gen(function* () {

@@ -24,6 +24,7 @@ import { cronPrefix, workflowPrefix } from "./effectInternals.ts"
 import type { JobRetention } from "./jobs/jobRetention.ts"
 import type { Deletion } from "./messages/deletion.ts"
 import { makeMeasure } from "./quota.ts"
+import { notAhead } from "./retentionClock.ts"
 import * as Sweep from "./sweep.ts"
 
 interface Options {
@@ -112,7 +113,7 @@ const makeShrink = Effect.fnUntraced(function* (options: Options) {
 
 const makeExpire = Effect.fnUntraced(function* (options: Options) {
   const { deletion, entityEngine, jobRetention, keepMs, retention } = options
-  const { barrier, documents } = yield* Database
+  const { barrier, documents, host } = yield* Database
   const sweep = yield* Sweep.make
   const deleteCronRuns = yield* makeDeleteCronRuns(deletion)
   const sweepAll = <A, E>(ranges: ReadonlyArray<Sweep.Range<A, E>>, pass: Sweep.Pass) =>
@@ -136,7 +137,7 @@ const makeExpire = Effect.fnUntraced(function* (options: Options) {
   return Effect.fnUntraced(function* (hasNews: boolean) {
     // A node that is behind could take a run for deleted whose child it sees.
     yield* barrier
-    const nowMs = yield* Clock.currentTimeMillis
+    const nowMs = notAhead(yield* Clock.currentTimeMillis, host!.current().time)
     const ended = { isPending: false }
     const types = yield* valuesOf(documents, Requests, ended, "entityType", "finishedAt")
     for (const type of types) if (type.startsWith(cronPrefix)) yield* deleteCronRuns(type, nowMs)

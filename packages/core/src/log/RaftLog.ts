@@ -56,6 +56,7 @@ import * as Member from "./membership/logMember.ts"
 import * as NonVoter from "./membership/pure/NonVoter.ts"
 import * as VoterPolicy from "./membership/pure/VoterPolicy.ts"
 import { nodeOf } from "./membership/pure/VoterPolicy.ts"
+import { clockWarnings } from "./raft/internal/clockWarnings.ts"
 import * as LogClient from "./raft/internal/logClient.ts"
 import { isOutsideQuorum, PeerSenders } from "./raft/internal/peerSenders.ts"
 import * as Log from "./raft/internal/replicatedLog.ts"
@@ -275,7 +276,8 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       onComplete: (message) => raftNode.enqueue({ _tag: "Received", message })
     })
     const checkOrFetchSnapshot = yield* Scope.provide(makeReceiver, nodeScope)
-    const raftNode = new RaftNode({
+    const otherClocksMs = () => clocksOfOtherVoters(raftNode, transport)
+    const raftNode: RaftNode = new RaftNode({
       ...config,
       id,
       log: logId,
@@ -286,7 +288,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       onLeaderEvent,
       defer: platform.defer,
       random: platform.random,
-      clock: new LogClock({ ...platform, nowMs: config.nowMs, restoredMs: lastLogTime(restored) })
+      clock: new LogClock({ ...platform, otherClocksMs, restoredMs: lastLogTime(restored) })
     })
     state.raftNode = raftNode
     const loops = [raftNode.run, Effect.orDie(raftNode.disk.run), tickLoop(raftNode, config.tickMs)]
@@ -325,20 +327,23 @@ const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {
   return {
     defer: (task: () => void) => dispatcher.scheduleTask(task, 0),
     random: () => random.nextDoubleUnsafe(),
+    nowMs,
     wallMs: () => clock.currentTimeMillisUnsafe(),
     // The difference grows while the machine is suspended: uptime advances, Linux's monotonic clock does not.
     suspendedMs: () => (uptimeMs === undefined ? 0 : uptimeMs() - nowMs()),
-    onJump: (aheadMs: number) => void fork(warnOfClockJump(aheadMs))
+    ...clockWarnings((message) => void fork(Effect.logWarning(message)))
   }
 })
 
 const lastLogTime = ({ entries, snapshot }: Restored): number =>
   entries.at(-1)?.time ?? snapshot.time
 
-const warnOfClockJump = (aheadMs: number) =>
-  Effect.logWarning(
-    `the clock of this node has leapt ${Duration.format(Duration.seconds(Math.round(aheadMs / 1000)))} ahead; expiry in the database follows elapsed time instead. If the clock was wrong before and is now correct, restart this node`
-  )
+const clocksOfOtherVoters = ({ id, view }: RaftNode, transport: RaftTransport["Service"]) =>
+  transport.clockMsOf === undefined
+    ? []
+    : view.configuration.voters
+        .filter((voter) => voter !== id)
+        .map((voter) => transport.clockMsOf?.(nodeOf(voter)))
 
 const tickLoop = (raftNode: RaftNode, tickMs: number) =>
   Effect.flatMap(Effect.sleep(tickMs), () => {

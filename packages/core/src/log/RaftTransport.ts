@@ -71,6 +71,8 @@ export class RaftTransport extends Context.Service<
     readonly isConnected?: (node: string) => boolean
     /** Stops using the connection to the node, so that the next call or frame dials a new one. */
     readonly disconnect?: (node: string) => Effect.Effect<void>
+    /** A time that the node's wall clock has reached, if known. Without this method, a leader trusts its own. */
+    readonly clockMsOf?: (node: string) => number | undefined
     /** Lets the transport redial the node at once. Called when a request has shown that the node is up. */
     readonly resetBackoff: (node: string) => void
   }

@@ -10,7 +10,7 @@
  * - The constructor validates too, and throws if the report is too large. `UpdateInfo.truncated` shortens the
  *   report instead.
  * - Do not add getters to the class: equality checks read them all.
- * - `clock` serves only to estimate the clock skew between machines. The receiver measures a report's age on
+ * - `clock` is the exception: a leader checks its own by it (RL24). The receiver measures a report's age on
  *   its own clock.
  */
 import { memoize } from "effect/Function"

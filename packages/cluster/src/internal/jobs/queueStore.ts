@@ -17,6 +17,7 @@ import * as GroupCommit from "../groupCommit.ts"
 import * as Withdrawal from "../journal/withdrawal.ts"
 import * as Position from "../pure/Position.ts"
 import type { CheckQuota } from "../quota.ts"
+import { notAhead } from "../retentionClock.ts"
 import type { Trials } from "../trials.ts"
 import { dueIn, makeClaims, makeWakeWaiting } from "./jobClaims.ts"
 import { keepLinesMoving } from "./jobKeys.ts"
@@ -177,7 +178,10 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   const deleteOlder = (state: "completed" | "failed", age = Duration.infinity) =>
     Duration.isFinite(age)
       ? Effect.flatMap(Clock.currentTimeMillis, (ms) =>
-          jobRetention.deleteJobs(state, ms - Duration.toMillis(age))
+          jobRetention.deleteJobs(
+            state,
+            notAhead(ms, host!.current().time) - Duration.toMillis(age)
+          )
         )
       : Effect.void
 

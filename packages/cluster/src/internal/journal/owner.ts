@@ -5,6 +5,7 @@ import type * as Store from "./store.ts"
 export interface Owner {
   readonly store: Store.Store
   readonly version: () => number
+  readonly logTimeMs: () => number
   /** Null if its lease is not live. */
   readonly nextClaim: () => string | null
   /** The changes which store that this process cannot read the run. */

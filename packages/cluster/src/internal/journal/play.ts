@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Workflow from "effect/workflow/Workflow"
 import { toJson } from "../collections.ts"
 import { messageOf, shorten, textOfCause } from "../envelopes.ts"
+import { notBehind } from "../retentionClock.ts"
 import { execute } from "./execution.ts"
 import { outcomeOfResult } from "./outcomes.ts"
 import type { Owner } from "./owner.ts"
@@ -123,9 +124,10 @@ const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result
     const failed = failedCompensationsOf(replay, owner.version(), nowMs)
     const writes = [...texts, ...failed.map((each) => Store.putStep(each))]
     const length = failed.reduce((sum, { exit }) => sum + exit!.length, text.length)
+    const at = notBehind(nowMs, owner.logTimeMs())
     return replay.write(toWake.length === 0 ? writes : [...writes, Store.wake(toWake)], length, {
       if: { parents: { $size: parents.length } },
-      set: { ...set, at: nowMs, ended: owner.version(), ...(isDefect && { isDefect }) },
+      set: { ...set, at, ended: owner.version(), ...(isDefect && { isDefect }) },
       ...(crashes !== undefined && { unset: crashCounts })
     })
   }

@@ -46,7 +46,8 @@ export const make = Effect.fnUntraced(function* (store: Store.Store, options: Op
   const awaitRest = (id: string) =>
     Effect.asVoid(watchers.awaitRun(id, ({ state }) => state !== "running"))
   const claims = yield* Claims.make({ ...options, awaitRest, commit, definitions })
-  const owner = { store, version, nextClaim: claims.next, waiting: definitions.waiting, awaitRest }
+  const [{ waiting }, logTimeMs] = [definitions, () => host.current().time]
+  const owner = { store, version, logTimeMs, nextClaim: claims.next, waiting, awaitRest }
   const onEnd = (isOrphaned: boolean) => (isOrphaned ? sweeps.sweepSoon() : sweeps.onRoom())
   const replays: Replays.Replays = yield* Replays.make({ ...options, commit, later, onEnd, owner })
   const { active } = replays

@@ -8,6 +8,7 @@
 import { Database } from "@distri/core/database/node/Database"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { SingleOperation } from "@distri/store/command/Command"
+import * as Clock from "effect/Clock"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
 import * as MessageStorage from "effect/cluster/MessageStorage"
@@ -34,6 +35,7 @@ import { cronPrefix, workflowPrefix } from "../effectInternals.ts"
 import { hashOf, hashOfEntity, timeOf } from "../envelopes.ts"
 import * as GroupCommit from "../groupCommit.ts"
 import type { CheckQuota } from "../quota.ts"
+import { notAhead } from "../retentionClock.ts"
 import * as Transaction from "../transaction.ts"
 import { type Deletion, matchesMax, replyDeletionOf } from "./deletion.ts"
 import * as Delivery from "./delivery.ts"
@@ -57,7 +59,7 @@ export type Messages = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (options: Options) {
   const { deletion, reads } = options
-  const { documents } = yield* RawDatabase
+  const { documents, host } = yield* RawDatabase
   // An operator on another node may have ended it. A caller on this node then has to look into the storage.
   const onHeldEnded = (id: string): Effect.Effect<void> =>
     base.unregisterReplyHandler(Snowflake.Snowflake(id))
@@ -81,7 +83,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     }),
     clearAddress: (address) =>
       toPersistenceError(Effect.asVoid(deletion.deleteEntity(hashOfEntity(address)))),
-    deleteProcessed: (query) => toPersistenceError(deleteProcessed(options, query)),
+    deleteProcessed: (query) =>
+      toPersistenceError(deleteProcessed(options, query, host!.current().time)),
     withTransaction: (effect) => Transaction.run(documents, effect)
   })
 
@@ -118,12 +121,15 @@ const toPersistenceError = <A, E>(effect: Effect.Effect<A, E>) =>
 /** For `MessageRetention`. Of a workflow, it deletes only whole runs that have ended (WF10). */
 const deleteProcessed = Effect.fnUntraced(function* (
   { deletion, retention }: Options,
-  query: Parameters<MessageStorage.Encoded["deleteProcessed"]>[0]
+  query: Parameters<MessageStorage.Encoded["deleteProcessed"]>[0],
+  logMs: number
 ) {
   const { completedBefore, entityType, limit } = query
   // A filter accepts only finite numbers. The negation also catches NaN.
   if (!(completedBefore > -Infinity)) return 0
-  const beforeMs = Math.min(completedBefore, Number.MAX_VALUE)
+  // The caller has subtracted its retention from this node's clock.
+  const ownMs = yield* Clock.currentTimeMillis
+  const beforeMs = Math.min(completedBefore - (ownMs - notAhead(ownMs, logMs)), Number.MAX_VALUE)
   if (!entityType.startsWith(workflowPrefix))
     return yield* deletion.deleteMessages(entityType, beforeMs, limit)
   return yield* retention.deleteExpired(beforeMs, entityType.slice(workflowPrefix.length))

@@ -1,4 +1,5 @@
 /** Builds the log that the nodes keep themselves, on disk or in memory. `externalLog.ts` has the alternative. */
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -10,6 +11,7 @@ import type { ClusterId } from "../../log/ReplicatedLog.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import * as DiskStorage from "../../log/storage/DiskStorage.ts"
 import * as MemoryStorage from "../../log/storage/MemoryStorage.ts"
+import { monotonicMsOf } from "../../monotonicMs.ts"
 import { ConnectionPool } from "../../nodes/ConnectionPool.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import { restartsOften } from "../../RestartsOften.ts"
@@ -48,16 +50,24 @@ const transportFor = (
 ): Effect.Effect<RaftTransport["Service"], never, ConnectionPool | NodeTable> =>
   Effect.map(ConnectionPool, (pool) => {
     // One more step of the fiber would change the order of events in the simulator.
-    const { nodes } = Context.getUnsafe(Fiber.getCurrent()!.context, NodeTable)
+    const { context } = Fiber.getCurrent()!
+    const { nodes } = Context.getUnsafe(context, NodeTable)
+    const clock = Context.get(context, Clock.Clock)
     /** The pool remembers an address for longer than the table remembers its node. */
     const omitted = new Set<string>()
-    return makeRaftTransport(pool, (address) => {
+    const transport = makeRaftTransport(pool, (address) => {
       const node = pool.nodeAt(address)
       const view = node === undefined ? undefined : SubscriptionRef.getUnsafe(nodes).get(node)
       if (view !== undefined && isComputeOnly(view.info)) omitted.add(address)
       else if (view !== undefined) omitted.delete(address)
       return !omitted.has(address) || seeds.includes(address)
     })
+    // A report is older than `heardAtMs`, so this errs towards the past.
+    const clockMsOf = (node: string) => {
+      const view = SubscriptionRef.getUnsafe(nodes).get(node as NodeId)
+      return view && view.info.clock + monotonicMsOf(clock) - view.heardAtMs
+    }
+    return { ...transport, clockMsOf }
   })
 
 const selectLogStorage = Effect.fnUntraced(function* (

@@ -7,7 +7,7 @@
  *
  * It never lists the storage. So a cloud that has lost its records, or never had them, deletes nothing (FI5).
  *
- * Log time leaps ahead if a cloud starts with a wrong clock (RL18). So the sweeper notes the time every three hours,
+ * Log time leaps ahead if a sole voter starts with a wrong clock. So the sweeper notes the time every three hours,
  * and also wants to have seen a hold or a free file in several of those notes (FI13).
  */
 import * as Array from "effect/Array"

@@ -63,8 +63,11 @@ export const run = Effect.fnUntraced(function* (
       yield* operation._tag === "ExpireDocuments"
         ? gate.expiring(propose(operation))
         : propose(operation)
-    // The clock of an engine's server may be behind this node's.
-    const isEarly = log.documents && replica.current().documents === state.documents
+    // The clock of an engine's server, or of the other voters, may be behind this node's.
+    const { documents, time } = replica.current()
+    const isEarly = log.documents
+      ? documents === state.documents
+      : time < search.untilMs && operations.every(({ _tag }) => _tag === "ExpireDocuments")
     roundsLeft = settled || isEarly ? 0 : roundsLeft - 1
     // No rest, because expiry has to keep up with the writers.
     return { weight: 0 }

@@ -8,12 +8,18 @@ const hour = 3600 * 1000
 /** The clock of a node whose log time is 1,000,000. Times in the tests are relative to that. */
 const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) => {
   const leaps: Array<number> = []
+  const lags: Array<number> = []
+  /** How far the clocks of the other voters are ahead of the monotonic clock. */
+  const others: Array<number | undefined> = []
   const machine = { nowMs: 0, wallMs: 0, suspendedMs: 0 }
   const clock = new LogClock({
     restoredMs,
     nowMs: () => machine.nowMs,
     wallMs: () => 1_000_000 + machine.wallMs,
     suspendedMs: () => machine.suspendedMs,
+    otherClocksMs: () =>
+      others.map((ms) => (ms === undefined ? ms : 1_000_000 + machine.nowMs + ms)),
+    onBehind: (behindMs) => lags.push(behindMs),
     onJump: (aheadMs) => leaps.push(aheadMs)
   })
   const entries = [{ time: seenMs }]
@@ -22,7 +28,7 @@ const make = ({ hasSeenEntry = true, restoredMs = 0, seenMs = 1_000_000 } = {}) 
     Object.assign(machine, { nowMs, wallMs })
     return clock.next() - 1_000_000
   }
-  return { leaps, machine, next }
+  return { lags, leaps, machine, next, others }
 }
 
 it("[RL18] a clock that is a day ahead for a second advances log time by only a few seconds", () => {
@@ -63,12 +69,39 @@ it("[RL18] the zero timestamp of a new cloud does not hold the clock back", () =
   assert.deepStrictEqual(leaps, [])
 })
 
-it("[RL18] after a start the wall clock is trusted, but log time never goes back", () => {
+it("[RL18] after a start a sole voter trusts its clock, but log time never goes back", () => {
   const { leaps, next } = make({ hasSeenEntry: false })
   assert.strictEqual(next(0, 5 * day + 0.5), 5 * day)
   assert.deepStrictEqual(leaps, [])
   const late = make({ hasSeenEntry: false, restoredMs: 1_000_000 + hour })
   assert.strictEqual(late.next(0, 0), hour)
+  assert.deepStrictEqual(late.lags, [hour])
   // After the correction, the clock is only slightly ahead of log time.
   assert.strictEqual(late.next(1000, hour + 3000), hour + 3000)
+})
+
+it.each([
+  ["ahead", 9, [3, 3], 3],
+  ["behind", -9, [3, 3], 3],
+  ["right, beside a wrong one", 3, [3, 9], 3],
+  ["ahead, with a voter down", 9, [3, undefined], 3],
+  ["right, with a voter down and one ahead", 3, [9, undefined], 3],
+  ["right, with a voter down and one behind", 3, [-9, undefined], 0],
+  ["ahead, and the only one known", 9, [undefined, undefined], 0],
+  ["ahead, like one more of five", 9, [9, 3, undefined, undefined], 3]
+])("[RL24] after a restart, with a clock that is %s", (_, own, days, expected) => {
+  // The entry that it has seen is the first of another leader, which repeats the old time.
+  const { next, others } = make({ restoredMs: 1_000_000 })
+  others.push(...days.map((each) => each && each * day))
+  assert.strictEqual(next(0, own * day), expected * day)
+  assert.strictEqual(next(hour, own * day + hour), expected * day + hour)
+})
+
+it("[RL24] a running leader does not catch up with its wrong clock, nor leap with all clocks", () => {
+  const { next, others } = make()
+  others.push(0, 0)
+  for (let nowMs = 0; nowMs <= hour; nowMs += 5000)
+    assert.strictEqual(next(nowMs, day + nowMs), nowMs)
+  others.fill(day)
+  assert.strictEqual(next(hour, day + hour), hour + 5000)
 })
