@@ -193,6 +193,17 @@ test("[CB7] the log goes with its backups, also once the option is turned off", 
   assert.isEmpty([...bucket.objects.keys()].filter((key) => key.startsWith("log/")))
 })
 
+test("[CB7] a backup without a link keeps the log after it restorable", function* (bucket) {
+  const node = yield* start(bucket)
+  const { version } = yield* node.add("a")
+  yield* node.add("b")
+  yield* node.stop
+  bucket.objects.delete([...bucket.objects.keys()].find((key) => key.endsWith(".scheduled"))!)
+  const often = { ...backup, cron: "* * * * * *", continuous: false }
+  yield* (yield* start(bucket, { backup: often })).stop
+  assert.deepStrictEqual(yield* restoredIds(bucket, { version }), ["a"])
+})
+
 test("[CB4] a cloud that turns the option on takes a backup for its chain", function* (bucket) {
   yield* (yield* start(bucket, { backup: { ...backup, continuous: false } })).stop
   const node = yield* start(bucket)

@@ -46,11 +46,18 @@ export const currentChain = ({ chains }: Pick<LogArchive, "chains">, cloud: stri
 const isBase = (backup: StoredBackup): backup is Base =>
   backup.isVerified && backup.position !== undefined
 
-/** The verified backups that were taken during a chain, including those that cannot be read now. */
-export const backupsOf = ({ links }: Chain, backups: ReadonlyArray<StoredBackup>) =>
-  backups.filter(
-    ({ isVerified, name }) => isVerified && links.some(({ backup }) => backup === name)
-  )
+/**
+ * The backups that were taken during a chain, verified or not. The position decides for one without a link, such as
+ * that of a leader that does not ship.
+ */
+export const backupsOf = ({ backups, chains }: LogArchive, chain: ListedChain) => {
+  const linked = new Set(chains.flatMap(({ links }) => links.map(({ backup }) => backup)))
+  return backups.filter(({ cloud, name, position }) => {
+    if (linked.has(name)) return chain.links.some(({ backup }) => backup === name)
+    if (cloud !== chain.cloud || position === undefined || chain.last === undefined) return false
+    return isAtOrBefore(chain.start, position) && isAtOrBefore(position, chain.last.to)
+  })
+}
 
 /** A backup without a link is `scheduled`. */
 export const kindOf = ({ chains }: Pick<LogArchive, "chains">, { name }: StoredBackup) =>
@@ -97,10 +104,10 @@ export const lineage = (archive: LogArchive): ReadonlyArray<string> => {
 export const ranges = (archive: LogArchive): ReadonlyArray<Range> =>
   lineage(archive).flatMap((cloud) => rangesOf(archive, cloud))
 
-export const rangesOf = ({ backups, chains }: LogArchive, cloud: string): ReadonlyArray<Range> => {
-  const own = backups.filter((backup) => backup.cloud === cloud)
-  const all = chains.flatMap((chain): Array<Range> => {
-    const bases = backupsOf(chain, own).filter(isBase)
+export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Range> => {
+  const own = archive.backups.filter((backup) => backup.cloud === cloud)
+  const all = archive.chains.flatMap((chain): Array<Range> => {
+    const bases = chain.cloud === cloud ? backupsOf(archive, chain).filter(isBase) : []
     if (bases.length === 0) return []
     const [newest, end = newest] = [bases[0]!.position, chain.last?.to]
     const to = isAtOrBefore(newest, end) || newest.time < end.time ? end : newest

@@ -40,9 +40,10 @@ export const outdatedBackups = (
 export const unneeded = (archive: LogArchive.LogArchive, shipping: string | undefined) => {
   const current = shipping === undefined ? undefined : LogArchive.currentChain(archive, shipping)
   return archive.chains.flatMap((chain) => {
-    const linked = archive.backups.filter(({ name }) =>
-      chain.links.some(({ backup }) => backup === name)
-    )
+    // It may belong to this chain by its position.
+    if (archive.backups.some(({ cloud, isUnavailable }) => isUnavailable && cloud === chain.cloud))
+      return []
+    const linked = LogArchive.backupsOf(archive, chain)
     const isOpen = chain.cloud === shipping && chain.number >= (current?.number ?? 0)
     if (linked.length === 0)
       return isOpen ? [] : [{ chain, hours: chain.hours, links: chain.links }]

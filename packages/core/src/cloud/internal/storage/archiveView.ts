@@ -77,7 +77,9 @@ export class ArchiveView {
     const { archive, head } = this
     const name = head?.chain ?? LogArchive.currentChain(archive, this.#cloud)?.name
     const chain = archive.chains.find((each) => each.name === name)
-    return chain ? LogArchive.backupsOf(chain, archive.backups).length === 0 : name !== undefined
+    return chain
+      ? !LogArchive.backupsOf(archive, chain).some(({ isVerified }) => isVerified)
+      : name !== undefined
   }
 
   /** An upload protects nothing until its chain has a backup. */

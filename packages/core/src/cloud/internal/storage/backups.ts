@@ -118,8 +118,9 @@ const run = <A, R>(
     const nowMs = yield* Clock.currentTimeMillis
     yield* Effect.sleep(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
   })
+  const isUrgent = () => shipper?.view.needsBackup === true
   const postpone = Effect.sync(() => {
-    due.now = shipper?.view.needsBackup === true
+    due.now = isUrgent()
     return { afterMs: due.now ? soonMs : 0 }
   })
   // It looks again, because the previous leader may have taken the backup.
@@ -129,7 +130,13 @@ const run = <A, R>(
     onChange: (listener) => (wake = listener),
     hasWork: () => due.now,
     step: () => lock.withPermit(step),
-    backoff: { firstMs: shipper ? soonMs : minuteMs, maxMs: hourMs }
+    // A chain's first backup does not wait for the delay of a scheduled one.
+    items: () => Effect.succeed([isUrgent() ? "first" : ""]),
+    get backoff() {
+      return isUrgent()
+        ? { firstMs: soonMs, maxMs: minuteMs }
+        : { firstMs: minuteMs, maxMs: hourMs }
+    }
   })
   return Effect.raceFirst(task, Effect.forever(watch))
 }
