@@ -164,15 +164,25 @@ const fetchFrom = <S extends typeof StorageStats | typeof Diagnosis | typeof Thr
 
 const fetchStorage = fetchFrom(StorageStats)
 
-const describeStorage = ({
-  backupAgeMs: ageMs,
-  problem
-}: typeof StorageStats.successSchema.Type) => [
-  field("Storage", problem ?? "ok"),
-  ...(ageMs === undefined
-    ? []
-    : [field("Backup Age", ageMs === null ? "no backup" : formatDuration(ageMs))])
-]
+/** In a form that `distri restore --at` accepts. */
+const describePeriod = ({ fromMs, toMs }: Record<"fromMs" | "toMs", number>) =>
+  `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`
+
+export const describeStorage = (storage: typeof StorageStats.successSchema.Type) => {
+  const { archiveLagMs, backupAgeMs, gap, problem, restorable } = storage
+  const lines = [field("Storage", problem ?? "ok")]
+  if (backupAgeMs !== undefined)
+    lines.push(
+      field("Backup Age", backupAgeMs === null ? "no backup" : formatDuration(backupAgeMs))
+    )
+  if (archiveLagMs === undefined) return lines
+  return [
+    ...lines,
+    field("Backup Lag", archiveLagMs === 0 ? "none" : formatDuration(archiveLagMs)),
+    field("Restorable", restorable === undefined ? "nothing yet" : describePeriod(restorable)),
+    ...(gap === undefined ? [] : [field("Backup Gap", `${describePeriod(gap)} is not restorable`)])
+  ]
+}
 
 const noDiagnosis = field(
   "Time by User",

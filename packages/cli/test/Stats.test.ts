@@ -5,7 +5,26 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { startBusyWorker } from "../../harness/busyThreads.ts"
 import { type Diagnosis, renderDiagnosis, renderLeaderChanges } from "../src/diagnosis.ts"
+import { describeStorage } from "../src/Status.ts"
 import { startNode } from "./inProcess.ts"
+
+it("[CB20] shows the lag, the restorable range and a gap of the continuous backup", () => {
+  const [restorable, gap] = [
+    { fromMs: 0, toMs: 9000 },
+    { fromMs: 1000, toMs: 2500 }
+  ]
+  const lines = describeStorage({ backupAgeMs: 9000, archiveLagMs: 3000, restorable, gap })
+  assert.deepStrictEqual(
+    lines.slice(2).map((line) => line.trim().replace(/: +/, ": ")),
+    [
+      "Backup Lag: 3s",
+      "Restorable: 1970-01-01T00:00:00.000Z to 1970-01-01T00:00:09.000Z",
+      "Backup Gap: 1970-01-01T00:00:01.000Z to 1970-01-01T00:00:02.500Z is not restorable"
+    ]
+  )
+  assert.match(describeStorage({ archiveLagMs: 0 }).join(), /Lag: +none,.*nothing yet$/)
+  assert.lengthOf(describeStorage({ backupAgeMs: 9000 }), 2)
+})
 
 it.live("[OB17] shows what takes a node's room and time, within 100 columns", () =>
   Effect.gen(function* () {

@@ -114,6 +114,14 @@ it("[BK13] the verdict has the age of the last backup, and a problem of any node
   assert.match(Object.values(after({ a, b }).verdict).join(" "), /^warning .*b reports: it is down/)
 })
 
+it("[CB20] the continuous backup is shown as the leader reports it, or else as another node does", () => {
+  const [stale, storage] = [{ archiveLagMs: 50_000 }, { archiveLagMs: 0 }]
+  const b = { ...bLeads.b, storage }
+  assert.deepStrictEqual(after({ ...bLeads, a: { storage: stale }, b }).archive, storage)
+  assert.deepStrictEqual(after({ c: { storage: stale } }).archive, stale)
+  assert.isUndefined(after({ a: { storage: { backupAgeMs: 1 } } }).archive)
+})
+
 const damaged = { state: "catchingUp", digest: "damaged", replica: { state: "damaged" } } as const
 const stuck = { ...damaged, replica: { state: "damaged", advice: "Restart it." } }
 const disputed = { replica: { state: "disputed", advice: "Add a node." } }

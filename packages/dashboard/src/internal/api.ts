@@ -1,5 +1,6 @@
 /** The JSON that the server sends and the page renders. */
 import type { CascadeStatus, MigrationStatus } from "@distri/core/cloud/DataServices"
+import type { StorageStats } from "@distri/core/cloud/StorageStats"
 import type { WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { BuildSummary, SlowQuery } from "@distri/core/database/protocol/IndexStats"
 import type { EngineServers } from "@distri/core/log/LogEngine"
@@ -119,6 +120,8 @@ export interface Overview {
   readonly durability: string | undefined
   /** Undefined unless the documents are on a server with standbys. */
   readonly servers: EngineServers | undefined
+  /** Undefined without continuous backup. */
+  readonly archive: typeof StorageStats.successSchema.Type | undefined
   /** Whether some latencies cover a node's whole uptime, as nodes of earlier releases report them. */
   readonly hasLifetimeLatencies: boolean
   readonly nodes: ReadonlyArray<NodeRow>

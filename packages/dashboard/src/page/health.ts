@@ -1,4 +1,5 @@
 /** The page "Health": the key figures, the nodes and servers, the indexes, and what has happened. */
+import { archiveSection } from "./archive.ts"
 import { h } from "./dom.ts"
 import { keyFigures } from "./header.ts"
 import { indexesBand } from "./indexes.ts"
@@ -19,6 +20,7 @@ export const openHealth: OpenPage = () => ({
       "div",
       { class: "side" },
       serversSection(status),
+      archiveSection(status),
       // The buttons follow the processes also while the tables are frozen.
       faultsSection(live.status!, (supervisor) => (live.status = { ...live.status!, supervisor })),
       eventsSection(status)

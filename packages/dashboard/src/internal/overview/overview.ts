@@ -92,6 +92,7 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     // A compute-only node may keep its copy in memory, whatever the voters do.
     durability: (leader ?? mostUpToDate)?.durability,
     servers: engine?.servers,
+    archive: archiveOf(replies, leader),
     hasLifetimeLatencies: replies.some(({ latencies }) => latencies === undefined),
     nodes: nodes.map(({ row }) => row),
     threadPools: nodes.flatMap(threadPoolRows),
@@ -103,6 +104,12 @@ export const step = (previous: State | undefined, poll: Poll): State => {
     events: previous ? eventsOf(previous, facts, verdict) : []
   }
   return { overview, nodes: byName, lastLeader, digests, divergentNodes }
+}
+
+/** The leader ships the log, so its report is current. That of another node may be a minute old. */
+const archiveOf = (replies: ReadonlyArray<Reply>, leader: Stats | undefined) => {
+  const reports = replies.filter(({ storage }) => storage?.archiveLagMs !== undefined)
+  return (reports.find(({ stats }) => stats.node === leader?.node) ?? reports[0])?.storage
 }
 
 /**
