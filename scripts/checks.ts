@@ -7,6 +7,10 @@ const vitest = "node_modules/vitest/vitest.mjs run --config"
 
 export const checksByTopic: Record<string, Record<string, Check>> = {
   "Nodes and the database": {
+    archive: [
+      "restores across rolling deploys, and after a lost disk",
+      "packages/node/test/archive/main.ts"
+    ],
     build: ["builds a large index while the leader is killed", "packages/node/test/checkBuild.ts"],
     costs: [
       "counts the work of requests, against budgets",

@@ -24,6 +24,7 @@
  *   benchmarks    each benchmark of the README, at a tiny size
  *   limits        only if named: the steps of a node at its limits                 it
  *   repair        only if named: the repair of damaged replicas                    it
+ *   archive       only if named: restores across deploys, and after a lost disk    it
  *   conformance   the suites of etcd, Porcupine, RealWorld and MongoDB, if DISTRI_DATA has them
  */
 import { spawn } from "node:child_process"
@@ -46,6 +47,7 @@ process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "../node_modules
 const fromSources = new Set([
   "upgrade",
   "handover",
+  "archive",
   "proxy",
   "torture",
   "fuzz",
@@ -153,6 +155,7 @@ const checks: Record<string, (run: Run) => Promise<boolean>> = {
   benchmarks: (run) => run("pnpm", "check", "benchmarks"),
   limits: (run) => run("pnpm", "check", "limits"),
   repair: (run) => run("pnpm", "check", "repair"),
+  archive: (run) => run("pnpm", "check", "archive"),
   conformance: async (run) =>
     (await withData("etcd-raft", (path) => run("pnpm", "conformance:raft", path))) &&
     (await withData("porcupine", () => run("pnpm", "unit", "Porcupine"))) &&
@@ -171,12 +174,12 @@ const rounds = [
   ],
   // These load real clouds, and need the machine.
   [["releases", "upgrade", "long", "postgres", "handover", "proxy", "torture", "limits", "repair"]],
-  [["benchmarks"]],
+  [["archive", "benchmarks"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]
 ]
 
-const onlyWithAll = ["handover", "limits", "repair"]
+const onlyWithAll = ["handover", "limits", "repair", "archive"]
 const usual = Object.keys(checks).filter((name) => withRepeats || !onlyWithAll.includes(name))
 const withParts = named.includes("releases") ? [...named, "recorded"] : named
 const names = named.length > 0 ? withParts : usual

@@ -415,7 +415,11 @@ export const storeBugs = {
   findExpired: bug("ST17", ["store/src/query/find.ts", "entry[1].expiresMs > time", "true"])
 }
 
+/** In the log archive. */
+export const archiveBugs = {}
+
 export const bugs = {
+  ...archiveBugs,
   ...raftBugs,
   ...shellBugs,
   ...nodeBugs,

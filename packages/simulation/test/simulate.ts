@@ -12,6 +12,7 @@ const help = `Searches seeds for broken rules, or repeats one seed.
   pnpm simulate raft [options]     the consensus core
   pnpm simulate cloud [options]    whole clouds, nodes and clients
   pnpm simulate events [options]   topics and their consumers
+  pnpm simulate archive [options]  continuous backup and restore
 
 Each says its options with --help.
 `
@@ -20,7 +21,8 @@ Each says its options with --help.
 const subjects = {
   raft: () => import("./simulate/raft.ts"),
   cloud: () => import("./simulate/cloud.ts"),
-  events: () => import("./simulate/events.ts")
+  events: () => import("./simulate/events.ts"),
+  archive: () => import("./simulate/archive.ts")
 }
 
 const isSubject = (name: string): name is keyof typeof subjects => Object.hasOwn(subjects, name)
@@ -53,7 +55,7 @@ const subjectOf = (name: string) =>
         withBugs<Awaited<ReturnType<(typeof subjects)[typeof name]>>>(bugs, subjects[name])
       )
     : complain(
-        `what to simulate is "raft", "cloud" or "events", not ${JSON.stringify(name)}; each has --help`
+        `what to simulate is "raft", "cloud", "events" or "archive", not ${JSON.stringify(name)}; each has --help`
       )
 
 // A child process receives one task at a time. Sending a result requests the next task.

@@ -1,5 +1,5 @@
 /** The collection and the mutation of `transfers`. */
-import { Collection, Mutation } from "@distri/core"
+import { Collection, db, Mutation } from "@distri/core"
 import * as Schema from "effect/Schema"
 
 const { Int, Struct } = Schema
@@ -17,3 +17,11 @@ export class Transfer extends Mutation.make("Transfer", {
   success: Struct({ balance: Int }),
   error: Overdrawn
 }) {}
+
+export const transfer = Transfer.toLayer(function* ({ amount, from, to }) {
+  const balance = (yield* db(Accounts).getOrFail(String(from))).balance - amount
+  if (balance < 0) return yield* new Overdrawn()
+  yield* db(Accounts).update(String(from), { set: { balance } })
+  yield* db(Accounts).update(String(to), { inc: { balance: amount } })
+  return { balance }
+})

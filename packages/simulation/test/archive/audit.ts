@@ -1,0 +1,136 @@
+/** Restores moments from a copy of the storage, and compares them with what the clouds had then (CB21). */
+import { Backup, type Storage, type StorageStats } from "@distri/core"
+import { Effect, Result } from "effect"
+import assert from "node:assert/strict"
+import { replay, ReplayError } from "../../../core/src/database/node/Replay.ts"
+import * as Archive from "../../../core/src/storage/Archive.ts"
+import * as LogArchive from "../../../core/src/storage/pure/LogArchive.ts"
+import { compare, find, type Moment } from "../../../core/src/storage/pure/RestorePoints.ts"
+import type { Random } from "../../src/random/Random.ts"
+import { type Mark, type Timeline, writtenOf } from "./Timeline.ts"
+
+export const lossMaxMs = 10_000
+
+/** How often each case has occurred. */
+export const makeTally = () => ({
+  restored: 0,
+  inGap: 0,
+  beforeRetention: 0,
+  notShipped: 0,
+  lossChecks: 0
+})
+export type Tally = ReturnType<typeof makeTally>
+
+export interface Audit {
+  readonly storage: Storage["Service"]
+  readonly archive: LogArchive.LogArchive
+  /** The oldest first. Each cloud was restored from the one before it. */
+  readonly timelines: ReadonlyArray<Timeline>
+  readonly nowMs: number
+  readonly tally: Tally
+}
+
+export const open = Effect.fnUntraced(function* (parts: Omit<Audit, "archive">) {
+  const archive = yield* Archive.read(parts.storage)
+  const known = new Set(parts.timelines.map(({ cloud }) => cloud))
+  parts.timelines.at(-1)!.cloud ??= archive.backups.find(({ cloud }) => !known.has(cloud))?.cloud
+  return { ...parts, archive }
+})
+
+export const restore = ({ archive, storage }: Audit, moment?: Moment, history?: string) => {
+  const target = find(archive, moment, history)
+  return "issue" in target
+    ? Effect.fail(new ReplayError(target))
+    : Effect.flatMap(replay(storage, target), ({ bytes }) => Backup.read(bytes))
+}
+
+/** An earlier version may stand for `mark` only if the application has written nothing in between. */
+const checkState = (
+  { marks }: Timeline,
+  mark: Mark,
+  moment: Moment,
+  { digest, state }: Backup.Backup
+) => {
+  const label = `${JSON.stringify(moment)} gave version ${state.index}`
+  assert.ok(compare(state, moment) <= 0, `${label}, which is later`)
+  assert.ok(writtenOf(state) >= mark.written, `${label}, without the write ${mark.written}`)
+  // Several entries may have one time, and no node need have published the last of them.
+  if (state.index > mark.index && !marks.has(state.index)) return
+  assert.equal(digest, marks.get(state.index)?.digest, `${label}, with another digest`)
+}
+
+/** Why the archive may lack a state. */
+const excuseFor = ({ archive }: Audit, { cloud = "" }: Timeline, mark: Mark) => {
+  const backups = archive.backups.filter((each) => each.cloud === cloud && each.isVerified)
+  if (backups.every(({ position }) => position!.index > mark.index)) return "beforeRetention"
+  const ranges = LogArchive.rangesOf(archive, cloud)
+  if (LogArchive.gaps(ranges).some(({ fromMs, toMs }) => fromMs <= mark.time && mark.time <= toMs))
+    return "inGap"
+  // `checkLoss` limits this case.
+  return mark.index > (ranges[0]!.chain?.last?.to.index ?? 0) ? "notShipped" : undefined
+}
+
+/** Each moment is restored exactly, or is refused for a reason that the archive shows. */
+export const checkMoments = Effect.fnUntraced(function* (
+  audit: Audit,
+  random: Random,
+  count: number
+) {
+  for (const timeline of audit.timelines.filter(({ cloud }) => cloud !== undefined))
+    for (const mark of random.sample(timeline.until(audit.nowMs), count)) {
+      const excuse = excuseFor(audit, timeline, mark)
+      // A time after the end of the archive stands for that end.
+      const moment =
+        excuse === undefined && random.chance(0.4) ? { timeMs: mark.time } : { version: mark.index }
+      const result = yield* Effect.result(restore(audit, moment, timeline.cloud))
+      if (Result.isFailure(result)) {
+        assert.ok(
+          excuse,
+          `${JSON.stringify(moment)} of ${timeline.cloud} is refused: ${result.failure.message}`
+        )
+        audit.tally[excuse]++
+        continue
+      }
+      checkState(timeline, mark, moment, result.success)
+      audit.tally.restored++
+      const unnamed = find(audit.archive, moment)
+      if ("range" in unnamed)
+        assert.equal(
+          unnamed.range.cloud,
+          timeline.cloud,
+          `${JSON.stringify(moment)} silently means another history`
+        )
+    }
+})
+
+/** A restore without a moment gives a state of the running cloud, with all writes but those of the last seconds. */
+export const checkLoss = Effect.fnUntraced(function* (audit: Audit) {
+  const timeline = audit.timelines.at(-1)!
+  const due = timeline.until(audit.nowMs - lossMaxMs).at(-1)!
+  const latest = yield* restore(audit)
+  checkState(timeline, due, { version: latest.version }, latest)
+  assert.ok(timeline.marks.has(latest.version), `no node had version ${latest.version}`)
+  audit.tally.lossChecks++
+})
+
+/** For a cloud without recent writes. Its leader must report what the storage has. */
+export const checkReport = (
+  { archive, timelines }: Audit,
+  report: typeof StorageStats.successSchema.Type
+) => {
+  const ranges = LogArchive.rangesOf(archive, timelines.at(-1)!.cloud!)
+  const { archiveLagMs, gap, restorable } = report
+  assert.deepEqual(
+    { archiveLagMs, gap, fromMs: restorable?.fromMs },
+    { archiveLagMs: 0, gap: LogArchive.gaps(ranges)[0], fromMs: ranges.at(-1)!.from.time }
+  )
+}
+
+export const checkNoGap = ({ archive, timelines }: Audit) => {
+  for (const { cloud = "" } of timelines)
+    assert.deepEqual(
+      LogArchive.gaps(LogArchive.rangesOf(archive, cloud)),
+      [],
+      "there is a gap, although no log was compacted"
+    )
+}

@@ -1,0 +1,92 @@
+/** The nodes and the writer of the archive simulation. */
+import { Client, CloudNode, Collection, Database, db, Disk, Mutation, Storage } from "@distri/core"
+import { Extension } from "@distri/core/cloud/Extension"
+import type { State } from "@distri/store/state/State"
+import { DateTime, Effect, Layer, Schema } from "effect"
+import { RpcGroup } from "effect/rpc"
+import { RenewalMs } from "../../../core/src/cloud/internal/storage/claim.ts"
+import { replaceFile } from "../../../core/src/log/storage/internal/dataFolder.ts"
+import type * as Sim from "../../src/program/Sim.ts"
+import type { Random } from "../../src/random/Random.ts"
+
+export const drawProfile = (random: Random) => ({
+  nodes: random.pick([1, 3, 3]),
+  /** The nodes retain only a few seconds of the log, so that an outage causes a gap. */
+  compacts: random.chance(0.4),
+  cron: random.pick(["*/15 * * * * *", "* * * * *", "0 3 1 6 *"]),
+  keep: random.pick([1, 2, 7]),
+  /** A restored cloud owns the storage after ten times as long. */
+  renewalMs: random.pick([2000, 60_000])
+})
+export type Profile = ReturnType<typeof drawProfile>
+
+export class Notes extends Collection.make("notes", {
+  document: Schema.Struct({
+    _id: Schema.String,
+    text: Schema.String,
+    until: Schema.optionalKey(Schema.Date)
+  }),
+  expires: "until"
+}) {}
+
+class Save extends Mutation.make("Save", {
+  payload: Schema.Struct({ id: Schema.String, text: Schema.String })
+}) {}
+
+const save = Save.toLayer(function* ({ id, text }) {
+  yield* db(Notes).update(id, { set: { text } }, { upsert: true })
+})
+
+export interface Setup {
+  readonly profile: Profile
+  readonly storage: Storage["Service"]
+  /** The cloud begins with this backup. */
+  readonly backup: Uint8Array | undefined
+  readonly onState: (state: State) => void
+}
+
+export const node = (
+  { address, name, others }: Sim.Node,
+  { backup, onState, profile, storage }: Setup
+) => {
+  const { compacts, cron, keep, renewalMs } = profile
+  const observe = Layer.effectDiscard(Database.useSync(({ host }) => host!.onState(onState)))
+  return CloudNode.layer(RpcGroup.make(Save), {
+    name,
+    listen: address,
+    seeds: others,
+    data: "/data",
+    restore: backup && "/saved/backup",
+    collections: [Notes],
+    log: { segmentBytes: 65_536, ...(compacts && { retainedMaxBytes: 6000 }) },
+    storage: Layer.succeed(Storage, storage),
+    backup: { cron, zone: "UTC", keep, continuous: true }
+  }).pipe(
+    Layer.provide([
+      save,
+      Layer.succeed(Extension, observe),
+      Layer.succeed(RenewalMs, renewalMs),
+      Layer.effectDiscard(backup === undefined ? Effect.void : saveBackup(backup))
+    ])
+  )
+}
+
+const saveBackup = Effect.fnUntraced(function* (backup: Uint8Array) {
+  const disk = yield* Disk
+  yield* disk.makeDirectory("/saved")
+  yield* replaceFile({ disk, directory: "/saved" }, "backup", backup)
+})
+
+/** One random write, whose outcome does not matter. */
+export const write = Effect.fnUntraced(function* (random: Random) {
+  const { call, collection } = yield* Client
+  const [id, text] = [`n${random.below(8)}`, `${random.uint32()} `.repeat(random.integer(1, 80))]
+  const until = DateTime.toDate(DateTime.addDuration(yield* DateTime.now, random.below(5000)))
+  const options = { timeout: 2000 }
+  yield* random.pick<Effect.Effect<unknown, unknown>>([
+    call(Save, { id, text }, options),
+    collection(Notes).update(id, { set: { text } }, { ...options, upsert: true }),
+    collection(Notes).add({ _id: `${id}-brief`, text, until }, options),
+    collection(Notes).delete(id, options)
+  ])
+}, Effect.ignore)
