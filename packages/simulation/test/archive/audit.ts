@@ -14,6 +14,7 @@ export const lossMaxMs = 10_000
 /** How often each case has occurred. */
 export const makeTally = () => ({
   restored: 0,
+  inIdlePeriod: 0,
   inGap: 0,
   beforeRetention: 0,
   notShipped: 0,
@@ -92,7 +93,7 @@ export const checkMoments = Effect.fnUntraced(function* (
         continue
       }
       checkState(timeline, mark, moment, result.success)
-      audit.tally.restored++
+      audit.tally[result.success.version < mark.index ? "inIdlePeriod" : "restored"]++
       const unnamed = find(audit.archive, moment)
       if ("range" in unnamed)
         assert.equal(

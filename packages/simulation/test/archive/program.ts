@@ -90,3 +90,8 @@ export const write = Effect.fnUntraced(function* (random: Random) {
     collection(Notes).delete(id, options)
   ])
 }, Effect.ignore)
+
+/** Adds an entry that changes only the client's session, which the archive may skip (CB3). */
+export const housekeeping = Client.use(({ collection }) =>
+  Effect.ignore(collection(Notes).delete("absent", { timeout: 2000 }))
+)

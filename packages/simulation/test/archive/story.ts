@@ -17,7 +17,7 @@ import type { World } from "../../src/program/World.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Audit from "./audit.ts"
 import * as FaultyBucket from "./FaultyBucket.ts"
-import { drawProfile, node, type Profile, write } from "./program.ts"
+import { drawProfile, housekeeping, node, type Profile, write } from "./program.ts"
 import { Timeline } from "./Timeline.ts"
 
 const plan = {
@@ -44,7 +44,7 @@ export const run = (seed: number) => {
     budget: { realMs: 600_000 },
     node: (self) => node(self, story.setup()),
     client: ({ nodes: seeds }) =>
-      Effect.suspend(() => (story.isWriting ? write(random) : Effect.void)).pipe(
+      Effect.suspend(() => (story.isWriting ? write(random) : housekeeping)).pipe(
         Effect.andThen(() => Effect.sleep(random.below(1000))),
         Effect.forever,
         Effect.provide(Client.layer({ seeds }))
@@ -59,7 +59,7 @@ export const run = (seed: number) => {
       ...report,
       profile,
       tally: story.tally,
-      keys: [...story.world.bucket.objects.keys()]
+      objects: story.world.bucket.objects
     }))
   )
 }

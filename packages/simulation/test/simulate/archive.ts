@@ -42,7 +42,7 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
   const onDone = (results: Awaited<ReturnType<typeof work>>) => {
     for (const {
       events,
-      keys,
+      objects,
       lastEvents,
       profile,
       seed,
@@ -53,7 +53,7 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
       report({ ran: 1, events, simulatedMs }, false)
       for (const [name, count] of Object.entries(tally)) total[name as keyof Tally] += count
       failed += Math.sign(violations.length)
-      if (violations.length > 0) print([...lastEvents, ...keys].join("\n"))
+      if (violations.length > 0) print([...lastEvents, ...objects.keys()].join("\n"))
       for (const { atMs, detail, rule } of violations)
         print(`seed ${seed} ${JSON.stringify(profile)} at ${atMs} ms: ${rule}: ${detail}`)
     }
