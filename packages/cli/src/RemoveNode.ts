@@ -8,7 +8,7 @@ import { Client, ListRefused, Refuse, Stats } from "@distri/core"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
-import { discoverStats, hasReplied, withClient } from "./Connection.ts"
+import { currentViews, discoverStats, hasReplied, withClient } from "./Connection.ts"
 import { describe, note, notFound, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
@@ -35,8 +35,9 @@ export const obstacleTo = (node: string, replied: ReadonlyArray<Stats.Stats>) =>
 
 const removeNode = Effect.fnUntraced(function* ({ given }: { readonly given: string }) {
   const { call } = yield* Client
-  const all = yield* discoverStats
-  const replied = all.filter(hasReplied)
+  const replied = (yield* discoverStats).filter(hasReplied)
+  // Not the silent seeds: the name of the node at such an address is unknown.
+  const all = (yield* currentViews).map(({ info }) => info)
   const voters = Stats.leaderOf(replied)?.voters ?? []
   // The nodes stop reporting one that has been down for a while.
   const known = [...new Set([...all.map((one) => one.node), ...voters])]

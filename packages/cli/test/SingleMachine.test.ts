@@ -6,6 +6,7 @@ import * as FolderStorage from "@distri/node/FolderStorage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as fs from "node:fs"
+import * as FreePorts from "../../harness/FreePorts.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import { long } from "../../harness/tags.ts"
 import { obstacleTo } from "../src/RemoveNode.ts"
@@ -42,7 +43,9 @@ long(it.live)(
       const a = yield* startNode({ name: "a", data: yield* newFolder })
       assert.include(yield* a.text("nodes"), "Writes work. This is a single-node cloud.")
       assert.include(yield* a.error("nodes remove a"), "a is the only voter")
-      assert.include(yield* a.error("nodes remove other"), 'there is no node "other"')
+      const [silent] = yield* FreePorts.find(1)
+      const unknown = commands().error(`nodes remove ${silent} --address ${a.address},${silent}`)
+      assert.include(yield* unknown, `there is no node "${silent}"`)
       const b = yield* startNode({ name: "b", data: yield* newFolder, seeds: [a.address] })
       yield* untilPrinted(`nodes remove a --address ${b.address}`, "a is removed")
       assert.include(String(yield* Effect.flip(Effect.sandbox(a.halted))), "distri allow node/a")
