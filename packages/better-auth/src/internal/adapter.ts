@@ -10,13 +10,13 @@ import {
   type DBAdapter,
   type ModelTarget
 } from "better-auth/adapters"
-import { APIError } from "better-auth/api"
+import { APIError, isAPIError } from "better-auth/api"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type { Codes } from "./codes.ts"
 import { searchOf } from "./filters.ts"
 import { keyOf, type Model, type Models, toDocument, toRow } from "./models.ts"
-import { noteFailedRead } from "./promises.ts"
+import { isFromProvider, noteFailedRead } from "./promises.ts"
 import { refusal } from "./refusals.ts"
 import { count, find, type Search } from "./search.ts"
 import type { Store } from "./store.ts"
@@ -59,13 +59,16 @@ export const make = (
         store.transaction((inner) => body(make(inner, models, options, guards)))
     },
     adapter: ({ transformOutput }) =>
-      methodsOf(store, models, (model, written, ...documents) => {
-        if (model.name !== "user") return Effect.void
+      methodsOf(store, models, (model, written, stored) => {
+        if (model.name !== "user") return Effect.succeed(written)
+        const documents = stored ? [{ ...stored, ...written }, stored] : [written]
         const rows = documents.map((document) => transformOutput(toRow(model, document), "user"))
+        const keys = Object.keys(written).filter((key) => stored || written[key] !== null)
         return Effect.promise(() =>
-          Promise.all(rows).then(([after, before]) =>
-            checkUser(after!, Object.keys(written), before)
-          )
+          Promise.all(rows).then(([after, before]) => {
+            checkUser(after!, keys, before)
+            return written
+          })
         )
       })
   })(options)
@@ -112,17 +115,29 @@ const noting =
 
 type Target = ModelTarget & { readonly where?: Array<CleanedWhere> | undefined }
 type Step<A> = Effect.Effect<A, unknown, DbRead | DbWrite>
-type Body<T> = (model: Model, search: Search, input: T) => Step<unknown>
-/** Gets the fields that a write sets, the document after it, and the one before it. */
-type Check = (model: Model, written: Fields, ...documents: Array<Fields>) => Step<void>
+type Body<T> = (model: Model, search: Search, input: T, check: Check) => Step<unknown>
+/** Gets the fields that a write sets, and the document before it. Returns the fields to store. */
+type Check = (model: Model, written: Fields, stored?: Fields) => Step<Fields>
 
-const methodsOf = ({ read, write }: Store, models: Models, check: Check): CustomAdapter => {
+/** A visitor cannot change the picture that a provider sends, so it must not prevent the sign-in (AC48). */
+const orWithoutImage =
+  (check: Check): Check =>
+  (model, written, stored) =>
+    Effect.catchDefect(check(model, written, stored), (error) => {
+      const { image, ...rest } = written
+      if (!image || !isAPIError(error)) return Effect.die(error)
+      const notice = `better-auth: a provider's profile picture is not stored: ${error.message}`
+      return Effect.tap(check(model, rest, stored), Effect.logInfo(notice))
+    })
+
+const methodsOf = ({ read, write }: Store, models: Models, strict: Check): CustomAdapter => {
   const step =
     <T extends Target>(run: Store["write"], body: Body<T>) =>
     (input: T) => {
       const model = models[input.modelKey ?? input.model]!
+      const check = isFromProvider() ? orWithoutImage(strict) : strict
       return run(
-        Effect.suspend(() => body(model, searchOf(model, input.where), input))
+        Effect.suspend(() => body(model, searchOf(model, input.where), input, check))
       ) as Promise<never>
     }
   const deleteOne: Body<Target> = Effect.fnUntraced(function* (model, search) {
@@ -134,13 +149,15 @@ const methodsOf = ({ read, write }: Store, models: Models, check: Check): Custom
     findOne: step(read, findOne),
     findMany: step(read, findMany),
     count: step(read, count),
-    create: step(write, (model, _, { data }) =>
+    create: step(write, (model, _, { data }, check) =>
       model.name === "session"
         ? Effect.andThen(refuseBanned(models, toDocument(model, data)), create(check, model, data))
         : create(check, model, data)
     ),
-    update: step(write, (model, search, { update }) => updateOne(check, model, search, update)),
-    incrementOne: step(write, (model, search, { increment, set }) =>
+    update: step(write, (model, search, { update }, check) =>
+      updateOne(check, model, search, update)
+    ),
+    incrementOne: step(write, (model, search, { increment, set }, check) =>
       updateOne(check, model, search, set ?? {}, increment)
     ),
     updateMany: step(write, (model, search, { update }) =>
@@ -200,12 +217,7 @@ const refuseBanned = Effect.fnUntraced(function* (models: Models, { userId = nul
 })
 
 const create = Effect.fnUntraced(function* (check: Check, model: Model, row: unknown) {
-  const document = fitDocument(model, toDocument(model, row))
-  yield* check(
-    model,
-    Record.filter(document, (value) => value !== null),
-    document
-  )
+  const document = yield* check(model, fitDocument(model, toDocument(model, row)))
   const { id } = yield* execute(model, { _tag: "AddDocument", document })
   return toRow(model, { ...document, _id: id! })
 })
@@ -222,8 +234,7 @@ const updateOne = Effect.fnUntraced(function* (
   const row = toRow(model, before)
   const sums = Record.map(increments, (amount, column) => Number(row[column]) + amount)
   const { _id, ...given } = { ...toDocument(model, changes), ...toDocument(model, sums) }
-  const set = fitChanges(model, given)
-  yield* check(model, set, { ...before, ...set }, before)
+  const set = yield* check(model, fitChanges(model, given), before)
   if (!Record.isEmptyRecord(set))
     yield* execute(model, { _tag: "UpdateDocument", id: before["_id"]!, set })
   return toRow(model, { ...before, ...set })

@@ -23,6 +23,7 @@ import * as Plugins from "./plugins.ts"
 import { noteFault, run } from "./promises.ts"
 import * as Revocations from "./revocations.ts"
 import type { Settings } from "./settings.ts"
+import { withInitTimeout } from "./slowPlugins.ts"
 import * as Store from "./store.ts"
 import * as Usable from "./usable.ts"
 
@@ -52,12 +53,14 @@ export const makeOptions = Effect.fnUntraced(function* (
       useSecureCookies: origin?.startsWith("https:") === true,
       disableOriginCheck: false
     },
+    // Unless NODE_ENV is "production", visitors would otherwise get a page for developers (AC49).
+    onAPIError: options.onAPIError?.customizeDefaultErrorPage ? {} : { errorURL: "/" },
     experimental: { instrumentation: { enabled: false } },
     logger: { log: yield* makeLog }
   }
   const hasMail = isDev || options.mail !== undefined
   if (hasMail) addInvitations(settings)
-  const plugins = (options.plugins ?? []).map(Memberships.withKnownRoutes)
+  const plugins = (options.plugins ?? []).map(Memberships.withKnownRoutes).map(withInitTimeout)
   const complete: BetterAuthOptions = {
     ...merge(merge(defaults, options), { emailAndPassword: { password } }),
     secret,
@@ -76,6 +79,7 @@ export const makeOptions = Effect.fnUntraced(function* (
       Plugins.gatewayOrigins,
       Plugins.keyLimitWarning(),
       Plugins.failedLists,
+      Plugins.providerRoutes,
       Plugins.pretendedSignUps(models["user"]!),
       // The database has the token of a session, but not its signature.
       bearer({ requireSignature: true })

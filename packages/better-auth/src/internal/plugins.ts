@@ -9,7 +9,7 @@ import {
 import * as Arrays from "effect/Array"
 import * as Record from "effect/Record"
 import type { Model } from "./models.ts"
-import { takeFailedRead } from "./promises.ts"
+import { noteProvider, takeFailedRead } from "./promises.ts"
 import { originsHeader } from "./services.ts"
 
 export const gatewayOrigins: BetterAuthPlugin = {
@@ -52,6 +52,19 @@ export const failedLists = after(
     if (error !== undefined && Object(context.returned).total === 0) throw error
   })
 )
+
+/** Marks the routes that store a provider's profile, also those of the plugins for One Tap and SSO (AC48). */
+export const providerRoutes: BetterAuthPlugin = {
+  id: "distri-providers",
+  hooks: {
+    before: [
+      {
+        matcher: ({ path = "" }) => /\b(?:callback|social|saml2)\b/.test(path),
+        handler: createAuthMiddleware(async () => noteProvider())
+      }
+    ]
+  }
+}
 
 /** For a taken address, a sign-up may only pretend. It must refuse the same, or that would tell who has an account. */
 export const pretendedSignUps = ({ fields }: Model) =>

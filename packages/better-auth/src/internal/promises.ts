@@ -17,6 +17,7 @@ interface Call {
   readonly context: Context.Context<never>
   fault?: AccountsUnavailable
   failedRead?: unknown
+  isFromProvider?: boolean
 }
 
 const calls = new AsyncLocalStorage<Call>()
@@ -68,6 +69,14 @@ export const takeFailedRead = (): unknown => {
   noteFailedRead(undefined)
   return error
 }
+
+export const noteProvider = (): void => {
+  const call = calls.getStore()
+  if (call) call.isFromProvider = true
+}
+
+/** Whether the user that this call writes is a profile from an identity provider. */
+export const isFromProvider = (): boolean => calls.getStore()?.isFromProvider === true
 
 /** Runs `effect` with the services of the fiber that has called better-auth, but not as its actor. */
 export const run = <A, E>(effect: Effect.Effect<A, E, any>): Promise<A> => {
