@@ -12,12 +12,13 @@ import { guardLoggers } from "@distri/core/unstable/cloud/internal/failures/outp
 import { expectsData } from "@distri/core/unstable/cloud/Production"
 import { Gateway } from "@distri/gateway"
 import { standIn, TrustProxy, trustRule, withOptionsOf } from "@distri/gateway/Http"
+import { sites } from "@distri/gateway/unstable/internal/site"
 import { DistriNode } from "@distri/node"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { agentSlot } from "./dev/messages.ts"
-import { restartable } from "./dev/restartable.ts"
+import { type OnReady, restartable } from "./dev/restartable.ts"
 import { isApp } from "./isApp.ts"
 
 type ClientOrNode = Layer.Services<ReturnType<typeof Gateway.layer<never>>>
@@ -69,9 +70,6 @@ const checkOptions = Options.checker<ServeOptions>(
   { strict: true, synonyms: { app: "node" } }
 )
 
-/** Gets the gateway's URL, if the process has one. */
-type OnReady = (url: string | undefined) => void
-
 const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady = () => {}) {
   const role = process.env.DISTRI_ROLE || "both"
   if (!["both", "gateway", "node"].includes(role))
@@ -98,7 +96,7 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
       Effect.scoped,
       Effect.provide(node)
     )
-  if (role === "node") return yield* whileNodeRuns(Effect.sync(() => onReady(undefined)))
+  if (role === "node") return yield* whileNodeRuns(Effect.sync(() => onReady({})))
   const gateway = withOptionsOf(() => options.gateway({ listen }))
   // `distri dev` holds the requests back itself.
   if (process.env.DISTRI_UNDER_DEV) return yield* whileNodeRuns(startGateway(gateway.layer))
@@ -114,10 +112,11 @@ const run = Effect.fnUntraced(function* (options: ServeOptions, onReady: OnReady
 }, Effect.scoped)
 
 const buildGateway = Effect.fnUntraced(function* (layer: ReturnType<ServeOptions["gateway"]>) {
-  const { url } = Context.get(yield* Layer.build(layer), Gateway)
+  const gateway = Context.get(yield* Layer.build(layer), Gateway)
+  const { url } = gateway
   // `distri dev` offers the gateway at another address.
   if (!process.env.DISTRI_UNDER_DEV) yield* Effect.logInfo(`the gateway listens on ${url}`)
-  return url
+  return { url, site: sites.get(gateway) }
 })
 
 const startDashboard = Effect.fnUntraced(function* (seeds: ReadonlyArray<string>) {

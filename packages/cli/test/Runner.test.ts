@@ -171,7 +171,7 @@ export const serve = (run, more) => {
 }`
 
 const project = Effect.fnUntraced(function* (growthMaxBytes = Infinity) {
-  const folder = join(yield* newFolder, "project")
+  const folder = join(yield* newFolder, "project (1)")
   const write = (file: string, code: string) => {
     fs.mkdirSync(dirname(join(folder, file)), { recursive: true })
     fs.writeFileSync(join(folder, "draft"), code)

@@ -12,8 +12,8 @@ import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
-import { realpathSync, statSync } from "node:fs"
-import { dirname, join, resolve } from "node:path"
+import { statSync } from "node:fs"
+import { resolve } from "node:path"
 import { setFlagsFromString } from "node:v8"
 import { serveDashboard } from "../Dashboard.ts"
 import { booleanFlag, countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
@@ -79,7 +79,7 @@ const run = Effect.fnUntraced(function* (given: Flags) {
   const main = yield* findProgram(given.file)
   const address = yield* loopbackAddress(given.listen ?? "127.0.0.1:8080")
   const log = yield* makeLog
-  const page = new LocalPage((line) => log("page", line))
+  const page = new LocalPage(main, (line) => log("page", line))
   yield* Effect.addFinalizer(() => page.stop)
   const target = () => session.gateway?.runner.url ?? session.gateway?.problem()
   const listen = yield* Forwarder.listen(address, target, () => page.server).pipe(
@@ -92,13 +92,12 @@ const run = Effect.fnUntraced(function* (given: Flags) {
 
 /** Runs `count` nodes until the dashboard asks for another number, which it returns. */
 const runCloud = Effect.fnUntraced(function* (session: Session, count: number | undefined) {
-  const { given, log, main, page } = session
+  const { given, log, page } = session
   const { addresses, cloud, data, moved, shared } = yield* startNodes(session, count)
   const [first, ...others] = cloud.nodes as [LocalNode, ...Array<LocalNode>]
-  const besideMain = join(dirname(realpathSync(main)), "page")
   // Most pages are there, so Vite need not wait until the program has said so.
   const guess = yield* Effect.forkScoped(
-    session.isOpen ? Effect.void : page.use(besideMain, { builds: given.buildsPage })
+    session.isOpen ? Effect.void : page.use({}, { builds: given.buildsPage })
   )
   yield* until(() => first.runner.hasCompiled)
   const { serves } = first.runner
@@ -128,10 +127,9 @@ const runCloud = Effect.fnUntraced(function* (session: Session, count: number | 
     log("dev", `the leader is ${name}, pid ${process!.pid}`, { leader: name, pid: process!.pid })
   ).pipe(Effect.forkScoped)
   const followPage = Effect.suspend(() => {
-    page.noteDeath()
     // The forwarder cannot read the requests of a gateway with TLS.
     const builds = given.buildsPage || runner.url?.protocol === "https:"
-    return runner.url ? page.use(runner.page ?? besideMain, { builds }) : Effect.void
+    return runner.url ? page.use(runner, { builds }) : Effect.void
   })
   const open = Effect.gen(function* () {
     yield* Fiber.join(guess)

@@ -15,7 +15,11 @@ import type { Command, Message, Reply } from "./messages.ts"
 const agentUrl = new URL(`agent${extname(import.meta.url)}`, import.meta.url).href
 
 /** The agent reports no imports from `node_modules`. Instead, these files show that packages have changed. */
-const manifests = ["package.json", "node_modules/.package-lock.json", "node_modules/.modules.yaml"]
+export const manifests = [
+  "package.json",
+  "node_modules/.package-lock.json",
+  "node_modules/.modules.yaml"
+]
 /** Libraries such as dotenv read these by default. The agent reports those of `process.loadEnvFile`. */
 const envFiles = [".env", ".env.local"]
 const outputLinesMax = 30

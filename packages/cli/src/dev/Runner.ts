@@ -48,6 +48,7 @@ export class Runner {
   process: ProgramProcess | undefined
   /** Where its gateway listens. Undefined while requests have to wait. */
   url: URL | undefined
+  site: Answer["site"]
   /** The folder of its page, if it names one. */
   page: string | undefined
   /** Why the latest update has failed. */
@@ -217,7 +218,8 @@ export class Runner {
     })
   }
 
-  #serveAt({ url }: Answer) {
+  #serveAt({ site, url }: Answer) {
+    this.site = site
     this.#isStopped = false
     this.url = url === undefined ? undefined : new URL(url)
   }

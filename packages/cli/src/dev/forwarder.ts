@@ -11,19 +11,24 @@ import * as net from "node:net"
 import { type Duplex, pipeline } from "node:stream"
 import { setTimeout as sleep } from "node:timers/promises"
 import { failCommand, type UserError } from "../Program.ts"
+import { fallbackHeader } from "./messages.ts"
 
 /** A server's URL; or a text for status 503; or `undefined`, to let the request wait. */
 export type Target = () => URL | string | undefined
 
 /** Vite's server. */
 export interface Page {
-  /** Its path is Vite's `base`. */
-  readonly url: URL
+  /** As a `Target` returns it, so it changes while a request waits. Its path is Vite's `base`. */
+  readonly url: ReturnType<Target>
+  /** Starts Vite again, if it has failed. */
+  readonly retry?: () => void
   /** Where a build would go. A gateway with these `files` leaves their requests to Vite. */
   readonly outDir: string
   /** Whether the request is Vite's, whatever routes the program has. */
   readonly owns: (request: http.IncomingMessage) => boolean
 }
+
+export const baseOf = (url: Page["url"]): string => (url instanceof URL ? url.pathname : "/")
 
 const waitMaxMs = 120_000
 const pollMs = 10
@@ -109,24 +114,34 @@ const tunnel = async (socket: Duplex, target: Target) => {
   socket.pipe(server).pipe(socket)
 }
 
+/** Vite's output may quote source code, so it is only for requests whose host the gateway has checked. */
+const withoutOutput =
+  (page: Page): Target =>
+  () =>
+    typeof page.url === "string" ? "Vite is not running. See the terminal." : page.url
+
 const forward = async (
   request: http.IncomingMessage,
   response: http.ServerResponse,
   target: Target,
   page: Page | undefined
 ) => {
-  const send = async (to: Target, path: string, more: ReadonlyArray<string> = []) => {
+  const send = async (to: Target, path: () => string, more: ReadonlyArray<string> = []) => {
     const socket = await connect(to, request.socket)
     if (typeof socket === "string") return socket
     response.once("close", () => socket.destroy())
-    return exchange(request, socket, path, more)
+    return exchange(request, socket, path(), more)
   }
   const offer = page ? [pageHeader, encodeURIComponent(page.outDir)] : []
   let reply = await (page?.owns(request)
-    ? send(() => page.url, request.url!)
-    : send(target, request.url!, offer))
-  if (page && typeof reply !== "string" && reply.headers[pageHeader] !== undefined)
-    reply = await send(() => page.url, page.url.pathname.slice(0, -1) + reply.headers[pageHeader])
+    ? send(withoutOutput(page), () => request.url!, [fallbackHeader, "false"])
+    : send(target, () => request.url!, offer))
+  if (page && typeof reply !== "string" && reply.headers[pageHeader] !== undefined) {
+    const { [fallbackHeader]: fallsBack, [pageHeader]: path } = reply.headers
+    if (fallsBack !== "false") page.retry?.()
+    const inBase = () => baseOf(page.url).slice(0, -1) + path
+    reply = await send(() => page.url, inBase, [fallbackHeader, String(fallsBack)])
+  }
   if (typeof reply === "string")
     return void response.writeHead(503, { "content-type": "text/plain; charset=utf-8" }).end(reply)
   // The rest of a refused upload is not worth reading.

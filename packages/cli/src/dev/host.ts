@@ -19,6 +19,8 @@ const startProgram = ({ program, sources }: Loaded) => {
   return program.start()
 }
 
+/** `at NAME (FILE:1:2)` or `at FILE:1:2`. The file may have brackets too. */
+const frame = /^\s+at (?:.*? \((.+):\d+:\d+\)|(?:async )?(.+):\d+:\d+)(?: \{)?$/
 const framesMax = 3
 const rewriteMs = 200
 
@@ -113,14 +115,14 @@ export class Host {
   }
 
   async #start(): Promise<Reply> {
-    const { error, url } = await startProgram(this.#next!)
+    const { error, site, url } = await startProgram(this.#next!)
     if (error !== undefined) return { error: withCure(this.#shorten(error)) }
     if (this.#current) this.#leftovers.end(this.#current.generation)
     // Node.js would write the cache at the exit, which a killed process does not reach.
     else setImmediate(flushCompileCache)
     this.#current = this.#next
     this.#next = undefined
-    return { url, memoryBytes: process.memoryUsage.rss() }
+    return { url, site, memoryBytes: process.memoryUsage.rss() }
   }
 
   #dropNext() {
@@ -153,8 +155,8 @@ export class Host {
     let frames = 0
     const isKept = (line: string) => {
       if (!/^\s+at /.test(line)) return true
-      const file = /(?:\(|at (?:async )?)([^(]+):\d+:\d+\)?(?: \{)?$/.exec(line)?.[1]
-      return this.#modules.generationOf(file) !== undefined && frames++ < framesMax
+      const [, named, bare] = frame.exec(line) ?? []
+      return this.#modules.generationOf(named ?? bare) !== undefined && frames++ < framesMax
     }
     return withoutGenerations(text).split("\n").filter(isKept).join("\n").trim()
   }

@@ -1,4 +1,5 @@
 /** What `distri dev`, its agent in a process, and `serve` in that process say to each other. */
+import type { Site } from "@distri/gateway/unstable/internal/site"
 
 /**
  * - `load`: imports the program, while an earlier one may still run.
@@ -16,6 +17,7 @@ export interface Reply {
   readonly obstacle?: string | undefined
   /** Where the gateway listens. */
   readonly url?: string | undefined
+  readonly site?: Site | undefined
   /** The folder of an `App`'s page. */
   readonly page?: string | undefined
   readonly memoryBytes?: number
@@ -34,9 +36,22 @@ export interface Message {
 /** What `serve` hands to the agent instead of running it. It can be started again after a stop. */
 export interface Program {
   readonly page: string | undefined
-  readonly start: () => Promise<Pick<Reply, "error" | "url">>
+  readonly start: () => Promise<Pick<Reply, "error" | "site" | "url">>
   readonly stop: () => Promise<void>
 }
+
+/** The argument of `servePage.ts`. */
+export interface PageTask {
+  readonly folder: string
+  /** Keep the page built, and serve nothing. */
+  readonly builds: boolean
+  readonly hosts: ReadonlyArray<string>
+  /** The folder has the server's files too. */
+  readonly isShared: boolean
+}
+
+/** `false` in this header means that a missing file is status 404, and not `index.html`. */
+export const fallbackHeader = "distri-page-fallback"
 
 const offerKey = Symbol.for("@distri/cli/dev/offer")
 

@@ -4,12 +4,15 @@ import { DistriNode } from "@distri/node"
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import type { Program } from "./messages.ts"
+import type { Program, Reply } from "./messages.ts"
+
+/** Learns of the gateway, if the process has one. */
+export type OnReady = (gateway: Pick<Reply, "site" | "url">) => void
 
 /** A failure before `onReady` is the result of `start`. A later one ends the process, as in production. */
 export const restartable = (
   page: string | undefined,
-  run: (onReady: (url: string | undefined) => void) => Effect.Effect<unknown, unknown>
+  run: (onReady: OnReady) => Effect.Effect<unknown, unknown>
 ): Program => {
   let stop: Program["stop"]
   const start: Program["start"] = () =>
@@ -22,9 +25,9 @@ export const restartable = (
           onStopped = done
           Deferred.doneUnsafe(stopRequest, Effect.void)
         })
-      const onReady = (url: string | undefined) => {
+      const onReady: OnReady = (gateway) => {
         isReady = true
-        resolve({ url })
+        resolve(gateway)
       }
       Effect.suspend(() => run(onReady)).pipe(
         Effect.provideService(RestartsOften, true),

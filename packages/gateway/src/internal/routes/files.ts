@@ -49,10 +49,19 @@ const typeOf = (path: string) =>
 const isAsset = (path: string) =>
   typeOf(path) !== undefined && !/(?:@|%40)[a-z][\w.-]*$/i.test(path)
 
+/** Whether the request gets `index.html` if no file has its path. */
+const fallsBack = (request: HttpServerRequest) =>
+  isNavigation(request) && !isAsset(pathOf(request.url))
+
 const notFound = Effect.succeed(Response.empty({ status: 404 }))
 
 /** With it, `distri dev` names the folder that Vite serves in its place, and the gateway hands a request back (DA23). */
 const pageHeader = "distri-page"
+
+const handBack = (request: HttpServerRequest) =>
+  Response.empty({
+    headers: { [pageHeader]: request.url, "distri-page-fallback": String(fallsBack(request)) }
+  })
 
 /** The program's own routes, and the files on the paths that those leave. */
 export const withFiles = Effect.fnUntraced(function* (
@@ -72,7 +81,7 @@ export const withFiles = Effect.fnUntraced(function* (
       const compress = HttpMiddleware.compression({ algorithms: ["gzip"] })
       yield* router.add("GET", "/*", (request) =>
         isUnderDev && request.headers[pageHeader] === encodeURIComponent(root)
-          ? Effect.succeed(Response.empty({ headers: { [pageHeader]: request.url } }))
+          ? Effect.succeed(handBack(request))
           : compress(
               Effect.map(serve(request), (response) => complete(request, response, basePath))
             )
@@ -119,7 +128,7 @@ const makeServer = Effect.fnUntraced(function* (root: string) {
       ? notFound
       : Effect.filterOrElse(
           find(request),
-          ({ status }) => status !== 404 || !isNavigation(request) || isAsset(pathOf(request.url)),
+          ({ status }) => status !== 404 || !fallsBack(request),
           () => find(request.modify({ url: "/index.html" }))
         )
 })
