@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import { memoryCheck } from "../backupFile.ts"
 import * as Files from "../Files.ts"
 import { textFlag } from "../Flags.ts"
-import { formatBytes, formatNumber, note, table } from "../Output.ts"
+import { formatBytes, formatNumber, JsonFlag, note, table } from "../Output.ts"
 import { failCommand, type UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import * as Moment from "./moment.ts"
@@ -92,12 +92,17 @@ export const replay = Effect.fnUntraced(function* (
   target: RestorePoints.Target,
   options: Replay.Options<UserError> = {}
 ) {
-  const [show, checkMemory] = [yield* Progress.line, yield* memoryCheck]
+  const [show, checkMemory, json] = [yield* Progress.line, yield* memoryCheck, yield* JsonFlag]
   const { moment, range } = target
   const end = RestorePoints.compare(range.to, moment) <= 0 ? { version: range.to.index } : moment
   let distance: number | undefined
   return yield* Replay.replay<UserError>(opened.storage, target, {
-    onFallback: noteFallback,
+    ...options,
+    onFallback: (issue) =>
+      note(`${issue}; starting from an earlier backup`).pipe(
+        Effect.provideService(JsonFlag, json),
+        Effect.andThen(options.onFallback?.(issue) ?? Effect.void)
+      ),
     onProgress: (bytes, position) => {
       if (position === undefined) show(`loading: ${formatBytes(bytes)} of the backup`)
       else {
@@ -112,8 +117,7 @@ export const replay = Effect.fnUntraced(function* (
         (heap) =>
           `a replay holds the whole database in memory, which does not fit into a heap of ${heap}; run this command with as much memory as a node has, and with NODE_OPTIONS=--max-old-space-size=MIB`
       )
-    },
-    ...options
+    }
   }).pipe(
     Effect.catchTags({
       ReplayError: (refusal) => refuse(opened, flag, refusal),
@@ -121,8 +125,6 @@ export const replay = Effect.fnUntraced(function* (
     })
   )
 }, Effect.scoped)
-
-export const noteFallback = (issue: string) => note(`${issue}; starting from an earlier backup`)
 
 /** The file exists within the scope. It takes the place of the state, so that a load does not double the memory. */
 export const toFile = Effect.fnUntraced(function* (opened: Opened, target: RestorePoints.Target) {

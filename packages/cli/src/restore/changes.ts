@@ -60,7 +60,7 @@ export const list = Effect.fnUntraced(function* (
         if (compare(entry, since) >= 0 && rows.size <= rowsMax)
           count(rows, per, names, entry, changes)
       },
-      onFallback: (issue) => Effect.map(Archived.noteFallback(issue), () => rows.clear())
+      onFallback: () => Effect.sync(() => rows.clear())
     })
   )
   if (rows.size > rowsMax)
