@@ -33,7 +33,7 @@ export const obstacleTo = (node: string, replied: ReadonlyArray<Stats.Stats>) =>
     : `without ${node}, the voters would lose their quorum; first start or remove ${absent.join(", ")}`
 }
 
-const removeNode = Effect.fnUntraced(function* ({ given }: { readonly given: string }) {
+const removeNode = Effect.fnUntraced(function* (given: string) {
   const { call } = yield* Client
   const replied = (yield* discoverStats).filter(hasReplied)
   // Not the silent seeds: the name of the node at such an address is unknown.
@@ -64,10 +64,12 @@ const removeNode = Effect.fnUntraced(function* ({ given }: { readonly given: str
     yield* note("two voters remain, and writes need both until a third node votes")
 })
 
-export const remove = Command.make(
-  "remove",
-  { given: Argument.withDescription(Argument.String("NODE"), "The node's name or address") },
-  removeNode
+const nodeArgument = Argument.String("NODE").pipe(
+  Argument.withDescription("The node's name or address")
+)
+
+export const remove = Command.make("remove", { node: nodeArgument }, ({ node }) =>
+  removeNode(node)
 ).pipe(
   describe(
     "Removes a node from the cloud for good, whether it runs or not. A leader first hands over, and a running node exits. Refuses if the other voters would have no quorum",

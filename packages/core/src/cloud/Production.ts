@@ -38,7 +38,7 @@ export const checkStorage = (options: Options): Effect.Effect<void> | undefined 
   const { data, storage } = options
   if (!options[expectsData] || !isContinuous(options)) return undefined
   // The start fails for the missing storage. An empty cloud in the folder would evade the next check.
-  if (!Layer.isLayer(storage)) return Effect.never
+  if (storage === undefined) return Effect.never
   const lostData = `the data folder ${data} has no database, but the storage has backups or files, so this node does not start an empty cloud. If the disk is not mounted, mount it. If the data is lost, stop this node and run "distri restore STORAGE --data ${data}", with STORAGE as in DISTRI_STORAGE. To start empty, use another storage folder or prefix`
   return Effect.matchEffect(
     Effect.provide(Storage.use(anyContent), Layer.fresh(Layer.orDie(storage))),
