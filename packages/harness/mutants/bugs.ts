@@ -416,7 +416,26 @@ export const storeBugs = {
 }
 
 /** In the log archive. */
-export const archiveBugs = {}
+export const archiveBugs = {
+  /** Restores the end of the moment's segment. */
+  replayWholeSegment: bug("CB10", [
+    "core/src/database/node/Replay.ts",
+    "const state = run.found ?? run.state",
+    "const state = run.state"
+  ]),
+  /** Collects writes for longer than may be lost. */
+  shipLate: bug("CB2", [
+    "core/src/cloud/internal/storage/shipper.ts",
+    "const waitMs = collectMs",
+    "const waitMs = 3 * collectMs"
+  ]),
+  /** Deletes the hour in which the oldest backup was taken. */
+  rotateNeededLog: bug("CB7", [
+    "core/src/storage/pure/Retention.ts",
+    "hour < hourOf(sinceMs)",
+    "hour <= hourOf(sinceMs)"
+  ])
+}
 
 export const bugs = {
   ...archiveBugs,

@@ -8,13 +8,18 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import assert from "node:assert/strict"
 
+// `maxRSS` would include the start of this process.
+let peakBytes = 0
+const onProgress = () =>
+  Effect.sync(() => void (peakBytes = Math.max(peakBytes, process.memoryUsage.rss())))
+
 await Effect.gen(function* () {
   const storage = yield* Storage
   const startMs = performance.now()
   const target = find(yield* Archive.read(storage))
   assert.ok("range" in target)
   assert.equal(target.range.chain?.number, 1, "a later backup would shorten the replay")
-  const { bytes } = yield* replay(storage, target)
+  const { bytes } = yield* replay(storage, target, { onProgress })
   const seconds = (performance.now() - startMs) / 1000
   const { collections } = yield* Backup.read(bytes)
   const accounts = yield* Stream.runCollect(collections[0]!.documents)
@@ -23,5 +28,5 @@ await Effect.gen(function* () {
     (sum, { _id, balance }) => sum + (Number(_id) % 2 ? 0.5 : -0.5) * Number(balance),
     0
   )
-  process.send!({ moved, seconds, peakMegabytes: process.resourceUsage().maxRSS / 1024 })
+  process.send!({ moved, seconds, peakMegabytes: peakBytes / 1e6 })
 }).pipe(Effect.provide(FolderStorage.layer(process.argv[2]!)), Effect.runPromise)

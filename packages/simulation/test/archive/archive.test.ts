@@ -2,6 +2,8 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { archiveBugs, type BugName } from "../../../harness/mutants/bugs.ts"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import { tagged, tagsOfSeed } from "../../../harness/tags.ts"
 import { run } from "./story.ts"
 
@@ -14,6 +16,18 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
       const { tally, violations } = yield* run(seed)
       assert.deepStrictEqual(violations, [])
       assert.isAbove(tally.restored, 0)
+    }),
+    600_000
+  )
+
+for (const bug of Object.keys(archiveBugs) as Array<BugName>)
+  tagged(["repeat"], it.effect)(
+    `[SIM8] the archive simulation finds the bug ${bug}`,
+    Effect.fnUntraced(function* () {
+      const broken = yield* Effect.promise(() => withBugs([bug], () => import("./story.ts")))
+      for (let seed = 1; seed <= 30; seed++)
+        if ((yield* broken.run(seed)).violations.some(({ rule }) => rule === "CB21")) return
+      assert.fail("30 seeds show nothing")
     }),
     600_000
   )

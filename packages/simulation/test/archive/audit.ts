@@ -60,15 +60,26 @@ const checkState = (
   assert.equal(digest, marks.get(state.index)?.digest, `${label}, with another digest`)
 }
 
+const loggedRanges = (archive: LogArchive.LogArchive, cloud: string) =>
+  LogArchive.rangesOf(archive, cloud).filter(({ chain }) => chain !== undefined)
+
 /** Why the archive may lack a state. */
 const excuseFor = ({ archive }: Audit, { cloud = "" }: Timeline, mark: Mark) => {
   const backups = archive.backups.filter((each) => each.cloud === cloud && each.isVerified)
   if (backups.every(({ position }) => position!.index > mark.index)) return "beforeRetention"
-  const ranges = LogArchive.rangesOf(archive, cloud)
+  const ranges = loggedRanges(archive, cloud)
+  // The oldest backup was taken during a gap, and the reported range begins after that.
+  const oldest = ranges.at(-1)
+  if (
+    oldest &&
+    mark.index < oldest.from.index &&
+    backups.some(({ position }) => position!.index < oldest.chain!.start.index)
+  )
+    return "inGap"
   if (LogArchive.gaps(ranges).some(({ fromMs, toMs }) => fromMs <= mark.time && mark.time <= toMs))
     return "inGap"
   // `checkLoss` limits this case.
-  return mark.index > (ranges[0]!.chain?.last?.to.index ?? 0) ? "notShipped" : undefined
+  return mark.index > (ranges[0]?.chain!.last?.to.index ?? 0) ? "notShipped" : undefined
 }
 
 /** Each moment is restored exactly, or is refused for a reason that the archive shows. */
@@ -119,12 +130,13 @@ export const checkReport = (
   { archive, timelines }: Audit,
   report: typeof StorageStats.successSchema.Type
 ) => {
-  const ranges = LogArchive.rangesOf(archive, timelines.at(-1)!.cloud!)
+  const ranges = loggedRanges(archive, timelines.at(-1)!.cloud!)
   const { archiveLagMs, gap, restorable } = report
-  assert.deepEqual(
-    { archiveLagMs, gap, fromMs: restorable?.fromMs },
-    { archiveLagMs: 0, gap: LogArchive.gaps(ranges)[0], fromMs: ranges.at(-1)!.from.time }
-  )
+  assert.deepEqual([archiveLagMs, restorable?.fromMs], [0, ranges.at(-1)!.from.time])
+  const [actual] = LogArchive.gaps(ranges)
+  assert.equal(gap?.toMs, actual?.toMs, "the leader reports another gap")
+  // A put that lands late shortens a gap, and the leader need not notice.
+  if (actual !== undefined) assert.ok(gap!.fromMs <= actual.fromMs, "the reported gap is too short")
 }
 
 export const checkNoGap = ({ archive, timelines }: Audit) => {

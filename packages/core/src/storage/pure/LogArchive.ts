@@ -135,10 +135,12 @@ const isAtOrBefore = (a: Position, b: Position) => a.index <= b.index && a.time 
 /** The periods between the chains of one cloud, the newest first. `own` is from `rangesOf`. */
 export const gaps = (own: ReadonlyArray<Range>) => {
   const chained = own.filter(({ chain }) => chain !== undefined)
-  return chained
-    .slice(1)
-    .map(({ to }, at) => ({ fromMs: to.time, toMs: chained[at]!.from.time }))
-    .filter(({ fromMs, toMs }) => fromMs < toMs)
+  return chained.slice(1).flatMap(({ to }, at) => {
+    const { index, time } = chained[at]!.from
+    // The log's time may stand still after a clock was set back.
+    const isGap = to.time < time || (to.time === time && to.index + 1 < index)
+    return isGap ? [{ fromMs: to.time, toMs: time }] : []
+  })
 }
 
 /**
