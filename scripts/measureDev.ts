@@ -34,8 +34,8 @@ const start = async () => {
     createInterface(npm.stdout!).on("line", (line) => {
       const { gateway, text = "" } = JSON.parse(line)
       if (gateway) found(gateway)
-      if (text.includes("new process")) console.error(text)
-      if (/does not start|exited/.test(text)) throw new Error(text)
+      if (text.includes("process restart")) console.error(text)
+      if (/program failed to start|exited/.test(text)) throw new Error(text)
     })
   })
   await get(url, "/")

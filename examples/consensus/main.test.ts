@@ -11,7 +11,7 @@ it("a history that one register cannot have is not linearizable", { tags: "long"
 it("three cores elect, agree, lose their leader and go on", () => {
   const lines = run("main.ts").trim().split("\n")
   assert.match(lines[0]!, /leads term 2/)
-  assert.match(lines[1]!, /is gone/)
+  assert.match(lines[1]!, /has stopped/)
   assert.match(lines[2]!, /leads term 3/)
   assert.strictEqual(lines.filter((line) => line.endsWith(": hello world again")).length, 2)
 })

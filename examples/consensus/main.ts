@@ -45,7 +45,7 @@ propose("hello")
 propose("world")
 const lost = leader()!.view.id
 machines.delete(lost)
-print(`${lost} is gone`)
+print(`${lost} has stopped`)
 elect()
 propose("again")
 tick()

@@ -92,7 +92,7 @@ const program = Effect.gen(function* () {
   yield* Effect.forEach(sections, ([title, section]) =>
     Effect.andThen(Console.log(`\n${title}`), section)
   ).pipe(Effect.provide(Here))
-  yield* Console.log("\nAll was right.")
+  yield* Console.log("\nAll checks passed.")
 })
 
 DistriNode.runMain(Effect.scoped(program))

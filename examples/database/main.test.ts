@@ -25,7 +25,7 @@ it.live(
           lines.some((line) => line.startsWith(word)),
           word
         )
-      assert.strictEqual(lines.at(-1), "All was right.")
+      assert.strictEqual(lines.at(-1), "All checks passed.")
       const pid = Number(/\(pid (\d+)\)/.exec(stderr)?.[1])
       assert.throws(() => process.kill(pid, 0))
     }),
@@ -51,7 +51,7 @@ it.live(
         assert.include(stdout, line)
       }
       // On a slow machine the nodes may log more lines during shutdown.
-      assert.include(stdout.split("\n"), "All was right.")
+      assert.include(stdout.split("\n"), "All checks passed.")
     }),
   60_000
 )

@@ -13,7 +13,7 @@ class ChecksFailed extends Schema.TaggedError<ChecksFailed>()("ChecksFailed", {
   issues: Schema.Array(Schema.String)
 }) {
   override get message() {
-    return `Not all was right: ${this.issues.join("; ")}`
+    return `Some checks failed: ${this.issues.join("; ")}`
   }
 }
 
@@ -36,7 +36,7 @@ const program = Effect.gen(function* () {
   const totalMs = Math.round(Duration.toMillis(took))
   if (json) process.stdout.write(`${JSON.stringify({ ok, ...figures, totalMs, issues })}\n`)
   if (!ok) return yield* new ChecksFailed({ issues })
-  return yield* print("All was right.")
+  return yield* print("All checks passed.")
 }).pipe(Effect.tapCause(explain))
 
 NodeRuntime.runMain(program, { disableErrorReporting: true })

@@ -45,7 +45,7 @@ export const key = path("key").pipe(
   Flag.optional,
   Flag.withMetavar("FILE"),
   Flag.withDescription(
-    "The cloud key, or for a client its own key; then servers may be on other machines. Default: DISTRI_KEY"
+    "The cloud key, or a client's key. Required for servers on other machines. Default: DISTRI_KEY"
   )
 )
 
@@ -65,7 +65,7 @@ export const addresses = Effect.fnUntraced(function* (
   for (const address of list.success) {
     if (!Address.isLoopback(address) && process.env["DISTRI_KEY"] === undefined) {
       return yield* failCommand(
-        `--ips: ${address} is not on this machine; that takes a key: make one with "openssl rand -base64 32 > cloud.key", and name it with --key`
+        `--ips: ${address} is not on this machine; that requires a key: make one with "openssl rand -base64 32 > cloud.key", and name it with --key`
       )
     }
     if (Address.parts(address).port === 0) {

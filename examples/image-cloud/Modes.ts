@@ -34,12 +34,16 @@ const flags = {
   out: Flags.path("out").pipe(
     Flag.optional,
     Flag.withMetavar("DIR"),
-    Flag.withDescription("Where client saves the sealed picture. Default: a temporary folder")
+    Flag.withDescription(
+      "Where client mode saves the encrypted picture. Default: a temporary folder"
+    )
   ),
   n: Flags.count("n", 10_000).pipe(
     Flag.optional,
     Flag.withMetavar("N"),
-    Flag.withDescription("Clients, default 100; for test-servers the servers, default 3")
+    Flag.withDescription(
+      "The number of clients (default 100), or of servers for test-servers (default 3)"
+    )
   ),
   servers: Flags.count("n-servers", serversMax).pipe(
     Flag.withDefault(3),
@@ -50,7 +54,7 @@ const flags = {
     Flag.optional,
     Flag.withMetavar("DIR"),
     Flag.withDescription(
-      "Keep the log on disk: a server in DIR, a test that starts servers in a folder of DIR for each. Default: in memory"
+      "Store the log on disk in DIR. A test uses one subfolder per server. Default: in memory"
     )
   ),
   log: Flag.String("log").pipe(

@@ -43,7 +43,7 @@ export const run = Effect.fnUntraced(
       `Encrypted  ${picture.name}, ${picture.bytes.length} bytes, in ${tookMs.toFixed(1)} ms`
     )
     yield* screen.say(`Saved      ${file}, ${sealed.file.length} bytes (its key is not saved)`)
-    yield* screen.say(`Opened     the saved file again: identical, bit for bit`)
+    yield* screen.say(`Decrypted  the saved file: identical, bit for bit`)
 
     // The collection may be there from an earlier run.
     yield* Effect.ignore(Documents.createCollection(collection))

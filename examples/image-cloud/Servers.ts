@@ -105,7 +105,7 @@ const reportEnds = Effect.fnUntraced(function* (
 ) {
   const report = ({ address, ended, pid }: Processes.NodeProcess) =>
     Effect.map(ended, (how) =>
-      onLog(`Server ${address} (pid ${pid}) ${how}; the run goes on without it`)
+      onLog(`Server ${address} (pid ${pid}) ${how}; the run continues without it`)
     )
   yield* Effect.forEach(children, report, { concurrency: "unbounded" })
   return yield* new ServersFailed({

@@ -48,7 +48,7 @@ export const encrypt = Effect.fnUntraced(function* (options: Options, shares: bo
   yield* onCloud(options, (seeds) =>
     Effect.gen(function* () {
       const outcome = yield* LoadTest.run(EncryptLoad.make(options.clients, base), seeds)
-      const saved = { label: "Opened bit for bit", count: outcome.tally.done }
+      const saved = { label: "Decrypted correctly", count: outcome.tally.done }
       yield* screen.say(
         `\n${Report.render(title("x 10 encryptions", options, seeds), outcome, saved)}`
       )
@@ -71,7 +71,7 @@ export const database = Effect.fnUntraced(function* (options: Options) {
       yield* screen.say(
         `\n${Report.render(title("x 4 database steps", options, seeds), outcome, entries)}`
       )
-      for (const issue of issues) yield* screen.say(`  Not right: ${issue}`)
+      for (const issue of issues) yield* screen.say(`  Check failed: ${issue}`)
       yield* conclude(options, seeds, outcome, entries, issues)
       // On an existing cloud, remove the test's data.
       if (Option.isSome(options.ips)) yield* Documents.deleteCollection(collection)

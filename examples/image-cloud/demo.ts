@@ -36,11 +36,9 @@ const onePicture = Effect.fnUntraced(function* (picture: Picture.Picture) {
     onSuccess: () => true,
     onFailure: () => false
   })
-  const sizes = `${picture.bytes.length} bytes sealed into ${sealed.file.length} bytes`
+  const sizes = `${picture.bytes.length} bytes encrypted into ${sealed.file.length} bytes`
   yield* screen.say(`\nPicture     ${picture.name}: ${sizes}`)
-  yield* screen.say(
-    `            opened again: ${identical ? "identical, bit for bit" : "DIFFERENT"}`
-  )
+  yield* screen.say(`            decrypted: ${identical ? "identical, bit for bit" : "DIFFERENT"}`)
   return { bytes: picture.bytes.length, sealedBytes: sealed.file.length, identical }
 })
 
@@ -59,7 +57,7 @@ const manyPictures = Effect.fnUntraced(function* () {
   )
   const { p50Ms, p99Ms } = tally.responses()
   yield* screen.say(
-    `Batch       ${tally.done} of ${batch} small pictures encrypted and opened, p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`
+    `Batch       ${tally.done} of ${batch} small pictures encrypted and decrypted, p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`
   )
   for (const why of tally.whyFailed()) yield* screen.say(`            ${why}`)
   return {
@@ -164,7 +162,7 @@ const flags = {
   nodes: Flags.count("nodes", 16).pipe(
     Flag.withDefault(3),
     Flag.withMetavar("N"),
-    Flag.withDescription("Node processes of the cloud, default 3")
+    Flag.withDescription("The number of node processes, default 3")
   ),
   json: Flags.json
 }

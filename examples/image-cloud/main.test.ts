@@ -163,7 +163,7 @@ describe("a load test", () => {
   long(runs)("loses nothing when a server is killed in the middle", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGKILL")
-      assert.match(ended.stderr, /Server \S+ \(pid \d+\) was killed; the run goes on/)
+      assert.match(ended.stderr, /Server \S+ \(pid \d+\) was killed; the run continues/)
       assert.include(command.lastLine(ended), { failed: 0, tasks: 500, saved: 500 })
       assert.strictEqual(ended.status, 0, ended.stderr)
       noneLeft(ended)
@@ -173,7 +173,7 @@ describe("a load test", () => {
   long(runs)("loses nothing when a server is told to stop in the middle", () =>
     Effect.gen(function* () {
       const ended = yield* signalOneOf("SIGTERM")
-      assert.match(ended.stderr, /Server \S+ \(pid \d+\) ended with status 0; the run goes on/)
+      assert.match(ended.stderr, /Server \S+ \(pid \d+\) ended with status 0; the run continues/)
       assert.include(command.lastLine(ended), { failed: 0, tasks: 500, saved: 500 })
       assert.strictEqual(ended.status, 0, ended.stderr)
       noneLeft(ended)

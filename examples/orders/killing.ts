@@ -68,6 +68,6 @@ export const run = Effect.fnUntraced(function* (
       `${count} orders have ended after ${seconds} s and ${kills} kills: ${summary}`
     )
     yield* Effect.retry(audit(ended, stock), within(30))
-    yield* Console.log("each payment was made once, the stock adds up, and all mails were sent")
+    yield* Console.log("each payment was made once, the stock adds up, and all emails were sent")
   }).pipe(Effect.provide(Layer.provide(Client.layer({ seeds }), DistriNode.layer)))
 }, Effect.scoped)

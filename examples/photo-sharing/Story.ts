@@ -30,7 +30,10 @@ export const story = Effect.fnUntraced(function* (
   yield* ben.types(`say ${ana.name} Thank you!`, "delivered")
   yield* ana.awaitNotice("Thank you")
 
-  yield* Effect.andThen(ana.stop, show(`\n${ana.name} goes offline. The cloud goes on counting.`))
+  yield* Effect.andThen(
+    ana.stop,
+    show(`\n${ana.name} goes offline. The cloud keeps counting views.`)
+  )
   yield* ben.types(view, `${same}, local, 1 left`)
   yield* ben.types(view, `${same}, local, 0 left`)
   yield* ben.types(view, "all views of this grant are used")

@@ -18,7 +18,7 @@ const on =
 
 it.live("the scripted demo runs on one machine", () =>
   Effect.flatMap(start(thisMachine, ["main.ts", "story"], { cwd: ".", env: {} }), ({ awaitLine }) =>
-    Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All was right/))
+    Effect.andThen(awaitLine(/direct, 2 left/), awaitLine(/^All checks passed/))
   )
 )
 

@@ -27,11 +27,11 @@ const storyCommand = Command.make(
       { owner: ["ana", thisMachine], viewer: ["ben", thisMachine] },
       print
     )
-    yield* print("\nAll was right.")
+    yield* print("\nAll checks passed.")
   }, Effect.scoped)
 ).pipe(
   Command.withDescription(
-    "Plays the whole story on five processes: share, ask, grant, view, revoke"
+    "Runs the whole scenario on five processes: share, ask, grant, view, revoke"
   )
 )
 
@@ -58,11 +58,11 @@ const peer = Command.make(
   "peer",
   {
     folder: Argument.String("FOLDER").pipe(
-      Argument.withDescription("The keys and files of the peer")
+      Argument.withDescription("The folder with the peer's keys and files")
     ),
     invite: Flag.String("invite").pipe(
       Flag.optional,
-      Flag.withDescription("Enrols first, with a line of distri invite")
+      Flag.withDescription("Enrols first, with an invite from distri invite")
     )
   },
   Effect.fnUntraced(function* ({ folder, invite }) {

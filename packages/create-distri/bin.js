@@ -6,7 +6,7 @@ import { basename, delimiter, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { parseArgs } from "node:util"
 
-const help = `Creates a Distri application: a live page with a login, a client, tests and deployment files.
+const help = `Creates a Distri application: a real-time web app with login, a client, tests and deployment files.
 
   create-distri [FOLDER] [--no-install]
   npx -y pnpm@12 new [FOLDER] [--no-install]    in a clone of Distri

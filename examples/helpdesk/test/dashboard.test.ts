@@ -73,7 +73,7 @@ const signUp = async (
   await operator.goto(`${dashboard}/#/users`)
   const mail = operator.locator("#mails details", { hasText: email })
   await mail.locator("summary").click()
-  await page.goto((await mail.getByText("Open its link").getAttribute("href"))!)
+  await page.goto((await mail.getByText("Open link").getAttribute("href"))!)
   await sees(page, "Create organisation")
 }
 

@@ -101,7 +101,7 @@ export const backup = Command.make(
   })
 ).pipe(
   describe(
-    "Saves the whole database to a file, while writes continue. If the cloud has a key, this needs the cloud key. The file is not encrypted",
+    "Saves the whole database to a file, while writes continue. Requires the cloud key, if the cloud has one. The file is not encrypted",
     "distri backup shop.backup",
     "distri backup - | gzip > shop.backup.gz"
   ),
@@ -111,12 +111,12 @@ export const backup = Command.make(
 const restoreFlags = {
   location: argument(
     "FILE",
-    "A file from distri backup, - for standard input, or a storage (a folder, or s3://BUCKET/PREFIX) for its latest moment"
+    "A file from distri backup, - for standard input, or a storage location (a folder, or s3://BUCKET/PREFIX) to restore its latest state"
   ),
   ...Archived.flags,
   changes: booleanFlag(
     "changes",
-    "Only lists the changes per minute and collection, to find the moment for --at"
+    "Only lists the changes per minute and collection, to find the point in time for --at"
   ),
   window: Changes.flags,
   check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
@@ -127,7 +127,7 @@ const restoreFlags = {
   filter: textFlag(
     "filter",
     "FILTER",
-    "Restores only the matches, and what their delete has taken with it. Replaces, unless --on-conflict says keep"
+    "Restores only the matching documents, and those deleted with them by cascade. Replaces stored documents, unless --on-conflict is keep"
   ),
   yes: booleanFlag(
     "yes",
@@ -136,7 +136,7 @@ const restoreFlags = {
   onConflict,
   drop: booleanFlag(
     "drop",
-    "Also deletes the documents that the backup lacks: of each collection, or of the matches of --filter"
+    "Also deletes documents that are not in the backup, from each restored collection or among the matches of --filter"
   ),
   restoreAccess: booleanFlag(
     "restore-access",
@@ -248,7 +248,7 @@ export const restore = Command.make(
   )
 ).pipe(
   describe(
-    "Restores a backup as a new cloud, or into a running one. For a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder take DISTRI_RESTORE=FILE instead. A storage without a flag lists its backups and restorable ranges",
+    "Restores a backup as a new cloud, or into a running one. To create a new cloud, stop all old nodes, run this with --data for every new node, and start them. Nodes without a data folder use DISTRI_RESTORE=FILE instead. Given only a storage location, lists its backups and restorable ranges",
     "distri restore s3://shop/production",
     "distri restore s3://shop/production --changes",
     'distri restore s3://shop/production --at "10 minutes ago" --collection orders',

@@ -47,26 +47,33 @@ const AnyUser = Schema.StructWithRest(Schema.Struct({ id: Schema.String }), [
 class Caller extends User.make("Caller", AnyUser) {}
 
 const flags = {
-  service: argument("SERVICE", "A name, as distri services lists it"),
+  service: argument("SERVICE", "The service name, as listed by distri services"),
   data: optionalArgument("DATA", "JSON or bytes: the data itself, @FILE, or - for standard input"),
   params: repeatableFlag("param", "TEXT", "A parameter, such as the collection of AddDocument"),
-  as: textFlag("as", "USER", "Calls as the account with this id or address. A node logs that"),
-  user: textFlag("user", "JSON", "The user, for a program without accounts"),
+  as: textFlag(
+    "as",
+    "USER",
+    "Calls as the account with this id or email address. The call is logged"
+  ),
+  user: textFlag("user", "JSON", "The user to call as, for a program without accounts"),
   headers: repeatableFlag("header", "NAME:VALUE", "A header for the service's middleware"),
-  live: booleanFlag("live", "Follows a query: prints its result, and again whenever it changes"),
+  live: booleanFlag(
+    "live",
+    "Subscribes to a live query, and prints its result whenever it changes"
+  ),
   streamMode: optionalFlag(
     Flag.Literals("stream", ["lines", "bytes"]),
-    "For a service that takes a stream: sends each line of DATA that is not blank as an item, or its bytes in chunks"
+    "For a service with streaming input: sends each non-blank line of DATA as an item, or sends DATA in chunks of bytes"
   ),
   node: textFlag("node", "NODE", "Calls this node only"),
   timeout: optionalFlag(
     durationFlag("timeout"),
-    "How long to wait for the result, or the next item. Default 30s"
+    "The timeout for the result, or for the next stream item. Default 30s"
   ),
   idempotencyKey: textFlag(
     "idempotency-key",
     "KEY",
-    "Makes the database writes of repeated calls take effect once"
+    "Applies the database writes only once, even if the call is repeated"
   )
 }
 
@@ -109,7 +116,7 @@ export const call = Command.make(
   }, Effect.scoped)
 ).pipe(
   describe(
-    "Calls a service, and prints its result. Data and result are JSON, or bytes if the service is defined so. A stream of JSON items is printed one per line",
+    "Calls a service, and prints its result. Data and result are JSON, or bytes for a binary service. A stream of JSON items is printed one per line",
     `distri call Shout '"hello"'`,
     "distri call Thumbnail @photo.jpg > small.jpg",
     "seq 100 | distri call Sum - --stream lines",

@@ -9,7 +9,7 @@ import { describe, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
 const nameArgument = Argument.String("NAME").pipe(
-  Argument.withDescription("The client's name, as handlers see it and as distri refuse takes it")
+  Argument.withDescription("The client's name, as seen by handlers and used in distri refuse")
 )
 
 export const client = Command.make(

@@ -18,7 +18,7 @@ export const compat = Command.make(
   {
     oldFile: moduleArgument(
       "OLD",
-      "The module (.ts or .js) that exports the App in use, or its services, workflows, entities and queues. The command runs it"
+      "The module (.ts or .js) that exports the deployed App, or its services, workflows, entities and queues. The module is executed"
     ),
     newFile: moduleArgument("NEW", "The same module in the next release")
   },

@@ -41,11 +41,11 @@ export const dashboard = Command.make(
     listen: listenFlag,
     allowCalls: booleanFlag(
       "allow-calls",
-      "Lets the page call services and steer work. Default: read-only"
+      "Allows calling services, and cancelling, retrying and deleting work. Default: read-only"
     ),
     allowEdits: booleanFlag(
       "allow-edits",
-      "Also lets it change documents and accounts, and call as any user. The nodes log each of these"
+      "Also allows editing documents and accounts, and calling as any user. Each such action is logged"
     )
   },
   Effect.fnUntraced(function* (flags) {

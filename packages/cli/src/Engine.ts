@@ -23,7 +23,7 @@ const flags = {
   from: textFlag(
     "from",
     "URL|FILE",
-    "A PostgreSQL schema, a NATS stream, a storage with backups, or a file from distri backup or recover. Default: the running cloud"
+    "A PostgreSQL schema, a NATS stream, a storage location with backups, or a file from distri backup or recover. Default: the running cloud"
   ),
   to: Flag.String("to").pipe(
     Flag.withMetavar("URL|DIR"),
@@ -35,7 +35,7 @@ const flags = {
   creds: textFlag("creds", "FILE", "A NATS credentials file"),
   replicas: optionalFlag(
     Flag.Literals("replicas", ["1", "3", "5"]),
-    "The NATS servers that keep the stream. Default: 3"
+    "The number of NATS servers that replicate the stream. Default: 3"
   ),
   maxBytes: countFlag("max-bytes", "The size limit of the new stream. Default: 1 GiB")
 }

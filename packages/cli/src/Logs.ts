@@ -60,7 +60,7 @@ const sentencesOf = (missing: GatheredFailures["missing"]) =>
 const whyGone = (search: string, { answered, missing }: GatheredFailures) => {
   const latest = answered.reduce((a, b) => (a.startedMs > b.startedMs ? a : b))
   return [
-    `no node has a failure that matches "${search}". A node keeps only its last failures, and none from before its start (the latest: ${latest.node} at ${timeOf(latest.startedMs)}). A gateway without a node in its process keeps none. The output of the process that failed still has the reference`,
+    `no node has a failure that matches "${search}". A node keeps only its recent failures, and loses them on restart (latest start: ${latest.node} at ${timeOf(latest.startedMs)}). A gateway without a node in its process keeps none. The output of the process that failed still has the reference`,
     ...sentencesOf(missing)
   ].join("; ")
 }
@@ -83,14 +83,17 @@ const follow = Effect.fnUntraced(function* (query: FailureQuery, first: Gathered
 const config = {
   words: argument(
     "REFERENCE",
-    "The reference of a 500, the whole message that has it, or any text of a failure"
+    "The error reference of a 500 response, the whole error message, or any text to search for"
   ).pipe(Argument.atLeast(0)),
-  follow: booleanFlag("follow", "Goes on, and prints each new failure"),
-  service: textFlag("service", "NAME", "Only those of this service, queue or workflow"),
-  user: textFlag("user", "ID", "Only those of this user"),
-  kind: textFlag("kind", "KIND", `Only those of this kind: ${failureKinds.join(", ")}`),
-  node: textFlag("node", "NODE", "Only those of the node with this name or address"),
-  limit: countFlag("limit", "Only the newest N. Default: all, or with --follow 20 at first")
+  follow: booleanFlag("follow", "Keeps running, and prints each new failure"),
+  service: textFlag("service", "NAME", "Only failures of this service, queue or workflow"),
+  user: textFlag("user", "ID", "Only failures of this user"),
+  kind: textFlag("kind", "KIND", `Only failures of this kind: ${failureKinds.join(", ")}`),
+  node: textFlag("node", "NODE", "Only failures on the node with this name or address"),
+  limit: countFlag(
+    "limit",
+    "Only the newest N failures. Default: all, or the newest 20 with --follow"
+  )
 }
 
 export const logs = Command.make(
@@ -127,7 +130,7 @@ export const logs = Command.make(
   })
 ).pipe(
   describe(
-    "Shows the last defects, refusals and warnings of all nodes. With the reference of a 500, shows its cause and stack. If the cloud has a key, this needs the cloud key",
+    "Shows recent defects, rejected calls and warnings from all nodes. Given the error reference of a 500 response, shows its cause and stack trace. Requires the cloud key, if the cloud has one",
     "distri logs",
     "distri logs 3f9a1c07",
     "distri logs --follow --kind defect",

@@ -37,7 +37,7 @@ const showStatus = Effect.fnUntraced(function* (all: ReadonlyArray<MigrationStat
   })
   if (all.some(({ outdated, unfit }) => outdated !== 0 || unfit !== 0))
     yield* noteHints([
-      "To migrate now, and to see which documents fail: distri migrate. That may end the way back"
+      "To migrate now, and to see which documents fail: distri migrate. Migrating may prevent a rollback"
     ])
 })
 
@@ -59,12 +59,18 @@ const migrateOne = Effect.fnUntraced(function* (node: string, collection: string
 export const migrate = Command.make(
   "migrate",
   {
-    only: optionalArgument("COLLECTION", "Default: all that have an upgrade or a default"),
+    only: optionalArgument(
+      "COLLECTION",
+      "The collections to migrate. Default: all collections with an upgrade or a default value"
+    ),
     dryRun: booleanFlag(
       "dry-run",
-      "Only counts the documents, and says when the nodes migrate them"
+      "Only counts the documents, and shows when the nodes will migrate them automatically"
     ),
-    force: booleanFlag("force", "Migrates although a node has another schema, or does not answer")
+    force: booleanFlag(
+      "force",
+      "Migrates even if a node has a different schema or does not respond"
+    )
   },
   Effect.fnUntraced(
     function* ({ dryRun, force, only }) {
@@ -103,13 +109,15 @@ export const migrate = Command.make(
         )
     },
     Effect.catchTag("StreamBroken", () =>
-      failCommand("the node has gone away; what is rewritten stays so, so repeat the command")
+      failCommand(
+        "the connection to the node was lost; migrated documents are saved, so repeat the command to continue"
+      )
     ),
     (command) => explainErrors(command)
   )
 ).pipe(
   describe(
-    "Rewrites the documents that need an upgrade or a default, while writes continue. The previous release may not read them afterwards. If the cloud has a key, this needs the cloud key",
+    "Rewrites the documents that need an upgrade or a default, while writes continue. The previous release may be unable to read them afterwards. Requires the cloud key, if the cloud has one",
     "distri migrate --dry-run",
     "distri migrate bookings"
   ),

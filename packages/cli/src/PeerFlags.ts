@@ -13,7 +13,9 @@ import { failCommand } from "./Program.ts"
 export const folder = Flag.String("folder").pipe(
   Flag.optional,
   Flag.withMetavar("DIR"),
-  Flag.withDescription("The keys and files of this peer. Default: DISTRI_PEER, else ~/.distri/peer")
+  Flag.withDescription(
+    "The folder with this peer's keys and files. Default: DISTRI_PEER, else ~/.distri/peer"
+  )
 )
 
 /**
@@ -39,7 +41,7 @@ export const peerFlags = {
   relayed: Flag.Boolean("relayed").pipe(
     Flag.withDefault(false),
     Flag.withDescription(
-      "Connect through the cloud only, so that no other peer learns your address"
+      "Connects through the cloud only, so that no other peer learns your address"
     )
   )
 }

@@ -46,7 +46,7 @@ export const invite = Command.make(
   })
 ).pipe(
   describe(
-    "Prints a line that lets one device join as a peer. Send it privately. It takes the cloud key in DISTRI_KEY and the nodes in DISTRI_NODES, and needs no running cloud",
+    "Prints an invite that lets one device join as a peer. Send it privately. Requires the cloud key in DISTRI_KEY and the node addresses in DISTRI_NODES, but not a running cloud",
     "DISTRI_KEY=cloud.key DISTRI_NODES=10.0.0.1:7400 distri invite ana"
   )
 )
@@ -67,7 +67,7 @@ export const enrol = Command.make(
     folder,
     again: Flag.Boolean("again").pipe(
       Flag.withDefault(false),
-      Flag.withDescription("Enrol the peer in this folder again, after the cloud key was replaced")
+      Flag.withDescription("Enrols the peer in this folder again, after the cloud key was replaced")
     )
   },
   Effect.fnUntraced(function* ({ again, folder, inviteParts }) {

@@ -10,12 +10,12 @@ import { failCommand } from "./Program.ts"
 
 const addressArgument = optionalArgument(
   "ADDRESS",
-  "Where the node listens. Default: the node of this machine in DISTRI_NODES"
+  "The node's address. Default: this machine's node in DISTRI_NODES"
 )
 
 const rolloutFlag = booleanFlag(
   "rollout",
-  "Also checks that the node has caught up, and that the next node may stop"
+  "Also checks that the node has caught up, and that it is safe to stop the next node"
 )
 
 const localNodeAddress = Effect.tryPromise({

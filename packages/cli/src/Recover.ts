@@ -17,7 +17,7 @@ import { findSurvivors } from "./survivors.ts"
 export const recover = Command.make(
   "recover",
   {
-    file: argument("FILE", "The backup to write"),
+    file: argument("FILE", "The backup file to write"),
     folders: repeatableFlag(
       "from",
       "DIR",
@@ -26,7 +26,7 @@ export const recover = Command.make(
     node: textFlag(
       "node",
       "NODE",
-      "If the running nodes are of different clouds: one of that to save"
+      "If the running nodes belong to different clouds, a node of the cloud to recover"
     ),
     force
   },
@@ -61,7 +61,7 @@ export const recover = Command.make(
   })
 ).pipe(
   describe(
-    "Saves the newest remaining copy after a majority is lost for good. It says what may be missing, and changes nothing; a new cloud then starts from the file. Do not stop nodes that keep their data in memory before this has run",
+    "Saves the newest surviving replica after a majority of voters is permanently lost. Reports which writes may be missing, and changes nothing. You then start a new cloud from the file. Do not stop nodes that keep their data in memory before this has run",
     "distri recover rescued.backup",
     "distri recover rescued.backup --from /var/lib/shop --from /mnt/node-b"
   )

@@ -57,4 +57,4 @@ export const refused = Command.make(
     for (const name of yield* call(ListRefused, undefined))
       yield* report({ name, refused: true }, name)
   })
-).pipe(describe("Lists the names that are refused", "distri refused"), withClient)
+).pipe(describe("Lists the refused clients and nodes", "distri refused"), withClient)

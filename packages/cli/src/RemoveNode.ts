@@ -18,7 +18,7 @@ export const obstacleTo = (node: string, replied: ReadonlyArray<Stats.Stats>) =>
     return `on PostgreSQL or JetStream, nodes have no votes and no data of their own; stop ${node}, and delete its address from DISTRI_NODES`
   const leader = Stats.leaderOf(replied)
   if (leader === undefined || leader.survives < 0)
-    return `no leader with a majority answers, so the voters cannot change; start the stopped voters. If they are lost for good, see "distri recover --help"`
+    return `no leader with a majority answers, so the voters cannot change; start the stopped voters. If they are permanently lost, see "distri recover --help"`
   if (!leader.voters.includes(node)) return undefined
   const remaining = leader.voters.filter((voter) => voter !== node)
   const isReady = (name: string) =>
@@ -72,7 +72,7 @@ export const remove = Command.make("remove", { node: nodeArgument }, ({ node }) 
   removeNode(node)
 ).pipe(
   describe(
-    "Removes a node from the cloud for good, whether it runs or not. A leader first hands over, and a running node exits. Refuses if the other voters would have no quorum",
+    "Permanently removes a running or stopped node from the cloud. A leader first transfers leadership, and a running node exits. Fails if the remaining voters would have no quorum",
     "distri nodes remove 10.0.0.3:7400"
   ),
   withClient

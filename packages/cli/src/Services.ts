@@ -42,7 +42,7 @@ export const services = Command.make(
   })
 ).pipe(
   describe(
-    "Lists the services that you may call. A service has several rows while nodes differ in its schema",
+    "Lists the services that you may call. If nodes have different schemas for a service, each schema gets a row",
     "distri services --all"
   ),
   withClient

@@ -20,7 +20,8 @@ import { describe, formatBytes, note, noteIgnored, report } from "./Output.ts"
 import { peerLayer, peerFlags, viewsFlag, formatViews } from "./PeerFlags.ts"
 import { errorLine, failCommand } from "./Program.ts"
 
-const quotaWarning = "A quota binds honest programs only: a viewer can keep what it has seen once."
+const quotaWarning =
+  "View quotas rely on honest clients: a viewer can keep a copy of any file it has viewed."
 
 export const share = Command.make(
   "share",
@@ -32,7 +33,7 @@ export const share = Command.make(
     viewersToGrant: repeatableFlag(
       "with",
       "PEER",
-      "Grants views of the files to this name or id, replacing earlier grants"
+      "Grants views of the files to the peer with this name or id, replacing earlier grants"
     ),
     views: viewsFlag("views").pipe(
       Flag.withDefault(1),
@@ -45,7 +46,7 @@ export const share = Command.make(
     viewersToRevoke: repeatableFlag(
       "revoke",
       "PEER",
-      "Revokes this peer's grants of the files; without files, all of them"
+      "Revokes this peer's access to the given files, or to all files if none are given"
     ),
     namesToWithdraw: repeatableFlag("withdraw", "NAME", "Removes a file from the catalog"),
     ...peerFlags

@@ -87,8 +87,8 @@ export const describeHealth = (
   const isLogExternal = replied.length > 0 && replied.every(Stats.usesExternalEngine)
   const voterNoun = isLogExternal ? "engine server" : "voter"
   const outage = isLogExternal
-    ? "The engine has no majority, or no node leads yet. If this lasts, check the servers of the engine."
-    : `No leader with a majority answers, or their disks are full, so writes fail. If the voters are lost for good, see "distri recover --help".`
+    ? "The engine has no majority, or there is no leader yet. If this persists, check the engine's servers."
+    : `No leader with a majority answers, or their disks are full, so writes fail. If the voters are permanently lost, see "distri recover --help".`
   // `survives` is how many more voters may fail. It is negative if writes have already stopped.
   const writes =
     leader === undefined || leader.survives < 0
@@ -139,7 +139,7 @@ export const nodes = Command.make(
   })
 ).pipe(
   describe(
-    "Lists the nodes, and says whether writes work. VERSION is the last log entry that a node has applied; nodes at one version have the same DIGEST",
+    "Lists the nodes, and shows whether the cloud accepts writes. VERSION is the last log entry that a node has applied; nodes at the same version have the same DIGEST",
     "distri nodes",
     `distri nodes --json | jq -r 'select(.role == "leader").address'`
   ),
@@ -226,7 +226,7 @@ export const stats = Command.make(
   })
 ).pipe(
   describe(
-    "Shows the counters of each node, and why it may be slow. That is: who takes its time, what has blocked its thread, how full its database is, and why the leader has changed",
+    "Shows each node's counters and performance diagnostics. These include time by user and service, calls that blocked the event loop, database usage, and the reasons for leader changes",
     "distri stats",
     "distri stats node-a --json | jq .diagnosis.time.parties"
   ),
@@ -282,7 +282,7 @@ const rowsIfUnknown = 1000
 export const top = Command.make(
   "top",
   {
-    interval: optionalFlag(durationFlag("interval"), "The time between two samples. Default 2s"),
+    interval: optionalFlag(durationFlag("interval"), "The sampling interval. Default 2s"),
     count: countFlag("count", "Stops after N samples. Default: runs until Ctrl-C")
   },
   Effect.fnUntraced(function* ({ count = Infinity, interval = Duration.seconds(2) }) {
@@ -307,7 +307,7 @@ export const top = Command.make(
   })
 ).pipe(
   describe(
-    "Shows the load of nodes and services, live. LOOP P99 is the delay of the event loop, and BEHIND counts log entries",
+    "Shows the load of nodes and services, live. LOOP P99 is the event loop delay, and BEHIND is the replication lag in log entries",
     "distri top",
     "distri top --interval 10s --json >> load.jsonl"
   ),

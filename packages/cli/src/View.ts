@@ -29,7 +29,7 @@ export const view = Command.make(
     ),
     ask: viewsFlag("ask").pipe(
       Flag.optional,
-      Flag.withDescription("If no view is left, asks the owner for N views, and waits")
+      Flag.withDescription("If no views are left, asks the owner for N views, and waits")
     ),
     note: Flag.String("note").pipe(
       Flag.withMetavar("TEXT"),

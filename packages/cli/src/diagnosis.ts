@@ -118,7 +118,7 @@ const renderTime = ({ load }: Stats.Stats, { subscribers = [], time }: Diagnosis
         ]),
     ...(subscribers.length === 0
       ? []
-      : [field("Live Queries", "who holds the most"), indented(holders)])
+      : [field("Live Queries", "top subscribers"), indented(holders)])
   ]
 }
 
@@ -139,7 +139,7 @@ export const renderLeaderChanges = (
   }).toSorted((a, b) => a.term - b.term)
   if (changes.length === 0) return []
   return [
-    "Changes of the leader",
+    "Leader changes",
     ...changes
       .slice(-2 * rowsMax)
       .map(({ agoMs, from, reason, term, to }) =>

@@ -45,7 +45,7 @@ it.live(
         await page.waitForSelector("#verdict[data-level=ok]")
         await page.click("#faults li:has(b:text('leader')) button:text('kill')")
         await page.waitForSelector(
-          "#verdict[data-level=warning] :text('No other node may be lost')"
+          "#verdict[data-level=warning] :text('will stop if one more node fails')"
         )
         await app.click("button:text('Say hello')")
         await app.waitForSelector(":text('Hello, Earth!')")
@@ -103,7 +103,10 @@ it.live(
       yield* sees(`Earth: ${++visits}`)
 
       edit("handlers.ts", "Welcome, ", "Welcome, ${")
-      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      assert.include(
+        yield* printed("The program failed to start"),
+        "The previous version is still running"
+      )
       assert.match(yield* printed("handlers.ts:"), /handlers\.ts:\d+$/)
       assert.strictEqual(yield* post(url, "Greet", null, token), "Welcome, Earth!")
       yield* sees(`Earth: ${++visits}`)
@@ -154,12 +157,18 @@ it.live(
       assert.strictEqual(yield* say, `two from ${pid}`)
 
       edit("say.ts", "Effect.void", 'Effect.die(new Error("no model"))')
-      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      assert.include(
+        yield* printed("The program failed to start"),
+        "The previous version is still running"
+      )
       yield* printed("no model")
       assert.strictEqual(yield* say, `two from ${pid}`)
 
       edit("word.ts", '"two"', '"two')
-      assert.include(yield* printed("The program does not start"), "The previous program goes on")
+      assert.include(
+        yield* printed("The program failed to start"),
+        "The previous version is still running"
+      )
       yield* printed("word.ts:1")
       assert.strictEqual(yield* say, `two from ${pid}`)
 

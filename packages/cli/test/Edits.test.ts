@@ -48,7 +48,7 @@ long(it.live)("[DA44] a write that does not fit names its field, and stores noth
       ['update tickets t1 {"lines":[{"text":"a","txet":"b"}]}', /lines\.0\.txet: .*no such field/],
       ['update tickets t1 {"org":"a"} --replace', /status: Missing key; votes: Missing key/],
       ['update tickets t2 {"org":"a"} --upsert', /status: Missing key/],
-      ['update tickets {"votes":0.5} --filter {} --yes', /"t1" would not fit .* votes: Expected/],
+      ['update tickets {"votes":0.5} --filter {} --yes', /"t1" would not match .* votes: Expected/],
       ['update tickets {"vote":1} --filter {} --yes', /vote: .*did you mean "votes"/],
       ['add tickets {"org":"a","status":"open"}', /votes: Missing key/]
     ] as const) {

@@ -113,8 +113,8 @@ long(it.live)("[CM19] [CM20] an error has the line and the cause", () =>
   Effect.gen(function* () {
     const { error } = yield* start
     for (const [stdin, says] of [
-      ["Age\n1\n2\nold", `line 4, column "Age": "old" does not fit the column's type, number`],
-      ["age\n1\n2.5", "line 3 does not fit"],
+      ["Age\n1\n2\nold", `line 4, column "Age": "old" does not match the column's type, number`],
+      ["age\n1\n2.5", "line 3 does not match"],
       ["pay.by,pay.sum\ncash,1\ncash,", 'line 3: the cell for "pay.sum" is empty'],
       ["fristName\nAda", 'no field "fristName"; did you mean "firstName"?'],
       ["iso\n01/02/2026", "is ambiguous; add --date-order"],

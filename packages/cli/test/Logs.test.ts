@@ -52,7 +52,7 @@ it.live("[DA35] lists failures, finds one by its message, and escapes control ch
     assert.match(shown, /\\u001b\[31m\n {2}second line\n +at .*Logs\.test\.ts/)
     assert.include((yield* json("logs --node a --kind defect"))[0], { node: "a", count: 2 })
     assert.isEmpty(yield* json("logs --user nobody"))
-    assert.include(yield* error("logs 0badc0de"), "keeps only its last failures")
+    assert.include(yield* error("logs 0badc0de"), "keeps only its recent failures")
     assert.include(yield* error("logs --kind defects"), `did you mean "defect"`)
     assert.include(yield* error("logs --node nope"), "known: a")
 

@@ -59,9 +59,19 @@ it.each([
 )
 
 it.each([
-  ["killed* running* running*", 0, false, /a is killed\. .* stays on b, c,.* Start beside a /],
-  ["paused* cut* running", -1, false, /b is cut\. To go on, press Resume beside a and Reconnect/],
-  ["running running* running*", 0, true, /a voter that is behind.* start distri dev again/],
+  [
+    "killed* running* running*",
+    0,
+    false,
+    /a is killed\. .* keeps running on b, c,.* Start beside a /
+  ],
+  [
+    "paused* cut* running",
+    -1,
+    false,
+    /b is cut\. To continue, click Resume beside a and Reconnect/
+  ],
+  ["running running* running*", 0, true, /a voter that is behind.* restart distri dev/],
   ["running running* running*", 0, false, /^nothing$/],
   ["running running* running*", 1, true, /^nothing$/],
   ["killed* starting running*", 0, true, /^nothing$/]
@@ -71,10 +81,10 @@ it.each([
 })
 
 it.each([
-  ["does not answer, and may lack a node", undefined, false, /at here\. If this lasts.*"serve"/],
+  ["does not answer, and may lack a node", undefined, false, /at here\. If this persists.*"serve"/],
   ["does not answer, and calls serve", undefined, true, /does not answer at here$/],
-  ["knows no leader", {}, false, /waits for a leader; b is killed$/],
-  ["knows the leader", { leader: "c" }, false, /catches up with the leader$/]
+  ["knows no leader", {}, false, /waiting for a leader; b is killed$/],
+  ["knows the leader", { leader: "c" }, false, /catching up with the leader$/]
 ])("[DA15] says what a slow node waits for that %s", (_, known, serves, says) => {
   const report = known && { voters: three, survives: 0, ...known }
   const nodes = nodesOf("starting killed running")
@@ -101,7 +111,7 @@ it.effect(
       nodes[0]!.state = "killed"
       const [changed, hold, ...others] = yield* linesAfter(change)
       assert.strictEqual(changed, "app.ts changed")
-      assert.include(hold, "press Start beside a")
+      assert.include(hold, "click Start beside a")
       assert.isEmpty(others)
       nodes[0]!.runner.isOld = false
       assert.deepStrictEqual(yield* linesAfter(() => (nodes[0]!.state = "running")), [

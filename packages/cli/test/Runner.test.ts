@@ -88,7 +88,7 @@ long(
     const { lines, save } = yield* project()
     yield* save({ "main.js": `${code}; serve(() => 1)` })
     assert.strictEqual(yield* save({ "main.js": `serve(() => 2)` }), "load 1: 2")
-    assert.include(lines.join(), `a new process, because the program has ${name} outside`)
+    assert.include(lines.join(), `a process restart, because the program has ${name} outside`)
   }).pipe(Effect.scoped)
 )
 
@@ -113,12 +113,12 @@ long(it.live)(
       ] as const) {
         const text = yield* save({ ...good, [file]: code })
         assert.match(text, error)
-        assert.include(text, "The previous program goes on")
+        assert.include(text, "The previous version is still running")
         assert.deepStrictEqual([runner.process!.pid, runner.url?.port], [pid, "1"])
         assert.isUndefined(runner.changedFile())
       }
       // In a new process too.
-      assert.include(yield* save({ "../cli/src/serve.js": `${serveSource}\n` }), "goes on")
+      assert.include(yield* save({ "../cli/src/serve.js": `${serveSource}\n` }), "still running")
       assert.deepStrictEqual([runner.process!.pid, runner.url?.port], [pid, "1"])
       assert.strictEqual(yield* save(good), "load 1: 1")
     }).pipe(Effect.scoped)

@@ -132,7 +132,7 @@ it("renders the summary, with the next steps", () => {
     "and 4 more",
     "",
     "Backlog: 3 messages, the oldest due for 1m 30s.",
-    "Space: 6.0 MB of 8.0 MB (75 %). Finished work is kept for ever; the option keepFinished of ClusterDistri.layer deletes it."
+    "Space: 6.0 MB of 8.0 MB (75 %). Finished work is kept indefinitely; the option keepFinished of ClusterDistri.layer deletes it."
   ])
   assert.match(
     render.spaceLine({ bytes: 8e6, bytesMax: 8e6, keepFinishedMs: 168 * hour }),
@@ -140,7 +140,7 @@ it("renders the summary, with the next steps", () => {
   )
   assert.include(
     render.workflowHints(summary),
-    "2 runs set aside: distri workflows list --state set-aside"
+    "2 runs quarantined: distri workflows list --state set-aside"
   )
   assert.deepStrictEqual(render.queueHints(summary.queues[0]!), [
     "1 job failed: distri queues list 'my mails'"

@@ -118,7 +118,7 @@ long(it.live)(
         await page.goto(`${url}/#/services/Order?${new URLSearchParams({ as })}`)
         await page.getByLabel("item").fill(markup)
         await call()
-        await shows(".field:has(:focus) [role=alert]", "needs a value")
+        await shows(".field:has(:focus) [role=alert]", "value is required")
         await page.getByLabel("count", { exact: true }).fill("2")
         await call()
         await shows("#call [role=status]", "Succeeded in")

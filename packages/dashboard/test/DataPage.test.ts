@@ -87,7 +87,7 @@ test("[DA44] a form marks a wrong field, keeps the others exactly, and meets a n
   await shows(".conflict", "has changed since you began to edit it: note")
   await press("Save")
   await shows("[role=alert]", "Nothing was saved.")
-  await press("Put my changes on the new version")
+  await press("Reapply my changes to the new version")
   await press("Save")
   await shows("[role=status]", "Saved.")
   assert.deepStrictEqual(await stored(), {
@@ -123,7 +123,7 @@ test("[DA5] markup in an id, a name, a value or an error stays text", async (pag
   await page.goto(`${url}/#/data/tickets?sort=${encodeURIComponent(markup)}`)
   await shows("tbody", "t1")
   await run(client.documents.execute({ _tag: "AddDocument", collection: "tickets", document }))
-  await shows("tbody", "does not fit")
+  await shows("tbody", "invalid")
   await shows("thead", name)
   await page.locator("tbody a", { hasText: markup }).first().press("Enter")
   await shows("#document h2", markup)

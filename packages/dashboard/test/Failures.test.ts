@@ -78,7 +78,7 @@ long(it.live)(
         assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
 
         await page.goto(`${url}/#/failures?reference=0badc0de`)
-        await shows("[role=status]", "keeps only its last failures")
+        await shows("[role=status]", "keeps only its recent failures")
       })
     }).pipe(Effect.scoped, Effect.provide(Platform))
   },

@@ -78,18 +78,18 @@ const bLeads = {
 const diverged = [{ a: { version: 6 } }, { a: { version: 7 }, b: { version: 6, digest: "other" } }]
 
 it.each<[string, ReadonlyArray<Poll>, RegExp]>([
-  ["a healthy cloud", [], /^ok Writes go on. One more node may be lost. All 3/],
+  ["a healthy cloud", [], /^ok Writes are available. One more node can fail safely. All 3/],
   ["a cloud on an engine", [{ a: { voters: [] } }], /^ok .*One more engine server/],
   ["a lost engine", times(5, { a: { voters: [], survives: -1 } }), /^critical The engine/],
   ["one missed poll", [{ a: null }], /^ok/],
-  ["an election", times(2, { a: null }), /^warning Writes wait/],
-  ["an endless election", times(5, { a: null }), /^critical .*elect no leader. 2 of 3/],
+  ["an election", times(2, { a: null }), /^warning Writes are waiting/],
+  ["an endless election", times(5, { a: null }), /^critical .*cannot elect a leader. 2 of 3/],
   [
     "a lost voter",
     times(3, { a: null, ...bLeads }),
-    /^warning .*No other.*a has not answered for 6 s/
+    /^warning .*will stop if one more.*a has not answered for 6 s/
   ],
-  ["a deposed leader", [bLeads], /^warning .*No other/],
+  ["a deposed leader", [bLeads], /^warning .*will stop if one more/],
   [
     "a lost majority",
     times(2, { a: { survives: -1 }, b: null, c: null }),
@@ -128,9 +128,9 @@ const disputed = { replica: { state: "disputed", advice: "Add a node." } }
 const repaired = { replica: { repairs: 1 } }
 
 it.each<[string, ReadonlyArray<Poll>, RegExp]>([
-  ["a damaged replica", [{ b: damaged }], /^warning .*replica of b differs.*being replaced/],
-  ["a repair that cannot go on", [{ b: stuck }], /^warning .*of b differs.*Restart it/],
-  ["no sound replica", [{ a: stuck, b: stuck, c: stuck }], /^critical .*a, b.* c differs/],
+  ["a damaged replica", [{ b: damaged }], /^warning .*replica of b has diverged.*being replaced/],
+  ["a repair that cannot go on", [{ b: stuck }], /^warning .*of b has diverged.*Restart it/],
+  ["no sound replica", [{ a: stuck, b: stuck, c: stuck }], /^critical .*a, b.* c has diverged/],
   ["a dispute", [{ a: disputed, b: disputed }], /^warning .*no majority.*a and b.*Add a node/],
   ["a repair after a difference", [...diverged, { b: repaired }], /^ok/]
 ])("[DA16] the verdict on %s", (_, polls, expected) => {
@@ -139,7 +139,7 @@ it.each<[string, ReadonlyArray<Poll>, RegExp]>([
 
 it("[DA16] damage and its repair are events", () => {
   const texts = after({ b: damaged }, { b: repaired }).events.map(({ text }) => text)
-  assert.includeMembers(texts, ["b found its replica damaged.", "b repaired its replica."])
+  assert.includeMembers(texts, ["b detected damage to its replica.", "b repaired its replica."])
 })
 
 const standby = { name: "s", isSynchronous: true }
@@ -166,15 +166,15 @@ it.each<[string, Poll, RegExp]>([
   [
     "a lost standby",
     { a: onServer({ standbys: [{ name: "s", isSynchronous: false }] }) },
-    /^critical Writes wait.*It has 0, and needs 1/
+    /^critical Writes are waiting.*It has 0, and needs 1/
   ],
   ["a lost server", { a: onServer({ problem: "no answer" }) }, /^critical .*stopped.*no answer/],
   [
     "one node cut off",
     { a: onServer({ problem: "no answer" }), b: onServer() },
-    /^warning Writes go on, but a cannot/
+    /^warning Writes are available, but a cannot/
   ],
-  ["a lost leader", { a: null, b: onServer() }, /^ok Writes go on.*a has not answered/]
+  ["a lost leader", { a: null, b: onServer() }, /^ok Writes are available.*a has not answered/]
 ])("[PG18] the verdict on PostgreSQL with %s", (_, poll, expected) => {
   const { servers, verdict } = after(poll, poll)
   assert.match(Object.values(verdict).join(" "), expected)
@@ -183,15 +183,25 @@ it.each<[string, Poll, RegExp]>([
 
 it.each<[string, Parameters<typeof summaryOf>[0], ReadonlyArray<Poll>, RegExp]>([
   ["failed work, at 80 %", { runs: { failed: 1 }, jobs: { failed: 1 }, bytes: 80 }, [], /^ok/],
-  ["81 % of the space", { bytes: 81 }, [], /^warning .*run out of space.*81 %.*set keepFinished/],
-  ["full space", { bytes: 100, heldCount: 1 }, [], /^warning .*are refused.*100 %.*1 message/],
+  [
+    "81 % of the space",
+    { bytes: 81 },
+    [],
+    /^warning .*running out of space.*81 %.*set keepFinished/
+  ],
+  ["full space", { bytes: 100, heldCount: 1 }, [], /^warning .*are rejected.*100 %.*1 message/],
   [
     "held work",
     { runs: { waiting: 1, "set-aside": 1 }, jobs: { waiting: 1 } },
     [],
-    /^warning Writes go on. Some work is held. 2 runs and 1 job cannot/
+    /^warning Writes are available. Some work is held. 2 runs and 1 job cannot/
   ],
-  ["held work and a lost voter", { heldCount: 2 }, [bLeads], /^warning .*No other.*2 messages/],
+  [
+    "held work and a lost voter",
+    { heldCount: 2 },
+    [bLeads],
+    /^warning .*will stop if one more.*2 messages/
+  ],
   ["held work without a leader", { heldCount: 2 }, times(5, { a: null }), /^critical .*disks.$/]
 ])("[DA3] the verdict on %s", (_, work, polls, expected) => {
   const summary = JSON.parse(JSON.stringify(summaryOf(work)))
@@ -224,9 +234,9 @@ it("lists causes before effects, and what happened to several nodes once", () =>
     c: overloaded
   })
   assert.deepStrictEqual(events.map(({ text }) => text).toReversed(), [
-    "a stopped answering.",
+    "a stopped responding.",
     "b became leader, term 2.",
-    "b and c refused requests: Overloaded (queue)."
+    "b and c rejected requests: Overloaded (queue)."
   ])
 })
 

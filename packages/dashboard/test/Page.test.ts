@@ -30,7 +30,7 @@ it.live(
         await page.emulateMedia({ reducedMotion: "reduce" })
         await page.goto(url)
         await submit("token", "wrong", "Log in")
-        await shows("[role=alert]", "This token is wrong")
+        await shows("[role=alert]", "Invalid token")
         await submit("token", token, "Log in")
         await shows("dd", markup)
         await shows("dd", release)
@@ -41,7 +41,7 @@ it.live(
         ] as const) {
           await follow("Services")
           await follow(service)
-          await press("Write as JSON")
+          await press("Edit as JSON")
           await submit("payload", quoted, "Call")
           await shows(`#call ${result}`, quoted)
           assert.strictEqual(await page.locator("img").count(), 0)

@@ -26,7 +26,7 @@ long(it.live)(
       yield* Effect.promise(async () => {
         await page.emulateMedia({ reducedMotion: "reduce" })
         await page.goto(`${url}/#/work`)
-        await shows("#verdict", "1 message cannot go on")
+        await shows("#verdict", "1 message cannot continue")
         await shows(".crons", `Skipped ${markup}`)
 
         await press(workflow)

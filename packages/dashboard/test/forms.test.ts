@@ -31,7 +31,10 @@ it("keeps a time in the hour that comes twice, and refuses one that is skipped",
         value: { $date: `2026-11-01T${hour}:30:13.000Z` }
       }
     )
-  assert.strictEqual(parse("date", undefined, "2026-03-08T02:30"), "The clocks skip this time.")
+  assert.strictEqual(
+    parse("date", undefined, "2026-03-08T02:30"),
+    "This time does not exist because of a clock change."
+  )
 })
 
 it("merges the changes of two users inside an object", () => {

@@ -43,17 +43,17 @@ const msFlag = (name: string, description: string) =>
 const flags = {
   path: optionalArgument(
     "PATH",
-    "A folder with app.ts and perhaps check.ts, or a module that exports app. Default: this folder"
+    "A folder with app.ts and optionally check.ts, or a module that exports app. Default: this folder"
   ),
   seeds: countFlag(
     "seeds",
-    `How many seeds to run. Default: those of check.ts, else ${defaults.seeds}, or ${defaultsWithBackup.seeds} with --from`
+    `How many seeds to run. Default: as set in check.ts, else ${defaults.seeds}, or ${defaultsWithBackup.seeds} with --from`
   ),
-  firstSeed: seedFlag("first-seed", "The seed to begin with. Default: 1"),
+  firstSeed: seedFlag("first-seed", "The first seed to run. Default: 1"),
   seed: seedFlag("seed", "Runs only this seed, and shows what the program prints"),
   timeMs: msFlag(
     "time",
-    "Ends the search after this time, once a seed has run. Without --seeds, runs until then"
+    "Stops after this time, but runs at least one seed. Without --seeds, runs for the whole time"
   ),
   coverageMin: optionalFlag(
     Flag.Finite("coverage-min").pipe(
@@ -63,10 +63,13 @@ const flags = {
         () => "a share from 0 to 1, such as 0.9"
       )
     ),
-    "Fails if a smaller share of the services has succeeded. Default: that of check.ts, else 0"
+    "The minimum fraction of services that must succeed. Default: as set in check.ts, else 0"
   ),
-  workers: countFlag("workers", "How many seeds run at once. Default: as cores and memory allow"),
-  timeoutMs: msFlag("seed-timeout", "Fails a seed that takes longer. Default: 1m, 10m with --from"),
+  workers: countFlag(
+    "workers",
+    "How many seeds run in parallel. Default: based on CPU cores and memory"
+  ),
+  timeoutMs: msFlag("seed-timeout", "The timeout for each seed. Default: 1m, 10m with --from"),
   from: optionalFlag(
     Flag.withMetavar(Flag.File("from", { mustExist: true }), "BACKUP"),
     "Starts the cloud from this backup"
@@ -74,7 +77,7 @@ const flags = {
   previous: textFlag(
     "previous",
     "DIR",
-    "A checkout of the release in use. Rehearses the deploy from it, and the rollback"
+    "A checkout of the deployed release. Simulates a rolling deploy from that release, and the rollback"
   )
 }
 
@@ -123,7 +126,7 @@ export const check = Command.make(
   })
 ).pipe(
   describe(
-    "Tests your program in the simulator, with drawn calls and faults. It needs no cloud and no test. Exit status 1: a seed breaks a rule, or too few services succeed",
+    "Tests your program in the simulator, with generated calls and injected faults. Requires no running cloud and no test code. Exit status 1: a seed violates a rule, or too few services succeed",
     "distri check",
     "distri check --time 10m --first-seed 1000",
     "distri check --from shop.backup --previous ../deployed"

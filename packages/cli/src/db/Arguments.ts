@@ -20,7 +20,7 @@ export const filter = optionalArgument(
 )
 export const local = booleanFlag(
   "local",
-  "Reads one node's copy of the data. Needs no majority, but may be stale"
+  "Reads from one node's replica. Works without a majority, but may return stale data"
 )
 
 export const consistencyOf = (isLocal: boolean) =>

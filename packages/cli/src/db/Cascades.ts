@@ -51,7 +51,7 @@ export const cascades = Command.make("cascades", {}, () =>
   )
 ).pipe(
   describe(
-    "Lists the deleted documents whose cascade is under way, and how many still refer to them. If the cloud has a key, this needs the cloud key",
+    "Lists cascading deletes in progress, and how many documents still refer to each deleted document. Requires the cloud key, if the cloud has one",
     "distri db cascades"
   ),
   withClient

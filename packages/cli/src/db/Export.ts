@@ -34,7 +34,7 @@ export const exportCommand = Command.make(
     out: textFlag("out", "FILE", "The file to write. Default: standard output"),
     format: optionalFlag(
       Flag.Literals("format", formats),
-      "Default: by the extension of --out, else jsonl"
+      "The output format. Default: inferred from the extension of --out, else jsonl"
     ),
     force
   },
@@ -85,7 +85,7 @@ export const exportCommand = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    `Writes documents as JSON Lines, JSON or CSV. All are from one version of the collection. Indexes are not exported; "distri backup" has them`,
+    `Writes documents as JSON Lines, JSON or CSV. The export is a consistent snapshot of the collection. Indexes are not exported; "distri backup" includes them`,
     "distri db export users > users.jsonl",
     `distri db export orders '{"status":"open"}' --fields customer,total --out open.csv`,
     "distri db export users | distri db import users --address 10.0.1.1:7400"

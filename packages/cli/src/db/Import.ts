@@ -56,13 +56,16 @@ export const importCommand = Command.make(
     ),
     dryRun: booleanFlag(
       "dry-run",
-      "Prints the documents instead of writing them. Needs no cloud, but uses the schema of one that --address or DISTRI_NODES names"
+      "Prints the documents instead of writing them. Works without a cloud, but uses the cloud's schema if --address or DISTRI_NODES is set"
     ),
-    format: optionalFlag(Flag.Literals("format", ["jsonl", "json", "csv"]), "Default: detected"),
+    format: optionalFlag(
+      Flag.Literals("format", ["jsonl", "json", "csv"]),
+      "The input format. Default: detected"
+    ),
     encoding: textFlag(
       "encoding",
       "NAME",
-      "Such as windows-1252. Default: UTF-8 or UTF-16, detected"
+      "The text encoding, such as windows-1252. Default: UTF-8 or UTF-16, detected"
     ),
     csv: csvFlags,
     unchecked

@@ -15,18 +15,21 @@ export const index = Command.make(
   {
     collection: optionalArgument(
       "COLLECTION",
-      "The name of the collection. Without it, lists the builds of all collections"
+      "The name of the collection. Without it, lists the index builds of all collections"
     ),
     fields: optionalArgument("FIELDS", "Creates an index on these fields, separated by commas"),
-    name: textFlag("name", "NAME", "The name of the new index. Default: made from its fields"),
-    unique: booleanFlag("unique", "The new index rejects two documents with the same values"),
+    name: textFlag("name", "NAME", "The name of the new index. Default: derived from its fields"),
+    unique: booleanFlag("unique", "Creates a unique index, which rejects duplicate values"),
     indexToDrop: textFlag("drop", "NAME", "Deletes this index"),
     expires: textFlag(
       "expires",
       "FIELD",
-      "Deletes each document once the date in this field has passed, also those that are stored. '' ends that"
+      "Sets a TTL: deletes each new or existing document once the date in this field has passed. '' removes the TTL"
     ),
-    cancel: booleanFlag("cancel", "Cancels the build of the collection, or dismisses a failed one")
+    cancel: booleanFlag(
+      "cancel",
+      "Cancels the collection's index build, or dismisses a failed build"
+    )
   },
   Effect.fnUntraced(function* ({ cancel, collection, expires, fields, indexToDrop, name, unique }) {
     const lacksFields = fields === undefined && (unique || name !== undefined)
@@ -56,7 +59,7 @@ export const index = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    "Lists, creates and deletes indexes, and lists and cancels their builds. An index of a large collection is built in the background, which goes on after Ctrl-C",
+    "Lists, creates and deletes indexes, and lists and cancels their builds. An index on a large collection is built in the background, and the build continues after Ctrl-C",
     "distri db index users",
     "distri db index users email --unique",
     "distri db index users --drop by_email",

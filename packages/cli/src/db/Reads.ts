@@ -51,7 +51,7 @@ export const find = Command.make(
   {
     ...Arguments.queryFlags,
     count: booleanFlag("count", "Prints only the number of matches"),
-    explain: booleanFlag("explain", "Prints only the plan of the query, and its cost")
+    explain: booleanFlag("explain", "Prints only the query plan and its cost")
   },
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
@@ -85,7 +85,7 @@ export const find = Command.make(
   }, suggestCollection)
 ).pipe(
   describe(
-    `Prints the documents that match a filter, one per line. A terminal gets the first ${ttyDocumentsMax}, and a pipe all`,
+    `Prints the documents that match a filter, one per line. On a terminal, prints only the first ${ttyDocumentsMax}; in a pipe, prints all`,
     `distri db find users '{"age":{"$gte":18}}' --sort age:desc --limit 10`,
     "distri db find users --fields name,address.city | jq .name"
   ),
@@ -116,7 +116,7 @@ export const watch = Command.make(
     from: textFlag(
       "from",
       "start|TOKEN",
-      "Begins with the stored documents, or after the event with this token. Default: now"
+      "Starts with the existing documents (start), or resumes after the event with this token. Default: now"
     ),
     limit: countFlag("limit", "Stops after N events. Default: runs until Ctrl-C")
   },

@@ -12,10 +12,10 @@ import { withDateAdvice } from "./dataPath.ts"
 
 export const unchecked = booleanFlag(
   "unchecked",
-  "Works on the stored documents, without the program's schema, upgrades and reference checks"
+  "Operates on documents as stored, bypassing the program's schema, upgrades and reference checks"
 )
 
-const cure = "nothing was written; --unchecked stores it all the same"
+const cure = "nothing was written; --unchecked stores it anyway"
 
 /** Writes one document. */
 export const edit = Effect.fnUntraced(function* (operation: Edit, isUnchecked: boolean) {
@@ -45,7 +45,7 @@ export const checkRecords = <E>(collection: string, records: Stream.Stream<Locat
       if (misfit === undefined) return
       const { line } = batch[misfit.position]!
       yield* failCommand(
-        `line ${line} does not fit the schema of "${collection}": ${formatIssues(misfit.issues)}\n${cure}`
+        `line ${line} does not match the schema of "${collection}": ${formatIssues(misfit.issues)}\n${cure}`
       )
     })
   )

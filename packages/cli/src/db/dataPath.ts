@@ -64,7 +64,7 @@ export const explainRefusal = (
 ) => {
   const issue =
     reason._tag === "DocumentMisfit"
-      ? `${subject} ${verb} not fit the schema of "${reason.collection}": ${formatIssues(reason.issues)}`
+      ? `${subject} ${verb} not match the schema of "${reason.collection}": ${formatIssues(reason.issues)}`
       : `${subject === undefined ? "" : `${subject}: `}${reason.message}`
   const isOfCheck = ["DocumentMisfit", "DocumentNotFound", "ConditionFailed"].includes(reason._tag)
   return `${verb === "would" ? withDateAdvice(issue) : issue}\nnothing was written${isOfCheck ? "; --unchecked skips this check" : ""}`

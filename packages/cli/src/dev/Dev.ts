@@ -32,25 +32,28 @@ import { Runner } from "./Runner.ts"
 const drainMs = 2000
 
 const flags = {
-  file: optionalArgument("FILE", "The program of one node. Default: main.ts, else main.js"),
+  file: optionalArgument(
+    "FILE",
+    "The entry file that starts a node. Default: main.ts, else main.js"
+  ),
   count: countFlag(
     "nodes",
-    `The number of nodes, up to ${nodesMax}. Default 1; with 3 you can try faults`
+    `The number of nodes, up to ${nodesMax}. Default 1; use 3 to test node failures`
   ),
   listen: textFlag(
     "listen",
     "HOST:PORT",
-    "Where the gateway listens, or without one the dashboard. Default 127.0.0.1:8080"
+    "The gateway's address, or the dashboard's if there is no gateway. Default 127.0.0.1:8080"
   ),
   dashboard: textFlag("dashboard", "HOST:PORT", "The dashboard's address. Default 127.0.0.1:7300"),
-  data: textFlag("data", "FOLDER", "Where the database stays. Default .distri"),
+  data: textFlag("data", "FOLDER", "The data folder. Default .distri"),
   buildsPage: booleanFlag(
     "build-page",
-    "Builds the page after each change, as for production. Default: hot reload"
+    "Makes a production build of the frontend after each change. Default: hot reload"
   ),
   open: optionalFlag(
     Flag.Boolean("open"),
-    "Opens a browser; --no-open does not. Default: only from a terminal"
+    "Opens a browser; --no-open does not. Default: only when run in a terminal"
   )
 }
 type Flags = Command.Command.Config.Infer<typeof flags>
@@ -215,7 +218,7 @@ const announce = Effect.fnUntraced(function* (session: Session, url: string) {
 
 export const dev = Command.make("dev", flags, run).pipe(
   describe(
-    `Runs your program on this machine, with its gateway, its page and the dashboard. When a file that it imports changes, it is reloaded, while calls wait. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite serves the page of its App, or else the folder page beside it. The data follows the number of nodes. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored`,
+    `Runs your program on this machine, with its gateway, its frontend and the dashboard. When an imported file changes, the program is reloaded, and calls wait until it is ready. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite serves the page of the App, or else the page folder next to the program. Data is preserved when you change the number of nodes. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored`,
     "distri dev",
     "distri dev --nodes 3",
     "distri dev --listen 127.0.0.1:3000",

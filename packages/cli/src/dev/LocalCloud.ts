@@ -147,7 +147,7 @@ export class LocalCloud {
 
   #onExit(node: LocalNode, status: number | string) {
     if (["stopping", "killed", "failed"].includes(node.state)) return
-    const summary = `${node.name} exited (${status}). It starts again when the program changes.`
+    const summary = `${node.name} exited (${status}). It will restart when the program changes.`
     this.#setState(node, "failed")
     node.problem = `${summary}\n\n${node.runner.process!.output}`
     this.#options.log("dev", summary)

@@ -129,7 +129,7 @@ export class Runner {
     const isWarm = !this.#spare?.isLoaded && old?.canReload() === true
     if (isWarm && (yield* this.#reload(old))) return
     if (old?.obstacle !== this.#toldObstacle && old?.obstacle !== undefined)
-      this.#options.log("dev", `a change takes a new process, because ${old.obstacle}`)
+      this.#options.log("dev", `changes require a process restart, because ${old.obstacle}`)
     this.#toldObstacle = old?.obstacle
     yield* this.#replace(old)
   })
@@ -207,12 +207,12 @@ export class Runner {
         else this.#serveAt(reverted)
       }
       const outlook = old?.isAlive
-        ? "The previous program goes on."
-        : "It starts again when the program changes."
+        ? "The previous version is still running."
+        : "It will restart when the program changes."
       const summary =
         error === undefined
           ? `${name} exited (${status}). ${outlook}`
-          : `The program does not start. ${outlook}\n\n${error}`
+          : `The program failed to start. ${outlook}\n\n${error}`
       const text = error === undefined ? `${summary}\n\n${process.output}` : summary
       this.rejection = { summary, text, process }
     })

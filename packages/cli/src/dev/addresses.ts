@@ -24,7 +24,7 @@ export const chooseAddresses = Effect.fnUntraced(function* (count: number | unde
   yield* Effect.forEach(given, requireLoopback)
   const nodeCount = count ?? given.length
   if (nodeCount > nodesMax)
-    return yield* failCommand(`--nodes takes at most ${nodesMax}, because each is a process`)
+    return yield* failCommand(`--nodes can be at most ${nodesMax}, because each node is a process`)
   // Below the ports that systems give to outgoing connections, so that none is taken while its node restarts.
   const anyPorts = Random.nextIntBetween(20_000, 30_000).pipe(
     Effect.flatMap((port) => probe([Address.withPort(given[0]!, port)], nodeCount)),

@@ -92,7 +92,7 @@ const makeDraft = Effect.fnUntraced(function* (root: string, source: string, cou
   const backup = yield* readNewest(names.filter(isNode).map((name) => join(source, name))).pipe(
     Effect.catch(({ message }) =>
       failCommand(
-        `cannot move the data of ${source}: ${message}\nstop any other distri dev; or go on with --nodes ${Number.parseInt(basename(source), 10)}; or delete ${root} to start empty`
+        `cannot move the data of ${source}: ${message}\nstop any other distri dev; or continue with --nodes ${Number.parseInt(basename(source), 10)}; or delete ${root} to start empty`
       )
     )
   )

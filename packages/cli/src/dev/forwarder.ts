@@ -162,12 +162,12 @@ const exchange = (
     const headers = [...given, ...more, "connection", "close"]
     const options = { method: request.method, path, headers, createConnection: () => socket }
     const sent = http.request({ ...options, maxHeaderSize: serverOptions.maxHeaderSize }, resolve)
-    sent.on("error", ({ message }) => resolve(`No answer came (${message}). See the terminal.`))
+    sent.on("error", ({ message }) => resolve(`No response (${message}). See the terminal.`))
     if (request.readableEnded) sent.end()
     else request.pipe(sent)
     // The gateway may refuse a request before its body has come.
     if (!request.complete) sent.flushHeaders()
-  }).catch(({ message }: Error) => `This request cannot be passed on: ${message}`)
+  }).catch(({ message }: Error) => `This request cannot be forwarded: ${message}`)
 
 /** `headers` has names and values in turn. */
 const without = (headers: ReadonlyArray<string>, names: RegExp) =>

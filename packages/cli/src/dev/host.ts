@@ -27,7 +27,7 @@ const rewriteMs = 200
 /** For these the node's own cure is another data folder, which the user of `distri dev` has not chosen. */
 const withCure = (error: string) => {
   if (/^DiskFailed: .* another process uses the folder/.test(error))
-    return "Another distri dev runs on this data. Use that one, or give this one a folder with --data."
+    return "Another distri dev is using this data folder. Use that instance, or choose another folder with --data."
   return /^ForeignFolder: .* belongs to the cloud /.test(error)
     ? `${error}\nTo rename the cloud and start empty, stop distri dev and delete the folder .distri.`
     : error
@@ -102,7 +102,9 @@ export class Host {
       if (obstacle) return { obstacle }
       // An editor empties a file before it writes it.
       if (!error && mayRetry) return sleep(rewriteMs).then(() => this.#loadAgain(false))
-      return error ? { error } : { obstacle: `the program has not called "serve" on its import` }
+      return error
+        ? { error }
+        : { obstacle: `the program did not call "serve" when it was imported` }
     }
     this.#next = { program, generation, sources: this.#modules.sources }
     return { page: program.page }

@@ -10,11 +10,11 @@ import type { OwnModules } from "./ownModules.ts"
 
 /** Those of `process.getActiveResourcesInfo` that can run the program's code later. */
 const nameByResource: Readonly<Record<string, string>> = {
-  FSEventWrap: "a watcher of files",
+  FSEventWrap: "a file watcher",
   GetAddrInfoReqWrap: "a connection",
   MessagePort: "a thread",
   ProcessWrap: "a child process",
-  StatWatcher: "a watcher of files",
+  StatWatcher: "a file watcher",
   TCPServerWrap: "a server",
   TCPSocketWrap: "a connection",
   Timeout: "a timer",

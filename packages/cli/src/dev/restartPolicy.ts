@@ -92,16 +92,16 @@ export const describeHold = <Node extends NodeState>(
   const held = candidates(nodes, isOutdated)
   const obstacles = held.map((node) => obstacle(node, nodes, reports))
   if (!isSettled(nodes) || obstacles.includes(undefined)) return undefined
-  const reason = `The old program stays on ${held.map(({ name }) => name).join(", ")}, because a restart could leave no majority.`
+  const reason = `The old program keeps running on ${held.map(({ name }) => name).join(", ")}, because a restart could lose the quorum.`
   if (obstacles.includes("lag"))
     return reports.isOverdue
-      ? `the change waits for a voter that is behind or does not answer. ${reason} If this lasts, start distri dev again.`
+      ? `the reload is waiting for a voter that is behind or not responding. ${reason} If this persists, restart distri dev.`
       : undefined
   const faulty = nodes.filter(hasFault)
   if (faulty.length === 0) return undefined
   const buttons = faulty.map(({ name, state }) => `${buttonByState[state]} beside ${name}`)
-  const advice = `To go on, press ${buttons.join(" and ")} in the dashboard.`
-  return `the change waits: ${describeStates(faulty)}. ${held.length > 0 ? `${reason} ` : ""}${advice}`
+  const advice = `To continue, click ${buttons.join(" and ")} in the dashboard.`
+  return `the reload is waiting: ${describeStates(faulty)}. ${held.length > 0 ? `${reason} ` : ""}${advice}`
 }
 
 /** What a starting node waits for. `serves`: whether the program is known to import `distri/serve`. */
@@ -113,12 +113,12 @@ export const describeSlowStart = (
 ): string => {
   const start = `${name} is not ready yet`
   if (report === undefined) {
-    const hint = `. If this lasts, check that the program calls "serve", or passes "await DistriNode.settings()" to CloudNode.layer`
+    const hint = `. If this persists, check that the program calls "serve", or passes "await DistriNode.settings()" to CloudNode.layer`
     return `${start}: its process runs, but does not answer at ${address}${serves ? "" : hint}`
   }
-  if (report.leader !== undefined) return `${start}: it catches up with the leader`
+  if (report.leader !== undefined) return `${start}: it is catching up with the leader`
   const absent = nodes.filter((node) => node.name !== name && !isRunning(node))
-  return `${start}: it waits for a leader${absent.length > 0 ? `; ${describeStates(absent)}` : ""}`
+  return `${start}: it is waiting for a leader${absent.length > 0 ? `; ${describeStates(absent)}` : ""}`
 }
 
 const describeStates = (nodes: ReadonlyArray<NodeState>) =>

@@ -40,7 +40,7 @@ const findVite = () => {
   try {
     return pathToFileURL(createRequire(join(root, "index.html")).resolve("vite")).href
   } catch {
-    print(`the page is not built, because the project lacks Vite: npm install --save-dev vite`)
+    print(`the page is not built, because Vite is not installed: npm install --save-dev vite`)
     // No failure, since another tool may build the page.
     return process.exit(0)
   }

@@ -218,7 +218,7 @@ export class ColumnProfile {
         .map(({ misfit }) => misfit!)
         .toSorted((a, b) => b.line - a.line)
       return Result.fail(
-        `${this.#describe(last!)} does not fit the column's type, ${this.#declared}; correct it, ${this.#mayBeText ? "" : "or "}treat it as empty with --empty TEXT${this.#orAsText()}`
+        `${this.#describe(last!)} does not match the column's type, ${this.#declared}; correct it, ${this.#mayBeText ? "" : "or "}treat it as empty with --empty TEXT${this.#orAsText()}`
       )
     }
     const asText = (cell: Cell, cure: string) =>

@@ -21,12 +21,9 @@ import type { Text } from "./text.ts"
 
 export const csvFlags = {
   delimiter: textFlag("delimiter", "CHAR", "CSV: a character, or tab. Default: detected"),
-  headerLine: countFlag(
-    "header-line",
-    "CSV: the line with the names of the columns. Default: detected"
-  ),
+  headerLine: countFlag("header-line", "CSV: the line number of the header. Default: detected"),
   lastLine: countFlag("last-line", "CSV: the last line of data, above any totals"),
-  ragged: booleanFlag("ragged", "CSV: accepts rows that leave out their last cells"),
+  ragged: booleanFlag("ragged", "CSV: accepts rows with missing trailing cells"),
   declared: repeatableFlag(
     "type",
     "FIELD=TYPE,...",
@@ -36,14 +33,14 @@ export const csvFlags = {
   decimal: optionalFlag(Flag.Literals("decimal", decimals), "CSV: how to read 1.234 and 1,234"),
   dateOrder: optionalFlag(
     Flag.Literals("date-order", dateOrders),
-    "CSV: how to read 01/02/2026, and years of two digits"
+    "CSV: how to read 01/02/2026, and two-digit years"
   ),
   timeZone: optionalFlag(
     Flag.String("time-zone").pipe(
       Flag.withMetavar("ZONE"),
       Flag.filterMap(DateTime.zoneFromString, () => "a time zone such as Europe/Berlin or +02:00")
     ),
-    "CSV: the zone of dates without an offset. Default UTC"
+    "CSV: the time zone for dates without an offset. Default UTC"
   )
 }
 

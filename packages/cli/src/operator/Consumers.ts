@@ -44,7 +44,7 @@ const consumerArgument = argument("CONSUMER", "The names of the topic and the co
 
 const skip = Command.make(
   "skip",
-  { consumer: consumerArgument, event: argument("EVENT", "The id of its next event") },
+  { consumer: consumerArgument, event: argument("EVENT", "The id of the consumer's next event") },
   Effect.fnUntraced(function* ({ consumer, event }) {
     yield* find(consumer)
     const request = { action: "skip", consumer, event } as const
@@ -53,7 +53,7 @@ const skip = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Makes a consumer pass over its next event. That cannot be undone; distri consumers --json shows the event",
+    "Skips a consumer's next event. This cannot be undone; distri consumers --json shows the event",
     "distri consumers skip Ordered/mail 01K8Z3V5W7X9Y1A3B5C7D9E1F3-000000002s"
   )
 )
@@ -62,7 +62,7 @@ const forget = Command.make(
   "forget",
   {
     consumer: consumerArgument,
-    yes: booleanFlag("yes", "Confirms that the events which wait for it may be deleted")
+    yes: booleanFlag("yes", "Confirms that the consumer's unprocessed events may be deleted")
   },
   Effect.fnUntraced(function* ({ consumer, yes }) {
     const { backlog } = yield* find(consumer)
@@ -76,7 +76,7 @@ const forget = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Keeps no more events for a consumer that the program no longer has. A node that runs it undoes this",
+    "Stops retaining events for a consumer that was removed from the program. Retention resumes if a node runs the consumer again",
     "distri consumers forget Ordered/mail --yes"
   )
 )
@@ -92,11 +92,11 @@ const columns: Columns<ConsumerStatus> = {
 
 const hintsOf = ({ consumer, failure, next, state }: ConsumerStatus) => {
   if (state === "absent")
-    return [`No node runs ${consumer}. If none will: distri consumers forget ${consumer}`]
+    return [`No node runs ${consumer}. If it was removed: distri consumers forget ${consumer}`]
   if (failure === undefined || next === undefined) return []
   return [
     `${consumer} has failed ${plural(failure.count, "time")}: ${failure.message}`,
-    `To pass over that event: distri consumers skip ${consumer} ${next.id}`
+    `To skip that event: distri consumers skip ${consumer} ${next.id}`
   ]
 }
 
@@ -111,7 +111,7 @@ export const consumers = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Shows and steers the consumers of topics. Without a subcommand, lists them; LAG is the age of the next event. If the cloud has a key, this needs the cloud key",
+    "Inspects and manages topic consumers. Without a subcommand, lists them; LAG is the age of the next event. Requires the cloud key, if the cloud has one",
     "distri consumers",
     "distri consumers forget Ordered/mail"
   ),

@@ -115,7 +115,10 @@ export type Action = "cancel" | "retry" | "delete"
 const presentTense = { cancel: "cancelling", retry: "retrying", delete: "deleting" } as const
 export const pastTense = { cancel: "cancelled", retry: "retried", delete: "deleted" } as const
 
-export const yes = booleanFlag("yes", "Confirms --state. Without it, the command only counts")
+export const yes = booleanFlag(
+  "yes",
+  "Confirms --state. Without it, the command only counts the matches"
+)
 
 /** Fails without `--yes` (CM14). `what` is a number with its noun. */
 export const requireConfirmation = (action: Action, what: string, yes: boolean) =>

@@ -53,7 +53,7 @@ const list = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Lists the failed jobs of a queue, or those in another state, oldest first. The table shortens payloads and causes; --json has up to 2,000 characters of each",
+    "Lists the failed jobs of a queue, or those in another state, oldest first. The table truncates payloads and causes; --json includes up to 2,000 characters of each",
     "distri queues list mails",
     "distri queues list mails --state pending --json | jq -r .payload"
   )
@@ -103,7 +103,7 @@ const steer = (action: Operator.Action) =>
 
 const cancel = steer("cancel").pipe(
   describe(
-    "Turns pending or waiting jobs into failed ones. An attempt that is running is stopped only if the job has a key",
+    "Cancels pending or waiting jobs, and marks them as failed. A running attempt is interrupted only if the job has a key",
     "distri queues cancel mails order-17",
     "distri queues cancel mails --state waiting --yes"
   )
@@ -111,7 +111,7 @@ const cancel = steer("cancel").pipe(
 
 const retry = steer("retry").pipe(
   describe(
-    "Makes failed or waiting jobs due again, with all their attempts",
+    "Retries failed or waiting jobs, and resets their attempt count",
     "distri queues retry mails order-17",
     "distri queues retry mails --state failed --yes"
   )
@@ -119,7 +119,7 @@ const retry = steer("retry").pipe(
 
 const deleteCommand = steer("delete").pipe(
   describe(
-    "Deletes jobs that are not pending. Their ids can then be offered again",
+    "Deletes jobs that are not pending. Their ids can then be reused",
     "distri queues delete mails order-17",
     "distri queues delete mails --state failed --yes"
   )
@@ -137,7 +137,7 @@ export const queues = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Shows and steers the jobs of queues. Without a subcommand, counts them; OLDEST is how long the oldest job that no worker has taken has been due. If the cloud has a key, this needs the cloud key",
+    "Inspects and manages job queues. Without a subcommand, counts the jobs; OLDEST is how long the oldest unclaimed job has been due. Requires the cloud key, if the cloud has one",
     "distri queues",
     "distri queues list mails",
     "distri queues retry mails --state failed --yes"

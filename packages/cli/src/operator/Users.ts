@@ -37,7 +37,7 @@ const explainErrors = <A, E, R>(command: Effect.Effect<A, E, R>) =>
     )
   )
 
-const user = argument("USER", "The id or the address of an account")
+const user = argument("USER", "The account's id or email address")
 
 const timeOf = (iso: string | undefined) => (iso === undefined ? "-" : `${iso.slice(0, 19)}Z`)
 
@@ -100,7 +100,7 @@ const show = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Shows an account, with its organisations, sessions, API keys and ways to log in",
+    "Shows an account, with its organisations, sessions, API keys and login methods",
     "distri users show ada@example.com"
   )
 )
@@ -117,7 +117,7 @@ const setBan = (isBanned: boolean) =>
 
 const ban = Command.make("ban", { user }, setBan(true)).pipe(
   describe(
-    "Ends a user's sessions, and refuses the user's logins and API keys until unban",
+    "Bans a user. Ends the user's sessions, and rejects logins and API keys until the user is unbanned",
     "distri users ban ada@example.com"
   )
 )
@@ -128,14 +128,17 @@ const unban = Command.make("unban", { user }, setBan(false)).pipe(
 
 const logout = Command.make(
   "logout",
-  { user, session: textFlag("session", "ID", "Ends only this session, as show lists it") },
+  {
+    user,
+    session: textFlag("session", "ID", "Ends only this session, as listed by distri users show")
+  },
   Effect.fnUntraced(function* (request) {
     const changed = yield* (yield* Client).call(LogOutUser, request)
     yield* report(changed, `ended ${plural(changed.ended, "session")} of ${oneLine(changed.email)}`)
   }, explainErrors)
 ).pipe(
   describe(
-    "Ends a user's sessions, and with them the open pages and live queries. API keys go on working",
+    "Ends a user's sessions, including their browser connections and live queries. API keys remain valid",
     "distri users logout ada@example.com"
   )
 )
@@ -147,9 +150,9 @@ const mails = Command.make(
     const kept = yield* (yield* Client).call(ListMails, undefined)
     if (!kept.areKept)
       return yield* failCommand(
-        "only distri dev keeps mails, because their links log in; look at the log of your mail provider"
+        "only distri dev stores emails, because they contain login links; check the log of your email provider"
       )
-    if (kept.mails.length === 0) return yield* note("no mail was sent in the last day")
+    if (kept.mails.length === 0) return yield* note("no email was sent in the last day")
     yield* reportAll(kept.mails, {
       SENT: ({ at }) => timeOf(at),
       TO: ({ to }) => to,
@@ -159,7 +162,7 @@ const mails = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Lists the last mails under distri dev, newest first. --json also has their text",
+    "Lists recent emails captured by distri dev, newest first. --json includes their text",
     "distri users mails"
   )
 )
@@ -193,20 +196,20 @@ const list = Effect.fnUntraced(function* (search: string | undefined, limit = li
   yield* note(
     search === undefined
       ? "nobody has signed up yet"
-      : "no account matches; give a whole id, the start of an address, or a part of a name"
+      : "no account matches; enter a full id, the start of an email address, or part of a name"
   )
 }, explainErrors)
 
 export const users = Command.make(
   "users",
   {
-    search: textFlag("search", "TEXT", "An id, the start of an address, or a part of a name"),
+    search: textFlag("search", "TEXT", "An id, the start of an email address, or part of a name"),
     limit: countFlag("limit", `At most N accounts. Default: ${limitDefault}`)
   },
   ({ limit, search }) => list(search, limit)
 ).pipe(
   describe(
-    "Finds accounts, bans users and logs them out. Without a subcommand, lists the newest accounts. If the cloud has a key, this needs the cloud key",
+    "Finds accounts, bans users and logs them out. Without a subcommand, lists the newest accounts. Requires the cloud key, if the cloud has one",
     "distri users --search ada",
     "distri users logout ada@example.com"
   ),

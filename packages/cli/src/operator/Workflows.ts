@@ -95,7 +95,7 @@ const show = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Shows a run, and its steps with their times, attempts and errors. The table shortens results and errors; --json has up to 2,000 characters of each",
+    "Shows a run, and its steps with their times, attempts and errors. The table truncates results and errors; --json includes up to 2,000 characters of each",
     "distri workflows show Fulfil order-17"
   )
 )
@@ -120,7 +120,7 @@ const steerAll = Effect.fnUntraced(function* (
 const messageFlag = textFlag(
   "message",
   "ID",
-  "A held message that distri workflows shows, instead of a run"
+  "Selects a held message, as listed by distri workflows, instead of a run"
 )
 
 const cancelTakesTime =
@@ -167,7 +167,7 @@ const steer = (action: Operator.Action) =>
 
 const cancel = steer("cancel").pipe(
   describe(
-    "Interrupts runs that have not ended. A step that is running finishes first, and then the compensations run",
+    "Cancels unfinished runs. A running step finishes first, and then the compensations run",
     "distri workflows cancel Fulfil order-17",
     "distri workflows cancel Fulfil --state suspended --older-than 30d --yes"
   )
@@ -175,7 +175,7 @@ const cancel = steer("cancel").pipe(
 
 const retry = steer("retry").pipe(
   describe(
-    "Tries runs, or a held message, again. A held run is delivered again, a suspended one resumes, and a failed one repeats its last step, unless its compensations have run",
+    "Retries runs or a held message. A held run is redelivered, a suspended run resumes, and a failed run repeats its last step, unless its compensations have run",
     "distri workflows retry Fulfil order-17",
     "distri workflows retry Fulfil --state set-aside --yes",
     "distri workflows retry --message 263419853174411264"
@@ -184,7 +184,7 @@ const retry = steer("retry").pipe(
 
 const deleteCommand = steer("delete").pipe(
   describe(
-    "Deletes ended or held runs, or a held message. The steps and ended children of a run go with it, and its key can then start a new run",
+    "Deletes finished or held runs, or a held message. Also deletes each run's steps and finished child runs. The run's key can then be reused",
     "distri workflows delete Fulfil order-17",
     "distri workflows delete Fulfil --state completed --older-than 90d --yes",
     "distri workflows delete --message 263419853174411264"
@@ -201,7 +201,7 @@ export const workflows = Command.make(
   }, explainErrors)
 ).pipe(
   describe(
-    "Shows and steers workflows, cron jobs and held messages. Without a subcommand, prints a summary, in which OLDEST is the age of the oldest run that has not ended. If the cloud has a key, this needs the cloud key",
+    "Inspects and manages workflows, cron jobs and held messages. Without a subcommand, prints a summary, in which OLDEST is the age of the oldest unfinished run. Requires the cloud key, if the cloud has one",
     "distri workflows",
     "distri workflows list --state failed",
     "distri workflows show Fulfil order-17"

@@ -61,7 +61,7 @@ export const spaceLine = ({ bytes, bytesMax, keepFinishedMs }: Work.WorkSummary[
   const used = `${formatBytes(bytes)} of ${formatBytes(bytesMax)} (${Math.floor((100 * bytes) / bytesMax)} %)`
   const retention =
     keepFinishedMs === undefined
-      ? "Finished work is kept for ever; the option keepFinished of ClusterDistri.layer deletes it."
+      ? "Finished work is kept indefinitely; the option keepFinished of ClusterDistri.layer deletes it."
       : `Finished work is kept for ${formatDuration(keepFinishedMs)}.`
   return `Space: ${used}${bytes >= bytesMax ? ", so new work is refused" : ""}. ${retention}`
 }
@@ -112,14 +112,14 @@ export const workflowHints = ({ held, workflows }: Work.WorkSummary) => {
   }
   return [
     runHint("waiting", "waiting for another release"),
-    runHint("set-aside", "set aside"),
+    runHint("set-aside", "quarantined"),
     runHint("failed", "failed"),
     workflows.some(({ runs }) => runs["set-aside"] > 0) &&
       "After a fix: distri workflows retry --state set-aside --yes",
     held.some(({ state }) => state === "waiting") &&
       "A waiting message is delivered when a node runs a release that can read it.",
     held.some(({ state }) => state === "set-aside") &&
-      "To deliver a message that is set aside: distri workflows retry --message ID"
+      "To deliver a quarantined message: distri workflows retry --message ID"
   ].filter((hint) => hint !== false)
 }
 
@@ -165,7 +165,7 @@ export const runDetail = (run: Work.RunDetail, nowMs: number) => {
     stepCount > steps.length &&
       `The latest ${formatNumber(steps.length)} of ${plural(stepCount, "step")}:`,
     steps.length > 0 ? stepTable : !run.isShrunk && "No step has started.",
-    run.isShrunk === true && "Its payload and steps were removed, because space was short."
+    run.isShrunk === true && "Its payload and steps were removed to free space."
   )
 }
 
@@ -181,7 +181,7 @@ export const runHints = ({
 }: Work.RunDetail) => {
   const command = (action: string) =>
     `distri workflows ${action} ${shellWord(workflow)} ${shellWord(id)}`
-  if (state === "waiting") return ["It goes on when a node runs a release that can read it."]
+  if (state === "waiting") return ["It resumes when a node runs a release that can read it."]
   if (state === "set-aside") return [`After a fix: ${command("retry")}`]
   if (
     state === "suspended" &&

@@ -22,12 +22,12 @@ export const flags = {
   at: textFlag(
     "at",
     "MOMENT",
-    'The moment to restore from a storage with continuous backup: "2027-01-31 14:05:30", "14:05 UTC", "10 minutes ago", or a version such as v1234. Default: the latest'
+    'The point in time to restore (requires continuous backup): "2027-01-31 14:05:30", "14:05 UTC", "10 minutes ago", or a version such as v1234. Default: the latest'
   ),
   history: textFlag(
     "history",
     "ID",
-    "Selects a history of the storage, such as the one before a restore"
+    "Selects one of the storage's histories, such as the history before a restore"
   )
 }
 

@@ -14,11 +14,19 @@ import * as Archived from "./archived.ts"
 import * as Moment from "./moment.ts"
 
 export const flags = {
-  since: textFlag("since", "MOMENT", "Where --changes begins. Default: an hour before its end"),
-  until: textFlag("until", "MOMENT", "Where --changes ends. Default: the latest moment"),
+  since: textFlag(
+    "since",
+    "MOMENT",
+    "The start of the period for --changes. Default: an hour before its end"
+  ),
+  until: textFlag(
+    "until",
+    "MOMENT",
+    "The end of the period for --changes. Default: the latest moment"
+  ),
   per: optionalFlag(
     Flag.Literals("per", ["hour", "minute", "second", "version"]),
-    "The period of one row of --changes. Default: minute"
+    "The interval that each row of --changes covers. Default: minute"
   )
 }
 

@@ -31,7 +31,7 @@ export const summarize = (
   const overall = verdictOf(servers, isDevelopment)
   const [node, { problem } = servers] = reports.find((each) => each[1].problem !== undefined) ?? []
   if (problem === undefined || overall.level === "critical") return { servers, ...overall }
-  const summary = `Writes go on, but ${node} cannot use ${servers.engine}.`
+  const summary = `Writes are available, but ${node} cannot use ${servers.engine}.`
   return { servers, ...verdict("warning", summary, `It reports: ${problem}.`) }
 }
 
@@ -53,18 +53,18 @@ const verdictOf = (servers: EngineServers, isDevelopment: boolean) => {
   if (spare < 0)
     return verdict(
       "critical",
-      `Writes wait for a synchronous standby of ${engine}.`,
+      `Writes are waiting for a synchronous standby of ${engine}.`,
       `It has ${standbysNeeded + spare}, and needs ${standbysNeeded}. Start the standby, or correct synchronous_standby_names.`
     )
   if (standbysNeeded === 0)
     return verdict(
       isDevelopment ? "ok" : "warning",
-      `Writes go on. ${engine} has no synchronous standby.`,
+      `Writes are available. ${engine} has no synchronous standby.`,
       "Unless its storage is replicated, a failover can lose acknowledged writes."
     )
   return verdict(
     "ok",
-    `Writes go on, and each is on ${standbysNeeded === 1 ? "a standby" : `${standbysNeeded} standbys`} too.`,
+    `Writes are available, and each is on ${standbysNeeded === 1 ? "a standby" : `${standbysNeeded} standbys`} too.`,
     spare === 0
       ? "They wait if a synchronous standby is lost."
       : `${spare === 1 ? "One standby" : `${spare} standbys`} may be lost.`

@@ -41,7 +41,7 @@ export class CallForm {
         h("button", { name: "repeat", "aria-disabled": this.#isBusy }, "Call repeatedly"),
         this.#isRepeating && button("Stop", () => (this.#isRepeating = false)),
         shape &&
-          button("Write as JSON", () => (this.#isPlain = !this.#isPlain), {
+          button("Edit as JSON", () => (this.#isPlain = !this.#isPlain), {
             "aria-pressed": this.#isPlain
           })
       ),
@@ -163,6 +163,6 @@ const problemDetails = (error: Error | undefined): ReadonlyArray<View> => {
   return [
     typeof typed === "object" && preformatted(JSON.stringify(typed, undefined, 2)),
     typeof reference === "string" &&
-      h("p", {}, link("Show the cause and its stack", href(["failures"], { reference })))
+      h("p", {}, link("Show the cause and stack trace", href(["failures"], { reference })))
   ]
 }

@@ -104,6 +104,6 @@ const collectionList = (
     { class: "collections", "aria-label": "Collections" },
     h("ul", {}, ...own.map(item)),
     group("Accounts", names.filter(isOfAccounts)),
-    group("Distri's own", names.filter(isOfDistri))
+    group("Internal", names.filter(isOfDistri))
   )
 }

@@ -94,7 +94,10 @@ export class Table {
     const { collection, filter } = this.#query
     if (documents.length === 0)
       return filter
-        ? empty("No document matches.", "Texts must match in case, and a number is not a text.")
+        ? empty(
+            "No document matches.",
+            "Strings are case-sensitive, and a number does not match a string."
+          )
         : empty("No documents.", "They appear here as soon as they are written.")
     const referenceAt = (name: string) =>
       references.find(
@@ -106,7 +109,7 @@ export class Table {
         { key: document._id },
         cell(
           idLink(document._id, documentHref(collection, document._id)),
-          misfits.includes(at) && badge("does not fit", "critical")
+          misfits.includes(at) && badge("invalid", "critical")
         ),
         ...columns
           .slice(1)
@@ -146,7 +149,7 @@ export class Table {
     return h(
       "div",
       { class: "latest" },
-      isInterrupted && h("p", { class: "warning" }, `The table is not live at present: ${problem}`),
+      isInterrupted && h("p", { class: "warning" }, `Live updates are interrupted: ${problem}`),
       items.length > 0 && subheading("Latest changes", "since you opened this table"),
       items.length > 0 && h("ol", { class: "changes" }, ...items)
     )

@@ -106,11 +106,11 @@ export class DocumentEditor {
         empty(
           `${collection} has no such document.`,
           "It may have been deleted, or have expired. ",
-          link("What operators have changed", href(["failures"], { kind: "operator" }))
+          link("Show changes by operators", href(["failures"], { kind: "operator" }))
         ),
       this.#conflictView(),
       Boolean(this.#base?.issues.length) &&
-        errorMessage("This document does not fit its schema, so the program cannot read it."),
+        errorMessage("This document does not match its schema, so the program cannot read it."),
       this.#form && (!isGone || this.#isChanged) && this.#formView(this.#form),
       errorMessage(this.#error),
       h(
@@ -177,7 +177,7 @@ export class DocumentEditor {
       h(
         "div",
         { class: "tools" },
-        button("Put my changes on the new version", () => this.#rebase(base, latest)),
+        button("Reapply my changes to the new version", () => this.#rebase(base, latest)),
         button("Discard my changes", () => this.#show(latest))
       )
     )
@@ -192,7 +192,7 @@ export class DocumentEditor {
       )
     return (
       items.length > 0 &&
-      h("div", { class: "referrers" }, h("h3", {}, "Referred to from"), h("ul", {}, ...items))
+      h("div", { class: "referrers" }, h("h3", {}, "Referenced by"), h("ul", {}, ...items))
     )
   }
 
@@ -251,7 +251,9 @@ export class DocumentEditor {
     if (read === undefined) return undefined
     const { value } = read
     if (isObject(value) && (this.#id === undefined || value["_id"] === this.#id)) return value
-    const message = isObject(value) ? "The _id of a document cannot change." : "Write an object."
+    const message = isObject(value)
+      ? "The _id of a document cannot change."
+      : "Enter a JSON object."
     return void fields.showIssues([{ path: [], message }])
   }
 
@@ -296,7 +298,7 @@ export class DocumentEditor {
         .map(({ from }) => from)
       return affected.length > 0 ? ` ${intro} ${[...new Set(affected)].join(", ")}.` : ""
     }
-    const deleted = sentenceOn("cascade", "That also deletes what belongs to it in")
+    const deleted = sentenceOn("cascade", "This also deletes its dependent documents in")
     const cleared = sentenceOn("clear", "Its id is removed from the documents of")
     return `Delete "${this.#id}" of ${this.#collection}?${deleted}${cleared} This cannot be undone.`
   }

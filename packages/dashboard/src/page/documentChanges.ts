@@ -30,6 +30,6 @@ export const describeChanges = (before: Fields, after: Fields) => {
     ...Object.entries(set).map(
       ([name, value]) => `${name} is now ${JSON.stringify(value).slice(0, 200)}`
     ),
-    ...unset.map((name) => `${name} is gone`)
+    ...unset.map((name) => `${name} was removed`)
   ].join(", ")
 }

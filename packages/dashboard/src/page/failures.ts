@@ -55,7 +55,7 @@ export const openFailures: OpenPage = (closed) => {
         section(
           "failures",
           "Latest",
-          "of all nodes, newest first",
+          "from all nodes, newest first",
           ...controls(filters),
           errorMessage(error),
           h(
@@ -64,9 +64,9 @@ export const openFailures: OpenPage = (closed) => {
             ...missing.map(({ node, reason }) => h("p", { class: "warning" }, `${node} ${reason}`)),
             failures?.length === 0 && h("p", { class: "muted" }, whyEmpty(filters))
           ),
-          entries ? h("ol", {}, ...entries) : !error && muted("Asking the nodes…"),
+          entries ? h("ol", {}, ...entries) : !error && muted("Loading…"),
           entries?.length === shownMax &&
-            muted(`The newest ${shownMax}. A filter finds older ones.`)
+            muted(`Showing the newest ${shownMax}. Use a filter to find older failures.`)
         )
       ]
     }
@@ -75,10 +75,10 @@ export const openFailures: OpenPage = (closed) => {
 
 const whyEmpty = ({ kind, reference, service, user }: Filters) => {
   if (reference)
-    return "Nothing matches. A node keeps only its last failures, and none from before its start. A gateway without a node in its process keeps none. The output of the process that failed still has the reference."
+    return "Nothing matches. A node keeps only its recent failures, and loses them on restart. A gateway without a node in its process keeps none. The output of the process that failed still has the reference."
   return kind || service || user
     ? "No failure matches these filters."
-    : "Nothing has failed since the nodes started. Defects, refused calls and warnings appear here, also those from while this page was closed."
+    : "Nothing has failed since the nodes started. Defects, rejected calls and warnings appear here, including any that occurred while this page was closed."
 }
 
 const controls = (filters: Filters): ReadonlyArray<View> => {
@@ -91,7 +91,7 @@ const controls = (filters: Filters): ReadonlyArray<View> => {
       h(
         "label",
         {},
-        "The reference of a 500, its whole message, or any text",
+        "Error reference, error message, or any text",
         h("input", { key: reference, type: "search", name: "reference", value: reference })
       ),
       h("button", {}, "Search")

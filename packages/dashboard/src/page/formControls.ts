@@ -29,7 +29,7 @@ export const controlFor = (field: FieldShape, value: unknown): FieldControl => {
   const parseEmpty = (): Parsed => {
     if (isOptional) return { value: undefined }
     if (isNullable || kind === "none") return { value: null }
-    return kind === "text" ? { value: "" } : "This needs a value."
+    return kind === "text" ? { value: "" } : "A value is required."
   }
   const isEmpty = (text: string) => (kind === "text" ? text : text.trim()) === ""
   return {
@@ -100,7 +100,7 @@ const number = (value: number | ""): Control => ({
   view: input(String(value), { inputmode: "decimal" }),
   parse: (typed) => {
     if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(typed.trim()))
-      return "Write a number such as 1200.5, without other separators."
+      return "Enter a number such as 1200.5, without other separators."
     const isExact = /[.e]/i.test(typed) || Number.isSafeInteger(Number(typed))
     return isExact && Number.isFinite(Number(typed))
       ? { value: Number(typed) }
@@ -144,14 +144,14 @@ const date = (iso: string | undefined, wrap: (iso: string) => unknown): Control 
   view: input(iso ? localTime(iso).replace(" ", "T") : "", { type: "datetime-local", step: 1 }),
   parse: (typed) => {
     const first = new Date(typed).getTime()
-    if (Number.isNaN(first)) return "This is no date."
+    if (Number.isNaN(first)) return "Enter a valid date."
     // When the clocks go back, an hour comes twice. The one that is nearer to the stored time is meant.
     const distanceOf = (ms: number) => Math.abs(ms - Date.parse(iso ?? typed))
     const [meant] = [first, first + hourMs]
       .toSorted((a, b) => distanceOf(a) - distanceOf(b))
       .map((ms) => new Date(ms).toISOString())
       .filter((each) => localTime(each).includes(` ${typed.split("T")[1]}`))
-    return meant ? { value: wrap(meant) } : "The clocks skip this time."
+    return meant ? { value: wrap(meant) } : "This time does not exist because of a clock change."
   }
 })
 
@@ -172,5 +172,7 @@ const refuseRounding = (_: string, value: unknown, context?: { readonly source?:
   if (typeof value !== "number") return value
   const isRounded = /^-?\d+$/.test(context?.source ?? "") && String(value) !== context!.source
   if (Number.isFinite(value) && (Number.isSafeInteger(value) || !isRounded)) return value
-  throw new Error(`The number ${context?.source ?? value} has too many digits; write it as a text`)
+  throw new Error(
+    `The number ${context?.source ?? value} has too many digits; write it as a string`
+  )
 }

@@ -79,7 +79,7 @@ export const keyFigures = (status: Status) => {
     "Requests/s": number(sum(status.nodes.map(({ metrics }) => metrics.requests))),
     Durability: status.durability ?? "–",
     Release: releasesOf(status.nodes).join(", ") || "–",
-    [`Verdict, last ${duration(historyLength * intervalMs)}`]: chart(
+    [`Health, last ${duration(historyLength * intervalMs)}`]: chart(
       `healthy in ${levels.filter((level) => level === "ok").length} of ${levels.length} samples`,
       bars
     )

@@ -49,7 +49,7 @@ const slowQueriesSection = ({ atMs, slowQueries }: Status) =>
   section(
     "slow",
     "Slow queries",
-    "of the last 24 hours; examined and returned are averages",
+    "in the last 24 hours; examined and returned are averages",
     table(
       ["Query", "Times", "Examined", "Returned", "Last"],
       (isExpanded ? slowQueries : slowQueries.slice(0, collapsedRowsMax)).map((query) =>

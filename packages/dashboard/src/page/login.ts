@@ -36,7 +36,7 @@ export const loginView = () =>
       h("button", { class: "primary" }, "Log in")
     ),
     token.get() !== null &&
-      errorMessage("This token is wrong. Use the one that the dashboard was started with.")
+      errorMessage("Invalid token. Use the token that the dashboard was started with.")
   )
 
 /**

@@ -207,7 +207,7 @@ class RunPanel implements Panel {
 
   #runView(run: Json<RunDetail>) {
     const { cause, id, isShrunk, result, state, stepCount, steps } = run
-    const payload = isShrunk ? "removed with its steps, because space was short" : run.payload
+    const payload = isShrunk ? "removed with its steps to free space" : run.payload
     const whenEmpty = isShrunk ? "removed" : "none yet"
     return [
       fields({ Id: id, Payload: payload, Result: result, Cause: cause }),
@@ -233,7 +233,7 @@ const stepsTable = (run: Json<RunDetail>) => {
   const xOf = (atMs: number) => Math.max(0, ((chartWidth - 1) * (atMs - startMs)) / spanMs)
   const rows = run.steps.flatMap((step) => {
     const bar = `M${xOf(Date.parse(step.startedAt))} 6H${xOf(endMsOf(step)) + 1}v8H${xOf(Date.parse(step.startedAt))}z`
-    return stepRows(step, chart("Its time within the run", { [`bar ${step.state}`]: bar }))
+    return stepRows(step, chart("Timing within the run", { [`bar ${step.state}`]: bar }))
   })
   return h(
     "div",

@@ -88,7 +88,7 @@ const listSection = (status: Status, filter: { text: string }, as: string | unde
   }
   return section(
     "services",
-    "Rates and times",
+    "Request rates and latency",
     latencyHint(status),
     as && h("p", {}, "Choose a service to call as ", h("b", {}, as), "."),
     (own.length > unfilteredMax || filter.text !== "") &&
@@ -109,8 +109,8 @@ const listSection = (status: Status, filter: { text: string }, as: string | unde
         : h("div", { class: "numbers" }, tableOf("Your services", matching)),
     builtIn.length > 0 &&
       folded(
-        `Distri's own services (${builtIn.length})`,
-        h("div", { class: "numbers" }, tableOf("Distri's own services", builtIn))
+        `Built-in services (${builtIn.length})`,
+        h("div", { class: "numbers" }, tableOf("Built-in services", builtIn))
       )
   )
 }
@@ -158,7 +158,7 @@ const serviceSection = (status: Status, service: ServiceRow, back: View) => {
       "div",
       { class: "tools" },
       ...badges(service),
-      link("Its failures", href(["failures"], { service: name })),
+      link("Show failures", href(["failures"], { service: name })),
       back
     ),
     h(

@@ -57,7 +57,7 @@ export const faultsSection = (
     "Faults",
     "only in distri dev",
     h("ol", {}, ...items),
-    resize && h("p", {}, resize, " ", muted("The data stays.")),
+    resize && h("p", {}, resize, " ", muted("Data is preserved.")),
     errorMessage(faultError)
   )
 }
@@ -68,7 +68,7 @@ export const eventsSection = ({ events, sinceMs }: Status) => {
   )
   return section(
     "events",
-    "What happened",
+    "Recent events",
     `since ${time(sinceMs)}`,
     items.length === 0
       ? muted("Nothing yet.")

@@ -14,7 +14,7 @@ export const upkeepSections = ({ error, value }: Reading<Upkeep>): ReadonlyArray
       section(
         "migrations",
         "Migrations",
-        "to migrate now, and to see what does not fit: distri migrate",
+        "to migrate now, and to list invalid documents: distri migrate",
         table(
           ["Collection", "Documents", "Outdated", "Unfit", "Starts"],
           migrations.map(migrationRow)
@@ -24,7 +24,7 @@ export const upkeepSections = ({ error, value }: Reading<Upkeep>): ReadonlyArray
       section(
         "cascades",
         "Cascades",
-        "deletes that go on in the background",
+        "cascading deletes running in the background",
         table(["Collection", "Deleted", "Still referring"], cascades.map(cascadeRow))
       ),
     error &&

@@ -6,7 +6,7 @@ import type { Reading } from "./reading.ts"
 import { href } from "./router.ts"
 import { cell, errorMessage, link, muted, scrollable, section, table } from "./widgets.ts"
 
-const title = "Who uses the most"
+const title = "Heaviest users"
 
 export const usageSection = ({ services }: Status, { error, value }: Reading<Usage>) => {
   const { parties = [], unknownNodes = [] } = value ?? {}
@@ -27,11 +27,11 @@ export const usageSection = ({ services }: Status, { error, value }: Reading<Usa
   return section(
     "usage",
     title,
-    "in the last minute; 100 % is all the time of one node",
+    "in the last minute; 100 % is one fully busy node",
     errorMessage(error?.message),
     rows.length > 0
       ? scrollable(title, table(["Who", "Mostly in", "Time", "Live queries"], rows))
-      : !error && unknownNodes.length === 0 && muted(value ? "Nobody has called." : "Reading…"),
+      : !error && unknownNodes.length === 0 && muted(value ? "No calls." : "Reading…"),
     unknownNodes.length > 0 &&
       h(
         "p",

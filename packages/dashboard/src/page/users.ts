@@ -40,7 +40,7 @@ const searchForm = (search: string) =>
     h(
       "label",
       {},
-      "Id, start of an address, or name",
+      "Id, email prefix, or name",
       h("input", {
         type: "search",
         name: "search",
@@ -73,7 +73,10 @@ const results = ({ value }: Loaded<Found>, search: string): View => {
         "Nobody has signed up yet",
         "Sign up in your application, and the account appears here."
       )
-    : empty("No account matches", "Give a whole id, the start of an address, or a part of a name.")
+    : empty(
+        "No account matches",
+        "Enter a full id, the start of an email address, or part of a name."
+      )
 }
 
 export const openUsers: OpenPage = (closed) => {

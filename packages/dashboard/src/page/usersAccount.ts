@@ -37,7 +37,7 @@ const facts = (user: UserDetails) =>
     fact("Name", user.name || "–"),
     fact("State", stateBadge(user)),
     user.role !== undefined && fact("Role", user.role),
-    fact("Logs in by", user.logins.join(", ") || "–"),
+    fact("Login methods", user.logins.join(", ") || "–"),
     fact("Signed up", dateTime(user.createdAt)),
     fact("Id", h("code", {}, user.id))
   )
@@ -45,7 +45,7 @@ const facts = (user: UserDetails) =>
 const actions = ({ email, isBanned }: UserDetails, act: Act) => {
   if (act === undefined)
     return h("p", {}, muted("To ban, log out or call as a user, the dashboard needs allowEdits."))
-  const ban = `Ban ${email}? That ends the sessions, and refuses logins and API keys.`
+  const ban = `Ban ${email}? This ends the user's sessions, and rejects logins and API keys.`
   return h(
     "div",
     { class: "tools" },

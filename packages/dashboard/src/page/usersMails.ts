@@ -9,8 +9,8 @@ import { empty, muted, preformatted, section } from "./widgets.ts"
 const webLink = (text: string) => {
   const url = URL.canParse(text) ? new URL(text) : undefined
   return url?.protocol === "http:" || url?.protocol === "https:"
-    ? h("p", {}, h("a", { href: url.href, target: "_blank", rel: "noreferrer" }, "Open its link"))
-    : text !== "" && h("p", {}, muted("Its link is no web address: "), h("code", {}, text))
+    ? h("p", {}, h("a", { href: url.href, target: "_blank", rel: "noreferrer" }, "Open link"))
+    : text !== "" && h("p", {}, muted("The link is not a web URL: "), h("code", {}, text))
 }
 
 const mailView = ({ at, id, subject, text, to, url }: SentMail, opened: Set<string>) => {
@@ -40,10 +40,13 @@ export const openMails = (closed: AbortSignal) => {
     if (kept === undefined || !areKept) return undefined
     return section(
       "mails",
-      "Mails",
-      "in development, they arrive here",
+      "Emails",
+      "captured here in development",
       kept.mails.length === 0
-        ? empty("No mail yet", "Sign up, or ask to reset a password, and its mail appears here.")
+        ? empty(
+            "No emails yet",
+            "Sign up, or request a password reset, and the email appears here."
+          )
         : h("div", {}, ...kept.mails.map((mail) => mailView(mail, opened)))
     )
   }

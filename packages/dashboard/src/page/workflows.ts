@@ -159,8 +159,8 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
       isNearlyFull(space)
     ),
     figure(
-      "Finished work stays",
-      keepFinishedMs === undefined ? "for ever" : duration(keepFinishedMs)
+      "Finished work is kept",
+      keepFinishedMs === undefined ? "indefinitely" : duration(keepFinishedMs)
     ),
     figure(
       "Backlog",
@@ -221,7 +221,7 @@ const heldSection = ({ held, heldCount }: Summary) => {
   return section(
     "held",
     "Held messages",
-    "they wait for you",
+    "these need your attention",
     part("held", ["Held message", "State", "Sent", "Payload and cause"], rows),
     held.length > collapsedMax &&
       h(

@@ -46,7 +46,7 @@ test("examples/hello answers its client", function* ({ url }) {
 test("every section of the database's guide runs", function* (server) {
   const output = yield* run(["examples/database/guide.ts", "--postgres", server.url])
   assert.include(output, 'Index city (address.city = "Oslo", age >= 60): 28 looked at, 28 found')
-  assert.include(output, "All was right.")
+  assert.include(output, "All checks passed.")
   assert.isAbove(yield* countOf(server, "guide_", "users"), 200)
 })
 

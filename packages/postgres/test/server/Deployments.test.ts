@@ -158,7 +158,7 @@ test("shows the standbys, and waits for the synchronous one without ending its c
   yield* shows(/\nb +- +yes +-\nTo see state and lag, grant pg_monitor/)
   yield* postgres.sql("grant pg_monitor to plain")
   yield* shows(
-    /PostgreSQL \d+\.\d+ at 127\S+\nSTANDBY.*\nb +streaming +yes +\d.*\n\nWrites go on, and each is on a standby too/
+    /PostgreSQL \d+\.\d+ at 127\S+\nSTANDBY.*\nb +streaming +yes +\d.*\n\nWrites are available, and each is on a standby too/
   )
   const [stats] = yield* json("nodes")
   assert.deepInclude(stats, { survives: 0 })
@@ -174,7 +174,7 @@ test("shows the standbys, and waits for the synchronous one without ending its c
       { concurrency: 2 }
     )
   )
-  yield* shows(/Writes wait for a synchronous standby/)
+  yield* shows(/Writes are waiting for a synchronous standby/)
   // Each node asks the server at its own time, and `nodes` shows the first that has seen the loss.
   yield* until(Effect.map(node.stats, ({ survives }) => survives === -1))
   const waiter = yield* open(url)

@@ -14,7 +14,7 @@ export const nodeEvents = (
   nodes: ReadonlyArray<TrackedNode>
 ): ReadonlyArray<CloudEvent> => {
   const changes = nodes.flatMap((node) =>
-    // Events get the time of the node's last reply, so "stopped answering" sorts before its consequences.
+    // Events get the time of the node's last reply, so "stopped responding" sorts before its consequences.
     Array.from(changesOf(previousByName.get(node.row.name), node), ([level, phrase]) => ({
       name: node.row.name,
       atMs: node.repliedAtMs,
@@ -40,22 +40,22 @@ function* changesOf(
   }
   // Reports silence once, at the second missed poll in a row. A single missed poll is tolerated.
   if (node.missed === 2)
-    yield oldStats.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped answering"]
+    yield oldStats.state === "draining" ? ["unknown", "stopped"] : ["warning", "stopped responding"]
   if (newStats === undefined) return
   if (oldStats.incarnation !== newStats.incarnation) yield ["ok", "restarted"]
   else if (isSilent(before))
-    yield ["ok", `answered again after ${duration(node.repliedAtMs - before.repliedAtMs)}`]
+    yield ["ok", `responded again after ${duration(node.repliedAtMs - before.repliedAtMs)}`]
   if (oldStats.state !== newStats.state) {
     if (newStats.state === "ready") yield ["ok", "became ready"]
-    if (newStats.state === "draining") yield ["unknown", "began to drain"]
+    if (newStats.state === "draining") yield ["unknown", "started draining"]
     if (newStats.state === "failed") yield ["critical", "failed"]
   }
   if (oldStats.digest !== damagedDigest && newStats.digest === damagedDigest)
-    yield ["warning", "found its replica damaged"]
+    yield ["warning", "detected damage to its replica"]
   // A repair can take less time than lies between two polls.
   if ((node.reply?.replica?.repairs ?? 0) > (before.lastReply?.replica?.repairs ?? Infinity))
     yield ["warning", "repaired its replica"]
   const isRefusing = Boolean(node.row.metrics.refused)
   const beganToRefuse = isRefusing && node.refusedAtMs - before.refusedAtMs > refusalGapMaxMs
-  if (beganToRefuse) yield ["warning", `refused requests: ${node.row.refusalReasons.join(", ")}`]
+  if (beganToRefuse) yield ["warning", `rejected requests: ${node.row.refusalReasons.join(", ")}`]
 }

@@ -59,8 +59,8 @@ export const limits: ReadonlyArray<{
   readonly max: number
   readonly symptom: string
 }> = [
-  { metric: "refused", max: 0, symptom: "it refuses requests" },
-  { metric: "behind", max: 500, symptom: "it is behind the log" },
+  { metric: "refused", max: 0, symptom: "it is rejecting requests" },
+  { metric: "behind", max: 500, symptom: "its replication lag is high" },
   { metric: "loopMs", max: 100, symptom: "its event loop is slow" },
   { metric: "heap", max: 0.85, symptom: "its heap is nearly full" }
 ]
@@ -142,7 +142,7 @@ const levelOf = (stats: Stats.Stats | undefined, overLimit: ReadonlyArray<Metric
 }
 
 const stateOf = ({ digest, leader, role, state }: Stats.Stats) => {
-  if (digest === Stats.damagedDigest) return "repairs its replica"
+  if (digest === Stats.damagedDigest) return "repairing its replica"
   if (state !== "ready") return state === "catchingUp" ? "catching up" : state
   return leader === undefined ? "has no leader" : role
 }

@@ -57,7 +57,7 @@ export const verdictOf = (facts: Facts): Verdict => {
   ]
   return verdict(
     isCloudHealthy ? "warning" : cloud.level,
-    isCloudHealthy ? `Writes go on. ${problems[0]!.summary}` : cloud.summary,
+    isCloudHealthy ? `Writes are available. ${problems[0]!.summary}` : cloud.summary,
     details.filter(Boolean).join(" ") + backupAge(facts)
   )
 }
@@ -84,7 +84,7 @@ function* indexProblems({ nodes }: Facts) {
   )
   const sentences = [...new Set(missing.map(describeMissing))]
   if (sentences.length === 0) return
-  const more = sentences.length > namedIndexesMax ? ["The logs of the nodes name more."] : []
+  const more = sentences.length > namedIndexesMax ? ["See the node logs for more."] : []
   yield {
     summary: "An index or an expiry is missing.",
     detail: [...sentences.slice(0, namedIndexesMax), ...more].join(" · ")
@@ -96,7 +96,9 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
   if (isNearlyFull(space))
     yield {
       summary:
-        space.bytes < space.bytesMax ? "Workflows run out of space." : "New workflows are refused.",
+        space.bytes < space.bytesMax
+          ? "Workflows are running out of space."
+          : "New workflows are rejected.",
       detail: `Workflows and queues use ${percent(space.bytes / space.bytesMax)} of their space: ${space.keepFinishedMs === undefined ? "set" : "shorten"} keepFinished, or raise bytesMax.`
     }
   const held = Object.entries({
@@ -105,7 +107,7 @@ function* workProblems({ heldCount, queues, space, workflows }: Json<WorkSummary
     message: heldCount
   }).flatMap(([noun, count]) => (count ? counted(count, noun) : []))
   if (held.length > 0)
-    yield { summary: "Some work is held.", detail: `${list(held)} cannot go on: see Work.` }
+    yield { summary: "Some work is held.", detail: `${list(held)} cannot continue: see Work.` }
 }
 
 const cloudVerdict = (facts: Facts): Verdict => {
@@ -147,7 +149,7 @@ const redundancyVerdict = (facts: Facts, leader: Stats, isLogExternal: boolean):
   if (SingleNode.isDeliberate(leader, nodes))
     return verdict(
       "ok",
-      "Writes go on. This is a single-node cloud.",
+      "Writes are available. This is a single-node cloud.",
       nodeProblem(facts) ?? "It has no failover."
     )
   // The number of further voter failures that the cloud tolerates.
@@ -156,14 +158,14 @@ const redundancyVerdict = (facts: Facts, leader: Stats, isLogExternal: boolean):
   if (survives > 0)
     return verdict(
       "ok",
-      `Writes go on. ${survives === 1 ? `One more ${noun}` : `${survives} more ${noun}s`} may be lost.`,
-      nodeProblem(facts) ?? `All ${nodes.length} nodes answer.`
+      `Writes are available. ${survives === 1 ? `One more ${noun}` : `${survives} more ${noun}s`} can fail safely.`,
+      nodeProblem(facts) ?? `All ${nodes.length} nodes are responding.`
     )
   const isAsPlanned =
     isDevelopment && nodes.length < 3 && voters.length < 2 && !nodes.some(isSilent)
   return verdict(
     isAsPlanned ? "ok" : "warning",
-    `Writes go on. No other ${noun} may be lost.`,
+    `Writes are available, but will stop if one more ${noun} fails.`,
     nodeProblem(facts) ??
       (voters.length < 3
         ? `A cloud needs three ${noun}s to survive the loss of one.`
@@ -183,24 +185,24 @@ const replicaVerdict = ({ nodes }: Facts): Verdict | undefined => {
       `${listNames(disputed)}: nothing is overwritten. ${advice}`
     )
   if (damaged.length === 0) return undefined
-  const detail = `The replica of ${listNames(damaged)} differs, and serves nothing. ${advice ?? "It is being replaced with a snapshot from the others."}`
+  const detail = `The replica of ${listNames(damaged)} has diverged, and serves no requests. ${advice ?? "It is being replaced with a snapshot from the others."}`
   return nodes.every((node) => isSilent(node) || damaged.includes(node))
-    ? verdict("critical", "Writes have stopped: no replica is sound.", detail)
-    : verdict("warning", "Writes go on. A replica is damaged.", detail)
+    ? verdict("critical", "Writes have stopped: no replica is intact.", detail)
+    : verdict("warning", "Writes are available. A replica is damaged.", detail)
 }
 
 const externalLeaderlessVerdict = ({ leaderlessForMs }: Facts): Verdict =>
   verdict(
     leaderlessForMs < electionMaxMs ? "warning" : "critical",
-    "The engine has no majority, or no node leads yet.",
-    `If this lasts, check the servers of the engine. ${servicesUnaffected}`
+    "The engine has no majority, or there is no leader yet.",
+    `If this persists, check the engine's servers. ${servicesUnaffected}`
   )
 
 const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Facts): Verdict => {
   if (voters.length === 0)
     return verdict(
       "warning",
-      "Writes wait: the cloud has not formed yet.",
+      "Writes are waiting: the cloud has not formed yet.",
       "A new cloud needs all its seeds. Start the remaining nodes."
     )
   const present = voters.length - absentVoters.length
@@ -220,12 +222,12 @@ const embeddedLeaderlessVerdict = ({ absentVoters, leaderlessForMs, voters }: Fa
   return leaderlessForMs < electionMaxMs
     ? verdict(
         "warning",
-        "Writes wait: the voters are electing a leader.",
+        "Writes are waiting: the voters are electing a leader.",
         `This takes a few seconds. ${servicesUnaffected}`
       )
     : verdict(
         "critical",
-        "Writes have stopped: the voters elect no leader.",
+        "Writes have stopped: the voters cannot elect a leader.",
         `${tally} the dashboard. Check the network between them, and their disks.`
       )
 }
@@ -250,7 +252,7 @@ const nodeProblem = ({ absentVoters, atMs, nodes }: Facts): string | undefined =
     if (reply!.stats.leader === undefined)
       return `${row.name} answers, but cannot reach the leader. Check its network.`
   }
-  if (absentVoters.length > 0) return `The dashboard has no report of ${list(absentVoters)}.`
+  if (absentVoters.length > 0) return `The dashboard has no report from ${list(absentVoters)}.`
   const overLimitNodes = nodes.filter(({ row }) => row.overLimit.length > 0)
   if (overLimitNodes.length === 0) return undefined
   if (overLimitNodes.length > 1) return `${listNames(overLimitNodes)} need attention.`
