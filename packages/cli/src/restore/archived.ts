@@ -176,7 +176,7 @@ export const describeRanges = ({ archive }: Opened) => {
     const [{ cloud, from, to }, older] = [range, all[at + 1]]
     const history = `${RestorePoints.historyOf(archive, range)} (${kindOf(archive, range)})`
     const row = { history, from, to, versions: `v${from.index} to v${to.index}` }
-    return older?.cloud === cloud && older.to.time < from.time
+    return older?.cloud === cloud && (older.to.time < from.time || older.to.index + 1 < from.index)
       ? [row, { history, from: older.to, to: from, versions: "none: a gap in the log" }]
       : [row]
   })

@@ -83,13 +83,15 @@ export const write = Effect.fnUntraced(function* (random: Random) {
   const [id, text] = [`n${random.below(8)}`, `${random.uint32()} `.repeat(random.integer(1, 80))]
   const until = DateTime.toDate(DateTime.addDuration(yield* DateTime.now, random.below(5000)))
   const options = { timeout: 2000 }
-  yield* random.pick<Effect.Effect<unknown, unknown>>([
-    call(Save, { id, text }, options),
-    collection(Notes).update(id, { set: { text } }, { ...options, upsert: true }),
-    collection(Notes).add({ _id: `${id}-brief`, text, until }, options),
-    collection(Notes).delete(id, options)
-  ])
-}, Effect.ignore)
+  yield* random
+    .pick<Effect.Effect<unknown, unknown>>([
+      call(Save, { id, text }, options),
+      collection(Notes).update(id, { set: { text } }, { ...options, upsert: true }),
+      collection(Notes).add({ _id: `${id}-brief`, text, until }, options),
+      collection(Notes).delete(id, options)
+    ])
+    .pipe(Effect.ignore)
+})
 
 /** Adds an entry that changes only the client's session, which the archive may skip (CB3). */
 export const housekeeping = Client.use(({ collection }) =>
