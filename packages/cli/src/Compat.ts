@@ -67,7 +67,7 @@ const orderOfDeploy = ({ newClients, services }: ReturnType<typeof compareServic
 const problemsOfCalls = ({ newClients, oldClients }: ReturnType<typeof compareServices>) => {
   if (oldClients.compatible) return []
   return newClients.compatible
-    ? ["calls of old clients can fail; deploy all clients first"]
+    ? ["calls from old clients can fail; deploy all clients first"]
     : [
         "calls can fail in either order; make new fields optional and keep old ones, or offer the changed service under a new name beside the old one"
       ]
@@ -78,5 +78,7 @@ const problemsOfWork = ({ oldWork }: ReturnType<typeof compareWork>) => {
   if (first === undefined) return []
   const { advice, kind, name, path } = first
   const place = `${kind} ${name} ${path}`.trim()
-  return [`work of the old release does not fit the new one, first at ${place}. ${advice}`]
+  return [
+    `work stored by the old release is incompatible with the new release, first at ${place}. ${advice}`
+  ]
 }

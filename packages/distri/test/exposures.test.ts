@@ -287,7 +287,7 @@ long(it.live)("[SIM59] an exposure fails the check until it is accepted by name"
     const { message } = yield* Effect.flip(check({ Read: { shows: ["notes.orgId"] } }))
     assert.match(message, /Read +shows +notes.text +to a stranger\n/)
     assert.match(message, /notes +read by its owner; written by its owner/)
-    assert.match(message, /calls succeeded, of \d+ of 16 services/)
+    assert.match(message, /calls succeeded, covering \d+ of 16 services/)
     const { exposures } = yield* check({ Read: { shows: ["notes"] } })
     assert.include(exposures[0], { target: "notes.text", isAccepted: true })
     assert.include((yield* Effect.flip(check({ Raed: {} }))).message, "names Raed")
@@ -328,7 +328,7 @@ long(it.live)(
       assert.deepInclude(yield* withRequest("none"), { exposed: [], unmade: undefined })
       assert.match(
         (yield* withRequest("body")).finding!.detail,
-        /POST .hook.:noteId answers with status 500/
+        /POST .hook.:noteId responded with status 500/
       )
       const { exposed } = yield* withRequest("signature")
       assert.strictEqual(exposed![0]!.subject, "POST /hook/:noteId deletes notes")

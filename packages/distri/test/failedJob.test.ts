@@ -31,7 +31,7 @@ it.effect("[SIM66] a check shows the cause of a failed job, and names the option
         replay: { seed: 1, nodes: 1, steps: [{ call: "Send" }, { wait: "jobs" }] }
       })
     )
-    assert.match(message, /^JobFailed: .*has answered 404\n +at askProvider .*option fetch/s)
+    assert.match(message, /^JobFailed: .*has answered 404\n +at askProvider .*fetch option/s)
     assert.notInclude(message, "node_modules")
   })
 )
@@ -40,7 +40,7 @@ const refused = Effect.fail(new UnrecoverableError("refused"))
 
 it.effect.each([
   ["passes a deliberate failure that is handled", refused, () => Effect.void, /^passed$/],
-  ["reports one that is not", refused, undefined, /^JobFailed: .*the option onFailed/s],
+  ["reports one that is not", refused, undefined, /^JobFailed: .*the onFailed option/s],
   ["reports a failed onFailed", refused, () => Effect.die("typo"), /^JobFailed: onFailed.*typo/s],
   ["reports a bug despite onFailed", Effect.die("bug"), () => Effect.void, /^JobFailed: .*bug/s]
 ] as const)("[SIM30] a check %s", ([, job, onFailed, wanted]) =>

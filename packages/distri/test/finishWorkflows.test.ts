@@ -64,5 +64,5 @@ it("[SIM30] a defect after a long sleep is reported with its step", () => {
 it("[SIM30] a run that waits for ever is reported with what it waits for", { tags: "long" }, () => {
   const { detail, rule } = verdictOf(["never"])!
   assert.equal(rule, "WorkflowStuck")
-  assert.match(detail, /is at the signal "approval"[^]*mayWait/)
+  assert.match(detail, /is stuck at the signal "approval"[^]*mayWait/)
 })

@@ -24,7 +24,10 @@ long(it.live)(
   "[SIM31] [SIM33] a changed result of an activity is reported, without the result",
   () =>
     Effect.map(deploy("previous", "activity"), ({ finding }) => {
-      assert.match(finding!.detail, /^after the deploy: the workflow Remind cannot be read.*charge/)
+      assert.match(
+        finding!.detail,
+        /^after the deploy: the workflow Remind cannot be decoded.*charge/
+      )
       assert.notInclude(finding!.detail, "secret")
     }),
   timeoutMs
@@ -32,7 +35,7 @@ long(it.live)(
 
 long(
   it.live.each([
-    ["required", /^after the deploy: documents of orders do not fit the schema at currency/m],
+    ["required", /^after the deploy: documents of orders do not match the schema at currency/m],
     ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
   ] as const)
 )(

@@ -148,7 +148,7 @@ describe("Sim.check", { timeout: 120_000 }, () => {
 
   const failures: Array<[string, Bug | undefined, Sim.CheckOptions]> = [
     [
-      "fits the User of no service",
+      "does not match the User schema of any service",
       undefined,
       { signUp: () => Effect.succeed({ id: "a" }), seeds: [2] }
     ],
@@ -162,20 +162,24 @@ describe("Sim.check", { timeout: 120_000 }, () => {
         }
       }
     ],
-    ["needs the option signUp", undefined, { signOut: login.signOut, seeds: [2] }],
+    ["requires the signUp option", undefined, { signOut: login.signOut, seeds: [2] }],
     [
       "SessionOutlived: Read",
       "no lookup",
       replaying(...begun, { signOut: "ada" }, { call: "Read", user, payload })
     ],
     [
-      "has failed for good",
+      "failed permanently",
       "late job",
       replaying(...begun, { call: "Discard", user, payload }, { wait: "jobs" })
     ],
-    ["is refused", "job without user", replaying(...begun, { signUp: "bob" }, { signUp: "eve" })],
     [
-      "Register uses essays without a user",
+      "is denied access",
+      "job without user",
+      replaying(...begun, { signUp: "bob" }, { signUp: "eve" })
+    ],
+    [
+      "Register cannot access essays: no rule covers the caller",
       "handler without user",
       replaying({ call: "Register", payload: "a" })
     ]

@@ -60,7 +60,7 @@ const flags = {
       Flag.withMetavar("SHARE"),
       Flag.filter(
         (share) => share >= 0 && share <= 1,
-        () => "a share from 0 to 1, such as 0.9"
+        () => "a fraction from 0 to 1, such as 0.9"
       )
     ),
     "The minimum fraction of services that must succeed. Default: as set in check.ts, else 0"
@@ -122,7 +122,7 @@ export const check = Command.make(
       },
       [command, explanation, ...(tables.length > 0 ? ["", ...tables] : [])].join("\n")
     )
-    return yield* failCommand(`seed ${failure.seed} breaks the rule ${rule}`)
+    return yield* failCommand(`seed ${failure.seed} failed the check ${rule}`)
   })
 ).pipe(
   describe(

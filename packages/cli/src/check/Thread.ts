@@ -98,11 +98,11 @@ const requester = (worker: Worker) => {
 
 const describeCrash = (error: NodeJS.ErrnoException | undefined) =>
   error?.code === "ERR_WORKER_OUT_OF_MEMORY"
-    ? "the heap is full. It holds all nodes; give it more with NODE_OPTIONS=--max-old-space-size=MIB"
-    : `nothing caught ${error?.stack ?? error}`
+    ? "the heap is full. All simulated nodes share one heap; raise its limit with NODE_OPTIONS=--max-old-space-size=MIB"
+    : `uncaught ${error?.stack ?? error}`
 
 const describeStuck = (timeoutMs: number, stack: string) =>
-  `the program still ran after ${formatDuration(timeoutMs)} of real time. If it is slow and not in a loop, raise --seed-timeout${framesOf(stack)}`
+  `the program was still running after ${formatDuration(timeoutMs)} of real time. If it is slow and not in a loop, raise --seed-timeout${framesOf(stack)}`
 
 /** The innermost frames, without those of Node.js, this command and the simulator. */
 const framesOf = (stack: string) =>

@@ -15,13 +15,13 @@ export interface Project {
 
 /** `path` is a folder or a module. Throws an error whose message has the cure. */
 export const load = async (path: string): Promise<Project> => {
-  if (!existsSync(path)) throw new Error(`${path} does not exist; name a project's folder`)
+  if (!existsSync(path)) throw new Error(`${path} does not exist; specify a project folder`)
   const isFolder = statSync(path).isDirectory()
   const folder = isFolder ? path : dirname(path)
   const first = isFolder ? (find(folder, "check") ?? find(folder, "app")) : path
   if (first === undefined)
     throw new Error(
-      `${resolve(folder)} has no app.ts and no check.ts, nor has its src; name the module that exports "app"`
+      `${resolve(folder)} has no app.ts and no check.ts, and neither does its src folder; specify the module that exports "app"`
     )
   const exports = await importFile(first)
   const options = optionsOf(first, exports)
@@ -38,7 +38,7 @@ export const requireOwnCopy = (file: string) => {
   )
   if (theirs !== ours)
     throw new Error(
-      `${file} uses another installation of Distri than this command; run "npx distri check" in its project`
+      `${file} uses a different Distri installation than this command; run "npx distri check" in its project`
     )
 }
 

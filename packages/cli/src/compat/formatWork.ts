@@ -11,16 +11,20 @@ export const formatWork = (
     const names = definitions.filter((one) => one.kind === kind).map(({ name }) => name)
     return names.length === 0 ? [] : [`${heading}: ${Array.dedupe(names).join(", ")}`]
   }),
-  ...formatComparison("Old work, new nodes", oldWork, { ...labels, waits: "waits for good" }),
-  ...formatComparison("New work, old nodes (in the deploy, or after a rollback)", newWork, labels),
-  "Not compared: what is not exported, such as the steps inside a workflow's body, and their order."
+  ...formatComparison("Old work, new nodes", oldWork, { ...labels, waits: "waits forever" }),
+  ...formatComparison(
+    "New work, old nodes (during the deploy, or after a rollback)",
+    newWork,
+    labels
+  ),
+  "Not compared: anything that is not exported, such as the steps inside a workflow's body, and their order."
 ]
 
 const headings: Record<Kind, string> = {
   workflow: "Workflows",
   activity: "Activities",
   deferred: "Deferreds",
-  message: "Messages of entities",
+  message: "Entity messages",
   queue: "Queues"
 }
 
@@ -34,7 +38,7 @@ const labels: Record<Difference["outcome"], string> = {
 
 /** Prints each advice once, below the differences that it is for. */
 const formatComparison = (title: string, { differences }: Comparison, labelOf: typeof labels) => [
-  `${title}:${differences.length === 0 ? " all fits" : ""}`,
+  `${title}:${differences.length === 0 ? " compatible" : ""}`,
   ...Object.entries(Array.groupBy(differences, ({ advice }) => advice)).flatMap(
     ([advice, group]) => [
       ...group.map(

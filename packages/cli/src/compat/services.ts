@@ -115,7 +115,7 @@ const formatComparison = (
   title: string,
   { compatible, differences }: ReturnType<typeof compareCalls>
 ) => [
-  `${title}:${compatible ? " all calls fit" : ""}`,
+  `${title}:${compatible ? " all calls are compatible" : ""}`,
   ...differences.map(
     ({ caller, name, node, path, severity }) =>
       `  ${paddedSeverityLabels[severity]}  ${`${name} ${path}`.trim()}: the client has ${caller}, the node has ${node}`

@@ -66,39 +66,48 @@ const comparisonOf = (differences: ReadonlyArray<Difference>): Comparison => ({
 
 /** For each way in which releases differ, its outcome and what to do about it. */
 const verdicts = {
-  removed: ["waits", "Keep it, with its handler, until none of its work is left."],
+  removed: [
+    "waits",
+    "Keep the definition and its handler until all of its stored work has finished."
+  ],
   removedCall: ["fails", "Keep it for one release after its last caller is gone."],
   removedStep: [
     "check",
-    "Results are stored by name. If it was renamed, a run that is past it does it again, or waits for it again."
+    "Results are stored by name. If it was renamed, a run that already completed the step repeats it, or waits for it again."
   ],
-  added: ["waits", "It goes on once new nodes run it."],
-  addedCall: ["fails", "Retry these calls, or make them only once all nodes are new."],
-  addedStep: ["check", "A run that is past its place does it when it wakes."],
+  added: ["waits", "The work resumes when an upgraded node runs it."],
+  addedCall: ["fails", "Retry these calls, or make them only after all nodes are upgraded."],
+  addedStep: [
+    "check",
+    "A run that has already passed this point executes the step when it resumes."
+  ],
   unreadableOld: [
     "waits",
-    "Accept the stored form too: make a new field optional, and a changed type a union with the old one."
+    "Accept the stored format too: make new fields optional, and use a union of the old and new types."
   ],
-  unreadableNew: ["waits", "It goes on once new nodes run it."],
-  oldCall: ["fails", "Keep the old form, or add the changed message under a new name."],
-  newCall: ["fails", "Retry these calls, or make them only once all nodes are new."],
+  unreadableNew: ["waits", "The work resumes when an upgraded node runs it."],
+  oldCall: ["fails", "Keep the old format, or add the changed message under a new name."],
+  newCall: ["fails", "Retry these calls, or make them only after all nodes are upgraded."],
   droppedOld: ["dropped", "If the field was renamed, keep its stored name with Schema.encodeKeys."],
   droppedNew: [
     "dropped",
-    "If old nodes must not go on without the field, set it only once all nodes are new."
+    "If old nodes must not ignore the field, set it only after all nodes are upgraded."
   ],
   stream: ["unsafe", "Add the changed message under a new name."],
   unpersisted: [
     "unsafe",
-    "Stored messages would no longer outlive a node that stops. Keep ClusterSchema.Persisted, and add the call under a new name."
+    "Stored messages would no longer survive a node shutdown or crash. Keep ClusterSchema.Persisted, and add the call under a new name."
   ],
-  persisted: ["check", "The message is safe from a node that stops only once all nodes are new."],
+  persisted: ["check", "The message is durable only after all nodes are upgraded."],
   shardGroup: [
     "unsafe",
     "Stored work stays in its group, so one id would run in two places. Keep the group, or use a new name."
   ],
   shardGroupCode: ["check", "Each id must keep its group, or it runs in two places."],
-  idempotencyKey: ["check", "Each payload must keep its key, or a repeated start runs twice."]
+  idempotencyKey: [
+    "check",
+    "Each payload must keep its key, or a retried start creates a second run."
+  ]
 } as const
 
 const difference = (

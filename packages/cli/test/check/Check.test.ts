@@ -48,14 +48,14 @@ it("[SIM54] begins with its coverage, and fails below the share of check.ts or t
     "check.ts": "export const options = { seeds: [2], coverageMin: 0.9 }"
   })
   const { status, stderr, stdout } = distri(folder, "check")
-  assert.match(stdout, /^0 of 0 calls succeeded, of 0 of 1 services/)
+  assert.match(stdout, /^0 of 0 calls succeeded, covering 0 of 1 services/)
   assert.include(stderr, "coverageMin is 0.9")
   assert.deepEqual([status, distri(folder, "check --coverage-min 0").status], [1, 0])
 }, 240_000)
 
 it.each([
   ["process.exit(0)", "1m", /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/],
-  ["for (;;);", "5s", /Stuck: the program still ran after 5s.*\n.*adding.*app.ts/]
+  ["for (;;);", "5s", /Stuck: the program was still running after 5s.*\n.*adding.*app.ts/]
 ])(
   "[SIM28] a handler that runs %s fails its seed",
   (handler, timeout, says) => {

@@ -25,7 +25,7 @@ it.each<[path: string, files: Record<string, string>, loaded: string, hasOptions
 })
 
 it.each<[files: Record<string, string>, says: RegExp]>([
-  [{}, /has no app.ts and no check.ts.*name the module/],
+  [{}, /has no app.ts and no check.ts.*specify the module/],
   [{ "app.ts": "\nthrow new Error('no key')" }, /cannot be imported: Error: no key\nat .*app.ts:2/],
   [{ "app.ts": "export const App = () => {}" }, /exports App, but no "app"; write: export const/],
   [{ "app.ts": "export const app = {}" }, /"app" of .*app.ts is not an App/],
@@ -38,5 +38,5 @@ it.each<[files: Record<string, string>, says: RegExp]>([
 it("[SIM29] refuses a project that has another copy of Effect than the command", () => {
   requireOwnCopy(join(projectWith({}), "app.ts"))
   const other = folderWith({ "node_modules/effect/index.js": "" })
-  assert.throws(() => requireOwnCopy(join(other, "app.ts")), /another installation/)
+  assert.throws(() => requireOwnCopy(join(other, "app.ts")), /different Distri installation/)
 })

@@ -51,7 +51,7 @@ it("[CM15] distri compat prints what the docs show for stored work, and fails if
     readFileSync(`${cwd}/../../../../docs/guides/changing-workflows.md`, "utf8"),
     `work.ts\n${stdout}\`\`\``
   )
-  assert.include(stderr, "activity Charge result. Accept the stored form too")
+  assert.include(stderr, "activity Charge result. Accept the stored format too")
   assert.strictEqual(status, 1)
 })
 
@@ -79,6 +79,6 @@ const release = (job: string) =>
 
 it("[AP1] distri compat finds the services and queues in the modules of an App", () => {
   const { status, stderr } = compat(`${release("String")}/app.ts`, `${release("Int")}/app.ts`)
-  assert.include(stderr, "does not fit the new one, first at queue mails")
+  assert.include(stderr, "is incompatible with the new release, first at queue mails")
   assert.strictEqual(status, 1)
 })

@@ -57,7 +57,7 @@ export const make = Effect.map(Effect.context<never>(), (context) => {
     const view = table && SubscriptionRef.getUnsafe(table.nodes).get(event.from as NodeId)
     const mayBeDrain = event.reason === "handed over" || event.cause === "unknown"
     return mayBeDrain && view?.info.state === "draining"
-      ? { ...event, cause: "handedOver", reason: "handed over, because it shuts down" }
+      ? { ...event, cause: "handedOver", reason: "handed over, because it is shutting down" }
       : event
   }
 
@@ -65,7 +65,7 @@ export const make = Effect.map(Effect.context<never>(), (context) => {
     const event = given._tag === "Elected" ? withDrain(given) : given
     const log = event.cause === "handedOver" ? Effect.logInfo : Effect.logWarning
     if (event._tag === "SteppedDown")
-      return void fork(log(`this node leads the log no longer: it ${event.reason}`))
+      return void fork(log(`this node stepped down as leader: it ${event.reason}`))
     const { cause, from, leaderlessMs, reason, term, to } = event
     counts.set(cause, (counts.get(cause) ?? 0) + 1)
     recent.push({ ...event, atMs: monotonicMsOf(clock) })

@@ -78,10 +78,10 @@ test("[OB16] names the handler that has blocked the thread, once a minute, and n
     stalls.map(({ cause, ms, party, service }) => [cause, service, party, Math.round(ms)]),
     [eve, eve, ["paused", undefined, undefined, 2000]]
   )
-  const logged = lines.filter((line) => line.includes("the thread"))
+  const logged = lines.filter((line) => /the thread|the event loop stalled/.test(line))
   assert.lengthOf(logged, 2)
   assert.match(logged[0]!, /^Spin blocked the thread for 3\.0 s, for user eve\. /)
-  assert.match(logged[1]!, /^the thread stood still for at least 2\.0 s: the process was stopped/)
+  assert.match(logged[1]!, /^the event loop stalled for at least 2\.0 s: the process was stopped/)
   assert.match(yield* Prometheus.text, /distri_node_stalled_seconds_total\{.*"handler".*\} 6/)
 })
 

@@ -7,7 +7,9 @@ import { makeMachines, test } from "./observed.ts"
 
 const about = ({ lines }: { readonly lines: ReadonlyArray<string> }) =>
   lines
-    .filter((line) => /leads the log (in term|no longer)|transfers leadership/.test(line))
+    .filter((line) =>
+      /leads the log in term|stepped down as leader|transfers leadership/.test(line)
+    )
     .join("\n")
 
 const write = Effect.fnUntraced(function* (port: number) {
@@ -23,11 +25,11 @@ test("[OB13] all voters say that a leader has handed over at a drain, and nothin
   const { followers, leader } = yield* (yield* makeMachines).startThree
   for (const one of [leader, ...followers]) assert.strictEqual(about(one), "")
   yield* leader.stop
-  assert.include(about(leader), "no longer: it handed over, because it shuts down")
+  assert.include(about(leader), "as leader: it handed over, because it is shutting down")
   for (const one of followers)
     assert.match(
       about(one),
-      /^\S+ leads the log in term \d.*: \S+ handed over, because it shuts down$/
+      /^\S+ leads the log in term \d.*: \S+ handed over, because it is shutting down$/
     )
 })
 
@@ -36,8 +38,8 @@ test("[OB13] a leader whose thread stands still says so, and the others how long
   // A stopped thread would read no message either. This one learns of the election, and must not forget its stop.
   yield* leader.standStill(3000)
   yield* Effect.sleep("1 second")
-  assert.match(about(leader), /no longer: it sent no heartbeat, because its thread stood still for/)
-  for (const one of followers) assert.match(about(one), /was not heard for 1\d\d\d ms$/)
+  assert.match(about(leader), /as leader: it sent no heartbeat, because its event loop stalled for/)
+  for (const one of followers) assert.match(about(one), /was unresponsive for 1\d\d\d ms$/)
 })
 
 test("[OB13] a leader that is cut off names the voters that it has lost, and they its connection", function* () {

@@ -41,7 +41,10 @@ test(
 
     yield* deploy(cloud, 2)
     yield* Effect.sleep("50 seconds")
-    assert.match(cloud.takeLog(), /2 documents of "prices" .* are migrated at 20\S+\. After that/)
+    assert.match(
+      cloud.takeLog(),
+      /2 documents of "prices" .* will be migrated at 20\S+\. After that/
+    )
     assert.equal(yield* outdated(cloud), 2)
     yield* Effect.sleep("30 seconds")
     assert.equal(yield* outdated(cloud), 0)

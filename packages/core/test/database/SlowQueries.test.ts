@@ -77,7 +77,7 @@ simulated("[DB45][DB47] logs a shape once, counts it, and forgets it when its in
     for (const a of ["7", "secret", "8"]) yield* find(a)
     const index = { name: "by_a_n", keys: ["a", "n"] }
     assert.deepStrictEqual(warnings, [
-      `slow query on "items": find { a: ? } sort { n: -1 } examined 1200 documents for 1 result. Add to the indexes of the collection: { name: "by_a_n", keys: ["a", "n"] }`
+      `slow query on "items": find { a: ? } sort { n: -1 } examined 1200 documents for 1 result. Add this index to the collection: { name: "by_a_n", keys: ["a", "n"] }`
     ])
     assert.match(yield* Prometheus.text, /^distri_database_slow_queries_total.* 3$/m)
 

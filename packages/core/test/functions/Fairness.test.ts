@@ -245,9 +245,9 @@ for (const query of [Look, Board as never as typeof Look])
 test("[FA5] the log names a heavy user and the service once, and no other user", function* (cloud) {
   yield* cloud.flood(Report, report, "eve\n")
   yield* cloud.worstDelay(Look, 30)
-  const lines = cloud.logs.filter((line) => line.includes("more than a share"))
+  const lines = cloud.logs.filter((line) => line.includes("exceeds a fair share"))
   assert.lengthOf(lines, 1)
-  assert.match(lines[0]!, /^user eve\\n takes .* most of it in Report\. .* Make Report cheaper/)
+  assert.match(lines[0]!, /^user eve\\n exceeds .* most of it in Report\. .* Make Report cheaper/)
   assert.notInclude(lines[0]!, "guest")
 })
 

@@ -46,7 +46,7 @@ test("[AC7] code without the user is refused, unless it acts for the system", fu
     [Run, asSystem(Staff.as({ id: "ada" })(ids))]
   ] as const) {
     assert.equal(yield* call(service, step), failed)
-    assert.match(takeLog(), /uses tickets without a user.*asSystem/)
+    assert.match(takeLog(), /cannot access tickets: no rule covers the caller.*asSystem/)
   }
   assert.equal(yield* tagOf(client.call(Public, payloadOf(ids)) as Effect.Effect<unknown>), refused)
   const nested = Guarded.run(payloadOf(ids))
@@ -229,7 +229,7 @@ test("[AC8] no client passes by the rules, unless it acts for the system", funct
     assert.equal(yield* call(Plain, step), failed, `${use}`)
     assert.include(takeLog(), "Plain uses tickets through a client")
     assert.equal(yield* call(PlainOpen, step), failed, `${use}`)
-    assert.include(takeLog(), "PlainOpen uses tickets through a client")
+    assert.include(takeLog(), "PlainOpen cannot access tickets through a client")
     assert.equal(yield* call(Plain, asSystem(step)), "done")
   }
   const count = Client.use((own) => own.documents.count("tickets"))

@@ -18,8 +18,8 @@ const { values } = parseArgs({
 })
 const documents = Number(values.documents ?? 100_000)
 const expected = Object.entries({
-  required: "documents of orders do not fit the schema at currency",
-  activity: "the workflow Remind cannot be read",
+  required: "documents of orders do not match the schema at currency",
+  activity: "the workflow Remind cannot be decoded",
   unique: "the collection orders cannot be created as it is declared",
   good: "passed"
 }).filter(([release]) => release === (values.only ?? release))

@@ -142,15 +142,13 @@ const findInOptions = issueFinder<CheckOptions>(
     signUp: callback,
     signOut: callback,
     coverageMin: (value) =>
-      (typeof value === "number" && value >= 0 && value <= 1) || "a share from 0 to 1, such as 0.9",
+      (typeof value === "number" && value >= 0 && value <= 1) ||
+      "a fraction from 0 to 1, such as 0.9",
     except: listOf(
       (each) => Rpc.isRpc(each) || isRoute(each),
       "a list of services, not of their names"
     ),
-    mayWait: listOf(
-      (name) => typeof name === "string",
-      "a list of the names of workflows and services"
-    ),
+    mayWait: listOf((name) => typeof name === "string", "a list of workflow and service names"),
     fetch: callback,
     from: (value) => typeof value === "string" || "the path of a backup",
     previous: (value) => isApp(value) || "an App, or a function that makes a node",
@@ -158,7 +156,7 @@ const findInOptions = issueFinder<CheckOptions>(
     replay: (value) => {
       const { nodes, seed, steps } = Object(value)
       const isScript = isSeed(seed) && [1, 3].includes(nodes) && Array.isArray(steps)
-      return isScript || "{ seed, nodes, steps }, as a failure has printed it"
+      return isScript || "{ seed, nodes, steps }, as printed by a failed check"
     }
   },
   { strict: true, synonyms: { invariant: "invariants", skip: "except", seed: "seeds" } }

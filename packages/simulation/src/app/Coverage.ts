@@ -73,16 +73,16 @@ export const describe = (coverage: Coverage): string => {
   const never = neverSucceeded(coverage)
   const calls = total(all.flatMap(callsOf).map(([, count]) => count))
   const successes = total(all.map((endings) => endings[succeeded] ?? 0))
-  const headline = `${successes} of ${calls} calls succeeded, of ${all.length - never.length} of ${all.length} services`
+  const headline = `${successes} of ${calls} calls succeeded, covering ${all.length - never.length} of ${all.length} services`
   if (never.length === 0) return headline
   return [
-    `${headline}. These never did, and so are hardly tested:`,
+    `${headline}. These services never succeeded, so they are mostly untested:`,
     ...never.flatMap((service) => [
       `  ${service}: ${describeEndings(coverage[service]!)}`,
       ...adviceFor(service, coverage).map((line) => `    ${line}`)
     ]),
-    `If they refuse made-up values, give those fields examples: Schema.String.annotate({ examples: ["Europe/Berlin"] }).`,
-    "If they lack a login, documents or a role, add those with the options signUp, setup and users."
+    `If they reject generated values, annotate the fields with examples: Schema.String.annotate({ examples: ["Europe/Berlin"] }).`,
+    "If they require a signed-in user, seed data or a role, use the signUp, setup and users options."
   ].join("\n")
 }
 
@@ -113,9 +113,9 @@ const adviceFor = (service: string, coverage: Coverage): ReadonlyArray<string> =
         other.toLowerCase().includes(stem) &&
         !lacksOf(coverage[other]!).includes(field)
     )
-    return `no document was there for ${field}${maker ? `; it seems to wait for ${maker}` : ""}`
+    return `no document existed for ${field}${maker ? `; it probably depends on ${maker}` : ""}`
   })
-  return [...(message === undefined ? [] : [`most often ${message}`]), ...lacks]
+  return [...(message === undefined ? [] : [`most common error: ${message}`]), ...lacks]
 }
 
 /** Why the check fails, if too few services have succeeded. Those that it cannot call do not count. */
@@ -123,7 +123,7 @@ export const findShortfall = (coverage: Coverage, min = 0): string | undefined =
   const called = Object.values(coverage).filter((endings) => !Object.values(endings).includes(0))
   const reached = called.filter((endings) => endings[succeeded]).length
   if (reached / Math.max(1, called.length) >= min) return undefined
-  return `only ${reached} of the ${called.length} services that the check can call have succeeded, and coverageMin is ${min}. Run more seeds, give them what they lack, or list them in the option except`
+  return `only ${reached} of the ${called.length} services that the check can call have succeeded, and coverageMin is ${min}. Run more seeds, provide the users or data that the other services require, or list those services in the except option`
 }
 
 /** An ending that never happened is the reason why a service is not called. */
@@ -131,7 +131,7 @@ const describeEndings = (endings: Coverage[string]) =>
   callsOf(endings)
     .toSorted(([, a], [, b]) => b - a)
     .map(([ending, count]) => (count === 0 ? ending : `${count} × ${ending}`))
-    .join(", ") || "no payload or user that fits could be drawn"
+    .join(", ") || "no valid payload or user could be generated"
 
 const total = (counts: ReadonlyArray<number>) =>
   counts.reduce((sum, count) => sum + count, 0).toLocaleString("en-US")

@@ -75,7 +75,7 @@ export class Oracle {
       if (stored === undefined || definition === undefined) continue
       const misfit = yield* findMisfit(definition, stored)
       if (misfit === undefined) continue
-      const detail = `a document of ${collection} does not fit its schema: ${misfit.issue}\n${show(stored.document)}`
+      const detail = `a document of ${collection} does not match its schema: ${misfit.issue}\n${show(stored.document)}`
       return yield* new Violation({ rule: "DocumentMisfit", subject: collection, detail })
     }
     return changes
@@ -105,7 +105,7 @@ export class Oracle {
         Service.optionsOf(service).isUserOptional ||
         (partsOf(service).output && Equal.equals(answer.result, []))
       if (isOpen || !memory.signedOut.has(Object(call.user).$user)) return answer
-      const detail = `${call.call} succeeds for a user who has signed out. Look the session up for all services, with toLayer of the User`
+      const detail = `${call.call} succeeds for a user who has signed out. Validate the session for all services, in the User's toLayer`
       return yield* new Violation({ rule: "SessionOutlived", subject: call.call, detail })
     }
   )
@@ -129,7 +129,7 @@ export class Oracle {
       // A write in between may explain a difference.
       if (!live || !fresh || Equal.equals(live, fresh) || version() !== before) return
       const subject = request.service._tag
-      const detail = `the live result of ${subject} is ${show(live)}, but a call gives ${show(fresh)}. A query must depend only on its payload, its user and db`
+      const detail = `the live result of ${subject} is ${show(live)}, but a fresh call returns ${show(fresh)}. A query must depend only on its payload, its user and db`
       return yield* new Violation({ rule: "LiveDiffers", subject, detail })
     })
     return Effect.forEach(this.subscriptions, compare, { concurrency: "unbounded", discard: true })
@@ -183,7 +183,7 @@ export class Oracle {
       Effect.flatMap((exit) => {
         if (Exit.isSuccess(exit) && mayListViolations(exit.value))
           this.notes.add(
-            `"${name}" returned a list, which passes. If it holds violations, return list.length === 0; otherwise return nothing`
+            `"${name}" returned a list, which passes. If it contains violations, return list.length === 0; otherwise return nothing`
           )
         const how = Exit.isSuccess(exit)
           ? judgeResult(exit.value)

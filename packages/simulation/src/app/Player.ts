@@ -231,6 +231,6 @@ export const awaitNodes = ({ nodes }: World): Effect.Effect<void, Violation> =>
       ({ isTerminating, services }) => isTerminating || services === undefined
     )
     if (late === undefined) return Effect.void
-    const detail = `${late.name} does not start within ${startSeconds} s, although no fault touches it`
+    const detail = `${late.name} does not start within ${startSeconds} s, although no injected fault affects it`
     return Effect.fail(new Violation({ rule: "Stalled", subject: "", detail }))
   }).pipe(Effect.retry({ schedule: Schedule.spaced(50), times: startSeconds * 20 }))

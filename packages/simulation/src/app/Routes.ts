@@ -93,7 +93,7 @@ export const open = Effect.fnUntraced(function* (
     yield* watch.during(asCall, calling, () => outcome.reply)
     if (outcome.status !== 500 || isOfTheCloud(Object(Cause.squash(lastCause))._tag)) return outcome
     const cause = lastCause.reasons.length > 0 ? describeCause(lastCause) : show(outcome.reply)
-    const detail = `the route ${route} answers with status 500: ${cause}\nAnybody can send such a request, so answer it with a status such as 400.`
+    const detail = `the route ${route} responded with status 500: ${cause}\nAnyone can send this request, so reject it with a status such as 400.`
     return yield* new Violation({ rule: "Defect", subject: route, detail })
   })
 

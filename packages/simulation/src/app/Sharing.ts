@@ -23,7 +23,7 @@ import { withSecondRuns } from "./keptReads.ts"
 import { findChanged, ReplicaWatch } from "./ReplicaWatch.ts"
 import { show, Violation } from "./Violation.ts"
 
-const blame = "A program may change its values in place, so please report this as a bug of Distri"
+const blame = "A program may change its values in place, so please report this as a bug in Distri"
 
 export class Sharing {
   /** Since the last check, each with its description. */

@@ -25,7 +25,7 @@ export class UnrunWrites {
 
   get notes(): ReadonlyArray<string> {
     return [...this.hasRun].flatMap(([site, hasRun]) =>
-      hasRun ? [] : `${site} was called, but never ran. Does it lack a yield*?`
+      hasRun ? [] : `${site} was called, but never ran. Is a yield* missing?`
     )
   }
 }

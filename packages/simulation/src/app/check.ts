@@ -61,7 +61,7 @@ export const check = Effect.fnUntraced(function* (
     exposed ??= result.exposed?.[0]
     // Otherwise a test that a change of the program has outdated would pass for ever.
     if (replay && result.unmade) {
-      const problem = `the step "${result.unmade.call}" of the option replay cannot be made: it does not fit its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
+      const problem = `the step "${result.unmade.call}" of the replay option cannot run: it does not match its schemas, or refers to a result or document that this run lacks. Update the test, or delete it`
       return yield* new InvalidRun({ problem })
     }
     if (finding === undefined) {
@@ -127,8 +127,8 @@ export const explain = Effect.fnUntraced(function* (
     })
   )
   if (smallest === undefined)
-    return `${describe(finding)}\n\nThe same calls do not fail again. The program keeps something between runs, such as a variable of a module; keep it in a layer.`
-  return `${describe(smallest)}\n\nThis test repeats it:\n\n${formatTest(smallest, options)}`
+    return `${describe(finding)}\n\nReplaying the same calls does not reproduce the failure. The program keeps state between runs, such as a module-level variable; move that state into a layer.`
+  return `${describe(smallest)}\n\nThis test reproduces the failure:\n\n${formatTest(smallest, options)}`
 })
 
 const describe = ({ detail, rule }: Finding) => `${rule}: ${detail}`

@@ -69,11 +69,11 @@ const makeJobJudge = () => {
     const cure = /fetch|HttpClient|\bJSON\b|\bstatus\b|\b[45]\d\d$/m.test(
       text.replaceAll(/^\s+at .*/gm, "")
     )
-      ? "It seems to need an answer from outside, which in a check comes only from the option fetch. Let that answer as the real server does."
+      ? "The job seems to call an external server. Mock that server's responses with the check's fetch option."
       : text.includes("UnrecoverableError")
-        ? "If this failure is intended, handle it with the option onFailed of consume."
-        : "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
-    const detail = `a job of the queue ${queue}, id ${id}, has failed for good: ${text}\n${cure}`
+        ? "If this failure is intended, handle it with the onFailed option of consume."
+        : "Fix the job's handler, or raise maxAttempts: a crash also counts as an attempt."
+    const detail = `a job of the queue ${queue}, id ${id}, failed permanently: ${text}\n${cure}`
     return new Violation({ rule: "JobFailed", subject: "", detail })
   }
 }
@@ -91,6 +91,6 @@ export const judgeError = (
   }
   if (tag !== "DeadlineExceeded" || Service.optionsOf(service).waits || mayWait.includes(subject))
     return undefined
-  const detail = `${subject} gives no answer within ${timeoutSeconds} s, although nothing has failed. If it may wait that long, add "${subject}" to the option mayWait`
+  const detail = `${subject} did not respond within ${timeoutSeconds} s, although no fault was active. If it may wait that long, add "${subject}" to the mayWait option`
   return new Violation({ rule: "Stalled", subject, detail })
 }

@@ -40,7 +40,7 @@ export const withSecondRuns = (inner: Witness, report: (found: Violation) => voi
     if (Exit.hasDies(exit) || Exit.hasDies(yield* run(again, second))) return yield* exit
     const kept = [...first].find((read) => !second.has(read))
     if (kept !== undefined) {
-      const detail = `${name} calls ${kept}, but not when it runs again at the same version. If it keeps the result in a variable, that goes stale: read it in every run`
+      const detail = `${name} calls ${kept}, but not when it runs again at the same version. A result that is cached in a variable becomes stale: read it in every run`
       report(new Violation({ rule: "ReadKept", subject: name, detail }))
     }
     return yield* exit

@@ -19,10 +19,10 @@ const isNote = ({ rule }: Finding) => rule === "Note"
 const isOfRollback = ({ phase }: Finding) => phase.endsWith("rollback")
 
 const withoutInvariants =
-  "A rehearsal checks no invariants; a check without from and previous does."
+  "A rehearsal checks no invariants; to check them, run without the from and previous options."
 
 const rollbackAdvice =
-  "The deploy works, but cannot be rolled back. Deploy it in two steps, of which the first only learns to read what the second writes. To accept the risk, set the option rollback: false."
+  "The deploy works, but cannot be rolled back. Deploy it in two steps: first a release that can read the new format, then the release that writes it. To accept the risk, set the option rollback: false."
 
 /** Returns all findings as one, under the rule of the first. Fails if the backup is missing or damaged. */
 export const rehearse = Effect.fnUntraced(function* (

@@ -14,7 +14,7 @@ export const read = Effect.fnUntraced(function* (path: string) {
     try: () => readFile(path),
     catch: (error) =>
       new Backup.BackupError({
-        issue: `${path} cannot be read (${(error as Error).message}); name a file from "distri backup"`
+        issue: `${path} cannot be read (${(error as Error).message}); specify a file created by "distri backup"`
       })
   })
   const { time } = yield* Backup.verify(Stream.succeed(bytes), path)

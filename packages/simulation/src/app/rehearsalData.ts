@@ -58,7 +58,7 @@ export const outdatedReads = (database: Database["Service"] | undefined): Array<
     subject: read.handler,
     what: `reads ${read.collection} by ${read.fields.join(", ")}, which only an upgrade or a default supplies`,
     cause: `it has examined ${read.examined} documents`,
-    cure: `Until the migration, no index on that helps, and a mutation fails beyond ${matchesMax} documents. Narrow it by another field, or deploy it after the migration.`
+    cure: `Until the migration, no index on those fields can be used, and a mutation fails beyond ${matchesMax} documents. Filter the query by another field too, or deploy it after the migration.`
   }))
 
 /** The documents that fit neither the schema nor one of its upgrades. */
@@ -90,4 +90,4 @@ export const misfits = Effect.fnUntraced(function* (
 const describeIssue = (issue: string) =>
   issue.startsWith(upgradeFailed)
     ? "make an upgrade throw"
-    : `do not fit the schema at ${pathsIn(issue) || "their top"}`
+    : `do not match the schema at ${pathsIn(issue) || "the top level"}`

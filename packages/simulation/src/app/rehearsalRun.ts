@@ -68,7 +68,7 @@ export const run = (plan: Plan) =>
     return Effect.map(rehearsal.simulate({ ...size, seed, budget, fetch }, aheadMs), (report) => {
       for (const { detail, rule } of report.violations) {
         const cause = rehearsal.shown(detail)
-        const cure = "The rehearsal could not go on."
+        const cure = "The rehearsal could not continue."
         findings.add({ rule, subject: "the run", what: "ended", cause, cure })
       }
       return { findings: findings.byKey, coverage: rehearsal.coverage }

@@ -206,7 +206,7 @@ class Run extends Director {
     world.internet.onFetch = this.watch.tracer.onFetch
     yield* world.advance(runMaxMs, () => client.isDone)
     if (!world.hasFailed && !client.isDone)
-      world.recordViolation("Stalled", "setup or an invariant does not end")
+      world.recordViolation("Stalled", "setup or an invariant never finishes")
   }
 
   private readonly playAll = Effect.fnUntraced(
@@ -220,7 +220,7 @@ class Run extends Director {
       const calls = (this.calls = new Calls(client, memory, this.onEnd, sharing))
       const accounts = (this.accounts = accountsOf(options, node))
       if (options.signOut && !accounts)
-        return void (this.problem = "the option signOut needs the option signUp")
+        return void (this.problem = "the signOut option requires the signUp option")
       const player = new Player(
         { world, options, client, memory, calls, sharing, watch, accounts },
         this.restless
@@ -232,7 +232,7 @@ class Run extends Director {
       let lateSetup = Effect.isEffect(setup) ? undefined : setup
       if (lateSetup && !accounts)
         return void (this.problem =
-          "a function as the option setup gets the users who have signed up, so it needs accounts or the option signUp")
+          "a setup function receives the signed-up users, so it requires accounts or the signUp option")
       yield* oracle.changes(setupId)
       const services = this.callable(servicesOf(node))
       const drawn = { ...plan, accounts, memory, users: options.users, services }
@@ -324,7 +324,8 @@ const findProblem = (
     return "app makes no CloudNode; it must return CloudNode.layer(Services, options), with its handlers"
   const schemas = userSchemasOf(node)
   const misfit = users.find((user) => !schemas.some((schema) => Schema.is(schema)(user)))
-  if (misfit !== undefined) return `${show(misfit)} of the option users fits the User of no service`
+  if (misfit !== undefined)
+    return `${show(misfit)} in the users option does not match the User schema of any service`
   const unoffered = Object.keys(exposures).find(
     (name) => name !== ofRules && !isRoute(name) && !isCronJob(name) && !services.has(name)
   )

@@ -38,7 +38,7 @@ export const signUp = Effect.fnUntraced(function* (
   const kinds = userSchemasOf(node)
   if (kinds.length > 0 && kinds.every((schema) => Option.isNone(Json.decode(schema, user))))
     return yield* Effect.fail(
-      `${show(user)} fits the User of no service; return what authenticate returns`
+      `${show(user)} does not match the User schema of any service; return what authenticate returns`
     )
   memory.noteSignUp(person, user)
 })

@@ -228,13 +228,14 @@ const finishRuns = Effect.fnUntraced(function* (ask: Ask, { mayWait, skipAhead }
   return [...problems.values(), ...stuck, ...(yield* heldWork(ask))]
 })
 
-const heldCure = "Keep what is stored readable: see docs/guides/changing-workflows.md."
+const heldCure =
+  "Keep the schemas compatible with stored work: see docs/guides/changing-workflows.md."
 
 const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: boolean) {
   const { cause, id, state, workflow } = run
   const of = `the workflow ${workflow}`
   if (state === "waiting" || state === "set-aside") {
-    const what = state === "waiting" ? "cannot be read, and so waits" : "is set aside"
+    const what = state === "waiting" ? "cannot be decoded, so it is waiting" : "is quarantined"
     return { rule: "WorkHeld", of, id, what, cause, cure: heldCure } satisfies Problem as Problem
   }
   const steps = openSteps(showsSteps ? yield* describe(ask, run) : undefined)
@@ -243,9 +244,9 @@ const stuckRun = Effect.fnUntraced(function* (ask: Ask, run: Run, showsSteps: bo
     rule: "WorkflowStuck",
     of,
     id,
-    what: `does not end${at && `, and is at ${at}`}`,
+    what: `never finishes${at && `, and is stuck at ${at}`}`,
     cause,
-    cure: `Give the wait a deadline. If it may last for ever, as for a person's approval, add "${workflow}" to the option mayWait.`
+    cure: `Add a timeout to the wait. If it may wait indefinitely, such as for a person's approval, add "${workflow}" to the mayWait option.`
   } satisfies Problem
 })
 
@@ -262,17 +263,17 @@ const endedBadly = Effect.fnUntraced(function* (ask: Ask) {
       id: run.id,
       what: `ended in a defect${step ? ` of the ${step.kind} "${step.name}"` : ""}`,
       cause: run.cause,
-      cure: "A defect ends a run for good. Retry what can pass, such as Unavailable, and declare the other errors."
+      cure: "A defect fails a run permanently. Retry transient errors, such as Unavailable, and declare the other errors."
     })
   }
-  const cure = "Mend its handler, or raise maxAttempts: a crash uses up an attempt too."
-  const failed = yield* jobsIn(ask, "failed", "JobFailed", "has failed for good", cure)
+  const cure = "Fix the job's handler, or raise maxAttempts: a crash also counts as an attempt."
+  const failed = yield* jobsIn(ask, "failed", "JobFailed", "failed permanently", cure)
   const retried = yield* jobsIn(
     ask,
     "pending",
     "JobFailed",
-    "is refused",
-    "No retry can mend that."
+    "is denied access",
+    "Retrying cannot fix this error."
   )
   const unhandled = failed.filter(({ cause }) => !cause?.startsWith("handled by onFailed: "))
   return [...problems, ...unhandled, ...retried.filter(({ cause }) => cause?.includes("asSystem("))]
@@ -300,13 +301,13 @@ const jobsIn = (ask: Ask, state: JobState, rule: Problem["rule"], what: string, 
   )
 
 const heldWork = Effect.fnUntraced(function* (ask: Ask) {
-  const what = "cannot be read, and so waits"
+  const what = "cannot be decoded, so it is waiting"
   const messages = (yield* ask(Workflows.SummarizeWork, undefined)).held.map(
     ({ cause, entityType, id, state, tag }): Problem => ({
       rule: "WorkHeld",
       of: `the message ${entityType}.${tag}`,
       id,
-      what: state === "waiting" ? what : "is set aside",
+      what: state === "waiting" ? what : "is quarantined",
       cause,
       cure: heldCure
     })
@@ -329,8 +330,8 @@ const stuckConsumers = Effect.fnUntraced(function* (ask: Ask) {
     rule: "ConsumerStuck",
     of: `an event for the consumer ${consumer}`,
     id: next!.id,
-    what: "fails again and again",
+    what: "fails repeatedly",
     cause: failure?.message,
-    cure: "No later event is handled before it. Let the handler deal with such an event."
+    cure: "This event blocks all later events. Change the handler to process or skip it."
   }))
 })

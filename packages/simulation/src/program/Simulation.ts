@@ -224,7 +224,7 @@ const runChecks = (
     const detail: unknown = problem(view)
     if (typeof detail === "string") world.recordViolation(rule, detail)
     else if (detail !== undefined) {
-      const cure = "a check returns a text that describes the violation, or undefined"
+      const cure = "a check returns a string that describes the violation, or undefined"
       world.recordViolation(rule, `it returned ${Verdict.describe(detail)}; ${cure}`)
     }
   }

@@ -315,14 +315,14 @@ describe("Sim.check", { timeout }, () => {
     [{ seeds: 0 }, "a number above 0"],
     [{ except: ["Open"] }, "a list of services, not of their names"],
     [{ replay: { seed: 1, nodes: 1, steps: [{ call: "Opne" }] } }, "calls Opne, which the node"],
-    [{ replay: { seed: 1 } }, "as a failure has printed it"],
+    [{ replay: { seed: 1 } }, "as printed by a failed check"],
     [{ setup: Effect.fail(new Error("no stock")) }, "the option setup fails: Error: no stock"],
     [
       {
         users: [{ id: "ada" }],
         replay: { seed: 1, nodes: 1, steps: [{ call: "Add", payload: 1 }] }
       },
-      'the step "Add" of the option replay cannot be made'
+      'the step "Add" of the replay option cannot run'
     ]
   ] as const)("refuses %j", ([options, message]) =>
     Effect.map(failureOf(shop(), options as never), (text) => assert.include(text, message))
@@ -340,7 +340,7 @@ describe("Sim.check", { timeout }, () => {
     Effect.gen(function* () {
       const app = shop({ touch: Touch.toLayer(() => Effect.never) })
       const replay = { seed: 1, nodes: 1, steps: [{ call: "Touch" }] }
-      assert.include(yield* failureOf(app, { replay }), "Stalled: Touch gives no answer")
+      assert.include(yield* failureOf(app, { replay }), "Stalled: Touch did not respond")
       yield* Sim.check(app, { replay, mayWait: ["Touch"] })
     })
   )
@@ -369,7 +369,7 @@ describe("Sim.check", { timeout }, () => {
         assert.isAbove(coverage["Book"]![Coverage.succeeded]!, 10)
         assert.include(
           yield* failureOf(app, { users: [{ id: "ada", rol: "x" }] }),
-          "fits the User of no service"
+          "does not match the User schema of any service"
         )
       })
   )

@@ -150,7 +150,7 @@ describe("Sim.run", () => {
     Effect.gen(function* () {
       const late = Sim.invariant("Late", (async () => undefined) as never)
       for (const [changes, detail] of [
-        [{ check: [late] }, "it returned a promise; a check returns a text"],
+        [{ check: [late] }, "it returned a promise; a check returns a string"],
         [{ verify: () => Effect.succeed(false) }, "verify returned false"],
         [{ verify: () => Effect.succeed(new RangeError()) }, "verify returned the error RangeError"]
       ] as const) {

@@ -64,7 +64,7 @@ const leaderCheckIntervalMs = 750
 
 /** An engine tells who leads, but not why the one before has stopped. */
 const leaderNoter = (record: (event: LeaderChanges.Elected) => void, engine: string) => {
-  const reason = `has given up the lead at ${engine}, or has not kept it in time`
+  const reason = `gave up leadership at ${engine}, or did not renew it in time`
   let from: string | undefined
   return (to: string, term: number) => {
     if (from !== undefined && from !== to)

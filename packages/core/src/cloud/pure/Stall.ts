@@ -41,7 +41,7 @@ export const find = (window: Window): Stall | undefined => {
   const stall = (cause: Stall["cause"], why: string): Stall => ({
     cause,
     ms,
-    reason: `the thread stood still for at least ${seconds(ms)}: ${why}`
+    reason: `the event loop stalled for at least ${seconds(ms)}: ${why}`
   })
   const heaviest = heaviestOf(stretches)
   const holder = heaviest !== undefined && heaviest.ms > ms / 2 ? heaviest : undefined
@@ -57,17 +57,17 @@ export const find = (window: Window): Stall | undefined => {
     const call = `a synchronous call such as execSync waited${holder ? ` in ${holder.service}` : ""}`
     return stall(
       "waiting",
-      `it hardly computed, so the process was frozen or slowed down, or ${call}`
+      `it used almost no CPU, so the process was frozen or slowed down, or ${call}`
     )
   }
   return runnableMs > cpuMs
     ? stall(
         "starved",
-        `it waited ${seconds(Math.min(ms, runnableMs))} for a processor; give the node more of one`
+        `it waited ${seconds(Math.min(ms, runnableMs))} for a CPU; give the node more CPU capacity`
       )
     : stall(
         "otherCode",
-        "it ran many short calls, or code outside handlers, such as the callback of a promise"
+        "it ran many short calls, or code outside handlers, such as a promise callback"
       )
 }
 
@@ -77,7 +77,7 @@ const blame = (
 ): Stall => {
   const runs = count > 1 ? ` in ${count} runs` : ""
   const shortage =
-    computedMs < ms / 2 ? `, of which it had a processor for about ${seconds(computedMs)}` : ""
+    computedMs < ms / 2 ? `, of which it ran on a CPU for about ${seconds(computedMs)}` : ""
   const reason = `${service} blocked the thread for ${seconds(ms)}${runs}${shortage}`
   return { cause: "handler", ms, reason, service, party }
 }

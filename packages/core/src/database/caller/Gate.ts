@@ -167,13 +167,13 @@ const skipsRules = ({ name }: Place, collection: string) =>
 
 /** `kind` is the key of the user who acts, if code has named one. */
 export const lacksUser = ({ name }: Place, collection: string, door: Door, kind?: string) => {
-  const way = door === "db" ? "" : " through a client or a database,"
+  const way = door === "db" ? "" : " through a client or a database"
   const cure =
     kind === undefined
-      ? "give its service a user that has some, name one with Me.as(user)"
+      ? "give its service a user that has rules, set a user with Me.as(user)"
       : `it acts as ${kind.replace("User/", "")}, so provide rules for that kind too`
   return new Error(
-    `${name} uses ${collection}${way} without a user for whom that has rules; ${cure}, ${widen}`
+    `${name} cannot access ${collection}${way}: no rule covers the caller; ${cure}, ${widen}`
   )
 }
 

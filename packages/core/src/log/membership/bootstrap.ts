@@ -277,13 +277,13 @@ const bootstrapWarning = (unreachable: ReadonlyArray<string>) =>
   `this node bootstraps the cloud once all known nodes have answered; ${unreachable.join(", ")} did not`
 
 const joiningWarning = (unreachable: ReadonlyArray<string>) =>
-  `this node looks for a cloud to join; ${unreachable.join(", ")} did not reply`
+  `this node is looking for a cloud to join; ${unreachable.join(", ")} did not reply`
 
 const unjoinableWarning = ({ id }: JoinResponse) =>
-  `this node looks for a cloud to join; ${nodeOf(id)} knows of a cloud that this node cannot join yet`
+  `this node is looking for a cloud to join; ${nodeOf(id)} knows of a cloud that this node cannot join yet`
 
 const noCloudWarning =
-  "this node looks for a cloud to join; no known node has a cloud yet, and the node whose name sorts first will found it"
+  "this node is looking for a cloud to join; no known node has a cloud yet, and the node whose name sorts first will create it"
 
 /** Says why this node must not join `joinableLog` or bootstrap a cloud with the nodes that replied. */
 const mismatchWarning = (
@@ -317,7 +317,7 @@ const noLeaderWarning = (
 ) => {
   // The others may have a leader that this node cannot reach.
   if (unreachable.length > 0)
-    return `this node reaches no leader; ${unreachable.join(", ")} did not reply: start those that have stopped, or check the network`
+    return `this node cannot reach a leader; ${unreachable.join(", ")} did not reply: start any stopped nodes, or check the network`
   const start = "no node leads the log now"
   const intact = voters.filter(
     (voter) => voter === id || replies.some((other) => other.id === voter)
@@ -338,10 +338,10 @@ const restartAdvice =
 
 /** For a node that was unreachable while its cloud was recreated, and still follows the old log. */
 const cloudRecreatedWarning = ({ id }: JoinResponse) =>
-  `${nodeOf(id)} has another log than this node: the cloud was recreated; ${restartAdvice}`
+  `${nodeOf(id)} has a different log than this node: the cloud was recreated; ${restartAdvice}`
 
 const foreignLogWarning = ({ id }: JoinResponse) =>
-  `${nodeOf(id)} has another log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${restartAdvice}`
+  `${nodeOf(id)} has a different log than this node: if it belongs to another cloud, give one of the two another name (cluster); if this node's cloud was recreated, ${restartAdvice}`
 
 const toDiscovery = (
   replies: ReadonlyArray<JoinResponse>,

@@ -54,7 +54,7 @@ export const make = (options: Options): LogMember["Service"] => {
     },
     awaitIsolated: pollUntil(options.isIsolated),
     awaitRole: pollUntil(hasRole),
-    transferLeadership: transferLeadership(optionsWithLeader, "it shuts down"),
+    transferLeadership: transferLeadership(optionsWithLeader, "it is shutting down"),
     // If this node is the leader, it must transfer leadership before it removes itself, which `leave` does.
     remove: (node) =>
       node === nodeOf(id) ? Leave.leave(optionsWithLeader) : Leave.remove(optionsWithLeader, node),

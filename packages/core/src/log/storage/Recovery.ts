@@ -110,7 +110,7 @@ export const openFolder = Effect.fnUntraced(function* (folder: Folder, owner: Ow
   if (outcome?._tag === "Corruption") {
     yield* failIfSoleVoter(folder, owner, names, outcome)
     yield* Effect.logError(
-      `${pathOf(folder, outcome.file)} is damaged at byte ${outcome.offset} (${outcome.problem}); the folder is set aside, and this node restarts empty and copies the log from the other nodes`
+      `${pathOf(folder, outcome.file)} is damaged at byte ${outcome.offset} (${outcome.problem}); the folder is quarantined, and this node restarts empty and copies the log from the other nodes`
     )
     identity = yield* quarantine(folder, owner, names)
   }

@@ -41,7 +41,7 @@ export const makeRestLog = (context: Context.Context<never>, usage: () => Usage)
     const taken = `${(found.ms / 1000).toFixed(1)} s of the last ${Math.round(windowMs / 1000)} s`
     Effect.runForkWith(context)(
       Effect.logWarning(
-        `${who} takes more than a share of this node, and has been held back for ${lastingMs / 1000} s; it has had ${taken}, most of it in ${found.service}. While others are active, this user's calls and live queries get at most ${100 * share} % of the time, and wait for the rest. Make ${found.service} cheaper, or give it a limit`
+        `${who} exceeds a fair share of this node, and has been throttled for ${lastingMs / 1000} s; it used ${taken}, most of it in ${found.service}. While others are active, this user's calls and live queries get at most ${100 * share} % of the node's time. Make ${found.service} cheaper, or give it a rate limit`
       )
     )
   }

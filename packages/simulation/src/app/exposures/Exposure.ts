@@ -129,14 +129,14 @@ const describeOption = (exposures: ReadonlyArray<Exposure>) =>
 export const describe = ({ exposures, grants }: Access): ReadonlyArray<string> => {
   const fresh = exposures.filter(({ isAccepted }) => !isAccepted)
   const cure =
-    "If one is not meant, mend its handler, job or rule. Accept the others in the options of the check, beside those that are there:"
+    "If an exposure is unintended, fix its handler, job or rule. To accept the intended exposures, add them to the check's options:"
   return [
     ...(grants.length > 0
-      ? ["The rules let these use a document:", ...describeGrants(grants)]
+      ? ["Access that the rules allow, by collection:", ...describeGrants(grants)]
       : []),
     ...(exposures.length > 0
       ? [
-          "These reach past the rules of their caller, or into another tenant:",
+          "Exposures (calls that bypass their caller's rules, or cross tenants):",
           ...describeExposures(exposures)
         ]
       : []),

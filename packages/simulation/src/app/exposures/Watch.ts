@@ -293,7 +293,7 @@ export class Watch {
 
   private noteAll(of: Case, breaches: ReadonlyArray<Breach>, answer?: Answer): void {
     const { service, user } = of.trace.request
-    const got = answer ? `\nThe answer: ${show(Object.values(answer)[0])}` : ""
+    const got = answer ? `\nThe response: ${show(Object.values(answer)[0])}` : ""
     for (const breach of breaches) {
       const audience = of.before.links.audienceOf(user, breach.document)
       const { document, target, value = document, verb } = breach

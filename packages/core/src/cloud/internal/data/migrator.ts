@@ -114,7 +114,7 @@ const awaitTurn = Effect.fnUntraced(function* (migration: Migration) {
   if (logged === undefined) return askAgain
   const subject =
     census.ids.size > 0
-      ? `${census.ids.size} documents of "${collection}" are stored in an earlier form`
+      ? `${census.ids.size} documents of "${collection}" are stored in an older format`
       : `the indexes of "${collection}" still serve an earlier schema`
   if (reasons !== "") {
     dueMs.delete(collection)
@@ -126,7 +126,7 @@ const awaitTurn = Effect.fnUntraced(function* (migration: Migration) {
     const at = DateTime.formatIso(DateTime.addDuration(yield* DateTime.now, delayMs))
     const leftOvers = Rewriting.leftOversOf(host, definition).join(", ")
     yield* Effect.logWarning(
-      `${subject}. All nodes have the new schema, so they are migrated at ${at}. After that the previous release may not read them: roll back before, or set the node's option migrateAfter${leftOvers && `. The declared indexes and expiry then replace ${leftOvers}`}`
+      `${subject}. All nodes have the new schema, so the documents will be migrated at ${at}. After that, the previous release may be unable to read them: roll back before then, or set the node's migrateAfter option${leftOvers && `. The declared indexes and expiry then replace ${leftOvers}`}`
     )
   }
   if (host.elapsedMs() < dueMs.get(collection)!) return askAgain

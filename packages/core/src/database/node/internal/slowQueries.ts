@@ -239,7 +239,7 @@ const makeWarn = Effect.map(Effect.context<never>(), (context) => {
     const sentences = [
       `slow query on "${collection}": ${shape} examined ${scan.examined} documents for ${scan.returned} ${scan.returned === 1 ? "result" : "results"}.`,
       reason,
-      index && `Add to the indexes of the collection: ${index}`
+      index && `Add this index to the collection: ${index}`
     ]
     run(Effect.logWarning(sentences.filter(Boolean).join(" ")))
     return true

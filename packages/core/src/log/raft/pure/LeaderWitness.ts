@@ -103,10 +103,13 @@ export class LeaderWitness {
     if (blockedMs !== undefined)
       return {
         cause: "blocked",
-        reason: `sent no heartbeat, because its thread stood still for ${ms(blockedMs)}`
+        reason: `sent no heartbeat, because its event loop stalled for ${ms(blockedMs)}`
       }
     if (view.term > reign.term)
-      return { cause: "silent", reason: "was voted out by voters that did not hear it" }
+      return {
+        cause: "silent",
+        reason: "was voted out by voters that received no heartbeat from it"
+      }
     const silent = voters.filter(
       (voter) =>
         voter !== view.id && nowMs - (lastContactMs(voter) ?? -Infinity) > electionTimeoutMs / 2
@@ -129,11 +132,11 @@ export class LeaderWitness {
     if (blockedMs !== undefined)
       return {
         cause: "unknown",
-        reason: `was replaced while the thread of ${nodeOf(id)} stood still for ${ms(blockedMs)}`
+        reason: `was replaced while the event loop of ${nodeOf(id)} stalled for ${ms(blockedMs)}`
       }
     const silentMs = nowMs - reign.heardMs
     return silentMs > this.#options.electionTimeoutMs / 2
-      ? { cause: "silent", reason: `was not heard for ${ms(silentMs)}` }
+      ? { cause: "silent", reason: `was unresponsive for ${ms(silentMs)}` }
       : unseen
   }
 

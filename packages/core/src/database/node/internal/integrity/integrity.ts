@@ -121,7 +121,7 @@ const makeComparison = Effect.fnUntraced(function* (
       record.dispute = `Start the nodes that are down. If that gives no majority, save each replica with "distri backup FILE --node NODE", and restore the right one into a new cloud.`
       yield* Repair.raiseAlarm(
         record,
-        `this node has other data than ${verdict.others.join(", ")} at version ${verdict.version}, and no majority agrees; all keep serving, and none is overwritten. ${record.dispute}`
+        `this node's data differs from ${verdict.others.join(", ")} at version ${verdict.version}, and no majority agrees; all nodes keep serving, and no replica is overwritten. ${record.dispute}`
       )
     }
   })

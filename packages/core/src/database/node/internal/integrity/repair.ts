@@ -83,7 +83,7 @@ export const make = Effect.fnUntraced(function* (
     record.dispute = undefined
     yield* raiseAlarm(
       record,
-      `the replica of this node differs: ${replica.damage()}. The node stops serving, gives up the lead, and takes a snapshot from the others. Its recent answers may have been wrong; report this as a bug`
+      `the replica of this node differs: ${replica.damage()}. The node stops serving, gives up leadership, and copies a snapshot from another node. Its recent responses may have been wrong; report this as a bug`
     )
     yield* setAside(true)
     yield* replica.stopApplying
