@@ -272,7 +272,7 @@ const show = (file: string, contents: Backup.Summary) => {
 }
 
 const listBackups = Effect.fnUntraced(function* (location: string) {
-  const opened = yield* BackupSource.find(location)
+  const opened = yield* BackupSource.findWithHoles(location)
   yield* reportAll(
     opened.found.map(({ atMs, file, name, size }) => ({
       file,

@@ -49,6 +49,13 @@ export const find = Effect.fnUntraced(function* (location: string) {
   )
 })
 
+/** For a listing. A restore needs no such search, because its replay notices a missing segment. */
+export const findWithHoles = Effect.fnUntraced(function* (location: string) {
+  const opened = yield* find(location)
+  const searched = Archive.withHoles(opened.storage, opened.archive)
+  return { ...opened, archive: yield* Effect.mapError(searched, toUserError) }
+})
+
 /** If the newest backup of a storage is damaged, names the one before it. */
 export const orEarlier = <A, E, R>(restore: Effect.Effect<A, E, R>, location: string) =>
   Effect.tapError(

@@ -173,12 +173,14 @@ const kindOf = (archive: LogArchive.LogArchive, { cloud }: LogArchive.Range) => 
 /** The restorable ranges and the gaps between them, the newest first. */
 export const describeRanges = ({ archive }: Opened) => {
   const rows = RestorePoints.allRanges(archive).flatMap((range, at, all) => {
-    const [{ cloud, from, to }, older] = [range, all[at + 1]]
+    const [{ bases, chain, cloud, to, from }, newer] = [range, all[at - 1]]
     const history = `${RestorePoints.historyOf(archive, range)} (${kindOf(archive, range)})`
     const row = { history, from, to, versions: `v${from.index} to v${to.index}` }
-    return older?.cloud === cloud && (older.to.time < from.time || older.to.index + 1 < from.index)
-      ? [row, { history, from: older.to, to: from, versions: "none: a gap in the log" }]
-      : [row]
+    const next = newer?.cloud === cloud ? newer.from : undefined
+    const gap = { history, from: to, versions: "none: a gap in the log" }
+    if (chain && LogArchive.holeAfter(chain, bases[0]!))
+      return [{ ...gap, to: next ?? chain.last!.to, versions: `${gap.versions} (missing segment)` }, row]
+    return next && (to.time < next.time || to.index + 1 < next.index) ? [{ ...gap, to: next }, row] : [row]
   })
   return table(rows, {
     HISTORY: ({ history }) => history,

@@ -102,6 +102,24 @@ it.live("[CB11] lists a gap, and refuses a moment in it", () =>
   })
 )
 
+it.live("[CB23] lists each missing segment as a gap, up to the next backup", () =>
+  Effect.gen(function* () {
+    const { folder, gives, log, segments } = yield* shop
+    log.backUp()
+    for (const hour of ["12", "13", "14"]) {
+      log.write(`${hour}:00`, add(hour))
+      segments.push(log.ship())
+    }
+    assert.match(yield* text(`restore ${folder}`), /RESTORABLE\n.*v1 to v10$/)
+    for (const lost of [1, 4]) rmSync(segments[lost]!)
+    assert.match(
+      yield* text(`restore ${folder}`),
+      /T12:00.*T14:00.*a gap.*\n.*v7 to v8\n.*T10:59:30.*T11:02.*a gap.*\n.*v1 to v3$/
+    )
+    for (const version of [3, 7, 8]) yield* gives(`--at v${version}`, version)
+  })
+)
+
 it.live("[CB13] keeps the histories before and after a restore apart", () =>
   Effect.gen(function* () {
     const { folder, gives, log, refuses } = yield* shop

@@ -4,6 +4,7 @@ import * as Stream from "effect/Stream"
 import * as History from "./History.ts"
 import * as ArchiveKeys from "./pure/ArchiveKeys.ts"
 import * as LogArchive from "./pure/LogArchive.ts"
+import type { Position } from "./pure/StoredBackups.ts"
 import type { Storage } from "./Storage.ts"
 import type { StorageError } from "./StorageError.ts"
 
@@ -39,17 +40,34 @@ export const segmentsIn = (storage: Lister, chain: ArchiveKeys.Chain, hour: numb
     ArchiveKeys.segmentsAmong
   )
 
-/** The segments from the hour of `fromMs` on, up to the first hour in which one `isEnough`. */
-export const segments = Effect.fnUntraced(function* (
+/**
+ * Where replays from `bases` would stop before the chain's end, ascending (CB23). Like a replay, it follows the
+ * segments one hour at a time, but it reads only their names.
+ */
+export const holes = Effect.fnUntraced(function* (
   storage: Lister,
-  chain: ArchiveKeys.Chain,
-  fromMs: number,
-  isEnough: (end: ArchiveKeys.Mark) => boolean = () => false
+  chain: LogArchive.ListedChain,
+  bases: ReadonlyArray<LogArchive.Base>
 ) {
-  const listed: Array<ReadonlyArray<ArchiveKeys.Segment>> = []
-  for (const hour of chain.hours.filter((each) => each >= ArchiveKeys.hourOf(fromMs))) {
-    listed.push(yield* segmentsIn(storage, chain, hour))
-    if (listed.at(-1)!.some(({ to }) => isEnough(to))) break
+  const unfinished = (all: ReadonlyArray<Position>) =>
+    [...new Map(all.map((each) => [each.index, each])).values()].filter(
+      ({ index }) => index < (chain.last?.to.index ?? 0)
+    )
+  let reached = unfinished(bases.map(({ position }) => position))
+  for (const hour of chain.hours) {
+    if (reached.every(({ time }) => hour < ArchiveKeys.hourOf(time))) continue
+    const listed = yield* Effect.retry(segmentsIn(storage, chain, hour), { times: 2 })
+    reached = unfinished(reached.map((at) => LogArchive.pathFrom(at, listed).at(-1)?.to ?? at))
   }
-  return listed.flat()
+  return reached.toSorted((a, b) => a.index - b.index)
+})
+
+/** Lists every hour of the archive, so that its ranges end where a segment is missing. */
+export const withHoles = Effect.fnUntraced(function* (
+  storage: Lister,
+  archive: LogArchive.LogArchive
+) {
+  const search = (chain: LogArchive.ListedChain) =>
+    Effect.map(holes(storage, chain, LogArchive.basesOf(archive, chain)), (found) => ({ ...chain, holes: found }))
+  return { ...archive, chains: yield* Effect.forEach(archive.chains, search, { concurrency: 8 }) }
 })

@@ -14,6 +14,7 @@ import { long } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { Extension } from "../../src/cloud/Extension.ts"
+import { ArchiveView } from "../../src/cloud/internal/storage/archiveView.ts"
 import { rawOf } from "../../src/database/node/RawDatabase.ts"
 import { replay } from "../../src/database/node/Replay.ts"
 import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
@@ -21,6 +22,7 @@ import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
 import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
 import * as Archive from "../../src/storage/Archive.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import { LogTail } from "../../src/storage/pure/LogTail.ts"
 import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
 import { refused } from "../../src/storage/StorageError.ts"
 
@@ -211,6 +213,65 @@ test("[CB4] a cloud that turns the option on takes a backup for its chain", func
   yield* Effect.sleep("5 seconds")
   assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
   assert.isUndefined((yield* node.stats).gap)
+})
+
+test("[CB23] a new leader finds a hole, takes a backup, and the gap stays reported", function* (bucket) {
+  let node = yield* start(bucket)
+  const fromMs = yield* makeHole(bucket, node)
+  for (const id of "de") {
+    yield* node.stop
+    node = yield* start(bucket)
+    assert.strictEqual((yield* node.stats).gap?.fromMs, fromMs)
+    yield* node.add(id)
+  }
+  yield* node.stop
+  assert.deepStrictEqual(yield* restoredIds(bucket), [..."abcde"])
+  assert.lengthOf((yield* Archive.read(bucket.storage)).backups, 2)
+})
+
+test("[CB23] a leader replaces its last segment if that has vanished", function* (bucket) {
+  const node = yield* start(bucket)
+  bucket.objects.delete((yield* shipOne(bucket, node, "a")).key)
+  yield* Effect.sleep("60 seconds")
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+})
+
+test("[CB23] a leader searches hourly, and not while it is idle", function* (bucket) {
+  const node = yield* start(bucket)
+  let [nowMs, listings] = [0, 0]
+  const list = (folder: string) => (listings++, bucket.storage.list(folder))
+  const view = new ArchiveView({ ...bucket.storage, list }, new LogTail(1024, () => nowMs))
+  const lookAt = Effect.fnUntraced(function* (minutes: number) {
+    const archive = yield* Archive.read(bucket.storage)
+    const { cloud, last, name } = archive.chains[0]!
+    nowMs = minutes * 60_000
+    listings = 0
+    view.shipped({ chain: name, end: last!.to })
+    yield* view.look(cloud, archive)
+    return view.needsBackup
+  })
+  yield* lookAt(0)
+  assert.deepStrictEqual([yield* lookAt(100), listings], [false, 0])
+  yield* shipOne(bucket, node, "first")
+  assert.isFalse(yield* lookAt(101))
+  const fromMs = yield* makeHole(bucket, node)
+  assert.deepStrictEqual([yield* lookAt(160), yield* lookAt(161)], [false, true])
+  const { gap, restorable } = view.status()
+  assert.deepStrictEqual([gap?.fromMs, restorable?.toMs], [fromMs, fromMs])
+})
+
+type Node = Effect.Success<ReturnType<typeof start>>
+
+const shipOne = Effect.fnUntraced(function* (bucket: MemoryBucket, node: Node, id: string) {
+  yield* Effect.andThen(node.add(id), Effect.sleep("5 seconds"))
+  return (yield* Archive.chains(bucket.storage))[0]!.last!
+})
+
+/** Deletes the second of three segments, and returns the last time before it. */
+const makeHole = Effect.fnUntraced(function* (bucket: MemoryBucket, node: Node) {
+  const [, lost] = yield* Effect.forEach([..."abc"], (id) => shipOne(bucket, node, id))
+  bucket.objects.delete(lost!.key)
+  return lost!.from.time
 })
 
 const backup = { cron: "0 3 1 6 *", zone: "UTC", continuous: true }

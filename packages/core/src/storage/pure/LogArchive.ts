@@ -11,6 +11,8 @@ import type { Position, StoredBackup } from "./StoredBackups.ts"
 export interface ListedChain extends Chain {
   /** The segment that reaches furthest. */
   readonly last: Segment | undefined
+  /** The positions after which a segment is missing, ascending. Undefined unless `Archive.holes` has searched. */
+  readonly holes?: ReadonlyArray<Position> | undefined
 }
 
 export interface LogArchive {
@@ -58,6 +60,14 @@ export const backupsOf = ({ backups, chains }: LogArchive, chain: ListedChain) =
     return isAtOrBefore(chain.start, position) && isAtOrBefore(position, chain.last.to)
   })
 }
+
+/** The backups from which a replay of the chain can start, the newest first. */
+export const basesOf = (archive: LogArchive, chain: ListedChain) =>
+  backupsOf(archive, chain).filter(isBase)
+
+/** Where a replay from `base` stops before the end of its chain. */
+export const holeAfter = ({ holes }: ListedChain, base: Base) =>
+  holes?.find(({ index }) => index >= base.position.index)
 
 /** A backup without a link is `scheduled`. */
 export const kindOf = ({ chains }: Pick<LogArchive, "chains">, { name }: StoredBackup) =>
@@ -107,11 +117,14 @@ export const ranges = (archive: LogArchive): ReadonlyArray<Range> =>
 export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Range> => {
   const own = archive.backups.filter((backup) => backup.cloud === cloud)
   const all = archive.chains.flatMap((chain): Array<Range> => {
-    const bases = chain.cloud === cloud ? backupsOf(archive, chain).filter(isBase) : []
+    const bases = chain.cloud === cloud ? basesOf(archive, chain) : []
     if (bases.length === 0) return []
     const [newest, end = newest] = [bases[0]!.position, chain.last?.to]
     const to = isAtOrBefore(newest, end) || newest.time < end.time ? end : newest
-    return [{ cloud, chain, bases, from: bases.at(-1)!.position, to }]
+    return Array.from(new Set(bases.map((base) => holeAfter(chain, base))), (hole) => {
+      const before = bases.filter((base) => holeAfter(chain, base) === hole)
+      return { cloud, chain, bases: before, from: before.at(-1)!.position, to: hole ?? to }
+    })
   })
   for (const base of own.filter(isBase)) {
     const { position } = base
@@ -132,7 +145,7 @@ export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Rang
 
 const isAtOrBefore = (a: Position, b: Position) => a.index <= b.index && a.time <= b.time
 
-/** The periods between the chains of one cloud, the newest first. `own` is from `rangesOf`. */
+/** The periods between the logged ranges of one cloud, the newest first. `own` is from `rangesOf`. */
 export const gaps = (own: ReadonlyArray<Range>) => {
   const chained = own.filter(({ chain }) => chain !== undefined)
   return chained.slice(1).flatMap(({ to }, at) => {

@@ -1,6 +1,9 @@
 /**
  * What a node knows of the log archive, and reports (CB9). The leader knows its own uploads. Every node also lists the
  * archive when it has listed the backups, unless nothing can have changed (CB3).
+ *
+ * Segments may vanish (CB23). The leader searches its chain for a hole when it takes over, and then hourly if it has
+ * uploaded since. Every node searches an ended chain once, to report where the gap after it begins.
  */
 import * as Effect from "effect/Effect"
 import * as Archive from "../../../storage/Archive.ts"
@@ -13,6 +16,7 @@ import type { Head } from "./chainWriter.ts"
 const lagMaxMs = 60_000
 /** A node looks once a minute. */
 const lookMaxAgeMs = 90_000
+const searchEveryMs = 3_600_000
 
 export class ArchiveView {
   isLeader = false
@@ -26,6 +30,8 @@ export class ArchiveView {
   #lastShipped: Head | undefined
   #noBackupSinceMs: number | undefined
   #lastLook: { atMs: number; lagMs: number; backups: string; index: number | undefined } | undefined
+  #lastSearch: { atMs: number; index: number } | undefined
+  #searchedEnded = new Set<string>()
   readonly #storage: Storage["Service"]
   readonly #tail: LogTail
 
@@ -49,15 +55,71 @@ export class ArchiveView {
       const [before, index, { head }] = [this.#lastLook, this.#lastShipped?.end.index, this]
       const isSame =
         before?.backups === backups && before.index === index && this.#tail.lagMs === undefined
-      this.archive = { ...history, chains: isSame ? this.archive.chains : yield* this.list }
+      const isDue = this.isSearchDue
+      const listed = isSame && !isDue ? this.archive.chains : yield* this.list
+      const chains = listed.map((chain) => ({ ...chain, holes: this.#chain(chain.name)?.holes }))
+      this.archive = { ...history, chains }
       this.#cloud = cloud
       const current = LogArchive.currentChain(this.archive, cloud)
-      if (head !== undefined && head.chain !== current?.name) this.head = undefined
+      if (head && (head.chain !== current?.name || current.last!.to.index < head.end.index))
+        this.head = this.#lastSearch = undefined
+      // A failure must not delay a backup. The next look searches again.
+      if (current) yield* Effect.ignore(this.#search(current, isDue && this.head !== undefined))
       if (!this.isLeader && current?.last !== undefined) this.#tail.shipped(current.last.to)
       const atMs = this.#tail.nowMs()
       this.#noBackupSinceMs = this.needsBackup ? (this.#noBackupSinceMs ?? atMs) : undefined
       this.#lastLook = { atMs, lagMs: this.#lagMs(), backups, index }
     })
+  }
+
+  get isSearchDue(): boolean {
+    const [last, { head }] = [this.#lastSearch, this]
+    if (head === undefined) return false
+    return !last || (last.index < head.end.index && this.#tail.nowMs() - last.atMs >= searchEveryMs)
+  }
+
+  #search(current: LogArchive.ListedChain, isDue: boolean) {
+    return Effect.gen({ self: this }, function* () {
+      if (isDue) {
+        yield* this.#findHoles(current)
+        this.#lastSearch = { atMs: this.#tail.nowMs(), index: current.last!.to.index }
+      }
+      for (const chain of this.archive.chains) {
+        const isEnded = chain.cloud === current.cloud && chain.number < current.number
+        if (!isEnded || this.#searchedEnded.has(chain.name)) continue
+        yield* this.#findHoles(chain)
+        this.#searchedEnded.add(chain.name)
+      }
+    })
+  }
+
+  #findHoles(chain: LogArchive.ListedChain) {
+    const newest = LogArchive.basesOf(this.archive, chain).slice(0, 1)
+    return Effect.map(Archive.holes(this.#storage, chain, newest), (holes) => {
+      const chains = this.archive.chains.map((each) => (each === chain ? { ...each, holes } : each))
+      this.archive = { ...this.archive, chains }
+    })
+  }
+
+  #chain(name: string | undefined) {
+    return this.archive.chains.find((each) => each.name === name)
+  }
+
+  /** The hole after a chain's newest backup. An upload to such a chain protects nothing. */
+  holeIn(name: string | undefined) {
+    const chain = this.#chain(name)
+    const [newest] = chain?.holes?.length ? LogArchive.basesOf(this.archive, chain) : []
+    return newest && LogArchive.holeAfter(chain!, newest)
+  }
+
+  /** Takes the end of the chain that the storage has. Returns whether an upload of this node has vanished. */
+  found(stored: Head | undefined): boolean {
+    const own = this.#lastShipped
+    const isLost =
+      own !== undefined &&
+      (stored === undefined || (stored.chain === own.chain && stored.end.index < own.end.index))
+    if (isLost) this.#lastSearch = undefined
+    return isLost
   }
 
   shipped(head: Head): void {
@@ -69,14 +131,15 @@ export class ArchiveView {
 
   stepDown(): void {
     this.isLeader = false
-    this.head = this.failure = undefined
+    this.head = this.failure = this.#lastSearch = undefined
   }
 
   /** Whether the current chain lacks a backup to start from. */
   get needsBackup(): boolean {
     const { archive, head } = this
     const name = head?.chain ?? LogArchive.currentChain(archive, this.#cloud)?.name
-    const chain = archive.chains.find((each) => each.name === name)
+    const chain = this.#chain(name)
+    if (this.holeIn(name)) return true
     return chain
       ? !LogArchive.backupsOf(archive, chain).some(({ isVerified }) => isVerified)
       : name !== undefined
@@ -98,7 +161,8 @@ export class ArchiveView {
     const all = LogArchive.rangesOf(this.archive, this.#cloud)
     const chained = all.filter(({ chain }) => chain !== undefined)
     const [newest, oldest] = [chained[0], chained.at(-1)]
-    const shippedMs = shipped && shipped.chain === newest?.chain?.name ? shipped.end.time : 0
+    const hole = this.holeIn(newest?.chain?.name)
+    const shippedMs = shipped && !hole && shipped.chain === newest?.chain?.name ? shipped.end.time : 0
     const cause =
       this.failure ??
       (this.needsBackup ? "it waits for a full backup" : "see the log of the leader")
@@ -108,7 +172,7 @@ export class ArchiveView {
         fromMs: oldest!.from.time,
         toMs: Math.max(newest.to.time, shippedMs)
       },
-      gap: LogArchive.gaps(all)[0],
+      gap: hole ? { fromMs: hole.time, toMs: this.#tail.state.time } : LogArchive.gaps(all)[0],
       problem:
         archiveLagMs > lagMaxMs
           ? `continuous backup is more than a minute behind: ${cause}`

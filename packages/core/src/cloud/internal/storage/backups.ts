@@ -107,7 +107,7 @@ const run = <A, R>(
   let wake: (() => void) | undefined
   // A listing from before a backup must not replace its dates.
   const lock = Semaphore.makeUnsafe(1)
-  shipper?.onNoBackup(() => {
+  shipper?.onLookDue(() => {
     due.now = true
     wake?.()
   })

@@ -33,6 +33,9 @@ const failuresBeforeWarning = 6
 const gap =
   "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded, or the data folders were set back"
 
+const lost = (what: string, isRepaired: boolean) =>
+  `continuous backup ${isRepaired ? "has uploaded a part of the log again" : "has a gap, and starts again with a new backup"}: ${what} is missing from the storage; check that no lifecycle rule or other program deletes from its folder log`
+
 export type Shipper = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (
@@ -45,7 +48,7 @@ export const make = Effect.fnUntraced(function* (
   const view = new ArchiveView(storage, tail)
   const lock = Semaphore.makeUnsafe(1)
   const [inTime, appendInTime] = [makeTimeout(() => 0), makeTimeout(() => tail.bytes)]
-  let onNoBackup: (() => void) | undefined
+  let onLookDue: (() => void) | undefined
 
   const find = Effect.gen(function* () {
     const [{ cloud }, chains] = [yield* claimed, yield* view.list]
@@ -58,18 +61,20 @@ export const make = Effect.fnUntraced(function* (
     const { cloud, head, next } = yield* inTime(find)
     // After the listing, so that a chain is ahead of this node only if it is of another history.
     yield* barrier
-    const continued = head && (yield* appendInTime(writer.append(head)))
-    if (continued !== undefined) return continued
-    const begun = yield* inTime(writer.begin(next, cloud))
-    if (head !== undefined) yield* Effect.logWarning(gap)
-    return begun
+    const [hole, isLost] = [view.holeIn(head?.chain), view.found(head)]
+    const continued = head && !hole ? yield* appendInTime(writer.append(head)) : undefined
+    const reached = continued ?? (yield* inTime(writer.begin(next, cloud)))
+    if (hole) yield* Effect.logWarning(lost(`the segment after version ${hole.index}`, false))
+    else if (isLost) yield* Effect.logWarning(lost("the last segment", continued !== undefined))
+    else if (head && !continued) yield* Effect.logWarning(gap)
+    return reached
   })
   const ship = Effect.gen(function* () {
-    const known = view.head
+    const known = view.holeIn(view.head?.chain) ? undefined : view.head
     const isRecent = known !== undefined && tail.state.time - known.end.time < headMaxAgeMs
     const head = (isRecent && (yield* appendInTime(writer.append(known)))) || (yield* resume)
     view.shipped(head)
-    if (head.chain !== known?.chain && view.needsBackup) onNoBackup?.()
+    if ((head.chain !== known?.chain && view.needsBackup) || (!isRecent && view.isSearchDue)) onLookDue?.()
     return head
   }).pipe(lock.withPermits(1))
 
@@ -90,7 +95,8 @@ export const make = Effect.fnUntraced(function* (
   return {
     view,
     run: task(ship, view, tail),
-    onNoBackup: (listener: () => void) => void (onNoBackup = listener),
+    /** A backup, or a search for holes, should not wait for the next minute. */
+    onLookDue: (listener: () => void) => void (onLookDue = listener),
     /** Call it before the backup begins, so that the backup is of a version within the chain. */
     link: (backup: string, kind: ArchiveKeys.Link["kind"]) =>
       Effect.flatMap(ship, ({ chain }) =>
