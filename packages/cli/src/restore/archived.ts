@@ -179,8 +179,13 @@ export const describeRanges = ({ archive }: Opened) => {
     const next = newer?.cloud === cloud ? newer.from : undefined
     const gap = { history, from: to, versions: "none: a gap in the log" }
     if (chain && LogArchive.holeAfter(chain, bases[0]!))
-      return [{ ...gap, to: next ?? chain.last!.to, versions: `${gap.versions} (missing segment)` }, row]
-    return next && (to.time < next.time || to.index + 1 < next.index) ? [{ ...gap, to: next }, row] : [row]
+      return [
+        { ...gap, to: next ?? chain.last!.to, versions: `${gap.versions} (missing segment)` },
+        row
+      ]
+    return next && (to.time < next.time || to.index + 1 < next.index)
+      ? [{ ...gap, to: next }, row]
+      : [row]
   })
   return table(rows, {
     HISTORY: ({ history }) => history,

@@ -101,6 +101,7 @@ export const restore = Effect.fnUntraced(function* (
     return yield* failCommand(
       `this would change ${plural(total, "document")}; ${howToConfirm(options)}`
     )
+  yield* note("applying these changes, as --yes confirms them")
   yield* announce(`restores ${plural(total, "document")}`)
   yield* Effect.gen(function* () {
     const direct = concerned.reduce((sum, { count }) => sum + count, 0)

@@ -23,6 +23,13 @@ export const parse = (input: string, nowMs: number, zone: DateTime.TimeZone): Mo
         version: Number(digits.replaceAll(/\D/g, ""))
       }
     )
+  const [, time, name] = /^(.*:.*) ([a-z]+\/[\w/+-]+)$/.exec(text) ?? []
+  if (name !== undefined)
+    return Option.match(DateTime.zoneMakeNamed(name), {
+      onNone: () =>
+        "has an unknown time zone; write a name such as Europe/Paris, or an offset such as +01:00",
+      onSome: (named) => parseTime(withDate(time!, nowMs, named), named)
+    })
   const agoMs = text === "now" ? 0 : parseAgo(text)
   if (agoMs !== undefined) return { timeMs: Math.max(0, nowMs - agoMs), isRelative: true }
   return parseTime(withDate(text, nowMs, zone), zone)

@@ -23,6 +23,8 @@ it.each([
       "2027-01-31 08:05:00-05",
       "20270131T130500Z",
       "13:05 UTC",
+      "2027-01-31 22:05 Asia/Tokyo",
+      "08:05 America/New_York",
       "08:05-05:00",
       "yesterday 14:05",
       "31 Jan 2027 2:05 pm"
@@ -46,6 +48,7 @@ it.each([
   [`${nowMs / 1000}`, "Unix timestamp; write 2027-01-31T23:30:00.000Z"],
   [`${nowMs}`, "Unix timestamp"],
   ["02/03/2027 10:00", "YYYY-MM-DD"],
+  ["14:05 Europe/Pariss", "unknown time zone"],
   ["2027-01-31", "no time of day"],
   ["2026-10-25 02:30", "write 2026-10-25T00:30:00.000Z or 2026-10-25T01:30:00.000Z"],
   ["2026-03-29 02:30", "does not exist in Europe/Berlin"],

@@ -68,6 +68,9 @@ export const withHoles = Effect.fnUntraced(function* (
   archive: LogArchive.LogArchive
 ) {
   const search = (chain: LogArchive.ListedChain) =>
-    Effect.map(holes(storage, chain, LogArchive.basesOf(archive, chain)), (found) => ({ ...chain, holes: found }))
+    Effect.map(holes(storage, chain, LogArchive.basesOf(archive, chain)), (found) => ({
+      ...chain,
+      holes: found
+    }))
   return { ...archive, chains: yield* Effect.forEach(archive.chains, search, { concurrency: 8 }) }
 })

@@ -25,7 +25,9 @@ long(simulated)("[FI6] a moment is restored with a deleted file that no backup h
     const client = yield* startClient([1])
     const albums = client.collection(Albums)
     // The sweeper's cursor is in that collection too.
-    const holds = Context.get(node, Database).documents.count(Holds.collection, { _id: { $ne: "cursor" } })
+    const holds = Context.get(node, Database).documents.count(Holds.collection, {
+      _id: { $ne: "cursor" }
+    })
     yield* Effect.sleep("2 seconds")
     assert.lengthOf((yield* Archive.read(storage)).backups, 1)
 

@@ -34,7 +34,11 @@ export interface Audit {
 export const open = Effect.fnUntraced(function* (parts: Omit<Audit, "archive">) {
   const archive = yield* Archive.read(parts.storage)
   const { chains } = yield* Archive.withHoles(parts.storage, archive)
-  assert.deepEqual(chains.flatMap(({ holes }) => holes), [], "a hole is reported, although no segment was lost")
+  assert.deepEqual(
+    chains.flatMap(({ holes }) => holes),
+    [],
+    "a hole is reported, although no segment was lost"
+  )
   const known = new Set(parts.timelines.map(({ cloud }) => cloud))
   parts.timelines.at(-1)!.cloud ??= archive.backups.find(({ cloud }) => !known.has(cloud))?.cloud
   return { ...parts, archive }

@@ -18,8 +18,13 @@ const lagMaxMs = 60_000
 const lookMaxAgeMs = 90_000
 const searchEveryMs = 3_600_000
 
+const backupsLost =
+  "all backups have vanished from the storage, so no moment before the next backup can be restored; check that no lifecycle rule or other program deletes from its folder backups"
+
 export class ArchiveView {
   isLeader = false
+  /** Whether this node has reached the end of a chain since it took over. */
+  hasResumed = false
   /** Where this leader continues. Undefined if it must ask the storage. */
   head: Head | undefined
   /** Why the last upload has failed. */
@@ -55,14 +60,20 @@ export class ArchiveView {
       const [before, index, { head }] = [this.#lastLook, this.#lastShipped?.end.index, this]
       const isSame =
         before?.backups === backups && before.index === index && this.#tail.lagMs === undefined
-      const isDue = this.isSearchDue
+      const isDue = this.#isSearchDue()
+      const hadBackup = this.archive.backups.some(({ isVerified }) => isVerified)
       const listed = isSame && !isDue ? this.archive.chains : yield* this.list
       const chains = listed.map((chain) => ({ ...chain, holes: this.#chain(chain.name)?.holes }))
       this.archive = { ...history, chains }
       this.#cloud = cloud
       const current = LogArchive.currentChain(this.archive, cloud)
-      if (head && (head.chain !== current?.name || current.last!.to.index < head.end.index))
+      if (head && (head.chain !== current?.name || current.last!.to.index < head.end.index)) {
         this.head = this.#lastSearch = undefined
+        // Wakes the shipper, which may have no write to wait for.
+        this.#tail.onChange?.()
+      }
+      if (this.isLeader && hadBackup && !history.backups.some(({ isVerified }) => isVerified))
+        yield* Effect.logWarning(backupsLost)
       // A failure must not delay a backup. The next look searches again.
       if (current) yield* Effect.ignore(this.#search(current, isDue && this.head !== undefined))
       if (!this.isLeader && current?.last !== undefined) this.#tail.shipped(current.last.to)
@@ -72,7 +83,7 @@ export class ArchiveView {
     })
   }
 
-  get isSearchDue(): boolean {
+  #isSearchDue(): boolean {
     const [last, { head }] = [this.#lastSearch, this]
     if (head === undefined) return false
     return !last || (last.index < head.end.index && this.#tail.nowMs() - last.atMs >= searchEveryMs)
@@ -124,13 +135,14 @@ export class ArchiveView {
 
   shipped(head: Head): void {
     this.head = this.#lastShipped = head
+    this.hasResumed = true
     this.failure = undefined
     this.#tail.shipped(head.end)
     if (this.needsBackup) this.#noBackupSinceMs ??= this.#tail.nowMs()
   }
 
   stepDown(): void {
-    this.isLeader = false
+    this.isLeader = this.hasResumed = false
     this.head = this.failure = this.#lastSearch = undefined
   }
 
@@ -162,7 +174,8 @@ export class ArchiveView {
     const chained = all.filter(({ chain }) => chain !== undefined)
     const [newest, oldest] = [chained[0], chained.at(-1)]
     const hole = this.holeIn(newest?.chain?.name)
-    const shippedMs = shipped && !hole && shipped.chain === newest?.chain?.name ? shipped.end.time : 0
+    const shippedMs =
+      shipped && !hole && shipped.chain === newest?.chain?.name ? shipped.end.time : 0
     const cause =
       this.failure ??
       (this.needsBackup ? "it waits for a full backup" : "see the log of the leader")

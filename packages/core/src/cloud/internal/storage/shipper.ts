@@ -73,8 +73,9 @@ export const make = Effect.fnUntraced(function* (
     const known = view.holeIn(view.head?.chain) ? undefined : view.head
     const isRecent = known !== undefined && tail.state.time - known.end.time < headMaxAgeMs
     const head = (isRecent && (yield* appendInTime(writer.append(known)))) || (yield* resume)
+    const isTakeover = !view.hasResumed
     view.shipped(head)
-    if ((head.chain !== known?.chain && view.needsBackup) || (!isRecent && view.isSearchDue)) onLookDue?.()
+    if ((head.chain !== known?.chain && view.needsBackup) || isTakeover) onLookDue?.()
     return head
   }).pipe(lock.withPermits(1))
 
@@ -113,6 +114,8 @@ const task = (ship: Effect.Effect<unknown, unknown>, view: ArchiveView, tail: Lo
     if (view.head !== undefined && waitMs > 0 && tail.bytes < tail.maxBytes / 8)
       return Math.min(waitMs, 250)
     const exit = yield* Effect.exit(ship)
+    if (exit._tag === "Success" && failures >= failuresBeforeWarning)
+      yield* Effect.logInfo("continuous backup uploads the log again")
     failures = exit._tag === "Success" ? 0 : failures + 1
     // An entry that is large for the tail stays in it after its upload.
     if (exit._tag === "Success") return 10
