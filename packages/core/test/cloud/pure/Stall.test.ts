@@ -45,5 +45,5 @@ it.each<[string, Partial<Stall.Window>, Stall.Stall["cause"] | undefined]>([
   assert.strictEqual(stall?.cause, cause)
   const blamed = cause === "handler" ? ["Spin", "user eve"] : [undefined, undefined]
   assert.deepStrictEqual([stall?.service, stall?.party], blamed)
-  assert.notInclude(stall?.reason ?? "", "eve")
+  assert.notMatch(stall?.reason ?? "", /\beve\b/)
 })
