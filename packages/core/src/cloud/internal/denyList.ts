@@ -44,7 +44,7 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
     Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
     Effect.andThen(() =>
-      pool.connected().size === 0 ? Effect.die(new Error(refusedMessage(node))) : Effect.void
+      pool.connected().size === 0 ? Effect.die(refusedError(node)) : Effect.void
     ),
     Effect.forever({ disableYield: true }),
     guard,
@@ -63,5 +63,8 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   }).pipe(Effect.ignore)
 })
 
-const refusedMessage = (node: NodeId) =>
-  `the cloud refuses this node, and no other node accepts it; to let it come back: distri allow ${nodeEntry(node)}, and start it again`
+/** Without a stack, since an operator has asked for this. */
+const refusedError = (node: NodeId) => {
+  const message = `the cloud refuses this node, because an operator has removed it ("distri nodes remove" or "distri refuse"); to let it rejoin, run "distri allow ${nodeEntry(node)}" and start it again`
+  return Object.assign(new Error(message), { stack: message })
+}
