@@ -66,7 +66,7 @@ export const holes = Effect.fnUntraced(function* (
 export const withHoles = Effect.fnUntraced(function* (
   storage: Lister,
   archive: LogArchive.LogArchive
-) {
+): Effect.fn.Return<LogArchive.LogArchive, StorageError> {
   const search = (chain: LogArchive.ListedChain) =>
     Effect.map(holes(storage, chain, LogArchive.basesOf(archive, chain)), (found) => ({
       ...chain,
