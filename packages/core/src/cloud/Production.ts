@@ -9,6 +9,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import { Storage } from "../storage/Storage.ts"
 import type { CloudNodeOptions } from "./CloudNode.ts"
+import { dieWithAdvice } from "./internal/dieWithAdvice.ts"
 import { anyContent } from "./internal/storage/claim.ts"
 import { isSchedule } from "./internal/storage/options.ts"
 
@@ -19,10 +20,6 @@ type Options = CloudNodeOptions & { readonly [expectsData]?: boolean }
 
 const isContinuous = ({ backup }: Options) => isSchedule(backup) && Boolean(backup.continuous)
 
-/** Without a stack, since the message says what to do. */
-const refuse = (message: string) =>
-  Effect.die(Object.assign(new Error(message), { stack: message }))
-
 const noData =
   "this node has no data folder, so the database is lost when most nodes stop; set DISTRI_DATA to a folder on a persistent disk, or to :memory: if the data is disposable"
 
@@ -30,7 +27,7 @@ const noData =
 export const checkDataFolder = (options: Options): Effect.Effect<void> | undefined => {
   const { data, voter } = options
   if (!options[expectsData] || data || voter === false) return undefined
-  return isContinuous(options) ? refuse(noData) : Effect.logWarning(noData)
+  return isContinuous(options) ? dieWithAdvice(noData) : Effect.logWarning(noData)
 }
 
 /** The check before this node bootstraps an empty cloud, if it needs one. */
@@ -43,9 +40,9 @@ export const checkStorage = (options: Options): Effect.Effect<void> | undefined 
   return Effect.matchEffect(
     Effect.provide(Storage.use(anyContent), Layer.fresh(Layer.orDie(storage))),
     {
-      onSuccess: (found) => (Option.isSome(found) ? refuse(lostData) : Effect.void),
+      onSuccess: (found) => (Option.isSome(found) ? dieWithAdvice(lostData) : Effect.void),
       onFailure: ({ issue }) =>
-        refuse(
+        dieWithAdvice(
           `the data folder ${data} has no database, and this node starts an empty cloud only if the storage has no backups. The storage cannot be read: ${issue}`
         )
     }

@@ -10,6 +10,7 @@ import { CurrentDenyList, nodeEntry, type LogVersion } from "../../rpc/DenyList.
 import { denyListCollection } from "../AccessServices.ts"
 import type { NodeId } from "../../rpc/UpdateInfo.ts"
 import { makeVersionReader } from "./databaseVersion.ts"
+import { dieWithAdvice } from "./dieWithAdvice.ts"
 
 /**
  * How long a refused node waits for any other node to accept it. The refusal may come from a node with an
@@ -44,7 +45,7 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
     Effect.andThen(Effect.sync(() => denyList.selfDenied.closeUnsafe())),
     Effect.andThen(Effect.sleep(gracePeriod)),
     Effect.andThen(() =>
-      pool.connected().size === 0 ? Effect.die(refusedError(node)) : Effect.void
+      pool.connected().size === 0 ? dieWithAdvice(refusedMessage(node)) : Effect.void
     ),
     Effect.forever({ disableYield: true }),
     guard,
@@ -63,8 +64,5 @@ export const enforceDenyList = Effect.fnUntraced(function* (node: NodeId) {
   }).pipe(Effect.ignore)
 })
 
-/** Without a stack, since an operator has asked for this. */
-const refusedError = (node: NodeId) => {
-  const message = `the cloud refuses this node, because an operator has removed it ("distri nodes remove" or "distri refuse"); to let it rejoin, run "distri allow ${nodeEntry(node)}" and start it again`
-  return Object.assign(new Error(message), { stack: message })
-}
+const refusedMessage = (node: NodeId) =>
+  `the cloud refuses this node, because an operator has removed it ("distri nodes remove" or "distri refuse"); to let it rejoin, run "distri allow ${nodeEntry(node)}" and start it again`

@@ -1,0 +1,5 @@
+/** Stops a node with a message that tells the operator what to do. A stack trace would only hide that message. */
+import * as Effect from "effect/Effect"
+
+export const dieWithAdvice = (message: string): Effect.Effect<never> =>
+  Effect.die(Object.assign(new Error(message), { stack: message }))
