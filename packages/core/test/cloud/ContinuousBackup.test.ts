@@ -24,7 +24,7 @@ import * as Archive from "../../src/storage/Archive.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { LogTail } from "../../src/storage/pure/LogTail.ts"
 import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
-import { refused } from "../../src/storage/StorageError.ts"
+import { refused, StorageError } from "../../src/storage/StorageError.ts"
 
 const test = (name: string, body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>) =>
   simulated(
@@ -130,6 +130,23 @@ test("[CB4] [CB7] [CB9] a long outage blocks no write, and ends in a gap and an 
   )
   assert.deepStrictEqual(yield* restoredIds(bucket), ["a", "b"])
   assert.deepStrictEqual(yield* restoredIds(bucket, { version }), ["a"])
+})
+
+test("[CB9] a leader that could not read its backup reports the range soon after an outage", function* (bucket) {
+  yield* (yield* start(bucket)).stop
+  let isBroken = true
+  const get: Storage["Service"]["get"] = (key, range) =>
+    isBroken && key.endsWith(".backup")
+      ? Stream.fail(new StorageError({ reason: "Unavailable", issue: "down" }))
+      : bucket.storage.get(key, range)
+  const node = yield* start({ storage: { ...bucket.storage, get } })
+  bucket.failureRatio = 1
+  yield* Effect.sleep("6 seconds")
+  assert.isUndefined((yield* node.stats).restorable)
+  bucket.failureRatio = 0
+  isBroken = false
+  yield* Effect.sleep("6 seconds")
+  assert.isDefined((yield* node.stats).restorable)
 })
 
 test("[CB5] a disk that was set back begins a new chain, although it has passed the old index", function* (bucket) {

@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
-import { leaderTask } from "../../../log/leaderTask.ts"
+import { leaderTask, type Stepped } from "../../../log/leaderTask.ts"
 import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
 import type { History } from "../../../storage/History.ts"
 import type { Link } from "../../../storage/pure/ArchiveKeys.ts"
@@ -46,7 +46,10 @@ export const make = Effect.fnUntraced(function* (
   let dates: StoredBackups.Dates = {}
   let taken: string | undefined
   let failure: string | undefined
+  /** A backup is due, or another listing: after an incomplete one, the leader reports a wrong range (CB9). */
   const due = { now: false }
+  const lookAgain = Effect.sync(() => void (due.now = true))
+  const warn = makeWarn()
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
@@ -69,7 +72,7 @@ export const make = Effect.fnUntraced(function* (
         shipping: shipper && cloud
       }
       // For the status: a rotation may take minutes, and then moves the start of the range.
-      const refresh = shipper ? Effect.ignore(look) : Effect.void
+      const refresh = shipper ? look.pipe(Effect.catch(() => lookAgain)) : Effect.void
       yield* refresh
       if (isOwner) yield* Effect.andThen(rotate(storage, history, rotation), refresh)
     },
@@ -80,11 +83,12 @@ export const make = Effect.fnUntraced(function* (
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
-    const { earlier, seen } = yield* list(history, cloud, taken, shipper)
+    const { earlier, seen } = yield* Effect.tapError(list(history, cloud, taken, shipper), warn)
     if (seen.ownMs !== dates.ownMs || seen.newestMs !== dates.newestMs) failure = undefined
     dates = seen
     const kind = kindDue(isOwner, dueForMs() >= 0, shipper)
-    due.now = kind !== undefined
+    const isIncomplete = earlier.backups.some((each) => each.cloud === cloud && each.isUnavailable)
+    due.now = kind !== undefined || (shipper !== undefined && isIncomplete)
     return { cloud, earlier, isOwner, kind }
   })
   return {
@@ -97,7 +101,7 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Every node looks once a minute: each reports the age of the backups, and a storage announces no changes. */
-const run = <A, R>(
+const run = <A extends { readonly kind: Link["kind"] | undefined }, R>(
   cron: Cron.Cron,
   due: { now: boolean },
   look: Effect.Effect<A, StorageError>,
@@ -119,12 +123,16 @@ const run = <A, R>(
     yield* Effect.sleep(Math.min(minuteMs, Cron.next(cron, nowMs).getTime() - nowMs))
   })
   const isUrgent = () => shipper?.view.needsBackup === true
-  const postpone = Effect.sync(() => {
-    due.now = isUrgent()
-    return { afterMs: due.now ? soonMs : 0 }
-  })
+  const postpone = Effect.sync(() => ({ afterMs: due.now ? soonMs : 0 }))
   // It looks again, because the previous leader may have taken the backup.
-  const step = Effect.matchEffect(look, { onFailure: () => postpone, onSuccess: attempt })
+  const step = Effect.matchEffect(look, {
+    onFailure: () => {
+      due.now = shipper !== undefined
+      return postpone
+    },
+    onSuccess: (seen): Effect.Effect<Stepped | void, Error, R> =>
+      seen.kind === undefined ? postpone : attempt(seen)
+  })
   const task = leaderTask({
     name: "the backup schedule",
     onChange: (listener) => (wake = listener),
@@ -141,27 +149,35 @@ const run = <A, R>(
   return Effect.raceFirst(task, Effect.forever(watch))
 }
 
-const list = Effect.fnUntraced(
-  function* (
-    history: Effect.Effect<History, StorageError>,
-    cloud: string,
-    taken: string | undefined,
-    shipper: Shipper | undefined
-  ) {
-    const earlier = yield* history
-    if (shipper) yield* shipper.view.look(cloud, earlier)
-    const nowMs = yield* Clock.currentTimeMillis
-    const scheduled = earlier.backups.filter(
-      (each) => !shipper || kindOf(shipper.view.archive, each) === "scheduled"
-    )
-    const { ownMs } = StoredBackups.datesOf(scheduled, cloud, taken, nowMs)
-    return {
-      earlier,
-      seen: { ...StoredBackups.datesOf(earlier.backups, cloud, taken, nowMs), ownMs }
-    }
-  },
-  Effect.tapError(({ issue }) => Effect.logWarning(`the backups cannot be listed: ${issue}`))
-)
+const list = Effect.fnUntraced(function* (
+  history: Effect.Effect<History, StorageError>,
+  cloud: string,
+  taken: string | undefined,
+  shipper: Shipper | undefined
+) {
+  const earlier = yield* history
+  if (shipper) yield* shipper.view.look(cloud, earlier)
+  const nowMs = yield* Clock.currentTimeMillis
+  const scheduled = earlier.backups.filter(
+    (each) => !shipper || kindOf(shipper.view.archive, each) === "scheduled"
+  )
+  const { ownMs } = StoredBackups.datesOf(scheduled, cloud, taken, nowMs)
+  return {
+    earlier,
+    seen: { ...StoredBackups.datesOf(earlier.backups, cloud, taken, nowMs), ownMs }
+  }
+})
+
+/** Logs a failed listing at most once a minute. */
+const makeWarn = () => {
+  let nextMs = -Infinity
+  return Effect.fnUntraced(function* ({ issue }: StorageError) {
+    const nowMs = yield* monotonicMs
+    if (nowMs < nextMs) return
+    nextMs = nowMs + minuteMs
+    yield* Effect.logWarning(`the backups cannot be listed: ${issue}`)
+  })
+}
 
 const kindDue = (
   isOwner: boolean,
