@@ -80,6 +80,19 @@ it.live("[CB12] replaces a damaged backup by an earlier one and more log", () =>
   })
 )
 
+it.live(
+  "[CB11] ignores a chain that a former leader only began, if the earlier chain went on",
+  () =>
+    Effect.gen(function* () {
+      const { folder, gives, log, refuses } = yield* shop
+      archiveWriter(folder, "old", 2, log.states.get(6)!).ship()
+      yield* gives("", 7)
+      log.write("12:00", add("e"))
+      archiveWriter(folder, "old", 3, log.states.get(8)!).ship()
+      yield* refuses("", /the log continues in log\/3.*--at v7$/s)
+    })
+)
+
 it.live("[CB11] lists a gap, and refuses a moment in it", () =>
   Effect.gen(function* () {
     const { folder, log, refuses } = yield* shop

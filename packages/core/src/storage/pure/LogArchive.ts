@@ -143,7 +143,7 @@ export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Rang
   return all
 }
 
-const isAtOrBefore = (a: Position, b: Position) => a.index <= b.index && a.time <= b.time
+export const isAtOrBefore = (a: Position, b: Position) => a.index <= b.index && a.time <= b.time
 
 /** The periods between the logged ranges of one cloud, the newest first. `own` is from `rangesOf`. */
 export const gaps = (own: ReadonlyArray<Range>) => {

@@ -1,5 +1,13 @@
 /** Finds the range of a log archive that contains a moment, or explains why none does (CB11, CB13). */
-import { lineage, type LogArchive, type Range, ranges, rangesOf } from "./LogArchive.ts"
+import {
+  isAtOrBefore,
+  lineage,
+  type ListedChain,
+  type LogArchive,
+  type Range,
+  ranges,
+  rangesOf
+} from "./LogArchive.ts"
 import type { Position } from "./StoredBackups.ts"
 
 /** Includes the entry with this version, or every entry whose log time is at most `timeMs`. */
@@ -121,14 +129,19 @@ const refuseBaseless = (
   timeMs: number
 ): Refusal | undefined => {
   const all = allRanges(archive)
-  const later = archive.chains.find(
-    ({ cloud, last, name, number, start }) =>
-      clouds.includes(cloud) &&
-      last !== undefined &&
-      (range.chain === undefined ? last.to.time > range.to.time : number > range.chain.number) &&
-      start.time <= timeMs &&
-      !all.some(({ chain, from }) => chain?.name === name && from.time <= timeMs)
-  )
+  // The first put of a former leader may land after its successor has continued the earlier chain.
+  const isAbandoned = ({ cloud, last, start }: ListedChain) =>
+    cloud === range.cloud && last?.to.index === start.index && isAtOrBefore(start, range.to)
+  const later = archive.chains
+    .filter((chain) => !isAbandoned(chain))
+    .find(
+      ({ cloud, last, name, number, start }) =>
+        clouds.includes(cloud) &&
+        last !== undefined &&
+        (range.chain === undefined ? last.to.time > range.to.time : number > range.chain.number) &&
+        start.time <= timeMs &&
+        !all.some(({ chain, from }) => chain?.name === name && from.time <= timeMs)
+    )
   return (
     later && {
       issue: `the log continues in log/${later.name}, but the backup that it starts from is unfinished, missing or unreadable`,
