@@ -88,6 +88,12 @@ const excuseFor = ({ archive }: Audit, { cloud = "" }: Timeline, mark: Mark) => 
   return mark.index > (ranges[0]?.chain!.last?.to.index ?? 0) ? "notShipped" : undefined
 }
 
+/** Whether a backup proves that entries were not shipped, the first of which may have the time of `mark`. */
+const mayShareTime = ({ archive }: Audit, { cloud = "" }: Timeline, mark: Mark) =>
+  loggedRanges(archive, cloud).some(
+    ({ chain, to }) => chain!.last?.to.time === mark.time && chain!.last.to.index < to.index
+  )
+
 /** Each moment is restored exactly, or is refused for a reason that the archive shows. */
 export const checkMoments = Effect.fnUntraced(function* (
   audit: Audit,
@@ -99,7 +105,9 @@ export const checkMoments = Effect.fnUntraced(function* (
       const excuse = excuseFor(audit, timeline, mark)
       // A time after the end of the archive stands for that end.
       const moment =
-        excuse === undefined && random.chance(0.4) ? { timeMs: mark.time } : { version: mark.index }
+        excuse === undefined && random.chance(0.4) && !mayShareTime(audit, timeline, mark)
+          ? { timeMs: mark.time }
+          : { version: mark.index }
       const result = yield* Effect.result(restore(audit, moment, timeline.cloud))
       if (Result.isFailure(result)) {
         assert.ok(
