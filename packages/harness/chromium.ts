@@ -1,8 +1,10 @@
 /** Opens pages in the installed Chromium: the one that `CHROMIUM` names, or else the first on the `PATH`. */
 import type { TestContext } from "@effect/vitest"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
+import type { Browser } from "playwright-core"
 import { skipOrFail } from "./missingProgram.ts"
 
 export type { Page } from "playwright-core"
@@ -31,12 +33,28 @@ const args = [
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
 ]
 
+/** A step that has timed out names what it waited for. This adds what the pages showed instead. */
+const explain = async (browser: Browser, error: unknown) => {
+  if (!(error instanceof Error)) return
+  for (const page of browser.contexts().flatMap((context) => context.pages())) {
+    const text = await page.innerText("body", { timeout: 5000 }).catch(String)
+    const logged = await page.consoleMessages().catch(() => [])
+    const seen = [text.slice(0, 1000), ...logged.slice(-5).map((line) => line.text())]
+    error.message += `\n${page.url()} shows and logs ${JSON.stringify(seen)}`
+  }
+}
+
 /** A page that closes with the scope. `problems` collects its uncaught errors, and its requests to other hosts. */
 export const openPage = Effect.gen(function* () {
   const { chromium } = yield* Effect.promise(() => import("playwright-core"))
   const browser = yield* Effect.acquireRelease(
     Effect.promise(() => chromium.launch({ executablePath: executablePath!, args })),
     (browser) => Effect.promise(() => browser.close())
+  )
+  yield* Effect.addFinalizer((exit) =>
+    exit._tag === "Failure"
+      ? Effect.promise(() => explain(browser, Cause.squash(exit.cause)))
+      : Effect.void
   )
   const page = yield* Effect.promise(async () => (await browser.newContext()).newPage())
   // Unlike the timeout of a test, this one names the step that hangs.

@@ -1,9 +1,10 @@
-/** Starts what `pnpm conduit` or `pnpm helpdesk` does with three nodes and a built page, on free ports and with its own data. */
+/** Starts what `pnpm conduit` or `pnpm helpdesk` does with three nodes and a built page, on free ports and with its own code and data. */
 import assert from "node:assert"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, realpathSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
+import { copyExample } from "./copyExample.ts"
 import { launch } from "./launch.ts"
 
 export const startExample = (
@@ -12,7 +13,10 @@ export const startExample = (
   folder = mkdtempSync(join(tmpdir(), `distri-${name}-`))
 ) => {
   const anyPort = ["--listen", "--dashboard", "--address"].flatMap((flag) => [flag, "127.0.0.1:0"])
-  const command = ["packages/cli/src/bin.ts", "dev", `examples/${name}/main.ts`]
+  const [example, ...subfolders] = name.split("/")
+  const copy = realpathSync(mkdtempSync(join(tmpdir(), `distri-${example}-copy-`)))
+  copyExample(example!, copy)
+  const command = ["packages/cli/src/bin.ts", "dev", join(copy, ...subfolders, "main.ts")]
   const args = [...command, ...anyPort, "--nodes=3", "--build-page", "--data", folder, "--json"]
   const dev = launch(process.execPath, args, {
     cwd: join(import.meta.dirname, "../.."),
@@ -40,7 +44,7 @@ export const startExample = (
     },
     stop: async () => {
       await dev.stop()
-      rmSync(folder, { recursive: true, force: true })
+      for (const each of [folder, copy]) rmSync(each, { recursive: true, force: true })
     }
   }
 }

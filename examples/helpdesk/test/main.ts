@@ -1,4 +1,4 @@
-/** The desk without Vite, whose build would disturb a test of the page that runs at the same time. */
+/** The desk without Vite, for tests that need no page. */
 import { serve } from "distri/serve"
 import { app } from "../app.ts"
 

@@ -5,9 +5,10 @@ import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import * as fs from "node:fs"
-import { basename, dirname, join } from "node:path"
+import { join } from "node:path"
 import { Visitors } from "../../../examples/starter/model.ts"
 import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
+import { copyExample } from "../../harness/copyExample.ts"
 import * as FreePorts from "../../harness/FreePorts.ts"
 import { newFolder } from "../../harness/newFolder.ts"
 import * as ProgramProcess from "../../harness/ProgramProcess.ts"
@@ -20,8 +21,9 @@ it.live(
   (context) => {
     skipIfMissing(context)
     return Effect.gen(function* () {
+      const { folder } = yield* copyStarter
       const { addresses, printed } = yield* startDev(
-        starter,
+        join(folder, "main.ts"),
         3,
         "--dashboard=127.0.0.1:0",
         "--build-page"
@@ -31,7 +33,7 @@ it.live(
       const firstLeader = yield* printed("the leader is")
       const url = lastWord(yield* printed("open http"))
       const app = yield* Effect.promise(() => page.context().browser()!.newPage())
-      app.setDefaultTimeout(0)
+      app.setDefaultTimeout(150_000)
       const token = yield* signUp(url)
       let replies = 0
       let isDone = false
@@ -241,18 +243,13 @@ const logIn = async (page: Page, url: string) => {
   await page.fill("[placeholder=email]", account.email)
   await page.fill("[placeholder=password]", account.password)
   await page.click("button:text('Log in')")
+  await page.waitForSelector("button:text('Log out')")
 }
 
 /** A copy that has secrets, no build of its page, and the packages of the original. */
 const copyStarter = Effect.map(newFolder, (made) => {
   const folder = fs.realpathSync(made)
-  const skipped = ["node_modules", "dist", ".distri", "tsconfig.json"]
-  const filter = (path: string) => !skipped.includes(basename(path))
-  fs.cpSync(dirname(starter), folder, { recursive: true, filter })
-  const packages = join(dirname(starter), "node_modules")
-  fs.mkdirSync(join(folder, "node_modules"))
-  for (const name of fs.readdirSync(packages).filter((each) => !each.startsWith(".")))
-    fs.symlinkSync(join(packages, name), join(folder, "node_modules", name))
+  copyExample("starter", folder)
   for (const file of [".env", "page/.env", "cloud.key"])
     fs.writeFileSync(join(folder, file), "SECRET=nobody may read this")
   const edit = (file: string, text: string, replacement: string) => {
@@ -307,6 +304,9 @@ const start = Effect.fnUntraced(function* (
     env: { ...process.env, ...env },
     stopSignal: "SIGTERM"
   })
+  yield* Effect.addFinalizer((exit) =>
+    exit._tag === "Failure" ? Effect.log(dev.output()) : Effect.void
+  )
   /** Waits for the next line with this text. */
   const printed = (text: string) =>
     Effect.promise(async () => {
