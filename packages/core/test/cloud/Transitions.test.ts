@@ -61,6 +61,12 @@ for (const name of ["mail", "email"])
       yield* add(Old, "a")
       yield* deploy(New)
       assert.deepEqual(yield* add(New, "bcca"), [true, true, false, false])
+      // A later release must recognize the stored names of interim indexes.
+      const { indexes } = (yield* client.documents.describe!("invites"))!
+      assert.sameMembers(
+        indexes.map((index) => index.name),
+        ["mail", name === "mail" ? "distri--next-mail" : name, "distri--next--expiry"]
+      )
       yield* client.collection(New).count()
       yield* Effect.all([add(Old, "x", 3), add(New, "y", 3)])
       yield* Effect.sleep("2 seconds")

@@ -91,6 +91,8 @@ test("[RF7] the leader settles a notice whose writer has failed", function* (clo
   yield* fill(cloud)
   yield* addUnchecked(cloud, "staff", { _id: "x", org: "deleted" })
   const gone = { collection: "orgs", key: "_id", values: ["a", "deleted"] }
+  // The name and the fields are a stored format.
+  assert.equal(Notices.collection, "distri--deletes-v1")
   yield* run(cloud, db(Notices).add({ ...gone, kind: "delete", lifetimeMs: 2000 }))
   assert.include(yield* run(cloud, orgs.add({ _id: "deleted" })), "still being deleted")
   yield* becomes(cloud, "staff", "sa,sb")
