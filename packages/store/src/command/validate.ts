@@ -315,11 +315,15 @@ const checkCollection = (
   return undefined
 }
 
+/** A batch may define 1,600 indexes in few bytes. */
+const definitionCost = 16 * Work.entryCost
+
 const checkIndex = (
   { keys, name, unique = false }: typeof Command.IndexSchema.Type,
   errorPath: string,
   language?: number
 ): OperationRefused | undefined => {
+  Work.spend(definitionCost)
   const refused = IndexKeys.checkDefinition({ name, keys, unique }, language)
   return refused?._tag === "InvalidCommand"
     ? invalid(`${errorPath}.${refused.path}`, refused.issue)

@@ -101,24 +101,27 @@ export const make = Effect.fnUntraced(function* (
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
     const { issue, supported } = decodeAll(entries, decodedCommands)
+    const bytes = bytesOf(entries)
     const stopIfUnsupported =
       issue === undefined ? undefined : logAndStop(appliedState, "Unsupported", issue)
     const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
       const effects = recordApplied(supported, applied, results, listener)
       tail?.push(issue === undefined ? entries : entries.slice(0, supported.length), state)
       appliedState.publish(state)
-      const followUp = stopIfUnsupported ?? onApplied(state, bytesOf(entries), pauses)
+      const followUp = stopIfUnsupported ?? onApplied(state, bytes, pauses)
       if (followUp !== undefined) effects.push(followUp)
       return effects.length === 0 ? undefined : Effect.all(effects, { discard: true })
     }
     const startApply = () => checkpoints.apply(appliedState.current(), supported)
-    // Decoding a large entry has used up a step of work, so the fiber yields before it applies the batch.
-    const work = entries.some(isLarge) ? new Work.Paused(startApply) : pacer.slice(startApply)
-    return Work.isPaused(work)
-      ? Effect.flatMap(runToEnd(pacer, work), ({ pauses, result }) =>
-          Effect.andThen(finishBatch(result, pauses) ?? Effect.void, Effect.yieldNow)
-        )
-      : finishBatch(work, 0)
+    // Decoding a large batch has used up a step of work, so the fiber yields before it applies the batch.
+    const work = bytes > Work.stepCost ? new Work.Paused(startApply) : pacer.slice(startApply)
+    if (!Work.isPaused(work)) return finishBatch(work, 0)
+    // A batch arrives in an I/O callback, after which the first yield returns before any timer or socket is served.
+    return Effect.flatMap(
+      Effect.andThen(Effect.yieldNow, runToEnd(pacer, work)),
+      ({ pauses, result }) =>
+        Effect.andThen(finishBatch(result, pauses) ?? Effect.void, Effect.yieldNow)
+    )
   }
 
   const jumpTo = (state: State) => {
@@ -218,8 +221,6 @@ const follow = Effect.fnUntraced(function* (
   const { cacheDecoded, resultAt } = documents
   return { ...appliedState, progress: () => appliedState.current().index, resultAt, cacheDecoded }
 })
-
-const isLarge = ({ data }: LogEntry) => data.length > Work.stepCost
 
 const bytesOf = (entries: ReadonlyArray<LogEntry>) =>
   entries.reduce((sum, { data }) => sum + entryBytes(data), 0)
