@@ -5,22 +5,26 @@
 import { date, isDate, sortedNames } from "./Compare.ts"
 import type { Fields, Value } from "./Value.ts"
 
+/** V8 stores an object with more fields as a hash table. */
+const layoutFieldsMax = 1020
+
 /**
  * Returns a normalized copy of `fields`, which must have passed `Canonical.of`.
  *
  * @category constructors
  */
 export const normalize = (fields: Fields): Fields => {
-  // A spread preserves the object's V8 layout. Adding fields one by one would not.
-  const out: Record<string, Value> = { ...fields }
   const names = Object.keys(fields)
+  // A spread preserves the object's V8 layout. A wide object has none, and a loop copies it twice as fast.
+  const isWide = names.length > layoutFieldsMax
+  const out: Record<string, Value> = isWide ? {} : { ...fields }
   let hasUndefined = false
   for (let at = 0; at < names.length; at += 1) {
     const name = names[at]!
     const value = fields[name]
     hasUndefined ||= value === undefined
     // `=== 0` also matches -0, here and in `normalizeValue`.
-    if (typeof value === "object" || value === 0) out[name] = normalizeValue(value)
+    if (isWide || typeof value === "object" || value === 0) out[name] = normalizeValue(value!)
   }
   if (!hasUndefined) return out
   return Object.fromEntries(Object.entries(out).filter(([, value]) => value !== undefined))
