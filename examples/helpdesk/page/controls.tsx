@@ -19,12 +19,20 @@ export const Form = <Field extends string = never>(props: {
       (result) => typeof result === "string" && <output>{result}</output>,
       (failure) => <p role="alert">{(failure.error ?? failure).message}</p>
     )
-  const [outcome, action] = useActionState(submit, null)
+  // React clears the inputs when the action ends, so text that is typed meanwhile would be lost.
+  const [outcome, action, isPending] = useActionState(submit, null)
   const edit = ({ target }: { target: object }) => props.edit?.(Object(target).value ?? "")
   return (
     <form action={action} onInput={edit} onSubmit={edit} aria-label={props.label}>
       {props.ask?.map((id) => (
-        <input key={id} name={id} placeholder={id} type={typeOf(id)} required />
+        <input
+          key={id}
+          name={id}
+          placeholder={id}
+          type={typeOf(id)}
+          readOnly={isPending}
+          required
+        />
       ))}
       <button>{props.label}</button>
       {outcome}
