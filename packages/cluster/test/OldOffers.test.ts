@@ -5,10 +5,11 @@ import { PersistedQueue } from "effect/persistence"
 import { simulated } from "../../harness/simulated.ts"
 import { Jobs } from "../src/internal/collections.ts"
 import { hashOf } from "../src/internal/envelopes.ts"
+import { Mails, untilJobs } from "./jobs.ts"
 import { makeCloud } from "./runners.ts"
 
-/** The write with which release 0.1.0 offers a job. */
-const offerAsBefore = (name: string, id: string, element: string) => {
+/** The write with which release 0.1.0 offers a job. `later` has the fields that later releases add. */
+const offerAsBefore = (name: string, id: string, element: string, later = {}) => {
   const { collection } = Jobs
   const [_id, queue, item] = [hashOf(name, id), hashOf(name), JSON.stringify({ id, element })]
   const document = { _id, queue, name, item, state: "pending", attempts: 0, position: 1, run: null }
@@ -16,7 +17,7 @@ const offerAsBefore = (name: string, id: string, element: string) => {
     documents.execute({
       _tag: "Batch",
       operations: [
-        { _tag: "AddDocument", collection, document },
+        { _tag: "AddDocument", collection, document: { ...document, ...later } },
         { _tag: "UpdateDocument", collection, id: _id, currentDate: { at: 0 } }
       ]
     })
@@ -32,5 +33,17 @@ simulated("[WF48] a worker that waits gets a job that a node of 0.1.0 offers", (
     yield* Effect.sleep("1 second")
     yield* run(offerAsBefore("mails", "first", "hello"))
     assert.equal(yield* Effect.timeout(Fiber.join(worker), "1 second"), "hello")
+  })
+)
+
+simulated("[WF90] a job that 0.4.0 has stored keeps its idempotency key", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const keys: Array<string> = []
+    yield* deploy(Mails.consume((_, job) => Effect.sync(() => void keys.push(job.idempotencyKey))))
+    const later = { idempotencyKey: "key", claim: "c", worker: { claim: "c", process: "p" } }
+    yield* run(offerAsBefore(Mails.queue, "first", "hello", later))
+    yield* run(untilJobs("completed", 1))
+    assert.deepEqual(keys, ["key"])
   })
 )

@@ -25,6 +25,14 @@ describe("the normal form", () => {
     )
   })
 
+  it("[ST3] copies all fields of a wide object", () => {
+    const wide = Object.fromEntries(Array.from({ length: 2000 }, (_, at) => [`f${at}`, at]))
+    const list = [1]
+    const copy = normalize({ ...wide, list, zero: -0, absent: undefined as never })
+    assert.deepStrictEqual(copy, { ...wide, list, zero: 0 })
+    assert.notStrictEqual(copy["list"], list)
+  })
+
   it("[ST6] preserves equality, and is idempotent", () => {
     fc.assert(
       fc.property(value, (some) => {
