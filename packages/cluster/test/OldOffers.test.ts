@@ -36,7 +36,7 @@ simulated("[WF48] a worker that waits gets a job that a node of 0.1.0 offers", (
   })
 )
 
-simulated("[WF90] a job that 0.4.0 has stored keeps its idempotency key", () =>
+simulated("[WF90] a job that 0.4.0 has stored keeps its key and its worker", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const keys: Array<string> = []
@@ -45,5 +45,6 @@ simulated("[WF90] a job that 0.4.0 has stored keeps its idempotency key", () =>
     yield* run(offerAsBefore(Mails.queue, "first", "hello", later))
     yield* run(untilJobs("completed", 1))
     assert.deepEqual(keys, ["key"])
+    assert.deepEqual(Schema.decodeSync(Jobs.document.fields.worker)(later.worker), later.worker)
   })
 )
