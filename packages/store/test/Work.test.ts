@@ -88,6 +88,17 @@ it("[LI11] applying pauses after a write that acknowledges many results", () => 
   assert.isAbove(pausesWith(100), pausesWith(0))
 })
 
+it("[LI11] applying pauses within 100 commands, however small they are", () => {
+  const node = new Node()
+  const before = node.state
+  const entries = Array.from({ length: 100 }, (_, n) => {
+    const entry = node.entry(add(`${n}`))
+    node.run(add(`${n}`))
+    return entry
+  })
+  assert.isAbove(inSteps(() => applyInSteps(before, entries), Work.stepCost).pauses, 0)
+})
+
 it("[LI11] the documents of a page count as work, even without a filter", () => {
   const reader = Reader.open(counted().node.state, { collection: "a" })
   assert(reader._tag === "Reader")

@@ -166,7 +166,7 @@ function* checkResults({ keys, keysSum, sessions }: State): Work.Steps<Damage> {
     isIntact &&= ofSession(id, session) === hashSession(id, session)
   })
   yield* visit(keys, (name, stored) => {
-    Work.spend(name.length + (stored.mutation?.outcome.length ?? 0))
+    Work.spend(4 * Work.entryCost + name.length + (stored.mutation?.outcome.length ?? 0))
     sum = Fingerprint.add(sum, ofKey(name, stored))
   })
   return isIntact && sum === keysSum ? undefined : "the stored result of a write has changed"
