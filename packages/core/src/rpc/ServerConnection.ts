@@ -22,6 +22,7 @@ import {
   placeLarge,
   proofOf
 } from "../transport/Transport.ts"
+import { FrameSlice } from "./internal/frameSlice.ts"
 import {
   failMalformed,
   replyTimeout,
@@ -197,10 +198,11 @@ const readFrames = Effect.fnUntraced(function* (
   const { monotonicTimeNanosUnsafe } = yield* Clock.Clock
   const nowMs = () => Number(monotonicTimeNanosUnsafe()) / 1e6
   let lastReceivedMs = nowMs()
+  const slice = new FrameSlice(nowMs)
   const handleFrames = Wire.handleInOrder((frame) => {
     const followUp = requests.handleFrame(frame)
     return followUp === undefined
-      ? undefined
+      ? slice.afterFrame()
       : Effect.timeoutOrElse(followUp, {
           duration: replyTimeout,
           orElse: () => failMalformed("the caller does not read its replies")
@@ -216,6 +218,7 @@ const readFrames = Effect.fnUntraced(function* (
   }
   const onFrames: FrameHandler<Wire.MalformedFrame | ConnectionLost> = (frames) => {
     lastReceivedMs = nowMs()
+    slice.begin(lastReceivedMs)
     return handleAndFlush(frames)
   }
   const failWhenIdle = Effect.suspend(() => {

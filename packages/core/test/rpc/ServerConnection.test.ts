@@ -22,21 +22,23 @@ const upload: Wire.RequestHead = {
   seen: 0
 }
 
+type Frames = readonly [Uint8Array, ...Array<Uint8Array>]
+
 /** Serves a fake client or node that the test controls, and records the reports received. */
 const serve = Effect.fnUntraced(function* (node?: NodeId, overrides?: Partial<Connection>) {
   const started: Array<Uint8Array> = []
   const reports: Array<readonly [from: NodeId, about: NodeId]> = []
   const alive: Array<NodeId> = []
   const responders: Array<Respond> = []
-  const said = yield* Queue.unbounded<Uint8Array>()
+  const said = yield* Queue.unbounded<Frames>()
   const connection: Connection = {
     remote: "a client",
     send: () => Effect.void,
-    receive: Effect.map(Queue.take(said), (frame) => [frame]),
+    receive: Queue.take(said),
     close: Effect.void,
     ...overrides
   }
-  const say = (frame: Uint8Array) => Queue.offer(said, frame)
+  const say = (...frames: Frames) => Queue.offer(said, frames)
   const context = {
     node: nodeId("own"),
     cluster: "test",
@@ -91,6 +93,39 @@ describe("ServerConnection", () => {
       yield* TestClock.adjust("2 seconds")
       assert.include((yield* Fiber.join(session)).message, "silent for 60 s")
     })
+  )
+
+  it.effect.each([
+    { requestMs: 0, longestRun: 200 },
+    { requestMs: 1, longestRun: 24 }
+  ])(
+    "[LI35] of 200 pipelined requests of $requestMs ms, $longestRun start without a pause",
+    ({ requestMs, longestRun }) =>
+      Effect.gen(function* () {
+        let started: ReadonlyArray<Uint8Array> = []
+        const clock = Object.create(yield* Clock.Clock, {
+          monotonicTimeNanosUnsafe: { value: () => BigInt(started.length * requestMs * 1e6) }
+        })
+        const served = yield* Effect.provideService(serve(), Clock.Clock, clock)
+        started = served.started
+        const ids = Array.from({ length: 200 }, (_, at) => at + 1)
+        const codec = Wire.headCodecOf(2)
+        const [first, ...rest] = ids.map((id) =>
+          Uint8Array.from([...Wire.encodeRequest(codec, id, { ...upload, size: 1 }), id])
+        )
+        yield* served.say(first!, ...rest)
+        const runs: Array<number> = []
+        for (let turn = 0; turn < 50; turn++) {
+          const before = started.length
+          yield* Effect.yieldNow
+          runs.push(started.length - before)
+        }
+        assert.strictEqual(Math.max(...runs), longestRun)
+        assert.deepStrictEqual(
+          started.map(([id]) => id),
+          ids
+        )
+      })
   )
 
   it.effect.each([
