@@ -33,7 +33,9 @@ const build = Effect.fnUntraced(function* (commit: string, say: Say) {
   say(`build the release of commit ${commit}`)
   const cwd = yield* newFolder
   const args = ["pack", "--loglevel=error", `git+${pathToFileURL(root)}#${commit}`]
-  yield* Effect.promise((signal) => promisify(execFile)("npm", args, { cwd, signal }))
+  // Up to 0.3.0, the build script does nothing if npm inherits pnpm's user agent.
+  const env = { ...process.env, npm_config_user_agent: undefined }
+  yield* Effect.promise((signal) => promisify(execFile)("npm", args, { cwd, env, signal }))
   return cwd
 })
 
