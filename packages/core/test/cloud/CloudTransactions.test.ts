@@ -12,7 +12,7 @@ import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { Reserve } from "../../src/database/node/DatabaseServicesV2.ts"
 import { Isolation } from "../../src/database/caller/internal/isolation.ts"
 import type { Transaction } from "../../src/database/collection/Transaction.ts"
-import { simulated } from "../../../harness/simulated.ts"
+import { deadlineMs, simulated } from "../../../harness/simulated.ts"
 import {
   address,
   Base,
@@ -67,7 +67,8 @@ const outside = Effect.provideService(Isolation, { kind: undefined })
 const restock = (
   client: Pick<Client["Service"], "transaction">,
   amount: number,
-  between: Effect.Effect<unknown, unknown> = Effect.void
+  between: Effect.Effect<unknown, unknown> = Effect.void,
+  timeout = deadlineMs(3000)
 ) =>
   client.transaction(
     function* (tx) {
@@ -75,7 +76,7 @@ const restock = (
       yield* outside(between)
       yield* tx.collection(Products).replace({ _id: "lamp", stock })
     },
-    { timeout: "3 seconds" }
+    { timeout }
   )
 
 const tagOf = (effect: Effect.Effect<unknown, any>) =>
@@ -269,18 +270,20 @@ describe("transactions", () => {
   long(inShop)("[WR9] go on when the lease of a lost one ends", function* ({ client, stock }) {
     yield* client.call(Reserve, { transaction: "lost", keys: ["products/"], leaseMs: 5000 })
     assert.deepStrictEqual(
-      [yield* tagOf(restock(client, 1)), yield* tagOf(restock(client, 1))],
+      [yield* tagOf(restock(client, 1, Effect.void, 3000)), yield* tagOf(restock(client, 1))],
       ["TransactionTimedOut", "ok"]
     )
     assert.strictEqual(yield* stock, 11)
   })
 
-  long(inShop)("fail with the cause", function* ({ client, products }) {
+  long(inShop)("fail with the cause", function* ({ client, products, stock }) {
     const interfere = Effect.delay(products.update("lamp", { inc: { stock: 1 } }), "200 millis")
-    assert.match(
-      String(yield* Effect.flip(restock(client, 1, interfere))),
-      /changed what it read 1\d times/
-    )
+    const error = String(yield* Effect.flip(restock(client, 1, interfere, 3000)))
+    const conflicts = Number(/changed what it read (\d+) times/.exec(error)?.[1])
+    assert.isAtLeast(conflicts, 3000 / deadlineMs(300), error)
+    // The timeout can interrupt the last attempt before its conflict.
+    const interferences = (yield* stock) - 10
+    assert.oneOf(conflicts, [interferences, interferences - 1])
     const duplicate = client.transaction((tx) =>
       tx.collection(Products).add({ _id: "lamp", stock: 1 })
     )

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
+import { deadlineMs } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
 import {
@@ -218,7 +219,8 @@ describe("writes by id", () => {
     function* ({ run, stored }) {
       yield* stored.add({ ...tea, count: 5 })
       yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
-      for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
+      for (const _ of range(3))
+        assert.isNumber(yield* run(takeSlowly, { timeout: deadlineMs(500) }))
     }
   )
 

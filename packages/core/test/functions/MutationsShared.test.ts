@@ -11,6 +11,7 @@ import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
+import { deadlineMs } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import { type Cloud, items, many, Run, test } from "./mutations.ts"
 
@@ -169,7 +170,7 @@ function* viaFiber() {
 
 test("[FN18] a hot read in a fiber of the handler does not leave the handler waiting", function* (cloud) {
   yield* cloud.stored.add(tea)
-  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
+  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: deadlineMs(1000) })), upTo(5))
 })
 
 function* large() {

@@ -10,6 +10,7 @@ import * as Request from "effect/Request"
 import * as RequestResolver from "effect/RequestResolver"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
+import { deadlineMs } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import type { DbRead } from "../../src/index.ts"
 import { items, Look, many, tagOf, test } from "./mutations.ts"
@@ -73,7 +74,7 @@ long(test)("[FN22] what several runs share is refused, also in a single call", f
 test("[FN22] concurrent reads do not vouch for what the handler shares", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })
   const [others, last] = [many(2, read), (counts: Array<number>) => counts.at(-1)!]
-  assert.strictEqual(yield* cloud.run(increment(Effect.timeout(read, 1000))), 1)
+  assert.strictEqual(yield* cloud.run(increment(Effect.timeout(read, deadlineMs(1000)))), 1)
   for (const [name, make] of Object.entries(keepers)) {
     const after = Effect.andThen(others, yield* make)
     const beside = Effect.map(Effect.all([read, yield* make], { concurrency: 2 }), last)

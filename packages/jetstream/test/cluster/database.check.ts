@@ -29,6 +29,7 @@ const engineOf = ({ url }: NatsCluster) => Layer.orDie(JetStreamLog.layer({ serv
 /** Transactions take turns in the leader's queue. These tests cannot wait 5 s for the next leader. */
 const needsLeader = /\[WR9\]|64 buyers/
 
+runner.isRealTime = true
 runner.register = (name, test) => {
   if (embeddedOnly.test(name)) return
   const run = Effect.fnUntraced(function* (nats: NatsCluster, { engine, kill }: Fault) {

@@ -51,6 +51,7 @@ const run = (name: string, body: Parameters<typeof runner.register>[1]) =>
 
 const later: Array<Parameters<typeof run>> = []
 
+runner.isRealTime = true
 runner.register = (name, body) => {
   const isIn = (parts: ReadonlyArray<string>) =>
     parts.filter((part) => name.includes(part)).map((part) => unused.delete(part)).length > 0
