@@ -5,13 +5,14 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
+import { BatchTimeFactor } from "../../../core/src/functions/internal/batchTime.ts"
 import { SettleMs } from "../../../core/test/functions/liveCloud.ts"
 import { runner } from "../../../harness/simulated.ts"
 import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
 import * as Server from "../../src/internal/server.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
-import { alone, files, skipped } from "./selection.ts"
+import { alone, batched, files, skipped } from "./selection.ts"
 
 const Cloud = Context.Reference("test/Cloud", {
   defaultValue: (): { readonly url: string; readonly schema: string } | undefined => undefined
@@ -33,7 +34,7 @@ Object.assign(CloudNode, { layer: onPostgres })
 
 const test = withSharedServer()
 let [tests, nodes] = [0, 0]
-const unused = new Set([...alone, ...Object.values(skipped).flat()])
+const unused = new Set([...alone, ...batched, ...Object.values(skipped).flat()])
 
 const run = (name: string, body: Parameters<typeof runner.register>[1]) =>
   test(name, function* ({ sql, url }) {
@@ -57,8 +58,9 @@ runner.register = (name, body) => {
     parts.filter((part) => name.includes(part)).map((part) => unused.delete(part)).length > 0
   const [reason] = Object.keys(skipped).filter((each) => isIn(skipped[each]!))
   if (reason !== undefined) return
-  if (isIn(alone)) later.push([name, body])
-  else run(name, body)
+  const adapted = isIn(batched) ? () => Effect.provideService(body(), BatchTimeFactor, 10) : body
+  if (isIn(alone)) later.push([name, adapted])
+  else run(name, adapted)
 }
 
 const sharing = Effect.fnUntraced(function* () {

@@ -32,6 +32,15 @@ export const alone = [
   "among those that share a version"
 ]
 
+/** These count the log entries of batches, so a busy machine must not end a batch early. */
+export const batched = [
+  "mutations on one document share entries",
+  "too large for one entry share several",
+  "transfers between hot accounts share entries",
+  "with and without a fence share entries",
+  "among those that share a version"
+]
+
 /** By their reason. */
 export const skipped: Record<string, ReadonlyArray<string>> = {
   "assumes Raft": [
