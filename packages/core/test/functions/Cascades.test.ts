@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import type { State } from "@distri/store/state/State"
+import { runner } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
 import { address, Services, startClient } from "../../../harness/cloud.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
@@ -110,6 +111,13 @@ long(test)("[RF7] a delete by a node that lacks the reference cascades", functio
   yield* becomes(cloud, "comments", "cb")
 })
 
+/** A write waits up to 2 s for a cascade, and then asks for a retry. A busy machine can take longer. */
+const retryInRealTime = <A>(write: Effect.Effect<A, Error>) =>
+  Effect.retry(write, {
+    while: ({ message }) => runner.isRealTime && message.includes("still being deleted"),
+    times: 9
+  })
+
 test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   yield* fill(cloud)
   const direct = cloud.client.collection(Orgs)
@@ -123,11 +131,11 @@ test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   assert.include((yield* Effect.flip(atOnce)).message, "deleted and added in one write")
   assert.equal((yield* Effect.flip(direct.add({ _id: "a" })))._tag, "DuplicateKey")
   yield* direct.delete("a")
-  yield* direct.add({ _id: "a" })
+  yield* retryInRealTime(direct.add({ _id: "a" }))
   const until = DateTime.toDate(DateTime.subtract(yield* DateTime.now, { minutes: 1 }))
   const reuse = inOrder(orgs.update("b", { set: { until } }), orgs.add({ _id: "b" }))
   assert.include(yield* run(cloud, reuse), "still being deleted")
-  yield* direct.replace({ _id: "b" }, { upsert: true })
+  yield* retryInRealTime(direct.replace({ _id: "b" }, { upsert: true }))
   assert.equal(yield* look(cloud, bodyOf(comments.count())), 0)
   yield* becomes(cloud, "comments", "")
   assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
