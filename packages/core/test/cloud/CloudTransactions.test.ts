@@ -1,6 +1,7 @@
 import { assert, describe } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -63,9 +64,11 @@ const stockIn = (tx: Transaction) =>
 /** Runs a write during a transaction, as if another caller made it. */
 const outside = Effect.provideService(Isolation, { kind: undefined })
 
+type Transactor = Pick<Client["Service"], "transaction">
+
 /** Reads the stock, runs `between`, and writes the stock plus `amount`. */
 const restock = (
-  client: Pick<Client["Service"], "transaction">,
+  client: Transactor,
   amount: number,
   between: Effect.Effect<unknown, unknown> = Effect.void,
   timeout = deadlineMs(3000)
@@ -78,6 +81,17 @@ const restock = (
     },
     { timeout }
   )
+
+/** Runs a slow transaction while each of `rivals` repeats a fast one. Its first attempt waits for one of their commits. */
+const restockSlowly = (client: Transactor, rivals: ReadonlyArray<Transactor>) => {
+  const hasRivalCommitted = Latch.makeUnsafe()
+  return Effect.raceAllFirst([
+    ...rivals.map((rival) =>
+      Effect.forever(Effect.andThen(restock(rival, 1), hasRivalCommitted.open))
+    ),
+    restock(client, 100_000, Effect.delay(hasRivalCommitted.await, "400 millis"))
+  ])
+}
 
 const tagOf = (effect: Effect.Effect<unknown, any>) =>
   Effect.match(effect, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
@@ -201,13 +215,7 @@ describe("transactions", () => {
   )
 
   long(inShop)("[WR9] a slow one commits among fast ones", function* ({ client, stock }) {
-    const fast = Effect.forever(restock(client, 1))
-    yield* Effect.raceAllFirst([
-      fast,
-      fast,
-      fast,
-      restock(client, 100_000, Effect.sleep("400 millis"))
-    ])
+    yield* restockSlowly(client, [client, client, client])
     assert.isAbove(yield* stock, 100_010)
   })
 
@@ -221,8 +229,7 @@ describe("transactions", () => {
           ...(yield* NodeOverrides)
         })
       )
-      const fast = Effect.forever(restock(Context.get(node, Database), 1))
-      yield* Effect.raceFirst(fast, restock(client, 100_000, Effect.sleep("400 millis")))
+      yield* restockSlowly(client, [Context.get(node, Database)])
       assert.isAbove(yield* stock, 100_010)
     }
   )
