@@ -1,6 +1,5 @@
 /** The queries of the tests of live queries, and nodes in memory that serve them. */
 import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -27,7 +26,7 @@ import {
 } from "../../src/index.ts"
 import { address, Base, NodeServices } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
-import { simulated } from "../../../harness/simulated.ts"
+import { deadlineMs, simulated } from "../../../harness/simulated.ts"
 
 const { Int, String: Text } = Schema
 
@@ -225,8 +224,7 @@ export const follow = <Q extends Query.Any>(
   })
 
 /** In real time, results take longer. */
-export const SettleMs = Context.Reference("test/SettleMs", { defaultValue: () => 100 })
-export const settle = Effect.flatMap(SettleMs, Effect.sleep)
+export const settle = Effect.suspend(() => Effect.sleep(deadlineMs(100)))
 
 export const values = <A, E>(results: Stream.Stream<Query.Result<A>, E>) =>
   Stream.map(results, ({ value }) => value)

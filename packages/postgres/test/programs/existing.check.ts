@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import { BatchTimeFactor } from "../../../core/src/functions/internal/batchTime.ts"
-import { SettleMs } from "../../../core/test/functions/liveCloud.ts"
 import { runner } from "../../../harness/simulated.ts"
 import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
@@ -45,7 +44,6 @@ const run = (name: string, body: Parameters<typeof runner.register>[1]) =>
     yield* sql(`update ${cloud.schema}_.eras set version = ${2 ** 46}`)
     yield* Effect.scoped(body()).pipe(
       Effect.provideService(Cloud, cloud),
-      Effect.provideService(SettleMs, 1000),
       Effect.provide(Logger.layer([]))
     )
   })
