@@ -23,14 +23,14 @@ answerHelp()
 
 /** Each record, with its archives that need a server. */
 const records = {
-  "2026-12-31": ["postgres"],
-  "2026-12-30": ["postgres"],
-  "2026-12-27": ["postgres", "postgres-workflows"],
-  "2026-12-27-supplement": ["jetstream"],
-  "2026-12-26": ["jetstream"]
+  "0.3.0": ["postgres"],
+  "0.2.0": ["postgres"],
+  "0.1.0": ["postgres", "postgres-workflows"],
+  "0.1.0-supplement": ["jetstream"],
+  "0.0.0-fe3841e2": ["jetstream"]
 }
 /** From this record on, programs also run with the newest Effect. */
-const firstWithNewest = "2026-12-27"
+const firstWithNewest = "0.1.0"
 
 /** Nodes and simulations would read these variables as their settings. */
 const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
@@ -78,6 +78,8 @@ const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>)
   fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {
     recursive: true
   })
+  // The supplement imports the record of 0.1.0 by this name.
+  if (record === "0.1.0") fs.cpSync(join(cwd, record), join(cwd, "2026-12-27"), { recursive: true })
   add(`${record}/format/open.ts`, async () => {
     const line = await lastLine(cwd, `${record}/format/open.ts`)
     const opened = line.split(":")[0]!.split(" ")

@@ -8,20 +8,29 @@ import { promisify } from "node:util"
 import { newFolder } from "../newFolder.ts"
 
 export interface Record {
+  /** The record's folder in `releases`. */
   readonly name: string
+  /** Its folder in $DISTRI_DATA/releases. From 0.2.0 on, the record itself contains the package. */
+  readonly dataFolder?: string
   readonly commit?: string
 }
 
-/** Release 0.1.0. */
-export const third = { name: "2026-12-27", commit: "77817488a2233e03dd85b436040ea8dcbce365bb" }
-/** Release 0.3.0. From 0.2.0 on, a record has its package. */
-export const latest = { name: "2026-12-31" }
+export const third = {
+  name: "0.1.0",
+  dataFolder: "2026-12-27",
+  commit: "77817488a2233e03dd85b436040ea8dcbce365bb"
+}
+export const latest = { name: "0.3.0" }
 export const all: ReadonlyArray<Record> = [
   latest,
-  { name: "2026-12-30" },
+  { name: "0.2.0" },
   third,
-  { name: "2026-12-26", commit: "fe3841e2fefc65d86d26d5fd9139f9b37e9913cf" },
-  { name: "2026-12" }
+  {
+    name: "0.0.0-fe3841e2",
+    dataFolder: "2026-12-26",
+    commit: "fe3841e2fefc65d86d26d5fd9139f9b37e9913cf"
+  },
+  { name: "0.0.0-998e452", dataFolder: "2026-12" }
 ]
 
 const root = join(import.meta.dirname, "../../..")
@@ -40,10 +49,12 @@ const build = Effect.fnUntraced(function* (commit: string, say: Say) {
 })
 
 /** Undefined if the release is neither stored nor can be built. */
-export const packagesOf = Effect.fnUntraced(function* ({ commit, name }: Record, say: Say) {
-  const places = [root, process.env["DISTRI_DATA"] ?? "data"].map((place) =>
-    join(place, "releases", name, "packages")
-  )
+export const packagesOf = Effect.fnUntraced(function* (record: Record, say: Say) {
+  const { commit, name, dataFolder = name } = record
+  const places = [
+    join(root, "releases", name, "packages"),
+    join(process.env["DISTRI_DATA"] ?? "data", "releases", dataFolder, "packages")
+  ]
   const folder = places.find(existsSync) ?? (commit && (yield* build(commit, say)))
   if (folder === undefined) return void say(`left out: there is no ${places.at(-1)}`)
   return globSync("*.tgz", { cwd: folder }).map((file) => resolve(folder, file))

@@ -1,7 +1,4 @@
-/**
- * What was promised in December 2026 still holds: programs written then run unchanged, and folders written
- * then open whole.
- */
+/** Checks the record of the first release against the sources: its programs run, and its data folders open. */
 // @module-tag long
 import { execFile } from "node:child_process"
 import { readdirSync } from "node:fs"
@@ -9,7 +6,7 @@ import { join } from "node:path"
 import { promisify } from "node:util"
 import { describe, it } from "vitest"
 
-const release = join(import.meta.dirname, "2026-12")
+const release = join(import.meta.dirname, "0.0.0-998e452")
 
 /** The last line that a program prints. One that fails throws with all of them. */
 const lastLine = async (file: string) => {
