@@ -3,6 +3,8 @@
  * (SIM8): if none does, the checks have a blind spot.
  *
  * Paths start at `packages`. The patches of all bugs must apply together, because `--break` may be repeated.
+ *
+ * A patch matches the source by its text. If you change a patched line, update the patch.
  */
 import type { Patch } from "./patch.ts"
 

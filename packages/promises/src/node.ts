@@ -6,6 +6,7 @@ import * as Layer from "effect/Layer"
 import type { Connect } from "./Cloud.ts"
 import { connectWith } from "./internal/connect.ts"
 
+// The `node` export condition selects this file or `index.ts`, so both must export the same names and types.
 export type * from "./Cloud.ts"
 export type * from "./CloudDatabase.ts"
 

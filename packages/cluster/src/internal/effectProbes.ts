@@ -1,4 +1,8 @@
-/** Tries the members of `effectInternals.ts` on which stored work depends, against stubs of Effect's services (OP4). */
+/**
+ * Tries the members of `effectInternals.ts` on which stored work depends, against stubs of Effect's services (OP4).
+ *
+ * Probes must not use timers, promises or random numbers, because only the first simulation in a process runs them.
+ */
 import { makeEffectCheck, type Probes } from "@distri/core/unstable/effectCheck"
 import * as ClusterCron from "effect/cluster/ClusterCron"
 import { Sharding } from "effect/cluster/Sharding"

@@ -30,6 +30,8 @@ export interface LeaderTask<R> {
    * none, so a list with a limit must leave them out. Default: one item, "".
    */
   readonly items?: (delayed: ReadonlySet<string>) => Effect.Effect<Iterable<string>, unknown, R>
+  // A node can become leader before it has applied its whole log. If a step's commit does not validate the step's
+  // reads, the step must first wait for `host.latest`.
   /** After an error or a defect, the item is delayed, and the others go on. */
   readonly step: (item: string) => Effect.Effect<Stepped | void, unknown, R>
   /** Errors that are retried soon and without a warning, as those of an unavailable log are. */

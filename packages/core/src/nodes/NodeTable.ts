@@ -28,6 +28,8 @@ export type NodeView = Table.NodeView
 export class NodeTable extends Context.Service<
   NodeTable,
   {
+    // A client marks a running node `suspect` and then `down` if it has no connection to the node.
+    // Do not filter by status when you choose a node to connect to.
     /** The newest report of each node, with its status. A new map for every change. */
     readonly nodes: SubscriptionRef.SubscriptionRef<ReadonlyMap<NodeId, NodeView>>
 

@@ -218,6 +218,8 @@ export const RpcError = Schema.Union([
   DeadlineExceeded,
   ServiceFailed,
   InvalidPayload,
+  // Older releases close the connection on an unknown tag. Encode a new error as an existing error, as
+  // `internal/wireError.ts` does for `TooManyCalls`.
   TooManyCalls
 ])
 

@@ -178,6 +178,7 @@ export class Machine {
     if (wasFull !== this.fullDiskCount > 0) hardware?.setFull?.(!wasFull)
   }
 
+  // Does not advance the log's time (RL18), so it does not make jobs due. See `uptimeMs` in `app/runScript.ts`.
   shiftWallClock(byMs: number): void {
     this.wallOffsetMs += byMs
     if (this.process !== undefined) this.process.wallOffsetMs = this.wallOffsetMs

@@ -14,6 +14,7 @@ export interface Tally {
   readonly matched: number
 }
 
+// A loop that examines documents outside `Matches` must add to `running`, or slow queries go undetected.
 /** The tally that scans add to. @category models */
 export const running = { examined: 0, matched: 0 }
 

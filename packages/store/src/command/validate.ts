@@ -168,6 +168,8 @@ const isTooMany = (searches: ReadonlyArray<unknown>) => searches.length > readsM
  * These operations may scan a whole collection while all other commands wait, so a batch may hold only one of
  * each kind. A delete with limit 1 is exempt, but only if it has a field that language 1 lacks: the rules for
  * the commands of language 1 must not change.
+ *
+ * To delete a second document that may be absent in language 1, read the document and delete it by id.
  */
 const isLimitedToOnePerBatch = (operation: Command.SingleOperation): boolean =>
   operation._tag === "CreateIndex" ||

@@ -1,4 +1,9 @@
-/** Tries the members of `effectInternals.ts` on which safety depends, with values from Effect's public API (OP4). */
+/**
+ * Tries the members of `effectInternals.ts` on which safety depends, with values from Effect's public API (OP4).
+ *
+ * A failed probe stops the node at startup, so each probe here must also pass on Effect 4.1.0.
+ * Probes must not use timers, promises or random numbers, because only the first simulation in a process runs them.
+ */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SchemaBinary from "effect/encoding/SchemaBinary"

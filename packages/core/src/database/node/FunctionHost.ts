@@ -48,6 +48,7 @@ export interface FunctionHost {
   readonly onState: (listener: (state: State) => void) => void
   /** `listener` gets the changes of each entry, before the state that contains them is published. */
   readonly onChanges: (listener: ChangeListener) => void
+  // Under load, a follower applies a commit up to 20 ms late. Call `hurry` when you wait for other callers' writes.
   /** Asks the leader to delay no entry or commit index for this node, for a second (LM26). */
   readonly hurry: () => void
   readonly stateFor: ReadConsistency["stateFor"]

@@ -8,6 +8,8 @@
  * their own, but so does `Effect.forEach`. A *trial* tells them apart, when such a *side fiber* first uses `db`
  * at a *site* of a handler: that run is dropped, and two start together. If both get there, they share nothing, and
  * this node trusts the site from then on. No side fiber gets a result before, so no cache has one.
+ *
+ * Such a handler initially runs three extra times, so a test must warm it up before counting its runs.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

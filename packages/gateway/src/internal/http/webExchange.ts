@@ -167,6 +167,7 @@ class WebResponse implements ResponseWriter {
     )
   }
 
+  // Avoid `Stream.toReadableStream`: it closes its stream when its `signal` aborts, so a truncated file looks complete.
   #openStream(): ReadableStreamDefaultController<Uint8Array> {
     if (this.#stream !== undefined) return this.#stream
     const source: ConstructorParameters<typeof ReadableStream<Uint8Array>>[0] = {

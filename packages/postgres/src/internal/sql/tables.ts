@@ -6,6 +6,9 @@
  *
  * No row is updated by every commit: it would become slow to read while some long transaction keeps the server from
  * vacuuming. In `catalog`, `sessions` and `keys`, a commit adds a row with its version, and deletes the earlier one.
+ *
+ * To change a table or function, increment `format`, add steps to `migration.ts`, and create a dump of the new format:
+ * `node packages/postgres/test/format/make.ts`.
  */
 import type { Statement } from "../server.ts"
 import * as Eras from "./eras.ts"

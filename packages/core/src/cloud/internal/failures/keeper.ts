@@ -6,6 +6,8 @@
  * - Handlers, workers and the gateway are built outside the node, each with the program's set of loggers. If the node
  *   provided another set, that would replace the loggers of a layer beside it. So `logger` joins the program's own
  *   set, and finds the node in the context of the fiber that logs. It ignores a fiber that belongs to no node.
+ * - The node also wraps the loggers in that set. It records no failures from a worker or route that provides a
+ *   different set.
  * - This builds contexts and not layers, which would change the order of events for existing seeds.
  */
 import * as Cause from "effect/Cause"
