@@ -44,7 +44,7 @@ const verify = ({ history, nodes }: Visitor) =>
   }).pipe(Effect.provide(Client.layer({ seeds: nodes })))
 
 // A seed reproduces a run exactly.
-test("counts each visit once", { tags: "long", timeout: 120_000 }, () =>
+test("counts each visit once", { tags: "long", timeout: 0 }, () =>
   Sim.passes({
     seeds: [1, 2],
     nodes: 3,

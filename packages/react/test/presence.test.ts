@@ -169,7 +169,6 @@ const run = Effect.fnUntraced(function* (
     clients: 1,
     duration: "15 seconds",
     livenessPhase: "2 minutes",
-    budget: { realMs: 600_000 },
     network: { delayMinMs: 0.1, delayMaxMs: 5, lossRatio: 0 },
     // The pages use the gateways of the last two nodes.
     node: ({ address, name, others }) =>

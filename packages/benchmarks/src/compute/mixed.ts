@@ -84,7 +84,6 @@ const simulate = async (
       clients: 1,
       duration: "10 minutes",
       livenessPhase: "1 second",
-      budget: { realMs: 600_000 },
       network: { delayMinMs: 0.1, delayMaxMs: 1, lossRatio: 0, splitRatio: 0 },
       node: (node) => nodeOf(machines, node),
       client: ({ nodes }) =>

@@ -90,7 +90,6 @@ const simulate = async (
       livenessPhase: 0,
       network: { delayMinMs: 0.1, delayMaxMs: 0.1, lossRatio: 0, splitRatio: 0 },
       hardware: Sim.disksThatSyncWithin(0),
-      budget: { realMs: Infinity },
       check: [Sim.noStalls, Sim.noErrors]
     })
   )

@@ -19,11 +19,12 @@ import {
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { firstFailure } from "./firstFailure.ts"
+import type { RunProgress } from "./RunProgress.ts"
 import * as Thread from "./Thread.ts"
 import type { Finding } from "./worker.ts"
 
-const defaults = { seeds: 100, timeoutMs: 60_000 }
-const defaultsWithBackup = { seeds: 2, timeoutMs: 600_000 }
+const defaults = { seeds: 100, stallMaxMs: 60_000 }
+const defaultsWithBackup = { seeds: 2, stallMaxMs: 600_000 }
 
 const seedFlag = (name: string, description: string) =>
   optionalFlag(
@@ -69,7 +70,10 @@ const flags = {
     "workers",
     "How many seeds run in parallel. Default: based on CPU cores and memory"
   ),
-  timeoutMs: msFlag("seed-timeout", "The timeout for each seed. Default: 1m, 10m with --from"),
+  timeoutMs: msFlag(
+    "seed-timeout",
+    "A wall-clock timeout for each seed. By default, a seed is limited only by the work that it does"
+  ),
   from: optionalFlag(
     Flag.withMetavar(Flag.File("from", { mustExist: true }), "BACKUP"),
     "Starts the cloud from this backup"
@@ -96,8 +100,14 @@ export const check = Command.make(
     yield* noteIgnored({ address: (yield* AddressFlag) !== undefined }, "on a simulated cloud")
     if (seed !== undefined && (seeds ?? firstSeed ?? timeMs) !== undefined)
       return yield* failCommand("--seed runs one seed; leave out --seeds, --first-seed and --time")
-    const timeoutMs = input.timeoutMs ?? defaultsOf(input).timeoutMs
-    const settings = { path, from, previous, timeoutMs, showsOutput: seed !== undefined }
+    const settings = {
+      path,
+      from,
+      previous,
+      stallMaxMs: Math.max(defaultsOf(input).stallMaxMs, input.timeoutMs ?? 0),
+      timeoutMs: input.timeoutMs ?? Infinity,
+      showsOutput: seed !== undefined
+    }
     const { failure, shortfall, summary, tables, text } = yield* Effect.scoped(
       search(input, settings)
     )
@@ -153,10 +163,17 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   let exposed: Failure | undefined
   const notes = new Set<string>()
   const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
-  yield* showProgress(() => `checking: ${plural(ran, "seed")}${ofCount}`)
+  /** The seeds that are running, oldest first. */
+  const running = new Map<number, RunProgress>()
+  yield* showProgress(() => {
+    const [oldest] = running
+    return `checking: ${plural(ran, "seed")}${ofCount}${oldest ? ` (${describeRun(...oldest)})` : ""}`
+  })
 
   const runOn = (thread: Thread.Thread) => (seed: number) =>
-    thread.check(seed).pipe(
+    Effect.sync(() => running.set(seed, thread.progress)).pipe(
+      Effect.andThen(thread.check(seed)),
+      Effect.ensuring(Effect.sync(() => running.delete(seed))),
       Effect.map((result): Failure | undefined => {
         ran += 1
         coverage = Coverage.merge(coverage, result.coverage)
@@ -197,6 +214,9 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     text: [...tables, ...notes, verdict].join("\n")
   }
 })
+
+const describeRun = (seed: number, { eventCount, simulatedMs }: RunProgress) =>
+  `seed ${seed}: ${formatDuration(simulatedMs)} simulated, ${plural(eventCount, "event")}`
 
 /** The first seed runs in any case. */
 function* seedsUntil(isOver: () => boolean, at: (place: number) => number, count: number) {

@@ -4,10 +4,14 @@
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
 import { extname } from "node:path"
 import { Worker } from "node:worker_threads"
 import { formatDuration } from "../Output.ts"
 import { failCommand, StandardStreams, type UserError } from "../Program.ts"
+import { RunProgress } from "./RunProgress.ts"
+import { awaitStall, cpuClockOf } from "./watchdog.ts"
 import type { Reply, Requests, Subject } from "./worker.ts"
 
 /** The program has ended or blocked its thread, which takes no further request. */
@@ -17,7 +21,9 @@ export class ThreadLost extends Data.TaggedError("ThreadLost")<{
 }> {}
 
 export interface Settings extends Subject {
-  /** How long one run may take. */
+  /** How long the program may compute or block at one instant of simulated time. */
+  readonly stallMaxMs: number
+  /** How much wall-clock time one run may take. If it is `Infinity`, only the simulator's event budget applies. */
   readonly timeoutMs: number
   /** Whether the program's `console.log` goes to stderr, or nowhere. */
   readonly showsOutput: boolean
@@ -28,64 +34,100 @@ export type Thread = Effect.Success<ReturnType<typeof start>>
 const workerUrl = new URL(`worker${extname(import.meta.url)}`, import.meta.url)
 /** Fixed, so that a seed signs the same tokens in every process. */
 const secret = "the secret of a simulated cloud, known to all"
-const loadMs = 120_000
+const importMaxMs = 120_000
+/** A thread inside a native call does not answer the inspector. */
+const inspectionMaxMs = 2000
 
 /** Returns once the program is loaded. The thread ends with the scope. */
 export const start = Effect.fnUntraced(function* (settings: Settings) {
   const { stderr } = yield* StandardStreams
   const env = { ...process.env, DISTRI_SECRET: process.env["DISTRI_SECRET"] || secret }
+  const progress = new RunProgress()
   const worker = yield* Effect.acquireRelease(
-    Effect.sync(() => new Worker(workerUrl, { env, stdout: true })),
+    Effect.sync(() => new Worker(workerUrl, { env, stdout: true, workerData: progress.memory })),
     (worker) => Effect.promise(() => worker.terminate())
   )
   worker.stdout.on("data", (bytes) => settings.showsOutput && stderr.write(bytes))
   const ask = requester(worker)
-  const loaded = yield* ask("load", settings, loadMs).pipe(
+  const probe = { progress: () => progress.eventCount, cpuMs: cpuClockOf(worker) }
+
+  /** Fails as `Stuck` when `limit` returns, with the place where the program is. */
+  const stuckAfter = Effect.fnUntraced(function* (limit: Effect.Effect<string>) {
+    const problem = yield* limit
+    const noAnswer = awaitStall({ ...probe, progress: () => 0 }, inspectionMaxMs)
+    const stack = yield* Effect.raceFirst(stackOf(worker), Effect.as(noAnswer, ""))
+    const advice = "If it is slow and not in a loop, set a longer --seed-timeout"
+    return yield* new ThreadLost({
+      rule: "Stuck",
+      detail: `${problem}. ${advice}${framesOf(stack)}`
+    })
+  })
+
+  const { stallMaxMs, timeoutMs } = settings
+  const importMs = Math.max(importMaxMs, stallMaxMs)
+  const slowImport = Effect.as(
+    awaitStall(probe, importMs),
+    `the import was still running after ${formatDuration(importMs)}`
+  )
+  const loaded = yield* ask("load", settings).pipe(
+    Effect.raceFirst(stuckAfter(slowImport)),
     Effect.catchTag("ThreadLost", ({ detail }) =>
       failCommand(`importing the program must not run it, but ${detail}`)
     )
   )
+
+  const runEnded = Latch.makeUnsafe()
+  const stall = Effect.as(
+    awaitStall(probe, stallMaxMs),
+    `the program ran for ${formatDuration(stallMaxMs)} without letting simulated time advance`
+  )
+  // Shrinking makes many runs, and each one renews the timeout.
+  const timeout = Effect.andThen(runEnded.close, runEnded.await).pipe(
+    Effect.timeoutOption(timeoutMs),
+    Effect.repeat({ until: Option.isNone }),
+    Effect.map(
+      () => `the program was still running after ${formatDuration(timeoutMs)} of real time`
+    )
+  )
+  const stuck = stuckAfter(Effect.raceFirst(timeout, stall))
   return {
     ...loaded,
-    check: (seed: number) => ask("check", seed, settings.timeoutMs),
+    progress,
+    check: (seed: number) => Effect.raceFirst(ask("check", seed), stuck),
     explain: (finding: Parameters<Requests["explain"]>[0], onRun: (runs: number) => void) =>
-      ask("explain", finding, settings.timeoutMs, onRun)
+      ask("explain", finding, (runs) => {
+        runEnded.openUnsafe()
+        onRun(runs)
+      }).pipe(Effect.raceFirst(stuck))
   }
 })
 
-/** One request at a time. Each run that the thread reports renews the timeout. */
+/** One request at a time. */
 const requester = (worker: Worker) => {
   let lost: ThreadLost | undefined
   let onLost: ((lost: ThreadLost) => void) | undefined
-  const lose = (rule: ThreadLost["rule"], detail: string) => {
-    lost ??= new ThreadLost({ rule, detail })
+  const lose = (detail: string) => {
+    lost ??= new ThreadLost({ rule: "Crashed", detail })
     onLost?.(lost)
   }
   let exitStack = ""
   worker.on("message", (reply: Reply) => "exit" in reply && (exitStack = reply.exit))
-  worker.on("error", (error) => lose("Crashed", describeCrash(error)))
+  worker.on("error", (error) => lose(describeCrash(error)))
   worker.on("exit", (status) =>
-    lose("Crashed", `the program called process.exit(${status})${framesOf(exitStack)}`)
+    lose(`the program called process.exit(${status})${framesOf(exitStack)}`)
   )
   return <Name extends keyof Requests>(
     name: Name,
     input: Parameters<Requests[Name]>[0],
-    timeoutMs: number,
     onRun?: (runs: number) => void
   ) =>
     Effect.callback<Awaited<ReturnType<Requests[Name]>>, UserError | ThreadLost>((resume) => {
       if (lost !== undefined) return resume(Effect.fail(lost))
-      const timer = setTimeout(
-        async () => lose("Stuck", describeStuck(timeoutMs, await stackOf(worker))),
-        Math.min(timeoutMs, 2 ** 31 - 1)
-      )
       const stop = Effect.sync(() => {
-        clearTimeout(timer)
         worker.off("message", onReply)
         onLost = undefined
       })
       const onReply = (reply: Reply) => {
-        timer.refresh()
         if ("runs" in reply) onRun?.(reply.runs)
         if ("result" in reply) resume(Effect.as(stop, reply.result as never))
         if ("issue" in reply) resume(Effect.andThen(stop, failCommand(reply.issue)))
@@ -101,9 +143,6 @@ const describeCrash = (error: NodeJS.ErrnoException | undefined) =>
     ? "the heap is full. All simulated nodes share one heap; raise its limit with NODE_OPTIONS=--max-old-space-size=MIB"
     : `uncaught ${error?.stack ?? error}`
 
-const describeStuck = (timeoutMs: number, stack: string) =>
-  `the program was still running after ${formatDuration(timeoutMs)} of real time. If it is slow and not in a loop, raise --seed-timeout${framesOf(stack)}`
-
 /** The innermost frames, without those of Node.js, this command and the simulator. */
 const framesOf = (stack: string) =>
   (stack.match(/\n +at .*file:.*/g) ?? [])
@@ -112,12 +151,13 @@ const framesOf = (stack: string) =>
     .join("")
 
 /** Where a busy thread is. The inspector interrupts it, and evaluates on top of its stack. */
-const stackOf = async (worker: Worker) => {
+const stackOf = Effect.fnUntraced(function* (worker: Worker) {
   if (!process.features.inspector) return ""
-  const session = new (await import("node:inspector")).Session()
+  const { Session } = yield* Effect.promise(() => import("node:inspector"))
+  const session = new Session()
   session.connect()
-  return new Promise<string>((resolve) => {
-    setTimeout(resolve, 2000, "").unref()
+  // A promise resumes the fiber outside the inspector's callback, where it is safe to disconnect.
+  const stack = new Promise<string>((resolve) => {
     const params = { expression: "new Error().stack" }
     const message = JSON.stringify({ id: 1, method: "Runtime.evaluate", params })
     session.on("NodeWorker.attachedToWorker", ({ params: { sessionId, workerInfo } }) => {
@@ -128,5 +168,8 @@ const stackOf = async (worker: Worker) => {
       resolve(JSON.parse(params.message).result?.result?.value ?? "")
     )
     session.post("NodeWorker.enable", { waitForDebuggerOnStart: false })
-  }).finally(() => session.disconnect())
-}
+  })
+  return yield* Effect.promise(() => stack).pipe(
+    Effect.ensuring(Effect.sync(() => session.disconnect()))
+  )
+})

@@ -1,9 +1,11 @@
 /** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
 import { checkSeed, explain, isRehearsal, type SeedResult } from "@distri/simulation/app/check"
+import { OnAdvance } from "@distri/simulation/unstable/kernel/OnAdvance"
 import * as Effect from "effect/Effect"
 import { enableCompileCache } from "node:module"
-import { parentPort } from "node:worker_threads"
+import { parentPort, workerData } from "node:worker_threads"
 import { lendPackagesOf, load, type Project, requireOwnCopy } from "./project.ts"
+import { RunProgress } from "./RunProgress.ts"
 
 export interface Subject {
   readonly path: string
@@ -19,6 +21,11 @@ export type Reply = { runs: number } | { result: unknown } | { issue: string } |
 
 const reply = (message: Reply) => parentPort!.postMessage(message, [])
 
+const progress = new RunProgress(workerData)
+
+const simulate = <A, E>(runs: Effect.Effect<A, E>) =>
+  Effect.runPromise(Effect.provideService(runs, OnAdvance, progress.update))
+
 let project: Project
 
 const requests = {
@@ -33,9 +40,9 @@ const requests = {
       isRehearsal(project.options) || options.replay ? undefined : options.coverageMin
     return { files, seeds: options.seeds, coverageMin }
   },
-  check: (seed: number) => Effect.runPromise(checkSeed(project.app, project.options, seed)),
+  check: (seed: number) => simulate(checkSeed(project.app, project.options, seed)),
   explain: (finding: Finding) =>
-    Effect.runPromise(explain(project.app, project.options, finding, (runs) => reply({ runs })))
+    simulate(explain(project.app, project.options, finding, (runs) => reply({ runs })))
 }
 
 enableCompileCache()

@@ -1,17 +1,23 @@
 /** `distri check` as a user runs it. */
 // @module-tag long
 import { assert, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
+import * as Thread from "../../src/check/Thread.ts"
 import { folderWith, projectWith } from "./projects.ts"
 
-const distri = (cwd: string, line: string) =>
-  spawnSync(process.execPath, [join(import.meta.dirname, "../../src/bin.ts"), ...line.split(" ")], {
-    cwd,
-    encoding: "utf8",
-    env: { ...process.env, DISTRI_SECRET: undefined, NODE_ENV: undefined },
-    timeout: 110_000
-  })
+const distri = (cwd: string, line: string, nodeFlags: ReadonlyArray<string> = []) =>
+  spawnSync(
+    process.execPath,
+    [...nodeFlags, join(import.meta.dirname, "../../src/bin.ts"), ...line.split(" ")],
+    {
+      cwd,
+      encoding: "utf8",
+      env: { ...process.env, DISTRI_SECRET: undefined, NODE_ENV: undefined },
+      timeout: 110_000
+    }
+  )
 
 const program = (handler: string, first = "") => `
 import { CloudNode, Service } from "distri"
@@ -53,18 +59,49 @@ it("[SIM54] begins with its coverage, and fails below the share of check.ts or t
   assert.deepEqual([status, distri(folder, "check --coverage-min 0").status], [1, 0])
 }, 240_000)
 
-it.each([
-  ["process.exit(0)", "1m", /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/],
-  ["for (;;);", "5s", /Stuck: the program was still running after 5s.*\n.*adding.*app.ts/]
-])(
-  "[SIM28] a handler that runs %s fails its seed",
-  (handler, timeout, says) => {
-    const folder = projectWith({ "app.ts": program(handler) })
-    const { status, stdout } = distri(folder, `check --seed 1 --seed-timeout ${timeout}`)
-    assert.match(stdout, says)
-    assert.strictEqual(status, 1)
-  },
-  120_000
+it("[SIM28] a handler that exits the process fails its seed", () => {
+  const { status, stdout } = distri(
+    projectWith({ "app.ts": program("process.exit(0)") }),
+    "check --seed 1"
+  )
+  assert.match(stdout, /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/)
+  assert.strictEqual(status, 1)
+}, 120_000)
+
+it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown meanwhile", () => {
+  const folder = projectWith({ "app.ts": program("for (;;);") })
+  // On a terminal, the first line of progress is due before the timeout.
+  const terminal = ["--import", "data:text/javascript,process.stderr.isTTY=true"]
+  const { status, stderr, stdout } = distri(folder, "check --seed 1 --seed-timeout 1s", terminal)
+  assert.include(stdout, "Stuck: the program was still running after 1s of real time")
+  assert.match(stderr, /checking: 0 seeds of 1 \(seed 1: .+ simulated, [\d,]+ events?\)/)
+  assert.strictEqual(status, 1)
+}, 120_000)
+
+it.live.each([
+  ["never yields", program("for (;;);"), /\n.*adding.*app.ts/],
+  [
+    "yields, but never waits",
+    program("for (let i = 0; i < 1e6; i++);").replace("}))", "}).pipe(Effect.forever))"),
+    /\n +at /
+  ]
+] as const)("[SIM28] without a timeout, a loop that %s is stuck", ([, source, place]) =>
+  Effect.gen(function* () {
+    const thread = yield* Thread.start({
+      path: projectWith({ "app.ts": source }),
+      from: undefined,
+      previous: undefined,
+      stallMaxMs: 3000,
+      timeoutMs: Infinity,
+      showsOutput: false
+    })
+    const lost = yield* Effect.flip(thread.check(2))
+    assert.instanceOf(lost, Thread.ThreadLost)
+    assert.include(lost.detail, "ran for 3s without letting simulated time advance")
+    assert.match(lost.detail, place)
+    assert.isAbove(thread.progress.eventCount, 0)
+    assert.isAbove(thread.progress.simulatedMs, 0)
+  }).pipe(Effect.scoped)
 )
 
 it("[SIM29] the previous release gets this project's Distri and Effect, and the packages it lacks", () => {

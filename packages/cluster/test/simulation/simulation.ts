@@ -32,7 +32,6 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     livenessPhase: 1,
     hardware: Sim.disksThatSyncWithin(10),
     network: { delayMaxMs: 10, resendMs: 200 },
-    budget: { realMs: 300_000 },
     faults,
     node: (each) => Layer.unwrap(node(each)),
     client: ({ nodes: seeds }) =>

@@ -91,8 +91,6 @@ export const run = Effect.fnUntraced(function* (seed: number) {
     clients: hosts.includes("c3") ? 3 : 1,
     duration: faultsEndMs,
     livenessPhase: "22 seconds",
-    // A busy machine must not fail a seed.
-    budget: { realMs: 600_000 },
     faults: drawFaults(
       seed,
       seed % 3 === 0 ? {} : plan,

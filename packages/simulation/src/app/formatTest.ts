@@ -28,7 +28,7 @@ export const formatTest = ({ rule, script, subject }: Finding, options: CheckOpt
   ])
   const argument = block("{}", [...(hasOptions ? ["...options"] : []), `replay: ${replay}`])
   const check = `Sim.check(app, ${argument}).pipe(Effect.runPromise)`
-  return `test(${format(`${rule} ${subject}`.trim())}, { timeout: 60_000 }, () =>\n${indent(check)}\n)`
+  return `test(${format(`${rule} ${subject}`.trim())}, { timeout: 0 }, () =>\n${indent(check)}\n)`
 }
 
 const idsUsedBy = (step: Step): ReadonlyArray<number> =>

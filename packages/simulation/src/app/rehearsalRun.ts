@@ -56,7 +56,7 @@ const faultsMs = 10_000
 const startMs = 180_000
 /** A large index is built in the background, at a seventh of the full speed. */
 const inspectionMs = 900_000
-const budget = { realMs: 1_800_000, eventsMax: 500_000_000, instantMax: 50_000_000 }
+const budget = { eventsMax: 500_000_000, instantMax: 50_000_000 }
 
 /** Never fails: what ends the run early is a finding too. */
 export const run = (plan: Plan) =>

@@ -80,8 +80,6 @@ export const runScript = Effect.fnUntraced(function* (app: App, options: CheckOp
 const idleMarginMs = 2000
 /** Small segments make a restart cheap. */
 const log = { segmentBytes: 128 * 1024 }
-/** The test or the command limits the real time. */
-const budget = { realMs: Infinity }
 const runMaxMs = 3_600_000
 
 class Run extends Director {
@@ -129,7 +127,7 @@ class Run extends Director {
   get start(): Effect.Effect<Outcome, InvalidRun> {
     const { nodes, seed } = this.plan
     return Effect.flatMap(
-      this.simulate({ seed, nodes, clients: 1, budget, fetch: this.options.fetch }),
+      this.simulate({ seed, nodes, clients: 1, fetch: this.options.fetch }),
       (report): Effect.Effect<Outcome, InvalidRun> => {
         if (this.problem !== undefined) return new InvalidRun({ problem: this.problem })
         const coverage = Coverage.merge(this.coverage, this.memory.hints)

@@ -12,12 +12,15 @@ export interface Budget {
    * livelock.
    */
   readonly instantMax: number
-  /** How much wall-clock time the run may take. Default 60 s. */
+  /**
+   * How much wall-clock time the run may take. By default there is no limit, so that the result does not depend on
+   * the machine's speed.
+   */
   readonly realMs: number
 }
 
 export const defaultBudget: Budget = {
   eventsMax: 10_000_000,
   instantMax: 1_000_000,
-  realMs: 60_000
+  realMs: Infinity
 }

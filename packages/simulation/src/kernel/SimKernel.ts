@@ -88,6 +88,8 @@ export class SimKernel {
   /** The kinds of real I/O that simulated code has started (SIM2). */
   readonly realWork = new Set<string>()
   internet: Internet | undefined = undefined
+  /** See `OnAdvance`. */
+  onAdvance: ((nowMs: number, eventCount: number) => void) | undefined = undefined
   readonly seed: number
   private readonly afterTurn: Array<() => void> = []
   private eventCountAtLastTurn = 0
@@ -199,8 +201,11 @@ export class SimKernel {
       }
       if (this.stopReason !== undefined || isDone()) return
       if (this.timers.nextMs > timeMs) break
-      if (this.timers.nextMs > this.nowMs) this.eventCountAtLastAdvance = this.eventCount
-      this.nowMs = Math.max(this.nowMs, this.timers.nextMs)
+      if (this.timers.nextMs > this.nowMs) {
+        this.nowMs = this.timers.nextMs
+        this.eventCountAtLastAdvance = this.eventCount
+        this.onAdvance?.(this.nowMs, this.eventCount)
+      }
       this.hash.mix(Math.round(this.nowMs * 1_000))
       this.queueDueTimers()
     }

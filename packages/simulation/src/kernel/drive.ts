@@ -13,6 +13,7 @@
 import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers"
 import * as Effect from "effect/Effect"
+import { OnAdvance } from "./OnAdvance.ts"
 import { clockReplacements } from "./platform/clocks.ts"
 import { cryptographyReplacements } from "./platform/cryptography.ts"
 import { fetchReplacement } from "./platform/fetch.ts"
@@ -115,13 +116,14 @@ const runTurns = async <A>(kernel: SimKernel, steps: Steps<A>, signal: AbortSign
 
 /** Runs `steps` to their end. The platform's own functions are back when the Effect ends, however it ends. */
 export const drive = <A>(kernel: SimKernel, steps: Steps<A>): Effect.Effect<A> =>
-  Effect.withFiber((fiber) =>
+  Effect.withFiber((fiber) => {
+    kernel.onAdvance = fiber.getRef(OnAdvance)
     // `Effect.runSync` cannot wait for microtasks, so there a program that awaits a promise stalls.
-    fiber.cache.scheduler.executionMode === "sync"
+    return fiber.cache.scheduler.executionMode === "sync"
       ? Effect.sync(() => withSynchronousDigest(() => runWithoutTurns(steps)))
       : Effect.acquireUseRelease(
           replacePlatform,
           () => Effect.promise((signal) => runTurns(kernel, steps, signal)),
           () => restorePlatform
         )
-  )
+  })

@@ -41,7 +41,6 @@ export const run = (seed: number) => {
     nodes: profile.nodes,
     clients: 1,
     network: { delayMaxMs: 5, lossRatio: 0 },
-    budget: { realMs: 600_000 },
     node: (self) => node(self, story.setup()),
     client: ({ nodes: seeds }) =>
       Effect.suspend(() => (story.isWriting ? write(random) : housekeeping)).pipe(

@@ -148,8 +148,6 @@ export const cloudOptions = (run: CloudRun): Sim.Options<Input, Output, Disk> =>
     client: program(profile),
     verify,
     digest,
-    // Allow extra real time, because the host may be busy.
-    budget: { realMs: 600_000 },
     check: [
       Sim.noStalls,
       Sim.noErrors,

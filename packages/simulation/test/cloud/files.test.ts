@@ -35,8 +35,6 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
         duration: "25 seconds",
         livenessPhase: "14 seconds",
         rounds: 70,
-        // A seed takes half of the default on an idle machine.
-        budget: { realMs: 240_000 },
         node: ({ address: listen, others: seeds }) =>
           CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
             Layer.provide([handlers, Layer.succeed(KeepFreeMs, keepMs)])

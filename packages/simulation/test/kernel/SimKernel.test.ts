@@ -74,6 +74,7 @@ describe("SimKernel", () => {
     [
       "real time",
       {
+        budget: { realMs: 60_000 },
         realNowMs: (
           (ms) => () =>
             (ms += 40_000)
@@ -87,6 +88,18 @@ describe("SimKernel", () => {
     kernel.runUntil(Number.MAX_SAFE_INTEGER)
     assert.strictEqual(kernel.stopReason?.rule, "BudgetExceeded")
     assert.match(kernel.stopReason!.detail, detail)
+  })
+
+  it("[SIM28] by default, a run ends at the same event on a slow machine", () => {
+    let realMs = 0
+    const [fast, slow] = [() => 0, () => (realMs += 3_600_000)].map((realNowMs) => {
+      const kernel = makeKernel({ budget: { eventsMax: 10_000 }, realNowMs })
+      start(kernel, endless)
+      kernel.runUntil(Number.MAX_SAFE_INTEGER)
+      return kernel.stopReason
+    })
+    assert.include(slow!.detail, "more than 10000 events")
+    assert.deepEqual(slow, fast)
   })
 
   it.effect("[SIM2] names a fiber that is resumed from outside the simulation", () =>

@@ -1,0 +1,7 @@
+/** Lets the caller of a run observe its progress, even while the run blocks the event loop. */
+import * as Context from "effect/Context"
+
+/** Called each time that simulated time advances, with the run's new time and its number of events so far. */
+export const OnAdvance = Context.Reference<
+  ((nowMs: number, eventCount: number) => void) | undefined
+>("@distri/simulation/OnAdvance", { defaultValue: () => undefined })
