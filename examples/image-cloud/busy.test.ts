@@ -1,52 +1,51 @@
 // @module-tag long
-import { Client, StatsService } from "distri"
-import { Encrypt } from "distri/image"
+import { Client, CloudNode, Load, StatsService } from "distri"
+import { Encrypt, ImageServices } from "distri/image"
 import { DistriNode } from "distri/node"
-import * as NodeServices from "@effect/platform-node/NodeServices"
-import { assert, it } from "@effect/vitest"
-import * as Duration from "effect/Duration"
+import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
-import { Screen } from "./Screen.ts"
-import * as Servers from "./Servers.ts"
 
 const encryptions = 16
-const askings = 40
-const rounds = 8
+/** Outlasts the test, so that no call expires while it is blocked. */
+const timeout = "10 minutes"
 
-it.live(
-  `[CL11] a node answers Stats within 50 ms while ${encryptions} encryptions run`,
-  () =>
-    Effect.gen(function* () {
-      const { addresses } = yield* Servers.start({ count: 1 })
-      const node = addresses[0]!
-      yield* Effect.gen(function* () {
-        const client = yield* Client
-        const data = Uint8Array.from({ length: 1_000_000 }, (_, index) => (index * index) >> 3)
-        const encrypt = client.call(Encrypt, { data })
-        yield* encrypt // the first one compiles
-        const encrypting = yield* Effect.forever(encrypt).pipe(
-          Effect.replicateEffect(encryptions, { concurrency: "unbounded", discard: true }),
-          Effect.forkChild
-        )
-        const ask = Effect.timed(client.call(StatsService, undefined, { node }))
-        // Other load on the machine may delay one round, but not several in a row.
-        let medianMs = Infinity
-        for (let round = 0; round < rounds && medianMs >= 50; round++) {
-          const asked = yield* Effect.replicateEffect(ask, askings)
-          // Now and then all encryptions are answered at once, and the next ones are on their way.
-          const busy = asked.filter(([, { queued, running }]) => queued + running > 0)
-          assert.isAbove(busy.length, askings / 2)
-          const tookMs = busy.map(([took]) => Duration.toMillis(took))
-          medianMs = tookMs.toSorted((one, other) => one - other)[tookMs.length >> 1]!
-        }
-        yield* Fiber.interrupt(encrypting)
-        assert.isBelow(medianMs, 50)
-      }).pipe(Effect.provide(Client.layer({ seeds: addresses })))
-    }).pipe(
-      Effect.scoped,
-      Effect.provide(Layer.mergeAll(Screen.layer(true), NodeServices.layer, DistriNode.layer))
-    ),
-  60_000
+/** Blocks every encryption of this process until `release` is run. */
+const blockEncryptions = Effect.gen(function* () {
+  const [started, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const encrypt = crypto.subtle.encrypt.bind(crypto.subtle)
+  const spy = vi.spyOn(crypto.subtle, "encrypt").mockImplementation(async (...input) => {
+    started.openUnsafe()
+    await Effect.runPromise(released.await)
+    return encrypt(...input)
+  })
+  yield* Effect.addFinalizer(() => Effect.map(released.open, () => spy.mockRestore()))
+  return { started: started.await, release: released.open }
+})
+
+const Cloud = Layer.unwrap(
+  CloudNode.useSync(({ address }) => Client.layer({ seeds: [address] }))
+).pipe(
+  Layer.provide(CloudNode.layer(ImageServices, { listen: "127.0.0.1:0" })),
+  Layer.provide([ImageServices.layer(), Load.layerNoop]),
+  Layer.provide(DistriNode.layer)
+)
+
+it.live(`[CL11] a node answers Stats while ${encryptions} encryptions are blocked or queued`, () =>
+  Effect.gen(function* () {
+    const client = yield* Client
+    const { release, started } = yield* blockEncryptions
+    const calls = yield* client
+      .call(Encrypt, { data: new Uint8Array(1000) }, { timeout })
+      .pipe(Effect.replicateEffect(encryptions, { concurrency: "unbounded" }), Effect.forkChild)
+    yield* started
+    const stats = yield* Effect.repeat(client.call(StatsService, undefined, { timeout }), {
+      until: ({ queued, running }) => queued + running === encryptions
+    })
+    assert.deepInclude(stats, { running: 1, queued: encryptions - 1 })
+    yield* release
+    assert.lengthOf(yield* Fiber.join(calls), encryptions)
+  }).pipe(Effect.scoped, Effect.provide(Cloud))
 )

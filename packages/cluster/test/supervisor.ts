@@ -1,5 +1,5 @@
 /** Runs a program on three real processes with disks, and starts each again when it ends. */
-import { CloudNode, type CloudNodeOptions } from "@distri/core"
+import { CloudNode, type CloudNodeOptions, Load } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { Console, Effect, Exit, Latch, Layer } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -25,7 +25,10 @@ export const runNode = <Settings, E>(
   })
   process.once("disconnect", () => process.exit(1)).channel!.unref()
   DistriNode.runMain(
-    Effect.provide(program, Layer.provide(layer(node, settings), DistriNode.layer))
+    Effect.provide(
+      program,
+      layer(node, settings).pipe(Layer.provide(Load.layerNoop), Layer.provide(DistriNode.layer))
+    )
   )
 }
 
@@ -38,35 +41,50 @@ const makeFolder = Effect.acquireRelease(
       : Console.error(`the logs of the nodes are in ${folder}`)
 )
 
-/** Starts `file`, which calls `runNode`, and waits until all nodes are ready. */
-export const start = Effect.fnUntraced(function* <Settings>(file: string, first: Settings) {
+/**
+ * Starts `file`, which calls `runNode`, and waits until all nodes are ready. After a process has ended, its node stays
+ * down until `whileDown` returns.
+ */
+export const start = Effect.fnUntraced(function* <Settings>(
+  file: string,
+  first: Settings,
+  whileDown: Effect.Effect<void> = Effect.void
+) {
   const folder = yield* makeFolder
   const seeds = yield* FreePorts.find(3)
   const nodes = seeds.map((listen, index) => ({
     options: { listen, seeds, data: join(folder, String(index)) },
     settings: first,
     isReady: Latch.makeUnsafe(),
+    endedPids: [] as Array<number>,
     stop: Effect.void
   }))
   /** A node is down from the end of its process until the next one is ready. */
   const counts = { crashes: 0, downMax: 0 }
+  /** The ids of the processes that have ended, and whose node has been ready since. */
+  const replacedPids: Array<number> = []
   const environment = {
     NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] ?? join(folder, "cache")
   }
 
   const runOnce = Effect.fnUntraced(function* (node: (typeof nodes)[number]) {
-    const { ended, signal } = yield* ProgramProcess.start({
+    const { ended, pid, signal } = yield* ProgramProcess.start({
       file,
       args: [JSON.stringify([node.options, node.settings])],
       logFile: `${node.options.data}.log`,
       environment,
-      onMessage: () => node.isReady.openUnsafe()
+      onMessage: () => {
+        replacedPids.push(...node.endedPids.splice(0))
+        node.isReady.openUnsafe()
+      }
     })
     node.stop = signal("SIGTERM")
     if ((yield* ended) !== "status 0") counts.crashes++
     node.isReady.closeUnsafe()
     const down = nodes.filter(({ isReady }) => !isReady.isOpen()).length
     counts.downMax = Math.max(counts.downMax, down)
+    node.endedPids.push(pid)
+    yield* whileDown
   }, Effect.scoped)
 
   for (const node of nodes) yield* Effect.forkScoped(Effect.forever(runOnce(node)))
@@ -80,5 +98,5 @@ export const start = Effect.fnUntraced(function* <Settings>(file: string, first:
       yield* Effect.all([node.isReady.close, node.stop, node.isReady.await])
     }
   })
-  return { seeds, counts, deploy }
+  return { seeds, counts, deploy, replacedPids }
 })

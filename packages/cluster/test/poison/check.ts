@@ -9,13 +9,15 @@ import {
   SummarizeWork
 } from "@distri/core"
 import { DistriNode } from "@distri/node"
-import { Clock, Console, Duration, Effect, Fiber, Schedule } from "effect"
+import { Console, Duration, Effect, Fiber, Layer, Schedule } from "effect"
 import { join } from "node:path"
+import * as Hang from "../../../harness/hang.ts"
 import { Ledger, readSteps, settle } from "../ledger.ts"
 import * as Supervisor from "../supervisor.ts"
+import { ExpireLeases } from "./leases.ts"
 import { Chores, Errand, Kind, type Settings, Submit, type Task } from "./program.ts"
 
-/** A crash of the leader pauses writes for an election. Two nodes that are down pause them for a restart. */
+/** A crash of the leader pauses writes for an election. */
 const pauseMaxMs = 5000
 const crashesMax = 6
 
@@ -44,20 +46,10 @@ const listSetAside = Effect.gen(function* () {
   ]
 }).pipe(insist)
 
-/** Writes ten times a second until the scope closes. Returns the longest time between two acknowledgements. */
-const keepWriting = Effect.gen(function* () {
-  const ledger = (yield* Client).collection(Ledger)
-  let [lastMs, longestMs] = [yield* Clock.currentTimeMillis, 0]
-  const longest = Effect.map(Clock.currentTimeMillis, (nowMs) =>
-    Math.max(longestMs, nowMs - lastMs)
-  )
-  yield* Effect.gen(function* () {
-    yield* ledger.replace({ _id: "pulse", work: "pulse", step: `${lastMs}` }, { upsert: true })
-    longestMs = yield* longest
-    lastMs = yield* Clock.currentTimeMillis
-  }).pipe(Effect.ignore, Effect.delay("100 millis"), Effect.forever, Effect.forkScoped)
-  return longest
-})
+/** Returns once the cloud has acknowledged a new write. */
+const write = Client.use((client) =>
+  client.collection(Ledger).replace({ _id: "pulse", work: "pulse", step: "" }, { upsert: true })
+).pipe(Effect.retry(Schedule.spaced("100 millis")))
 
 /** Submits innocent tasks of all kinds in turn. Every fourth is slow, so that each crash hits some. */
 const submitNeighbours = Effect.fnUntraced(function* (acknowledged: Array<string>) {
@@ -101,40 +93,56 @@ const findProblems = (acknowledged: ReadonlyArray<string>, held: ReadonlyArray<s
       .map((id) => `${id} has the steps [${ledger[id] ?? []}]`)
   )
 
+/** After a hang, fails with the problems that are left. */
+const awaitNoProblems = (seconds: number, find: ReturnType<typeof findProblems>) =>
+  settle(Infinity, find).pipe(
+    Hang.timeoutOrElse({ duration: seconds * 1000, orElse: () => settle(0, find) })
+  )
+
 export const run = Effect.fnUntraced(
-  function* (kinds: ReadonlyArray<Kind>, leaseMs: number) {
+  function* (kinds: ReadonlyArray<Kind>) {
     const file = join(import.meta.dirname, "node.ts")
-    const { counts, deploy, seeds } = yield* Supervisor.start<Settings>(file, {
-      isMended: false,
-      leaseMs
-    })
-    yield* Effect.gen(function* () {
-      const acknowledged: Array<string> = []
-      const longestPause = yield* keepWriting
-      const neighbours = yield* Effect.forkScoped(submitNeighbours(acknowledged))
-      yield* Effect.sleep("2 seconds")
-      const poisoned = yield* Effect.forEach(kinds, (kind) => poison(kind, counts))
-      yield* Fiber.interrupt(neighbours)
-      yield* settle(60, findProblems(acknowledged, poisoned))
-      const ids = (yield* listSetAside).map(({ id }) => id)
-      yield* failIf(ids.length !== poisoned.length, `set aside are ${ids.join(", ")}`)
-      yield* Console.log(`${acknowledged.length} neighbours are done once, and none is set aside`)
+    const client = yield* Client
+    // A node restarts only after the others have committed a write without it.
+    let outages = 0
+    const whileDown = write.pipe(
+      Hang.timeoutOrElse({ duration: pauseMaxMs, orElse: () => Effect.sync(() => outages++) }),
+      Effect.provideService(Client, client),
+      Effect.orDie,
+      Effect.asVoid
+    )
+    const { counts, deploy, replacedPids, seeds } = yield* Supervisor.start<Settings>(
+      file,
+      { isMended: false },
+      whileDown
+    )
+    for (const seed of seeds) yield* client.registerNode(seed)
+    yield* Effect.suspend(() => client.call(ExpireLeases, [...replacedPids])).pipe(
+      Effect.ignore,
+      Effect.repeat(Schedule.spaced("500 millis")),
+      Effect.forkScoped
+    )
 
-      yield* deploy({ isMended: true, leaseMs })
-      yield* Effect.forEach(yield* listSetAside, ({ retry }) => retry)
-      yield* settle(30, findProblems(poisoned, []))
-      yield* failIf((yield* listSetAside).length > 0, "work is still shown as set aside")
-      yield* Console.log(`after the fix, retry has finished ${poisoned.join(", ")}`)
+    const acknowledged: Array<string> = []
+    const neighbours = yield* Effect.forkScoped(submitNeighbours(acknowledged))
+    while (acknowledged.length < 9) yield* Effect.sleep("100 millis")
+    const poisoned = yield* Effect.forEach(kinds, (kind) => poison(kind, counts))
+    yield* Fiber.interrupt(neighbours)
+    yield* awaitNoProblems(60, findProblems(acknowledged, poisoned))
+    const ids = (yield* listSetAside).map(({ id }) => id)
+    yield* failIf(ids.length !== poisoned.length, `set aside are ${ids.join(", ")}`)
+    yield* Console.log(`${acknowledged.length} neighbours are done once, and none is set aside`)
 
-      const pauseMs = yield* longestPause
-      yield* Console.log(
-        `longest pause of the writes: ${pauseMs} ms; most nodes down at once: ${counts.downMax}`
-      )
-      yield* failIf(counts.downMax > 1, "a majority of the nodes was down")
-      yield* failIf(pauseMs > pauseMaxMs, `writes have paused for more than ${pauseMaxMs} ms`)
-    }).pipe(Effect.scoped, Effect.provide(Client.layer({ seeds })))
+    yield* deploy({ isMended: true })
+    yield* Effect.forEach(yield* listSetAside, ({ retry }) => retry)
+    yield* awaitNoProblems(30, findProblems(poisoned, []))
+    yield* failIf((yield* listSetAside).length > 0, "work is still shown as set aside")
+    yield* Console.log(`after the fix, retry has finished ${poisoned.join(", ")}`)
+
+    yield* failIf(counts.downMax > 1, "a majority of the nodes was down")
+    yield* failIf(outages > 0, `writes have paused for more than ${pauseMaxMs} ms`)
   },
-  Effect.timeout("10 minutes"),
+  Hang.timeout("10 minutes"),
   Effect.scoped,
-  Effect.provide(DistriNode.layer)
+  Effect.provide(Layer.provide(Client.layer({ seeds: [] }), DistriNode.layer))
 )

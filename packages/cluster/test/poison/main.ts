@@ -1,7 +1,6 @@
 /** `pnpm check poison`: see `--help`. */
 import { Command, Flag } from "effect/cli"
 import { run } from "../../../cli/src/Program.ts"
-import { countFlag } from "../flags.ts"
 import * as Check from "./check.ts"
 import { Kind } from "./program.ts"
 
@@ -9,13 +8,12 @@ const flags = {
   only: Flag.Literals("only", ["all", ...Kind.literals]).pipe(
     Flag.withDefault("all" as const),
     Flag.withDescription("What to poison. Default: all, one after the other")
-  ),
-  lease: countFlag("lease", "The lease in seconds", 10)
+  )
 }
 
 run(
-  Command.make("pnpm check poison", flags, ({ lease, only }) =>
-    Check.run(only === "all" ? Kind.literals : [only], lease * 1000)
+  Command.make("pnpm check poison", flags, ({ only }) =>
+    Check.run(only === "all" ? Kind.literals : [only])
   ).pipe(
     Command.withDescription(
       "Gives three supervised processes work that ends its process. It must be set aside while writes go on"

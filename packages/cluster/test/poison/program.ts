@@ -7,10 +7,10 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { Activity, Workflow } from "effect/workflow"
 import { ClusterDistri } from "../../src/index.ts"
 import { Ledger, record, recordIdempotently } from "../ledger.ts"
+import { ExpireLeases, expireLeases, layerMarkingClaims, lease } from "./leases.ts"
 
 export interface Settings {
   readonly isMended: boolean
-  readonly leaseMs: number
 }
 
 export const Kind = Schema.Literals(["message", "job", "run"])
@@ -47,7 +47,7 @@ const submit = Submit.toLayer(function* (task) {
   else yield* ClusterDistri.start(Errand, task)
 })
 
-export const layer = (node: CloudNodeOptions, { isMended, leaseMs }: Settings) => {
+export const layer = (node: CloudNodeOptions, { isMended }: Settings) => {
   const perform = Effect.fnUntraced(function* ({ id, isPoisoned, kind, takesMs }: Task) {
     yield* Effect.sleep(takesMs)
     if (isPoisoned && !isMended) yield* kind === "message" ? process.exit(1) : throwUncaught
@@ -67,9 +67,12 @@ export const layer = (node: CloudNodeOptions, { isMended, leaseMs }: Settings) =
     ),
     Layer.effectDiscard(work)
   ).pipe(
-    Layer.provide(ClusterDistri.layer({ lease: leaseMs, sharding: { shardsPerGroup: 12 } })),
-    Layer.provideMerge(CloudNode.layer(RpcGroup.make(Submit), { ...node, collections: [Ledger] })),
-    Layer.provide(submit),
+    Layer.provide(ClusterDistri.layer({ lease, sharding: { shardsPerGroup: 12 } })),
+    Layer.provide(layerMarkingClaims),
+    Layer.provideMerge(
+      CloudNode.layer(RpcGroup.make(Submit, ExpireLeases), { ...node, collections: [Ledger] })
+    ),
+    Layer.provide([submit, expireLeases]),
     Layer.provide(Layer.succeed(References.TracerEnabled, false))
   )
 }

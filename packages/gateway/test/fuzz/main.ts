@@ -4,6 +4,7 @@ import { Context, Effect, Layer, Logger } from "effect"
 import { type ChildProcess, fork } from "node:child_process"
 import { setTimeout as sleep } from "node:timers/promises"
 import { parseArgs } from "node:util"
+import * as Hang from "../../../harness/hang.ts"
 import { DistriNode } from "../../../node/src/index.ts"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import * as GatewayClient from "../../src/GatewayClient.ts"
@@ -17,7 +18,7 @@ const help = `Starts a node and a gateway on loopback, each with a heap of 256 M
   --minutes N   how long (1)
   --seed N      draws the requests (random)
   --round N     only this round of the seed; a finding names it
-  --slow-ms N   the longest time for an answer (1000); raise it on a busy machine
+  --slow-ms N   the longest time for an answer, without waits for a CPU (1000)
   --verbose     prints each round
   --help
 
@@ -123,15 +124,18 @@ interface Answer {
   readonly ms: number
 }
 
+const nowMs = Hang.startStopwatch()
+
 const timed = async ({ send }: Pick<Request, "send">, copies = 1) => {
-  const startedMs = performance.now()
-  const timeout = new AbortController()
-  const never = sleep((10 + copies) * slowMs, "no answer", { signal: timeout.signal }).catch(
-    () => ""
+  const startedMs = nowMs()
+  const outcome = await Effect.promise(() => send()).pipe(
+    Hang.timeoutOrElse({
+      duration: (10 + copies) * slowMs,
+      orElse: () => Effect.succeed("no answer")
+    }),
+    Effect.runPromise
   )
-  const outcome = await Promise.race([send(), never])
-  timeout.abort()
-  return { outcome, ms: performance.now() - startedMs }
+  return { outcome, ms: nowMs() - startedMs }
 }
 
 /** The copies of a round have at most this many bytes together. */

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as FreePorts from "../../../harness/FreePorts.ts"
 import * as ProgramProcess from "../../../harness/ProgramProcess.ts"
+import * as Hang from "../../../harness/hang.ts"
 import * as Chromium from "../../../harness/chromium.ts"
 import { makeLoad } from "./load.ts"
 import * as Nginx from "./nginx.ts"
@@ -23,7 +24,7 @@ Chromium gets every change once.
 const openPage = Effect.fnUntraced(function* (api: string) {
   const { page } = yield* Chromium.openPage
   const waitFor = (condition: string) =>
-    Effect.tryPromise(() => page.waitForFunction(condition, null, { timeout: 15_000, polling: 50 }))
+    Effect.tryPromise(() => page.waitForFunction(condition, null, { polling: 50 }))
   yield* Effect.promise(async () => {
     await page.goto(`${api}health/live`)
     await page.evaluate(`
@@ -105,7 +106,7 @@ else if (missing !== undefined) {
   const folder = mkdtempSync(join(tmpdir(), "check-proxy-"))
   check(restarts, folder).pipe(
     Effect.scoped,
-    Effect.timeout(120_000 + restarts * 15_000),
+    Hang.timeout(120_000 + restarts * 15_000),
     Effect.andThen(Effect.sync(() => rmSync(folder, { recursive: true }))),
     Effect.onError(() => Console.error(`the logs of nginx and the gateways are in ${folder}`)),
     Effect.provide(DistriNode.layer),

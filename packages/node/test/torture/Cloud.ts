@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
+import * as Hang from "../../../harness/hang.ts"
 import * as NodeProcess from "./NodeProcess.ts"
 
 export interface Member {
@@ -54,7 +55,7 @@ export interface Options {
   readonly onSurprise: (member: Member, how: string) => Effect.Effect<void>
 }
 
-/** Longer than draining may take, on a machine that is busy. */
+/** Longer than draining may take. */
 const endMax = "60 seconds"
 
 export const make = Effect.fnUntraced(function* ({ client, members, onSurprise }: Options) {
@@ -103,7 +104,7 @@ export const make = Effect.fnUntraced(function* ({ client, members, onSurprise }
     life.isEnding = true
     yield* how === "leave" ? life.process.leave : life.process.signal(how)
     yield* life.process.ended.pipe(
-      Effect.timeoutOrElse({
+      Hang.timeoutOrElse({
         duration: endMax,
         orElse: () =>
           onSurprise(memberOf(name), `no end within ${endMax} of ${how}`).pipe(

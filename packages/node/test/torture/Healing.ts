@@ -3,6 +3,7 @@ import type { Client } from "@distri/core/client/Client"
 import { GetDocument } from "@distri/core/database/node/DatabaseServices"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as Hang from "../../../harness/hang.ts"
 import type { Cloud, Member } from "./Cloud.ts"
 import type { Findings } from "./Findings.ts"
 import type { WallClock } from "./WallClock.ts"
@@ -22,7 +23,7 @@ export interface Options {
   readonly clocks: ReadonlyMap<string, WallClock>
 }
 
-/** The time for a node to start and catch up on a busy machine. */
+/** The time for a node to start and catch up. */
 const startMax = "90 seconds"
 /** The further time for all nodes to serve, and to converge. */
 const healMax = "20 seconds"
@@ -33,10 +34,12 @@ const within = <A>(
   what: string,
   work: Effect.Effect<A>
 ) =>
-  Effect.timeoutOrElse(Effect.asVoid(work), {
-    duration,
-    orElse: () => Effect.sync(() => findings.add("heal", `${what} within ${duration}`))
-  })
+  Effect.asVoid(work).pipe(
+    Hang.timeoutOrElse({
+      duration,
+      orElse: () => Effect.sync(() => findings.add("heal", `${what} within ${duration}`))
+    })
+  )
 
 /** Starts the stopped nodes, and waits until every node reads and writes. Returns how long that took, in ms. */
 export const heal = Effect.fnUntraced(function* (options: Options) {
@@ -99,7 +102,7 @@ export const agree = Effect.fnUntraced(function* (
   })
   const agreed = Effect.repeat(Effect.delay(same, "200 millis"), { until: (holds) => holds }).pipe(
     Effect.as(true),
-    Effect.timeoutOrElse({ duration: healMax, orElse: () => Effect.succeed(false) })
+    Hang.timeoutOrElse({ duration: healMax, orElse: () => Effect.succeed(false) })
   )
   if (!(yield* agreed)) findings.add("digest", `nodes do not have the same: ${seen}`)
   for (const { address, name } of nodes) {

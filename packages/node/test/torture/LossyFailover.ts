@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as fs from "node:fs"
+import * as Hang from "../../../harness/hang.ts"
 import type { Member } from "./Cloud.ts"
 import * as Healing from "./Healing.ts"
 import type { PostgresServers } from "./PostgresServers.ts"
@@ -61,7 +62,7 @@ export const run = Effect.fnUntraced(function* (
   if (count !== 1) findings.add("loss", `the counter is ${count}, and was 1 before the lost writes`)
   for (const from of tokens) {
     const ended = yield* Stream.runHead(counters.watch({ from })).pipe(
-      Effect.timeout(stopMax),
+      Hang.timeout(stopMax),
       Effect.match({ onSuccess: () => "an event", onFailure: ({ _tag }) => _tag })
     )
     if (ended !== "ResumeInvalid") findings.add("loss", `a token of the old log gave ${ended}`)
@@ -92,7 +93,7 @@ const expectStop = Effect.fnUntraced(function* (
   )
   const logged = yield* Effect.andThen(tryCalls, Effect.delay(message, 50)).pipe(
     Effect.repeat({ until: (found) => found !== undefined }),
-    Effect.timeoutOrElse({ duration: stopMax, orElse: () => Effect.undefined })
+    Hang.timeoutOrElse({ duration: stopMax, orElse: () => Effect.undefined })
   )
   yield* tryCalls
   if (logged?.includes("restart all nodes") !== true)

@@ -1,6 +1,7 @@
 /** Injects random faults, in sequence or concurrently, until it is interrupted. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Hang from "../../../../harness/hang.ts"
 import type { Random } from "../../../../simulation/src/random/Random.ts"
 import type { Findings } from "../Findings.ts"
 import type { Tally } from "../workload/Tally.ts"
@@ -29,7 +30,7 @@ export interface Tormentor {
 /** The limit on concurrent faults, if the cloud may lose more than one node. */
 const overlapMax = 3
 
-/** As long as the start of a few nodes takes on a busy machine, and the copy of their data. */
+/** As long as the start of a few nodes takes, and the copy of their data. */
 const wholeMax = "120 seconds"
 
 export const make = (options: Options): Tormentor => {
@@ -72,7 +73,7 @@ export const make = (options: Options): Tormentor => {
     Effect.suspend(() => (active > 0 ? Effect.succeed(false) : victim.cloud.isWhole))
   ).pipe(
     Effect.as(true),
-    Effect.timeoutOrElse({
+    Hang.timeoutOrElse({
       duration: wholeMax,
       orElse: () =>
         Effect.sync(() => {

@@ -4,6 +4,7 @@ import type { ChangeEvent } from "@distri/core/database/protocol/Documents"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import * as Hang from "../../../../harness/hang.ts"
 import type { Findings } from "../Findings.ts"
 import { Counters } from "./collections.ts"
 
@@ -59,7 +60,7 @@ export const start = Effect.fnUntraced(function* ({ findings, hasHistory }: Opti
             `${document._id} is ${document.count}, not ${counts.get(document._id)}`
           )
     }).pipe(
-      Effect.timeout(catchUpMax),
+      Hang.timeout(catchUpMax),
       Effect.catch(({ _tag }) =>
         Effect.sync(() => findings.add("watch", `the watch has not caught up: ${_tag}`))
       ),
