@@ -1,16 +1,18 @@
 /**
- * Runs the tests that your changes can affect: those that import, start or read a changed file.
+ * Runs the tests that your changes can affect: those that import, start or read a changed file. Then names the
+ * parts of the second stage that the changes need.
  *
  *   pnpm test-changed             what is not committed
  *   pnpm test-changed main        and the commits since this branch has left main
  *   pnpm test-changed --long      with the tests tagged "long"
- *   pnpm test-changed --list      only names the test files
+ *   pnpm test-changed --list      only names the test files and the parts
  */
 import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync } from "node:fs"
 import { complain, parsed } from "../packages/harness/commandLine.ts"
 import { affectedTests } from "./affected.ts"
 import { answerHelp } from "./help.ts"
+import { parts, partsFor } from "./release/parts.ts"
 
 answerHelp()
 
@@ -46,3 +48,9 @@ else if (tests.length > 0) {
   const args = ["run", ...(values.long ? [] : ["--tags-filter=!long"]), ...tests]
   process.exitCode = spawnSync("vitest", args, { stdio: "inherit" }).status ?? 1
 }
+
+const needed = partsFor(changed)
+const outsideDefault = needed.filter((name) => !parts[name]!.isDefault)
+if (needed.length > 0) console.log(`\nThe changes also need: pnpm test-release ${needed.join(" ")}`)
+if (outsideDefault.length > 0)
+  console.log(`Of these parts, .ci/run leaves out: ${outsideDefault.join(" ")}`)

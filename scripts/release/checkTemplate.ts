@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import assert from "node:assert/strict"
 import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { reportSkipped } from "../../packages/harness/missingProgram.ts"
 import * as Postgres from "../../packages/harness/postgres/Postgres.ts"
 import { withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
@@ -40,7 +41,7 @@ const followGuide = async () => {
   await run(installDriver, terminal)
   assert.equal(effectIn(terminal.cwd), effect, "the guide has changed the release of Effect")
   if (Postgres.installed === undefined && !process.env["CI"])
-    return console.log(`left out: the guide's program ${Postgres.notInstalled}`)
+    return reportSkipped(`the guide's program ${Postgres.notInstalled}`)
   await Postgres.start().pipe(
     Effect.flatMap(({ url }) =>
       Effect.promise(() => runCloud(url, `copy-${process.hrtime.bigint()}`))

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { reportSkipped } from "../../packages/harness/missingProgram.ts"
 import * as Hosts from "../../packages/harness/Hosts.ts"
 import { openPage, type Page } from "../../packages/harness/chromium.ts"
 import { answerHelp } from "../help.ts"
@@ -192,12 +193,11 @@ const deployHere = async (ada: Page, bob: Page) => {
 
 await Effect.gen(function* () {
   const [{ page: ada }, { page: bob }] = [yield* openPage, yield* openPage]
-  for (const page of [ada, bob]) page.setDefaultTimeout(120_000)
   yield* Effect.promise(() => develop(ada, bob))
   yield* Effect.promise(() => killLeader(ada, bob))
   yield* Effect.promise(simulate)
   yield* Effect.promise(() => run(makeKeys!))
-  if (Hosts.unavailable !== undefined) console.log(`left out: ${Hosts.unavailable}`)
+  if (Hosts.unavailable !== undefined) reportSkipped(Hosts.unavailable)
   else {
     const { hosts } = yield* Hosts.make(["10.0.0.1", "10.0.0.2", "10.0.0.3"])
     yield* Effect.promise(() => deployToMachines(hosts))

@@ -1,4 +1,5 @@
 /** `pnpm check benchmarks`: shows that the benchmarks of the README still run. */
+import { reportSkipped } from "@distri/harness/missingProgram"
 import { exitWithHelp, parseFlags } from "../flags.ts"
 import * as Harness from "../harness.ts"
 import { formatTable } from "../summary.ts"
@@ -8,7 +9,7 @@ const usage = `Runs each benchmark of the README, with its rival, at a tiny size
 
   pnpm check benchmarks
 
-The exit status is 1 if a contender fails. A rival whose server is not installed is skipped.
+The exit status is 1 if a contender fails, and 77 if a rival is skipped because its server is not installed.
 `
 
 if (parseFlags({ options: { help: { type: "boolean" } } }).values.help) exitWithHelp(usage)
@@ -21,8 +22,10 @@ for (const { against, benchmarks } of claims)
     const results = await Harness.measure(tiny, { rounds: 1, durationMs: 100, warmUpMaxMs: 0 })
     process.stdout.write(`${formatTable(tiny, results)}\n\n`)
     for (const { contender, error } of results)
-      if (error !== undefined && !error.startsWith("skipped, it is not installed"))
+      if (error?.startsWith("skipped, it is not installed"))
+        reportSkipped(`${contender} is not installed`)
+      else if (error !== undefined)
         failures.add(`FAILED: ${benchmark.name}, ${contender}: ${error}`)
   }
 process.stdout.write(`${[...failures].join("\n") || "No benchmark has failed."}\n`)
-process.exit(failures.size > 0 ? 1 : 0)
+process.exit(failures.size > 0 ? 1 : process.exitCode)
