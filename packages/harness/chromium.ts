@@ -4,7 +4,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import type { Browser } from "playwright-core"
+import type { Browser, Page } from "playwright-core"
 import { skipOrFail } from "./missingProgram.ts"
 
 export type { Page } from "playwright-core"
@@ -44,6 +44,18 @@ const explain = async (browser: Browser, error: unknown) => {
   }
 }
 
+/** The only timeout of a step. Unlike the timeout of a test, it names the step that hangs. */
+const hangMs = 150_000
+
+const newSession = async (browser: Browser) => {
+  const context = await browser.newContext()
+  context.setDefaultTimeout(hangMs)
+  return context.newPage()
+}
+
+/** Opens a page for another user: in the browser of `page`, but with its own cookies and storage. */
+export const openBeside = (page: Page) => newSession(page.context().browser()!)
+
 /** A page that closes with the scope. `problems` collects its uncaught errors, and its requests to other hosts. */
 export const openPage = Effect.gen(function* () {
   const { chromium } = yield* Effect.promise(() => import("playwright-core"))
@@ -56,9 +68,7 @@ export const openPage = Effect.gen(function* () {
       ? Effect.promise(() => explain(browser, Cause.squash(exit.cause)))
       : Effect.void
   )
-  const page = yield* Effect.promise(async () => (await browser.newContext()).newPage())
-  // Unlike the timeout of a test, this one names the step that hangs.
-  page.setDefaultTimeout(150_000)
+  const page = yield* Effect.promise(() => newSession(browser))
   const problems: Array<string> = []
   page.on("pageerror", ({ message }) => problems.push(message))
   page.on("request", (request) => {

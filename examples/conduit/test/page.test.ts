@@ -20,7 +20,7 @@ it.live(
       const { page, problems } = yield* Chromium.openPage
       yield* Effect.promise(async () => {
         const url = await conduit.url
-        const other = await page.context().browser()!.newPage()
+        const other = await Chromium.openBeside(page)
         other.on("pageerror", ({ message }) => problems.push(message))
         const [ada, bob] = [await open(page, url, "ada"), await open(other, url, "bob")]
         await publishAndFollow(ada, bob)
@@ -52,7 +52,6 @@ const title = "Three nodes and no other server"
 /** Signs up. From then on, records all frames and the text of every state of the DOM. */
 const open = async (page: Chromium.Page, url: string, name: string) => {
   const tab = { page, name, frames: [] as Array<string> }
-  page.setDefaultTimeout(60_000)
   await page.setViewportSize({ width: 1100, height: 760 })
   page.on("websocket", (socket) =>
     socket.on("framereceived", ({ payload }) => tab.frames.push(String(payload)))

@@ -2,7 +2,12 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { openPage, type Page, skipIfMissing } from "../../../packages/harness/chromium.ts"
+import {
+  openBeside,
+  openPage,
+  type Page,
+  skipIfMissing
+} from "../../../packages/harness/chromium.ts"
 import { startExample } from "../../../packages/harness/startExample.ts"
 import { click, loses, sees, shoot, submit } from "./steps.ts"
 
@@ -22,9 +27,7 @@ it.live(
       yield* Effect.promise(async () => {
         const url = await desk.url
         const dashboard = (await desk.printed(/"url":"([^"]+)"/))[1]!
-        const browser = ada.context().browser()!
-        const [eve, operator] = [await browser.newPage(), await browser.newPage()]
-        for (const page of [ada, eve, operator]) page.setDefaultTimeout(60_000)
+        const [eve, operator] = [await openBeside(ada), await openBeside(ada)]
         operator.on("pageerror", ({ message }) => problems.push(message))
         for (const [page, email] of [
           [eve, stranger],

@@ -5,7 +5,12 @@ import { Effect } from "effect"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
-import { openPage, type Page, skipIfMissing } from "../../../packages/harness/chromium.ts"
+import {
+  openBeside,
+  openPage,
+  type Page,
+  skipIfMissing
+} from "../../../packages/harness/chromium.ts"
 import { startExample } from "../../../packages/harness/startExample.ts"
 import { choose, click, loses, sees, shoot, submit } from "./steps.ts"
 
@@ -26,9 +31,8 @@ it.live(
         const url = await desk.url
         const mailed = async (path: string) =>
           (await desk.printed(new RegExp(`${url}/api/auth/${path}[^\\s"\\\\]+`)))[0]
-        const bob = await ada.context().browser()!.newPage()
+        const bob = await openBeside(ada)
         const tab = await ada.context().newPage()
-        for (const page of [ada, bob, tab]) page.setDefaultTimeout(60_000)
         for (const page of [bob, tab]) page.on("pageerror", ({ message }) => problems.push(message))
         /** Reports how long `page` still shows the ticket. */
         const ends = async (cause: string, page: Page, act: () => Promise<unknown>) => {

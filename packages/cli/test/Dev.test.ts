@@ -7,7 +7,7 @@ import { Context, Effect, Fiber, Layer } from "effect"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { Visitors } from "../../../examples/starter/model.ts"
-import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
+import { openBeside, openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"
 import { copyExample } from "../../harness/copyExample.ts"
 import * as FreePorts from "../../harness/FreePorts.ts"
 import { newFolder } from "../../harness/newFolder.ts"
@@ -32,8 +32,7 @@ it.live(
       const dashboard = lastWord(yield* printed("Dashboard: "))
       const firstLeader = yield* printed("the leader is")
       const url = lastWord(yield* printed("open http"))
-      const app = yield* Effect.promise(() => page.context().browser()!.newPage())
-      app.setDefaultTimeout(150_000)
+      const app = yield* Effect.promise(() => openBeside(page))
       const token = yield* signUp(url)
       let replies = 0
       let isDone = false
@@ -119,7 +118,7 @@ it.live(
         const panel = await page.context().newPage()
         await panel.goto(dashboard)
         await panel.click("button:text('Run 3 nodes')")
-        await panel.waitForSelector("#faults :text('node-3')", { timeout: 0 })
+        await panel.waitForSelector("#faults :text('node-3')")
       })
       yield* printed("open http")
       yield* press("Say hello")

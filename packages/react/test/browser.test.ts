@@ -144,7 +144,7 @@ const start = Effect.gen(function* () {
   const until = async (wanted: Partial<Render>) => {
     const holds = `Object.entries(${JSON.stringify(wanted)}).every(([id, text]) => renders.at(-1)?.[id] === text)`
     await page
-      .waitForFunction(holds, undefined, { timeout: 45_000 })
+      .waitForFunction(holds)
       .catch(async () => assert.include((await renders()).at(-1), wanted))
   }
   return {
