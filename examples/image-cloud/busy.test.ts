@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import { subtle } from "node:crypto"
 
 const encryptions = 16
 /** Outlasts the test, so that no call expires while it is blocked. */
@@ -15,8 +16,8 @@ const timeout = "10 minutes"
 /** Blocks every encryption of this process until `release` is run. */
 const blockEncryptions = Effect.gen(function* () {
   const [started, released] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
-  const encrypt = crypto.subtle.encrypt.bind(crypto.subtle)
-  const spy = vi.spyOn(crypto.subtle, "encrypt").mockImplementation(async (...input) => {
+  const encrypt = subtle.encrypt.bind(subtle)
+  const spy = vi.spyOn(subtle, "encrypt").mockImplementation(async (...input) => {
     started.openUnsafe()
     await Effect.runPromise(released.await)
     return encrypt(...input)

@@ -12,8 +12,10 @@ it("each part is in one lane, and in the hosted workflow", () => {
 it("each pattern of a part matches a file", () => {
   const patterns = new Set(Object.values(parts).flatMap(({ covers }) => covers))
   // Without `**`, the search stays out of the dependencies.
-  const isUnused = (pattern: string) => globSync(pattern.replace("**", "*")).length === 0
-  assert.deepEqual([...patterns].filter(isUnused), [])
+  const unused = [...patterns].filter(
+    (pattern) => globSync(pattern.replace("**", "*")).length === 0
+  )
+  assert.deepEqual(unused, [])
 })
 
 it.each([
