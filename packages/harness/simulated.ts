@@ -23,17 +23,10 @@ const seed = Number(process.env["SEED"] ?? 1)
 const turnMs = 2
 const testMaxMs = 600_000
 
-/** `pnpm check jetstream` and `pnpm check on-postgres` replace `register`, to run some of these tests against real servers. */
+/** `rerun.ts` replaces `register`, to run tagged tests against real servers. */
 export const runner = {
-  register: (name: string, test: () => Test): void => it.live(name, () => run(test())),
-  isRealTime: false
+  register: (name: string, test: () => Test): void => it.live(name, () => run(test()))
 }
-
-/**
- * A timeout for work that must finish. It is exact in simulated time, and ten times as long in real time, where
- * a busy machine must not fail the test.
- */
-export const deadlineMs = (ms: number) => (runner.isRealTime ? 10 * ms : ms)
 
 /** In the place of `it.live`. */
 export const simulated = (name: string, test: () => Test) => runner.register(name, test)

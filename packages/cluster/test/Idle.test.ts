@@ -2,7 +2,7 @@ import { Client, Database, ListRuns } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Layer, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
+import { long, onPostgres } from "../../harness/tags.ts"
 import { Queue } from "../src/index.ts"
 import { Leases, open } from "../src/internal/collections.ts"
 import { eventually } from "./cloud.ts"
@@ -82,6 +82,20 @@ simulated("[WF54] the summary and the pages of a list read only what they show",
     const rest = yield* call(ListRuns, { cursor: next!, limit: 100 })
     assert.deepEqual([total, new Set([...runs, ...rest.runs].map(({ id }) => id)).size], [40, 40])
     assert.lengthOf(rest.runs, 35)
+  })
+)
+
+onPostgres(simulated)("[WF54] the summary and the pages of a list cover all runs and jobs", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(program)
+    const { queues, workflows } = yield* run(Effect.andThen(addWork, eventually(summary, isAtRest)))
+    assert.deepInclude(workflows[0]!.runs, { suspended: 20, completed: 20 })
+    assert.deepEqual(queues[0]!.jobs, { pending: 20, waiting: 0, completed: 20, failed: 0 })
+    const { call } = yield* run(Effect.service(Client))
+    const { next, runs, total } = yield* call(ListRuns, { limit: 5 })
+    const rest = yield* call(ListRuns, { cursor: next!, limit: 100 })
+    assert.deepEqual([total, new Set([...runs, ...rest.runs].map(({ id }) => id)).size], [40, 40])
   })
 )
 

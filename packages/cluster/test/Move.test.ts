@@ -5,7 +5,7 @@ import { assert } from "@effect/vitest"
 import { Array, Effect, Exit, Fiber, Latch, Layer, Option, Schema, Stream } from "effect"
 import { Activity, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
+import { long, onPostgres } from "../../harness/tags.ts"
 import { DiskImage } from "../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../simulation/src/disk/SimDisk.ts"
 import { eventually } from "./cloud.ts"
@@ -58,13 +58,15 @@ long(simulated)("[WF40] a node logs once why the switch waits, and once that it 
   })
 )
 
-long(simulated)("[WF40] a new cloud begins on the journal, and logs nothing of it", () =>
-  Effect.gen(function* () {
-    const { deploy, infos, run } = yield* makeCloud({ nodes: 3 })
-    yield* deploy(awaitsApproval)
-    yield* run(start("a"))
-    assert.deepEqual([yield* run(documentsIn("requests")), ofSwitch(infos)], [0, []])
-  })
+onPostgres(long(simulated))(
+  "[WF40] a new cloud begins on the journal, and logs nothing of it",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, infos, run } = yield* makeCloud({ nodes: 3 })
+      yield* deploy(awaitsApproval)
+      yield* run(start("a"))
+      assert.deepEqual([yield* run(documentsIn("requests")), ofSwitch(infos)], [0, []])
+    })
 )
 
 simulated("[WF41] [WF42] runs that sleep, wait or work go on, and their callers follow", () =>
@@ -97,72 +99,73 @@ simulated("[WF41] [WF42] runs that sleep, wait or work go on, and their callers 
     assert.deepEqual(yield* Fiber.join(callers), ["1,,1", "1,yes,1", "1,,1", "1,sent,1", "1,1,1"])
     yield* run(untilMoved)
     assert.deepEqual([starts.length, yield* run(written)], [11, ["pack"]])
-    assert.deepEqual(
-      logs.filter((line) => !line.startsWith("PostgreSQL")),
-      []
-    )
+    assert.deepEqual(logs, [])
   })
 )
 
-simulated("[WF41] a signal, a cancellation and a second start reach a run that has not moved", () =>
-  Effect.gen(function* () {
-    const { deploy, run, upgrade } = yield* makeOldCloud()
-    const { count, starts } = makeSteps()
-    const mayEnd = Latch.makeUnsafe()
-    const order = Order.toLayer(({ id }) =>
-      Order.withCompensation(count(id, mayEnd.await), () => step(`undo ${id}`)).pipe(
-        Effect.andThen(DurableDeferred.await(Approval))
+onPostgres(simulated)(
+  "[WF41] a signal, a cancellation and a second start reach a run that has not moved",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run, upgrade } = yield* makeOldCloud()
+      const { count, starts } = makeSteps()
+      const mayEnd = Latch.makeUnsafe()
+      const order = Order.toLayer(({ id }) =>
+        Order.withCompensation(count(id, mayEnd.await), () => step(`undo ${id}`)).pipe(
+          Effect.andThen(DurableDeferred.await(Approval))
+        )
       )
-    )
-    yield* deploy(order)
-    yield* run(Effect.all([start("a"), start("b"), approve("a", "first")]))
-    yield* Effect.andThen(
-      eventually(Effect.void, () => starts.length === 2),
-      upgrade
-    )
-    yield* run(Effect.all([start("a"), approve("a", "second")]))
-    yield* run(Effect.flatMap(start("b"), (id) => Order.interrupt(id)))
-    assert.equal(yield* run(documentsIn("runs")), 0)
-    yield* mayEnd.open
-    assert.equal(yield* run(Order.execute({ id: "a" })), "first")
-    yield* run(until("b", "cancelled"))
-    assert.deepEqual([starts.toSorted(), yield* run(written)], [["a", "b"], ["undo b"]])
-  })
+      yield* deploy(order)
+      yield* run(Effect.all([start("a"), start("b"), approve("a", "first")]))
+      yield* Effect.andThen(
+        eventually(Effect.void, () => starts.length === 2),
+        upgrade
+      )
+      yield* run(Effect.all([start("a"), approve("a", "second")]))
+      yield* run(Effect.flatMap(start("b"), (id) => Order.interrupt(id)))
+      assert.equal(yield* run(documentsIn("runs")), 0)
+      yield* mayEnd.open
+      assert.equal(yield* run(Order.execute({ id: "a" })), "first")
+      yield* run(until("b", "cancelled"))
+      assert.deepEqual([starts.toSorted(), yield* run(written)], [["a", "b"], ["undo b"]])
+    })
 )
 
-long(simulated)("[WF42] runs that have ended keep their results, their keys and their steps", () =>
-  Effect.gen(function* () {
-    const { deploy, run, upgrade } = yield* makeOldCloud()
-    const { count, starts } = makeSteps()
-    const bank = { isUp: false }
-    const execute = Effect.suspend(() => (bank.isUp ? Effect.void : Effect.fail("no money")))
-    const endings = {
-      short: Effect.succeed("receipt"),
-      long: Effect.succeed("é".repeat(5000)),
-      failed: Activity.make({ name: "charge", error: Schema.String, execute }),
-      died: Effect.die("a bug"),
-      cancelled: DurableDeferred.await(Approval)
-    }
-    const ids = Object.keys(endings)
-    yield* deploy(Order.toLayer(({ id }) => Effect.andThen(count(id), endings[id as "short"])))
-    yield* run(Effect.forEach(ids, start))
-    yield* run(Effect.andThen(until("cancelled", "suspended"), steer("cancel", "cancelled")))
-    yield* run(until("cancelled", "cancelled"))
-    const look = Effect.forEach(ids, (id) =>
-      Effect.gen(function* () {
-        const exit = yield* Effect.exit(Order.execute({ id }))
-        const { steps, stepCount: _, ...shown } = yield* describeRun(id, "Order")
-        const activities = steps.filter(({ kind }) => kind === "activity")
-        return [Exit.getSuccess(exit), Exit.findErrorOption(exit), shown, activities]
-      })
-    )
-    const before = yield* run(look)
-    yield* Effect.andThen(upgrade, run(untilMoved))
-    assert.deepEqual(yield* run(look), before)
-    bank.isUp = true
-    yield* run(Effect.andThen(steer("retry", "failed"), until("failed", "completed")))
-    assert.deepEqual(starts.toSorted(), ids.toSorted())
-  })
+onPostgres(long(simulated))(
+  "[WF42] runs that have ended keep their results, their keys and their steps",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run, upgrade } = yield* makeOldCloud()
+      const { count, starts } = makeSteps()
+      const bank = { isUp: false }
+      const execute = Effect.suspend(() => (bank.isUp ? Effect.void : Effect.fail("no money")))
+      const endings = {
+        short: Effect.succeed("receipt"),
+        long: Effect.succeed("é".repeat(5000)),
+        failed: Activity.make({ name: "charge", error: Schema.String, execute }),
+        died: Effect.die("a bug"),
+        cancelled: DurableDeferred.await(Approval)
+      }
+      const ids = Object.keys(endings)
+      yield* deploy(Order.toLayer(({ id }) => Effect.andThen(count(id), endings[id as "short"])))
+      yield* run(Effect.forEach(ids, start))
+      yield* run(Effect.andThen(until("cancelled", "suspended"), steer("cancel", "cancelled")))
+      yield* run(until("cancelled", "cancelled"))
+      const look = Effect.forEach(ids, (id) =>
+        Effect.gen(function* () {
+          const exit = yield* Effect.exit(Order.execute({ id }))
+          const { steps, stepCount: _, ...shown } = yield* describeRun(id, "Order")
+          const activities = steps.filter(({ kind }) => kind === "activity")
+          return [Exit.getSuccess(exit), Exit.findErrorOption(exit), shown, activities]
+        })
+      )
+      const before = yield* run(look)
+      yield* Effect.andThen(upgrade, run(untilMoved))
+      assert.deepEqual(yield* run(look), before)
+      bank.isUp = true
+      yield* run(Effect.andThen(steer("retry", "failed"), until("failed", "completed")))
+      assert.deepEqual(starts.toSorted(), ids.toSorted())
+    })
 )
 
 simulated("[WF42] a run that was suspended by its failure stays so until it is resumed", () =>
@@ -179,24 +182,26 @@ simulated("[WF42] a run that was suspended by its failure stays so until it is r
   })
 )
 
-simulated("[WF42] runs that this release cannot read move, and go on with one that can", () =>
-  Effect.gen(function* () {
-    const { deploy, run, upgrade } = yield* makeOldCloud()
-    const Narrow = Workflow.make("Order", { payload: { id: Schema.Int }, idempotencyKey: String })
-    yield* deploy(Layer.empty)
-    yield* run(Effect.all([Flow.execute({ id: "a" }, { discard: true }), start("b")]))
-    yield* deploy(Narrow.toLayer(() => Effect.void))
-    yield* Effect.andThen(upgrade, run(untilMoved))
-    yield* run(Effect.all([untilState("a", "waiting"), until("b", "waiting")]))
-    yield* deploy(
-      Layer.merge(
-        Flow.toLayer(() => step("a")),
-        Order.toLayer(() => step("b"))
+onPostgres(simulated)(
+  "[WF42] runs that this release cannot read move, and go on with one that can",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run, upgrade } = yield* makeOldCloud()
+      const Narrow = Workflow.make("Order", { payload: { id: Schema.Int }, idempotencyKey: String })
+      yield* deploy(Layer.empty)
+      yield* run(Effect.all([Flow.execute({ id: "a" }, { discard: true }), start("b")]))
+      yield* deploy(Narrow.toLayer(() => Effect.void))
+      yield* Effect.andThen(upgrade, run(untilMoved))
+      yield* run(Effect.all([untilState("a", "waiting"), until("b", "waiting")]))
+      yield* deploy(
+        Layer.merge(
+          Flow.toLayer(() => step("a")),
+          Order.toLayer(() => step("b"))
+        )
       )
-    )
-    yield* run(Effect.all([untilState("a", "completed"), until("b", "completed")]))
-    assert.deepEqual(yield* run(written), ["a", "b"])
-  })
+      yield* run(Effect.all([untilState("a", "completed"), until("b", "completed")]))
+      assert.deepEqual(yield* run(written), ["a", "b"])
+    })
 )
 
 for (const [crashesBefore, crashesMax] of [
@@ -223,7 +228,7 @@ for (const [crashesBefore, crashesMax] of [
     })
   )
 
-long(simulated)(
+onPostgres(long(simulated))(
   "[WF43] the operator sees and steers all runs before, during and after the move",
   () =>
     Effect.gen(function* () {
@@ -293,7 +298,7 @@ simulated("[WF44] after the move, nothing reads the runs of Effect's engine", ()
   })
 )
 
-simulated("[WF45] a signal that comes while its run is moved follows it", () =>
+onPostgres(simulated)("[WF45] a signal that comes while its run is moved follows it", () =>
   Effect.gen(function* () {
     const { database, deploy, run, upgrade } = yield* makeOldCloud()
     yield* deploy(awaitsApproval)
@@ -314,7 +319,7 @@ long(simulated)(
   "[WF45] a long run moves in small writes, and a crash in between loses nothing",
   () =>
     Effect.gen(function* () {
-      const { crash, database, deploy, run, upgrade } = yield* makeOldCloud({ options: {} })
+      const { crash, database, deploy, run, upgrade } = yield* makeOldCloud()
       let starts = 0
       const execute = Effect.sync(() => `${starts++}`.padEnd(20_000))
       const steps = Array.makeBy(40, (at) =>
@@ -344,7 +349,7 @@ long(simulated)(
     })
 )
 
-simulated("[WF46] with `language: 3`, the journal stays empty and the language 3", () =>
+onPostgres(simulated)("[WF46] with `language: 3`, the journal stays empty and the language 3", () =>
   Effect.gen(function* () {
     const { deploy, infos, run } = yield* makeCloud({ language: 3 })
     yield* deploy(Order.toLayer(() => Effect.andThen(step("pay"), nap(3000))))
@@ -352,7 +357,9 @@ simulated("[WF46] with `language: 3`, the journal stays empty and the language 3
     assert.deepEqual(yield* run(Effect.all([documentsIn("runs"), documentsIn("steps")])), [0, 0])
     const { host } = yield* run(Effect.service(Database))
     assert.isBelow(host!.current().language, 4)
-    assert.include(ofSwitch(infos).join(), "workflows stay on the engine of 0.1.0")
+    yield* eventually(Effect.void, () =>
+      ofSwitch(infos).join().includes("workflows stay on the engine of 0.1.0")
+    )
   })
 )
 

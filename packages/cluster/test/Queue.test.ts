@@ -4,7 +4,7 @@ import { assert } from "@effect/vitest"
 import { Array, Clock, Effect, Exit, Layer, Schedule, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
+import { long, onPostgres } from "../../harness/tags.ts"
 import { ClusterDistri, Queue, transact } from "../src/index.ts"
 import { countAccesses, Mails, makeDiary, steer, untilJobs } from "./jobs.ts"
 import { failureOf, Flow, makeCloud, nap, summary } from "./runners.ts"
@@ -23,6 +23,25 @@ simulated("[WF20] a job starts after its delay, and its id adds it once", () =>
   })
 )
 
+onPostgres(simulated)(
+  "[WF20] [WF25] a worker gets the due jobs of another node, once each and concurrently",
+  () =>
+    Effect.gen(function* () {
+      const { runners } = yield* makeCloud({ nodes: 2 })
+      const [worker, other] = [runners[0]!, runners[1]!]
+      const { lines, note, until } = makeDiary()
+      yield* worker.deploy(
+        Mails.consume((text) => Effect.andThen(note(text), until(2)), { concurrency: 3 })
+      )
+      yield* other.deploy(Layer.empty)
+      yield* other.run(Mails.offer("tomorrow", { delay: "1 day" }))
+      yield* other.run(Mails.offer("late", { id: "1", delay: 300 }))
+      yield* other.run(Effect.all([Mails.offer("twin", { id: "1" }), Mails.offer("now")]))
+      yield* other.run(untilJobs("completed", 2))
+      assert.sameMembers(lines, ["late", "now"])
+    })
+)
+
 simulated("[WF20] an offer without a node, or of a wrong value, is a defect", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
@@ -35,7 +54,7 @@ simulated("[WF20] an offer without a node, or of a wrong value, is a defect", ()
   })
 )
 
-long(simulated)("[WF21] offers that share a log entry start in their order", () =>
+onPostgres(long(simulated))("[WF21] offers that share a log entry start in their order", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const { note, until } = makeDiary()
@@ -61,7 +80,7 @@ for (const [engine, setup] of Object.entries({
   journal: {},
   "old language": { language: 3 }
 } as const))
-  simulated(
+  onPostgres(simulated)(
     `[WF22] a workflow offers in a step or with an id, and else is refused: ${engine}`,
     () =>
       Effect.gen(function* () {
@@ -74,7 +93,7 @@ for (const [engine, setup] of Object.entries({
       })
   )
 
-simulated("[WF22] a run that is deleted and started again offers its jobs again", () =>
+onPostgres(simulated)("[WF22] a run that is deleted and started again offers its jobs again", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const { note, until } = makeDiary()
@@ -180,6 +199,19 @@ simulated("[WF26] a stop in order uses no attempt, and a crash uses one", () =>
   })
 )
 
+onPostgres(simulated)("[WF26] a runner that stops returns its job with the attempt unused", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud({
+      options: { sharding: { shardsPerGroup: 3, entityTerminationTimeout: 10 } }
+    })
+    const { note, until } = makeDiary()
+    yield* deploy(Mails.consume(() => Effect.andThen(note("hangs"), Effect.never)))
+    yield* Effect.andThen(run(Mails.offer("a")), until(1))
+    yield* deploy(Mails.consume((_, { attempts }) => note(`${attempts}`)))
+    assert.deepEqual(yield* until(2), ["hangs", "1"])
+  })
+)
+
 simulated("[WF26] a node that stops lets its running jobs end, and takes no other", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
@@ -192,7 +224,7 @@ simulated("[WF26] a node that stops lets its running jobs end, and takes no othe
   })
 )
 
-simulated("[WF26] a job is given up when its schedule ends", () =>
+onPostgres(simulated)("[WF26] a job is given up when its schedule ends", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const { lines, note } = makeDiary()
@@ -215,15 +247,17 @@ simulated("[WF25] a second consumer of a queue, and a missing layer, are refused
   })
 )
 
-long(simulated)("[WF7] jobs that have filled the store may still offer others, and so end", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud({ options: { bytesMax: 20_000 } })
-    yield* deploy(Layer.empty)
-    const isAccepted = Effect.map(Effect.exit(Mails.offer("x".repeat(5000))), Exit.isSuccess)
-    yield* run(Effect.repeat(isAccepted, { while: (is) => is }))
-    const { note, until } = makeDiary()
-    const offerShort = transact(() => Effect.asVoid(Mails.offer("short")))
-    yield* deploy(Mails.consume((text) => (text === "short" ? note(text) : offerShort)))
-    yield* until(3)
-  })
+onPostgres(long(simulated))(
+  "[WF7] jobs that have filled the store may still offer others, and so end",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud({ options: { bytesMax: 20_000 } })
+      yield* deploy(Layer.empty)
+      const isAccepted = Effect.map(Effect.exit(Mails.offer("x".repeat(5000))), Exit.isSuccess)
+      yield* run(Effect.repeat(isAccepted, { while: (is) => is }))
+      const { note, until } = makeDiary()
+      const offerShort = transact(() => Effect.asVoid(Mails.offer("short")))
+      yield* deploy(Mails.consume((text) => (text === "short" ? note(text) : offerShort)))
+      yield* until(3)
+    })
 )

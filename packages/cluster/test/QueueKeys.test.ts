@@ -3,7 +3,7 @@ import { Database } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Array, Effect, Layer, Random } from "effect"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
+import { long, onPostgres } from "../../harness/tags.ts"
 import { Jobs } from "../src/internal/collections.ts"
 import { hashOf } from "../src/internal/envelopes.ts"
 import { firstInLine } from "../src/internal/jobs/jobKeys.ts"
@@ -72,41 +72,49 @@ long(simulated)("[WF23] [WF24] a cut-off worker stops before its job starts else
   })
 )
 
-simulated("[WF24] [WF27] a cancelled job stops and frees its key, and its retry waits", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    const { lines, note, until } = makeDiary()
-    const hang = (text: string) =>
-      Effect.ensuring(Effect.andThen(note(text), Effect.never), note(`${text} stopped`))
-    yield* deploy(Mails.consume(hang, { concurrency: 3 }))
-    yield* run(Effect.all([offerInLine("a", "b"), until(1), steer("cancel", "a"), until(3)]))
-    yield* run(Effect.andThen(steer("retry", "a"), Effect.sleep("1 second")))
-    assert.deepEqual(lines, ["a", "a stopped", "b"])
-    yield* run(steer("cancel", "b"))
-    assert.deepEqual((yield* until(5)).slice(3), ["b stopped", "a"])
-  })
+onPostgres(simulated)(
+  "[WF24] [WF27] a cancelled job stops and frees its key, and its retry waits",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const { lines, note, until } = makeDiary()
+      const hang = (text: string) =>
+        Effect.ensuring(Effect.andThen(note(text), Effect.never), note(`${text} stopped`))
+      yield* deploy(Mails.consume(hang, { concurrency: 3 }))
+      yield* run(Effect.all([offerInLine("a", "b"), until(1), steer("cancel", "a"), until(3)]))
+      yield* run(Effect.andThen(steer("retry", "a"), Effect.sleep("1 second")))
+      assert.deepEqual(lines, ["a", "a stopped", "b"])
+      yield* run(steer("cancel", "b"))
+      assert.deepEqual((yield* until(5)).slice(3), ["b stopped", "a"])
+    })
 )
 
-simulated("[WF27] a job that is given up holds its key until it succeeds or is deleted", () =>
-  Effect.gen(function* () {
-    const { deploy, logs, run } = yield* makeCloud()
-    const { lines, note, until } = makeDiary()
-    const broken = new Set(["a", "c"])
-    yield* deploy(Mails.consume((text) => (broken.has(text) ? Effect.fail("broken") : note(text))))
-    yield* run(Effect.all([offerInLine("a", "b"), untilJobs("failed", 1), offerInLine("c", "d")]))
-    assert.include(logs.at(-1), "later jobs with its key wait for it")
-    yield* Effect.sleep("1 second")
-    assert.deepEqual(lines, [])
-    yield* run(untilJobs("pending", 3))
-    broken.delete("a")
-    yield* run(Effect.all([steer("retry", "a"), until(2), untilJobs("failed", 1)]))
-    assert.deepEqual(lines, ["a", "b"])
-    yield* run(steer("delete", "c"))
-    assert.deepEqual(yield* until(3), ["a", "b", "d"])
-  })
+onPostgres(simulated)(
+  "[WF27] a job that is given up holds its key until it succeeds or is deleted",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, logs, run } = yield* makeCloud()
+      const { lines, note, until } = makeDiary()
+      const broken = new Set(["a", "c"])
+      yield* deploy(
+        Mails.consume((text) => (broken.has(text) ? Effect.fail("broken") : note(text)))
+      )
+      yield* run(Effect.all([offerInLine("a", "b"), untilJobs("failed", 1), offerInLine("c", "d")]))
+      yield* eventually(Effect.void, () =>
+        logs.join().includes("later jobs with its key wait for it")
+      )
+      yield* Effect.sleep("1 second")
+      assert.deepEqual(lines, [])
+      yield* run(untilJobs("pending", 3))
+      broken.delete("a")
+      yield* run(Effect.all([steer("retry", "a"), until(2), untilJobs("failed", 1)]))
+      assert.deepEqual(lines, ["a", "b"])
+      yield* run(steer("delete", "c"))
+      assert.deepEqual(yield* until(3), ["a", "b", "d"])
+    })
 )
 
-simulated("[WF23] a runner that starts finds a key whose jobs no one has begun", () =>
+onPostgres(simulated)("[WF23] a runner that starts finds a key whose jobs no one has begun", () =>
   Effect.gen(function* () {
     const { crash, deploy, run } = yield* makeCloud()
     const { note, until } = makeDiary()
@@ -117,18 +125,20 @@ simulated("[WF23] a runner that starts finds a key whose jobs no one has begun",
   })
 )
 
-simulated("[WF28] a claim meets only the head of a line, and an index has the next job", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    yield* deploy(Layer.empty)
-    yield* run(offerInLine(..."abcdef"))
-    const { documents } = yield* run(Effect.service(Database))
-    const { collection } = Jobs
-    const due = documents.explain({ collection, filter: { state: "pending" } })
-    assert.equal((yield* eventually(due, ({ matched }) => matched > 0)).scanned, 1)
-    const next = yield* documents.explain(firstInLine(hashOf(Mails.queue, "line")))
-    assert.deepInclude(next, { index: "line", sorted: true, matched: 6 })
-  })
+onPostgres(simulated)(
+  "[WF28] a claim meets only the head of a line, and an index has the next job",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      yield* deploy(Layer.empty)
+      yield* run(offerInLine(..."abcdef"))
+      const { documents } = yield* run(Effect.service(Database))
+      const { collection } = Jobs
+      const due = documents.explain({ collection, filter: { state: "pending" } })
+      assert.equal((yield* eventually(due, ({ matched }) => matched > 0)).scanned, 1)
+      const next = yield* documents.explain(firstInLine(hashOf(Mails.queue, "line")))
+      assert.deepInclude(next, { index: "line", sorted: true, matched: 6 })
+    })
 )
 
 simulated("[WF29] keys work in language 2, and a worker of 0.1.0 keeps their order", () =>

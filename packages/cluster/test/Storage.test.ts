@@ -5,13 +5,15 @@ import { MessageStorage, RunnerStorage, ShardingConfig, Snowflake } from "effect
 import { PersistedQueue } from "effect/persistence"
 import { RpcGroup } from "effect/rpc"
 import { simulated } from "../../harness/simulated.ts"
-import { long } from "../../harness/tags.ts"
+import { long, onPostgres } from "../../harness/tags.ts"
 import * as Collections from "../src/internal/collections.ts"
 import { makeParts } from "../src/internal/runner.ts"
 import * as Runners from "../src/internal/runnerStorage.ts"
-import { Platform } from "./cloud.ts"
+import { LeaseMs } from "../../harness/lease.ts"
+import { eventually, Platform } from "./cloud.ts"
 import {
   A,
+  B,
   behaviours,
   exit,
   idOf,
@@ -24,7 +26,11 @@ import {
   shards
 } from "./storageContract.ts"
 
-const onDistri = Effect.fnUntraced(function* ({ bytesMax = Infinity, changesMax = 1000 } = {}) {
+const onDistri = Effect.fnUntraced(function* ({
+  bytesMax = Infinity,
+  changesMax = 1000,
+  mayLapse = false
+} = {}) {
   const options = { listen: "127.0.0.1:7400", databaseLimits: { changesMax } }
   const services = yield* Layer.build(
     Layer.provideMerge(CloudNode.layer(RpcGroup.make(), options), [
@@ -33,11 +39,16 @@ const onDistri = Effect.fnUntraced(function* ({ bytesMax = Infinity, changesMax 
     ])
   )
   return yield* Effect.gen(function* () {
-    const parts = yield* makeParts({ bytesMax, leaseMs, keepMs: Infinity })
+    const usualMs = (yield* LeaseMs) ?? leaseMs
+    const parts = yield* makeParts({
+      bytesMax,
+      leaseMs: mayLapse ? leaseMs : usualMs,
+      keepMs: Infinity
+    })
     // No entity is registered, and some tests read without a lease.
     Object.assign(parts.entities, { obstacleTo: () => Effect.undefined })
     Object.assign(parts.ownership, { isLeaseLive: () => true })
-    const b = yield* Runners.make(leaseMs)
+    const b = yield* Runners.make(usualMs)
     return {
       messages: parts.storage,
       a: parts.runnerStorage,
@@ -87,7 +98,38 @@ describe("Effect's in-memory storage", () => {
 })
 
 describe("[WF1] [WF2] [WF5] Distri's storage", () => {
-  for (const { name, run } of behaviours) simulated(name, () => Effect.flatMap(onDistri(), run))
+  for (const { isTimed, name, run } of behaviours) {
+    const test = isTimed ? simulated : onPostgres(simulated)
+    test(name, () => Effect.flatMap(onDistri(), run))
+  }
+
+  onPostgres(simulated)(
+    "[WF3] gives the shards of a silent runner to another, and refuses the silent runner's reply",
+    () =>
+      Effect.gen(function* () {
+        const { b, messages } = yield* Effect.tap(onDistri({ mayLapse: true }), ownShards)
+        yield* messages.saveRequest(request(1))
+        const acquire = Effect.andThen(b.register(runnerAt(B), true), b.acquire(B, shards))
+        yield* eventually(acquire, ({ length }) => length === 2)
+        assert.isTrue(yield* Effect.isFailure(messages.saveReply(exit(1, 2))))
+      })
+  )
+
+  onPostgres(simulated)("[WF4] commits the writes of a transaction only with its reply", () =>
+    Effect.gen(function* () {
+      const { messages } = yield* Effect.tap(onDistri(), ownShards)
+      const reply = (to: number, next: number) =>
+        messages.withTransaction(
+          Effect.andThen(messages.saveRequest(request(next)), messages.saveReply(exit(to, 10 + to)))
+        )
+      yield* messages.saveRequest(request(1))
+      yield* reply(1, 2)
+      assert.deepEqual(yield* read(messages), [2])
+      yield* messages.clearAddress(request(2).envelope.address)
+      yield* reply(2, 3)
+      assert.isEmpty(yield* read(messages))
+    })
+  )
 
   simulated("[WF3] refuses a reply after the lease, even if no other runner has the shard", () =>
     Effect.gen(function* () {
@@ -99,14 +141,16 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
     })
   )
 
-  simulated("[WF3] refuses a reply whose shard was released and acquired before the commit", () =>
-    Effect.gen(function* () {
-      const { a, messages } = yield* Effect.tap(onDistri(), ownShards)
-      yield* messages.saveRequest(request(1))
-      const steps = [messages.saveReply(exit(1, 2)), a.releaseAll(A), a.acquire(A, shards)]
-      yield* Effect.exit(messages.withTransaction(Effect.all(steps)))
-      assert.deepEqual(yield* read(messages), [1])
-    })
+  onPostgres(simulated)(
+    "[WF3] refuses a reply whose shard was released and acquired before the commit",
+    () =>
+      Effect.gen(function* () {
+        const { a, messages } = yield* Effect.tap(onDistri(), ownShards)
+        yield* messages.saveRequest(request(1))
+        const steps = [messages.saveReply(exit(1, 2)), a.releaseAll(A), a.acquire(A, shards)]
+        yield* Effect.exit(messages.withTransaction(Effect.all(steps)))
+        assert.deepEqual(yield* read(messages), [1])
+      })
   )
 
   simulated("[WF4] drops the writes of a transaction whose request was deleted", () =>
@@ -122,7 +166,7 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
     })
   )
 
-  long(simulated)("clears more replies than one write may delete", () =>
+  onPostgres(long(simulated))("clears more replies than one write may delete", () =>
     Effect.gen(function* () {
       const { messages, replies } = yield* Effect.tap(onDistri(), ownShards)
       yield* messages.saveRequest(request(1))
@@ -136,44 +180,50 @@ describe("[WF1] [WF2] [WF5] Distri's storage", () => {
     })
   )
 
-  simulated("gives a restarted runner its shards without waiting for the old lease", () =>
-    Effect.gen(function* () {
-      const { b: restarted } = yield* Effect.tap(onDistri(), ownShards)
-      yield* restarted.register(runnerAt(A), true)
-      assert.lengthOf(yield* restarted.acquire(A, shards), 2)
-    })
+  onPostgres(simulated)(
+    "gives a restarted runner its shards without waiting for the old lease",
+    () =>
+      Effect.gen(function* () {
+        const { b: restarted } = yield* Effect.tap(onDistri(), ownShards)
+        yield* restarted.register(runnerAt(A), true)
+        assert.lengthOf(yield* restarted.acquire(A, shards), 2)
+      })
   )
 
-  simulated("delivers everything after falling behind the node's history of changes", () =>
-    Effect.gen(function* () {
-      const { messages } = yield* onDistri({ changesMax: 2 })
-      yield* read(messages)
-      const ids = [9, 8, 7, 6, 5, 4, 3, 2, 1]
-      for (const id of ids) yield* messages.saveRequest(request(id))
-      assert.deepEqual(yield* read(messages), ids)
-    })
+  onPostgres(simulated)(
+    "delivers everything after falling behind the node's history of changes",
+    () =>
+      Effect.gen(function* () {
+        const { messages } = yield* onDistri({ changesMax: 2 })
+        yield* read(messages)
+        const ids = [9, 8, 7, 6, 5, 4, 3, 2, 1]
+        for (const id of ids) yield* messages.saveRequest(request(id))
+        assert.deepEqual(yield* read(messages), ids)
+      })
   )
 
-  simulated("[WF7] refuses new work when full, finishes accepted work, and shows its size", () =>
-    Effect.gen(function* () {
-      const storage = yield* Effect.tap(onDistri({ bytesMax: 10_000 }), ownShards)
-      const { messages, node } = storage
-      const key = "k".repeat(10_000)
-      yield* messages.saveRequest(request(1, { key }))
-      const sizes = (yield* node.stats).collections
-      assert.isAbove(sizes.find(({ name }) => name === "distri--cluster-requests")!.bytes, 10_000)
-      assert.match(
-        String((yield* Effect.flip(messages.saveRequest(request(2)))).cause),
-        /raise bytesMax/
-      )
-      assert.match(
-        (yield* Effect.flip((yield* queueOf(storage)).offer(""))).message,
-        /raise bytesMax/
-      )
-      assert.equal((yield* messages.saveRequest(request(3, { key })))._tag, "Duplicate")
-      yield* messages.saveReply(exit(1, 4))
-      yield* messages.deleteProcessed({ entityType: "T", completedBefore: Infinity, limit: 9 })
-      assert.equal((yield* messages.saveRequest(request(2)))._tag, "Success")
-    }).pipe(Effect.provide(Logger.layer([])))
+  onPostgres(simulated)(
+    "[WF7] refuses new work when full, finishes accepted work, and shows its size",
+    () =>
+      Effect.gen(function* () {
+        const storage = yield* Effect.tap(onDistri({ bytesMax: 10_000 }), ownShards)
+        const { messages, node } = storage
+        const key = "k".repeat(10_000)
+        yield* messages.saveRequest(request(1, { key }))
+        const sizes = (yield* node.stats).collections
+        assert.isAbove(sizes.find(({ name }) => name === "distri--cluster-requests")!.bytes, 10_000)
+        assert.match(
+          String((yield* Effect.flip(messages.saveRequest(request(2)))).cause),
+          /raise bytesMax/
+        )
+        assert.match(
+          (yield* Effect.flip((yield* queueOf(storage)).offer(""))).message,
+          /raise bytesMax/
+        )
+        assert.equal((yield* messages.saveRequest(request(3, { key })))._tag, "Duplicate")
+        yield* messages.saveReply(exit(1, 4))
+        yield* messages.deleteProcessed({ entityType: "T", completedBefore: Infinity, limit: 9 })
+        assert.equal((yield* messages.saveRequest(request(2)))._tag, "Success")
+      }).pipe(Effect.provide(Logger.layer([])))
   )
 })

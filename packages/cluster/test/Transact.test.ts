@@ -1,14 +1,22 @@
-/** `pnpm check on-postgres` runs these too, in real time. */
 import { Client, db, SteerRun } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
-import { long, tagged } from "../../harness/tags.ts"
+import { long, onPostgres, tagged } from "../../harness/tags.ts"
 import { CronJob, transact } from "../src/index.ts"
 import { eventually } from "./cloud.ts"
 import { type Commit, intercept, noReply } from "./commits.ts"
-import { inJob, inOldWorkflow, inWorkflow, type Place, places, Tasks, type Work } from "./places.ts"
+import {
+  inCronRun,
+  inJob,
+  inOldWorkflow,
+  inWorkflow,
+  type Place,
+  places,
+  Tasks,
+  type Work
+} from "./places.ts"
 import {
   failureOf,
   Flow,
@@ -47,7 +55,6 @@ const resultIn = Effect.fnUntraced(function* <A>(place: Place, work: Effect.Effe
 /** Its next time leaves room for retries. */
 const inSlowCronRun = {
   name: "a cron run",
-  tags: ["long"],
   layer: (work: Work) => CronJob.make("report", "*/10 * * * * *", { zone: "UTC" }, () => work),
   start: Effect.void
 } as unknown as Place
@@ -55,41 +62,47 @@ const inSlowCronRun = {
 for (const place of places) {
   const { language, name } = place
   const test = tagged(place.tags ?? [], simulated)
+  const testOnPostgres = [inWorkflow, inJob, inCronRun].includes(place) ? onPostgres(test) : test
+  // Only the end of its lease frees the job of a crashed runner.
+  const doomed = place === inJob ? { lease: 3000 } : {}
 
-  test(`[WF30] after a crash, the blocks of ${name} get their first results and errors`, () =>
-    Effect.gen(function* () {
-      const { crash, deploy, run } = yield* makeCloud({ language })
-      const seen: Array<unknown> = []
-      const count = transact(
-        "count",
-        function* () {
-          yield* db(Notes).add({ text: "counted" })
-          return BigInt(yield* db(Notes).count())
-        },
-        { success: Schema.BigInt }
-      )
-      const refuse = transact(
-        "refuse",
-        function* () {
-          yield* db(Notes).add({ text: "refused" })
-          return yield* Effect.fail(seen.length)
-        },
-        { error: Schema.Int }
-      )
-      const work = Effect.gen(function* () {
-        seen.push([yield* count, yield* Effect.flip(refuse)])
-        if (seen.length === 1) yield* Effect.interruptible(Effect.never)
+  testOnPostgres(
+    `[WF30] after a crash, the blocks of ${name} get their first results and errors`,
+    () =>
+      Effect.gen(function* () {
+        const { crash, deploy, run } = yield* makeCloud({ language })
+        const seen: Array<unknown> = []
+        const count = transact(
+          "count",
+          function* () {
+            yield* db(Notes).add({ text: "counted" })
+            return BigInt(yield* db(Notes).count())
+          },
+          { success: Schema.BigInt }
+        )
+        const refuse = transact(
+          "refuse",
+          function* () {
+            yield* db(Notes).add({ text: "refused" })
+            return yield* Effect.fail(seen.length)
+          },
+          { error: Schema.Int }
+        )
+        const work = Effect.gen(function* () {
+          seen.push([yield* count, yield* Effect.flip(refuse)])
+          if (seen.length === 1) yield* Effect.interruptible(Effect.never)
+        })
+        yield* Effect.andThen(deploy(place.layer(work), doomed), run(place.start))
+        yield* until(() => seen.length === 1)
+        yield* Effect.andThen(crash, deploy(place.layer(work)))
+        yield* until(() => seen.length === 2)
+        assert.deepEqual(seen, [
+          [1n, 0],
+          [1n, 0]
+        ])
+        assert.deepEqual(yield* run(written), ["counted"])
       })
-      yield* Effect.andThen(deploy(place.layer(work)), run(place.start))
-      yield* until(() => seen.length === 1)
-      yield* Effect.andThen(crash, deploy(place.layer(work)))
-      yield* until(() => seen.length === 2)
-      assert.deepEqual(seen, [
-        [1n, 0],
-        [1n, 0]
-      ])
-      assert.deepEqual(yield* run(written), ["counted"])
-    }))
+  )
 
   long(simulated)(`[WF12] ${name} waits for a release that can read the result of its block`, () =>
     Effect.gen(function* () {
@@ -112,26 +125,29 @@ for (const place of places) {
     })
   )
 
-  test(`[WF30] a block of ${name} writes once if its reply is lost, or its commit late`, () =>
-    Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ language })
-      const held = new Map<string, Commit>()
-      const send = (commit: Commit, text: string) => {
-        const [fault] = /lost|late/.exec(/"text":"\w+"/.exec(text)?.[0] ?? "") ?? []
-        if (fault === undefined) return commit
-        if (held.has(fault)) return Effect.andThen(Effect.ignore(held.get(fault)!), commit)
-        held.set(fault, commit)
-        return fault === "lost" ? Effect.andThen(commit, noReply) : noReply
-      }
-      yield* run(intercept(send))
-      yield* deploy(place.layer(Effect.all([note("lost"), note("late"), note("over")])))
-      yield* run(place.start)
-      const notes = yield* eventually(run(written), (all) => all.includes("over"))
-      assert.deepEqual([...held.keys()], ["lost", "late"])
-      assert.deepEqual(notes, ["late", "lost", "over"])
-    }))
+  testOnPostgres(
+    `[WF30] a block of ${name} writes once if its reply is lost, or its commit late`,
+    () =>
+      Effect.gen(function* () {
+        const { deploy, run } = yield* makeCloud({ language })
+        const held = new Map<string, Commit>()
+        const send = (commit: Commit, text: string) => {
+          const [fault] = /lost|late/.exec(/"text":"\w+"/.exec(text)?.[0] ?? "") ?? []
+          if (fault === undefined) return commit
+          if (held.has(fault)) return Effect.andThen(Effect.ignore(held.get(fault)!), commit)
+          held.set(fault, commit)
+          return fault === "lost" ? Effect.andThen(commit, noReply) : noReply
+        }
+        yield* run(intercept(send))
+        yield* deploy(place.layer(Effect.all([note("lost"), note("late"), note("over")])))
+        yield* run(place.start)
+        const notes = yield* eventually(run(written), (all) => all.includes("over"))
+        assert.deepEqual([...held.keys()], ["lost", "late"])
+        assert.deepEqual(notes, ["late", "lost", "over"])
+      })
+  )
 
-  test(`[WF30] a block's commit is refused once another runner has ${name}`, () =>
+  testOnPostgres(`[WF30] a block's commit is refused once another runner has ${name}`, () =>
     Effect.gen(function* () {
       const { crash, deploy, run } = yield* makeCloud({ language })
       const [hasMoved, mayGoOn] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
@@ -149,72 +165,76 @@ for (const place of places) {
       let hasCrashed = false
       const work = Effect.suspend(() => (hasCrashed ? Effect.andThen(hasMoved.open, block) : block))
       yield* run(intercept(send))
-      yield* Effect.andThen(deploy(place.layer(work)), run(place.start))
+      yield* Effect.andThen(deploy(place.layer(work), doomed), run(place.start))
       yield* until(() => held !== undefined)
       yield* crash
       hasCrashed = true
       yield* deploy(place.layer(work))
       yield* Effect.all([hasMoved.await, Effect.ignore(held!), mayGoOn.open])
       assert.deepEqual(yield* eventually(run(written), (all) => all.length > 0), ["second runner"])
-    }))
+    })
+  )
 }
 
-for (const place of [inJob, inSlowCronRun])
-  tagged(place.tags ?? [], simulated)(
-    `[WF30] a retry of ${place.name} repeats a failed block, unless another has followed`,
-    () =>
-      Effect.gen(function* () {
-        let attempts = 0
-        const failing = (name: string, untilAttempt: number) =>
-          after(
-            name,
-            Effect.suspend(() => (attempts < untilAttempt ? Effect.fail("not yet") : Effect.void)),
-            { error: Schema.String }
-          )
-        const work = Effect.gen(function* () {
-          attempts++
-          yield* failing("handled", 2).pipe(Effect.catch(() => note("made up for")))
-          yield* failing("repeated", 3)
-          return attempts
-        })
-        const { notes, result } = yield* resultIn(place, work)
-        assert.deepEqual([result, notes], [3, ["made up for", "repeated"]])
+for (const [place, test] of [
+  [inJob, onPostgres(simulated)],
+  [inSlowCronRun, long(simulated)]
+] as const)
+  test(`[WF30] a retry of ${place.name} repeats a failed block, unless another has followed`, () =>
+    Effect.gen(function* () {
+      let attempts = 0
+      const failing = (name: string, untilAttempt: number) =>
+        after(
+          name,
+          Effect.suspend(() => (attempts < untilAttempt ? Effect.fail("not yet") : Effect.void)),
+          { error: Schema.String }
+        )
+      const work = Effect.gen(function* () {
+        attempts++
+        yield* failing("handled", 2).pipe(Effect.catch(() => note("made up for")))
+        yield* failing("repeated", 3)
+        return attempts
       })
-  )
+      const { notes, result } = yield* resultIn(place, work)
+      assert.deepEqual([result, notes], [3, ["made up for", "repeated"]])
+    }))
 
-simulated("[WF31] in a workflow, a block's writes, offers and result are one commit", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    const commits: Array<string> = []
-    const block = transact("pay", function* () {
-      yield* db(Notes).add({ text: "paid" })
-      yield* Tasks.offer("mail")
-    })
-    yield* run(
-      intercept((commit, text) =>
-        Effect.tap(
-          commit,
-          Effect.sync(() => commits.push(text))
+onPostgres(simulated)(
+  "[WF31] in a workflow, a block's writes, offers and result are one commit",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const commits: Array<string> = []
+      const block = transact("pay", function* () {
+        yield* db(Notes).add({ text: "paid" })
+        yield* Tasks.offer("mail")
+      })
+      yield* run(
+        intercept((commit, text) =>
+          Effect.tap(
+            commit,
+            Effect.sync(() => commits.push(text))
+          )
         )
       )
-    )
-    yield* Effect.andThen(deploy(inWorkflow.layer(block)), run(inWorkflow.start))
-    const { steps } = yield* run(untilState("a", "completed"))
-    assert.deepEqual(
-      steps.map(({ name }) => name),
-      ["pay"]
-    )
-    assert.lengthOf(commits, 1)
-    for (const collection of ["notes", "distri--cluster-jobs", "distri--cluster-steps"])
-      assert.include(commits[0], `"collection":"${collection}"`)
-  })
+      yield* Effect.andThen(deploy(inWorkflow.layer(block)), run(inWorkflow.start))
+      const { steps } = yield* run(untilState("a", "completed"))
+      assert.deepEqual(
+        steps.map(({ name }) => name),
+        ["pay"]
+      )
+      assert.lengthOf(commits, 1)
+      for (const collection of ["notes", "distri--cluster-jobs", "distri--cluster-steps"])
+        assert.include(commits[0], `"collection":"${collection}"`)
+    })
 )
 
 for (const place of [inWorkflow, inOldWorkflow]) {
   const { language, name } = place
   const test = tagged(place.tags ?? [], simulated)
+  const testOnPostgres = place === inWorkflow ? onPostgres(test) : test
 
-  test(`[WF31] a block compensates ${name} that is cancelled`, () =>
+  testOnPostgres(`[WF31] a block compensates ${name} that is cancelled`, () =>
     Effect.gen(function* () {
       const { deploy, run } = yield* makeCloud({ language })
       const pay = Flow.withCompensation(note("paid"), () => note("refunded"))
@@ -225,29 +245,33 @@ for (const place of [inWorkflow, inOldWorkflow]) {
       )
       yield* run(untilState("a", "cancelled"))
       assert.deepEqual(yield* run(written), ["paid", "refunded"])
-    }))
+    })
+  )
 
-  test(`[WF31] an operator's retry of ${name} repeats only the block that has failed`, () =>
-    Effect.gen(function* () {
-      const { deploy, run } = yield* makeCloud({ language })
-      let isMended = false
-      const ship = transact(
-        "ship",
-        function* () {
-          if (!isMended) return yield* Effect.fail("no truck")
-          yield* db(Notes).add({ text: "shipped" })
-        },
-        { error: Schema.String }
-      )
-      yield* deploy(Flow.toLayer(() => Effect.andThen(note("paid"), ship)))
-      yield* Effect.andThen(run(place.start), run(untilState("a", "failed")))
-      isMended = true
-      yield* run(
-        Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "retry" }))
-      )
-      yield* run(Flow.execute({ id: "a" }))
-      assert.deepEqual(yield* run(written), ["paid", "shipped"])
-    }))
+  testOnPostgres(
+    `[WF31] an operator's retry of ${name} repeats only the block that has failed`,
+    () =>
+      Effect.gen(function* () {
+        const { deploy, run } = yield* makeCloud({ language })
+        let isMended = false
+        const ship = transact(
+          "ship",
+          function* () {
+            if (!isMended) return yield* Effect.fail("no truck")
+            yield* db(Notes).add({ text: "shipped" })
+          },
+          { error: Schema.String }
+        )
+        yield* deploy(Flow.toLayer(() => Effect.andThen(note("paid"), ship)))
+        yield* Effect.andThen(run(place.start), run(untilState("a", "failed")))
+        isMended = true
+        yield* run(
+          Client.use(({ call }) => call(SteerRun, { workflow: "Flow", id: "a", action: "retry" }))
+        )
+        yield* run(Flow.execute({ id: "a" }))
+        assert.deepEqual(yield* run(written), ["paid", "shipped"])
+      })
+  )
 
   test(`[WF33] in ${name}, a slip with a block names its cure`, () =>
     Effect.gen(function* () {
@@ -271,7 +295,7 @@ for (const place of [inWorkflow, inOldWorkflow]) {
     }))
 }
 
-simulated("[WF32] receipts go with their job, and blocks in a row share one key", () =>
+onPostgres(simulated)("[WF32] receipts go with their job, and blocks in a row share one key", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud({ options: { keepFinished: "1 second" } })
     const slots = new Set<string>()

@@ -1,11 +1,14 @@
 // @module-tag long
-import { db } from "@distri/core"
+import { Database, db } from "@distri/core"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
 import { checkpoint, Queue, transact } from "../src/index.ts"
+import { Jobs } from "../src/internal/collections.ts"
+import { onPostgres } from "../../harness/tags.ts"
 import { failureOf } from "./runners.ts"
 import { Customers, Mails, start, until } from "./withMutations.ts"
+import { eventually } from "./cloud.ts"
 
 const startSending = Effect.suspend(() => {
   const sent: Array<string> = []
@@ -15,60 +18,67 @@ const startSending = Effect.suspend(() => {
   )
 })
 
-simulated("[WF82] a job is withdrawn exactly if the mutation commits, and its line goes on", () =>
-  Effect.gen(function* () {
-    const { mutate, sent } = yield* startSending
-    yield* mutate(Mails.offer("first", { id: "1", key: "k", delay: "1 hour" }))
-    yield* mutate(Mails.offer("second", { id: "2", key: "k" }))
-    yield* Effect.flip(mutate(Effect.andThen(Mails.withdraw("2"), Effect.fail("no"))))
-    assert.deepEqual(yield* mutate(Effect.forEach(["1", "1", "3"], Mails.withdraw)), [
-      true,
-      false,
-      false
-    ])
-    yield* until(() => sent.length > 0)
-    yield* mutate(Mails.offer("again", { id: "1" }))
-    yield* until(() => sent.length > 1)
-    assert.deepEqual(sent, ["second", "again"])
-  })
+onPostgres(simulated)(
+  "[WF82] a job is withdrawn exactly if the mutation commits, and its line goes on",
+  () =>
+    Effect.gen(function* () {
+      const { mutate, sent } = yield* startSending
+      yield* mutate(Mails.offer("first", { id: "1", key: "k", delay: "1 hour" }))
+      yield* mutate(Mails.offer("second", { id: "2", key: "k" }))
+      yield* Effect.flip(mutate(Effect.andThen(Mails.withdraw("2"), Effect.fail("no"))))
+      assert.deepEqual(yield* mutate(Effect.forEach(["1", "1", "3"], Mails.withdraw)), [
+        true,
+        false,
+        false
+      ])
+      yield* until(() => sent.length > 0)
+      yield* mutate(Mails.offer("again", { id: "1" }))
+      yield* until(() => sent.length > 1)
+      assert.deepEqual(sent, ["second", "again"])
+    })
 )
 
-simulated("[WF82] an attempt that has begun commits no further block, and is the last", () =>
-  Effect.gen(function* () {
-    const [attempts, go] = [[] as Array<string>, Latch.makeUnsafe()]
-    const { mutate } = yield* start(
-      Effect.fnUntraced(function* (value) {
-        attempts.push(value)
-        yield* go.await
-        yield* transact(function* () {
-          if (value === "itself") yield* Mails.withdraw(value)
-          yield* db(Customers).add({ _id: value, email: "" })
+onPostgres(simulated)(
+  "[WF82] an attempt that has begun commits no further block, and is the last",
+  () =>
+    Effect.gen(function* () {
+      const [attempts, go] = [[] as Array<string>, Latch.makeUnsafe()]
+      const { mutate } = yield* start(
+        Effect.fnUntraced(function* (value) {
+          attempts.push(value)
+          yield* go.await
+          yield* transact(function* () {
+            if (value === "itself") yield* Mails.withdraw(value)
+            yield* db(Customers).add({ _id: value, email: "" })
+          })
+          if (value !== "last") yield* Effect.fail("again, please")
         })
-        if (value !== "last") yield* Effect.fail("again, please")
-      })
-    )
-    yield* mutate(Mails.offer("running", { id: "running" }))
-    yield* until(() => attempts.length > 0)
-    assert.isTrue(yield* mutate(Mails.withdraw("running")))
-    yield* go.open
-    yield* mutate(Mails.offer("itself", { id: "itself" }))
-    yield* mutate(Mails.offer("last", { delay: "2 seconds" }))
-    yield* until(() => attempts.includes("last"))
-    assert.deepEqual(attempts, ["running", "itself", "last"])
-    assert.deepEqual(yield* mutate(db(Customers).distinct("_id", { _id: { $ne: "last" } })), [
-      "itself"
-    ])
-  })
+      )
+      yield* mutate(Mails.offer("running", { id: "running" }))
+      yield* until(() => attempts.length > 0)
+      assert.isTrue(yield* mutate(Mails.withdraw("running")))
+      yield* go.open
+      yield* mutate(Mails.offer("itself", { id: "itself" }))
+      yield* mutate(Mails.offer("last", { delay: "2 seconds" }))
+      yield* until(() => attempts.includes("last"))
+      assert.deepEqual(attempts, ["running", "itself", "last"])
+      assert.deepEqual(yield* mutate(db(Customers).distinct("_id", { _id: { $ne: "last" } })), [
+        "itself"
+      ])
+    })
 )
 
-simulated("[WF83] an offer with a used id replaces, keeps, or is logged", () =>
+onPostgres(simulated)("[WF83] an offer with a used id replaces, keeps, or is logged", () =>
   Effect.gen(function* () {
     const { log, mutate, onNode, sent } = yield* startSending
     yield* mutate(Mails.offer("at ten", { id: "r", delay: "1 hour" }))
     yield* mutate(Mails.offer("at nine", { id: "r", ifExists: "keep" }))
     yield* mutate(Mails.offer("now", { id: "r", ifExists: "replace" }))
     yield* until(() => sent.length > 0)
-    yield* Effect.sleep("500 millis")
+    const completed = Database.use(({ documents }) =>
+      documents.count(Jobs.collection, { state: "completed" })
+    )
+    yield* eventually(onNode(completed), (count) => count === 1)
     assert.notInclude(log(), "no effect")
     yield* mutate(Mails.offer("now", { id: "r" }))
     assert.include(log(), `the job "r" of the queue mails has completed, so a new offer`)
@@ -95,57 +105,61 @@ simulated("[WF82] a last attempt that was withdrawn is not reported as given up"
   })
 )
 
-simulated("[WF89] a withdrawal interrupts an interruptible handler, and logs no failure", () =>
-  Effect.gen(function* () {
-    class Answers extends Queue.make("answers", Schema.String) {}
-    const events: Array<string> = []
-    const note = (event: string) => Effect.sync(() => events.push(event))
-    const hang = () =>
-      Effect.ensuring(Effect.andThen(note("hangs"), Effect.never), note("interrupted"))
-    const save = Effect.forever(Effect.delay(checkpoint(Effect.void), 100))
-    const { log, mutate } = yield* start(
-      () => Effect.ensuring(Effect.andThen(note("saves"), save), note("refused")),
-      Answers.consume(hang, { interruptible: true })
-    )
-    yield* mutate(Effect.all([Answers.offer("", { id: "1" }), Mails.offer("", { id: "1" })]))
-    yield* until(() => events.length === 2)
-    yield* mutate(Answers.withdraw("1"))
-    yield* mutate(Mails.offer("", { id: "1", ifExists: "replace", delay: "1 hour" }))
-    yield* until(() => events.length === 4)
-    yield* Effect.sleep("100 millis")
-    assert.sameMembers(events, ["hangs", "saves", "interrupted", "refused"])
-    assert.notInclude(log(), "failed")
-  })
+onPostgres(simulated)(
+  "[WF89] a withdrawal interrupts an interruptible handler, and logs no failure",
+  () =>
+    Effect.gen(function* () {
+      class Answers extends Queue.make("answers", Schema.String) {}
+      const events: Array<string> = []
+      const note = (event: string) => Effect.sync(() => events.push(event))
+      const hang = () =>
+        Effect.ensuring(Effect.andThen(note("hangs"), Effect.never), note("interrupted"))
+      const save = Effect.forever(Effect.delay(checkpoint(Effect.void), 100))
+      const { log, mutate } = yield* start(
+        () => Effect.ensuring(Effect.andThen(note("saves"), save), note("refused")),
+        Answers.consume(hang, { interruptible: true })
+      )
+      yield* mutate(Effect.all([Answers.offer("", { id: "1" }), Mails.offer("", { id: "1" })]))
+      yield* until(() => events.length === 2)
+      yield* mutate(Answers.withdraw("1"))
+      yield* mutate(Mails.offer("", { id: "1", ifExists: "replace", delay: "1 hour" }))
+      yield* until(() => events.length === 4)
+      yield* Effect.sleep("100 millis")
+      assert.sameMembers(events, ["hangs", "saves", "interrupted", "refused"])
+      assert.notInclude(log(), "failed")
+    })
 )
 
-simulated("[WF89] [WF90] a job replaces itself, and each offer keeps a key of its own", () =>
-  Effect.gen(function* () {
-    class Polls extends Queue.make("polls", Schema.Int) {}
-    const keys: Array<string> = []
-    const worker = Polls.consume(function* (round, { attempts, id, idempotencyKey }) {
-      keys.push(idempotencyKey)
-      if (round === 1 && attempts === 1) yield* Effect.fail("again")
-      if (round === 1)
-        yield* transact(function* () {
-          yield* Polls.withdraw(id)
-          yield* Polls.offer(2, { id })
-        })
-      if (round === 2) {
-        yield* checkpoint(Polls.withdraw(id))
-        yield* Polls.offer(3, { id })
-      }
-      if (round === 3) {
-        yield* checkpoint(Polls.offer(4, { id, ifExists: "replace" }))
-        yield* checkpoint(Effect.void)
-      }
+onPostgres(simulated)(
+  "[WF89] [WF90] a job replaces itself, and each offer keeps a key of its own",
+  () =>
+    Effect.gen(function* () {
+      class Polls extends Queue.make("polls", Schema.Int) {}
+      const keys: Array<string> = []
+      const worker = Polls.consume(function* (round, { attempts, id, idempotencyKey }) {
+        keys.push(idempotencyKey)
+        if (round === 1 && attempts === 1) yield* Effect.fail("again")
+        if (round === 1)
+          yield* transact(function* () {
+            yield* Polls.withdraw(id)
+            yield* Polls.offer(2, { id })
+          })
+        if (round === 2) {
+          yield* checkpoint(Polls.withdraw(id))
+          yield* Polls.offer(3, { id })
+        }
+        if (round === 3) {
+          yield* checkpoint(Polls.offer(4, { id, ifExists: "replace" }))
+          yield* checkpoint(Effect.void)
+        }
+      })
+      const { log, mutate } = yield* start(() => Effect.void, worker)
+      yield* mutate(Polls.offer(1, { id: "feed" }))
+      yield* until(() => keys.length === 5)
+      assert.deepEqual(
+        keys.map((key) => keys.indexOf(key)),
+        [0, 0, 2, 3, 4]
+      )
+      assert.include(log(), "offer its successor in its last transaction")
     })
-    const { log, mutate } = yield* start(() => Effect.void, worker)
-    yield* mutate(Polls.offer(1, { id: "feed" }))
-    yield* until(() => keys.length === 5)
-    assert.deepEqual(
-      keys.map((key) => keys.indexOf(key)),
-      [0, 0, 2, 3, 4]
-    )
-    assert.include(log(), "offer its successor in its last transaction")
-  })
 )

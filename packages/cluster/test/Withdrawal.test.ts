@@ -4,6 +4,7 @@ import { Effect, Latch, Layer, Schedule, Schema } from "effect"
 import { Activity, DurableQueue } from "effect/workflow"
 import { simulated } from "../../harness/simulated.ts"
 import { Queue, transact } from "../src/index.ts"
+import { onPostgres } from "../../harness/tags.ts"
 import { eventually } from "./cloud.ts"
 import { describeRun, Flow, makeCloud, nap, untilState, workflow } from "./runners.ts"
 
@@ -23,42 +24,48 @@ const cancel = Client.use(({ call }) =>
   call(SteerRun, { workflow: "Flow", id: "a", action: "cancel" })
 )
 
-simulated("[WF56] the jobs of a cancelled run and of its child never begin, but others do", () =>
-  Effect.gen(function* () {
-    const { deploy, run } = yield* makeCloud()
-    const Child = workflow("Child")
-    const program = Layer.merge(
-      Flow.toLayer(
-        Effect.fnUntraced(function* () {
-          yield* Flow.withCompensation(Tasks.offer("body", { id: "body" }), () =>
-            Effect.asVoid(Tasks.offer("compensation", { id: "undo" }))
-          )
-          const inActivity = Effect.asVoid(Tasks.offer("activity", { delay: 1500 }))
-          yield* Activity.make({ name: "activity", execute: inActivity })
-          yield* transact("block", function* () {
-            yield* Tasks.offer("block", { key: "line" })
+onPostgres(simulated)(
+  "[WF56] the jobs of a cancelled run and of its child never begin, but others do",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const Child = workflow("Child")
+      const program = Layer.merge(
+        Flow.toLayer(
+          Effect.fnUntraced(function* () {
+            yield* Flow.withCompensation(Tasks.offer("body", { id: "body" }), () =>
+              Effect.asVoid(Tasks.offer("compensation", { id: "undo" }))
+            )
+            const inActivity = Effect.asVoid(Tasks.offer("activity", { delay: 1500 }))
+            yield* Activity.make({ name: "activity", execute: inActivity })
+            yield* transact("block", function* () {
+              yield* Tasks.offer("block", { key: "line" })
+            })
+            yield* Tasks.offer("shared", { id: "shared" })
+            yield* Child.execute({ id: "child" })
           })
-          yield* Tasks.offer("shared", { id: "shared" })
-          yield* Child.execute({ id: "child" })
-        })
-      ),
-      Child.toLayer((payload) => DurableQueue.process(Charges, payload))
-    )
-    yield* deploy(program)
-    yield* run(Tasks.offer("shared", { id: "shared" }))
-    yield* run(Effect.andThen(start, untilState("a", "suspended")))
-    yield* run(Tasks.offer("next in line", { key: "line" }))
-    assert.equal((yield* run(describeRun("a"))).stepCount, 3)
-    yield* run(
-      Effect.all([cancel, untilState("a", "cancelled"), untilState("child", "cancelled", "Child")])
-    )
+        ),
+        Child.toLayer((payload) => DurableQueue.process(Charges, payload))
+      )
+      yield* deploy(program)
+      yield* run(Tasks.offer("shared", { id: "shared" }))
+      yield* run(Effect.andThen(start, untilState("a", "suspended")))
+      yield* run(Tasks.offer("next in line", { key: "line" }))
+      assert.equal((yield* run(describeRun("a"))).stepCount, 3)
+      yield* run(
+        Effect.all([
+          cancel,
+          untilState("a", "cancelled"),
+          untilState("child", "cancelled", "Child")
+        ])
+      )
 
-    const events: Array<string> = []
-    const charger = DurableQueue.worker(Charges, () => note(events)("charged"))
-    yield* deploy(Layer.merge(Tasks.consume(note(events)), charger))
-    yield* Effect.andThen(untilCount(events, 3), Effect.sleep(2000))
-    assert.sameMembers(events, ["shared", "compensation", "next in line"])
-  })
+      const events: Array<string> = []
+      const charger = DurableQueue.worker(Charges, () => note(events)("charged"))
+      yield* deploy(Layer.merge(Tasks.consume(note(events)), charger))
+      yield* Effect.andThen(untilCount(events, 3), Effect.sleep(2000))
+      assert.sameMembers(events, ["shared", "compensation", "next in line"])
+    })
 )
 
 simulated("[WF56] a job that has begun ends its attempt, and gets no other", () =>

@@ -55,8 +55,7 @@ export const untilMoved = eventually(
 
 /** Until `upgrade`, each node answers as it does while another runs 0.1.0. */
 export const makeOldCloud = Effect.fnUntraced(function* (setup?: Parameters<typeof makeCloud>[0]) {
-  // In real time, on a busy machine, a short lease would lapse and repeat steps.
-  const cloud = yield* makeCloud({ options: { lease: 60_000 }, ...setup })
+  const cloud = yield* makeCloud(setup)
   const databases = yield* Effect.forEach(cloud.runners, ({ run }) => run(Effect.service(Database)))
   const { enableLanguage } = databases[0]!.host!
   for (const { host } of databases)

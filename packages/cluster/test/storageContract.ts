@@ -153,13 +153,6 @@ const ofMessages: Behaviours = {
     yield* messages.resetShards([shards[0]])
     assert.deepEqual(yield* read(messages), [1])
   },
-  *"holds a delayed request back until its time"({ messages }) {
-    const at = Math.ceil(yield* Clock.currentTimeMillis) + 1000
-    yield* save(messages, request(1, { at }), request(2))
-    assert.deepEqual(yield* read(messages), [2])
-    yield* Effect.sleep(1001)
-    assert.deepEqual(yield* read(messages), [1])
-  },
   *"stores one of concurrent duplicates, and answers later ones with its reply"({ messages }) {
     const copy = (id: number) => messages.saveRequest(request(id, { key: "same" }))
     const results = yield* Effect.forEach([1, 2, 3], copy, { concurrency: 3 })
@@ -250,6 +243,16 @@ const ofMessages: Behaviours = {
     yield* Effect.flip(messages.withTransaction(failing))
     yield* messages.withTransaction(messages.saveReply(exit(1, 11)))
     assert.deepEqual(yield* replies(messages, 1), [11])
+  }
+}
+
+const ofMessagesTimed: Behaviours = {
+  *"holds a delayed request back until its time"({ messages }) {
+    const at = Math.ceil(yield* Clock.currentTimeMillis) + 1000
+    yield* save(messages, request(1, { at }), request(2))
+    assert.deepEqual(yield* read(messages), [2])
+    yield* Effect.sleep(1001)
+    assert.deepEqual(yield* read(messages), [1])
   },
   *"stores no reply of a runner that was paused past its lease"({ b, messages }) {
     yield* save(messages, request(1))
@@ -278,12 +281,6 @@ const ofRunners: Behaviours = {
     yield* b.unregister(B)
     assert.deepEqual(yield* list, ["a true"])
   },
-  *"keeps locks that are refreshed, also for a runner that has unregistered"({ a }) {
-    yield* a.register(runnerAt(A), true)
-    yield* Effect.andThen(a.acquire(A, shards), a.unregister(A))
-    for (let round = 0; round < 5; round++)
-      assert.lengthOf(yield* Effect.delay(a.refresh(A, shards), leaseMs / 3), 2)
-  },
   *"gives each shard to one of two concurrent runners"(storage) {
     yield* registerBoth(storage)
     const many = Array.makeBy(150, (id) => ShardId.make("default", id + 1))
@@ -302,13 +299,6 @@ const ofRunners: Behaviours = {
     assert.deepEqual(yield* b.acquire(B, shards), [shards[0]])
     yield* a.releaseAll(A)
     assert.lengthOf(yield* b.acquire(B, shards), 2)
-  },
-  *"frees a lock that its running owner no longer refreshes"({ a, b }) {
-    yield* Effect.andThen(a.register(runnerAt(A), true), a.acquire(A, shards))
-    for (let round = 0; round < 5; round++)
-      yield* Effect.delay(a.refresh(A, [shards[0]]), leaseMs / 3)
-    yield* b.register(runnerAt(B), true)
-    assert.deepEqual(yield* b.acquire(B, shards), [shards[1]])
   }
 }
 
@@ -326,6 +316,32 @@ export const queueOf = ({ queues }: Storage, name = "q") =>
   )
 
 const ofQueues: Behaviours = {
+  *"reserves an id until cleanup, or until it was executed"(storage) {
+    const { next, offer, poll } = yield* queueOf(storage)
+    const again = { id: "i", deduplicate: "untilExecuted" } as const
+    yield* Effect.all([offer("a", { id: "i" }), offer("b", again)])
+    assert.equal(yield* next, "a 1")
+    assert.isUndefined(yield* Effect.andThen(offer("c", { id: "i" }), poll))
+    assert.equal(yield* Effect.andThen(offer("d", again), next), "d 1")
+    yield* storage.queues.cleanup({ timeToLive: Duration.zero, failedTimeToLive: undefined })
+    assert.equal(yield* Effect.andThen(offer("e", { id: "i" }), next), "e 1")
+  }
+}
+
+const ofOthersTimed: Behaviours = {
+  *"keeps locks that are refreshed, also for a runner that has unregistered"({ a }) {
+    yield* a.register(runnerAt(A), true)
+    yield* Effect.andThen(a.acquire(A, shards), a.unregister(A))
+    for (let round = 0; round < 5; round++)
+      assert.lengthOf(yield* Effect.delay(a.refresh(A, shards), leaseMs / 3), 2)
+  },
+  *"frees a lock that its running owner no longer refreshes"({ a, b }) {
+    yield* Effect.andThen(a.register(runnerAt(A), true), a.acquire(A, shards))
+    for (let round = 0; round < 5; round++)
+      yield* Effect.delay(a.refresh(A, [shards[0]]), leaseMs / 3)
+    yield* b.register(runnerAt(B), true)
+    assert.deepEqual(yield* b.acquire(B, shards), [shards[1]])
+  },
   *"delivers the elements of a queue in order, and a delayed one later"(storage) {
     const { next, offer, poll } = yield* queueOf(storage)
     yield* (yield* queueOf(storage, "other")).offer("other")
@@ -336,16 +352,6 @@ const ofQueues: Behaviours = {
       undefined,
       "late 1"
     ])
-  },
-  *"reserves an id until cleanup, or until it was executed"(storage) {
-    const { next, offer, poll } = yield* queueOf(storage)
-    const again = { id: "i", deduplicate: "untilExecuted" } as const
-    yield* Effect.all([offer("a", { id: "i" }), offer("b", again)])
-    assert.equal(yield* next, "a 1")
-    assert.isUndefined(yield* Effect.andThen(offer("c", { id: "i" }), poll))
-    assert.equal(yield* Effect.andThen(offer("d", again), next), "d 1")
-    yield* storage.queues.cleanup({ timeToLive: Duration.zero, failedTimeToLive: undefined })
-    assert.equal(yield* Effect.andThen(offer("e", { id: "i" }), next), "e 1")
   },
   *"retries after the delay, up to the last attempt"(storage) {
     const { offer, poll, take } = yield* queueOf(storage)
@@ -364,16 +370,23 @@ const ofQueues: Behaviours = {
   }
 }
 
+/** These depend on when a lease or a delay ends. */
+const timed = { ...ofMessagesTimed, ...ofOthersTimed }
+
 export const ownShards = ({ a }: Storage) =>
   Effect.andThen(a.register(runnerAt(A), true), a.acquire(A, shards))
 
-export const behaviours = Object.entries({ ...ofMessages, ...ofRunners, ...ofQueues }).map(
-  ([name, body]) => ({
-    name,
-    run: (storage: Storage): Effect.Effect<void, unknown> =>
-      Effect.andThen(
-        name in ofMessages ? ownShards(storage) : Effect.void,
-        Effect.gen(() => body(storage))
-      )
-  })
-)
+export const behaviours = Object.entries({
+  ...ofMessages,
+  ...ofRunners,
+  ...ofQueues,
+  ...timed
+}).map(([name, body]) => ({
+  name,
+  isTimed: name in timed,
+  run: (storage: Storage): Effect.Effect<void, unknown> =>
+    Effect.andThen(
+      name in ofMessages || name in ofMessagesTimed ? ownShards(storage) : Effect.void,
+      Effect.gen(() => body(storage))
+    )
+}))

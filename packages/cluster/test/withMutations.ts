@@ -3,6 +3,7 @@ import { Client, CloudNode, Collection, Mutation } from "@distri/core"
 import { Cause, Effect, Layer, Logger, Schedule, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { ClusterDistri, Queue } from "../src/index.ts"
+import { LeaseMs } from "../../harness/lease.ts"
 import { Platform } from "./cloud.ts"
 
 export class Customers extends Collection.make("customers", {
@@ -28,7 +29,7 @@ export const start = Effect.fnUntraced(function* (
   const logger = Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`))
   const handler = (at: number) => Effect.map(steps[at]!, (value) => value ?? null)
   const node = yield* Layer.mergeAll(Mails.consume(job as never), workers).pipe(
-    Layer.provideMerge(ClusterDistri.layer({ keepFinished: "1 day" })),
+    Layer.provideMerge(ClusterDistri.layer({ keepFinished: "1 day", lease: yield* LeaseMs })),
     Layer.provideMerge(CloudNode.layer(RpcGroup.make(Run), { listen: "127.0.0.1:7400" })),
     Layer.provide(Run.toLayer(handler as never)),
     Layer.provide([Platform, Logger.layer([logger])]),

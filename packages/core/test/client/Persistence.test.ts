@@ -29,7 +29,7 @@ import {
 } from "../../../harness/cloud.ts"
 import { startNode, tagOf, test } from "../functions/users.ts"
 import { assertRefuses } from "../../../harness/optionTables.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 
 const build = <I, S, R>(key: Context.Key<I, S>, layer: Layer.Layer<I, never, R>) =>
   Effect.map(Layer.build(layer), Context.get(key))
@@ -111,39 +111,42 @@ long(test)(
   }
 )
 
-test("[RT8] the cache answers every sequence of operations as Effect's does in memory, through a client", function* () {
-  yield* startPlain(7401)
-  const [client, { advance, use }] = [yield* startClient([7401]), yield* manualClock]
-  const ours = Layer.provide(PersistenceDistri.layer(), Layer.succeed(Client, client))
-  const backings = yield* Effect.forEach([Persistence.layerBackingMemory, ours], (layer) =>
-    build(Persistence.BackingPersistence, layer)
-  )
-  for (let step = 0; step < 100; step += 1) {
-    advance(yield* pick([0, 1, 499, 500]))
-    const [storeId, key, other] = [yield* pick(["", "a"]), yield* pick(keys), yield* pick(keys)]
-    const ttl = yield* pick([undefined, Duration.seconds(1), Duration.weeks(1e9)])
-    const value = { step, "$a.b": [null, "\udc00"] }
-    const operation = yield* pick<
-      (store: Persistence.BackingPersistenceStore) => Effect.Effect<any, any>
-    >([
-      (store) => store.set(key, value, ttl),
-      (store) =>
-        store.setMany([
-          [key, {}, undefined],
-          [other, value, ttl]
-        ]),
-      (store) => (step % 5 === 0 ? store.clear : store.remove(key))
-    ])
-    const [expected, actual] = yield* Effect.forEach(backings, (backing) =>
-      use(
-        Effect.flatMap(backing.make(storeId), (store) =>
-          Effect.andThen(operation(store), store.getMany([key, ...keys]))
+onPostgres(test)(
+  "[RT8] the cache answers every sequence of operations as Effect's does in memory, through a client",
+  function* () {
+    yield* startPlain(7401)
+    const [client, { advance, use }] = [yield* startClient([7401]), yield* manualClock]
+    const ours = Layer.provide(PersistenceDistri.layer(), Layer.succeed(Client, client))
+    const backings = yield* Effect.forEach([Persistence.layerBackingMemory, ours], (layer) =>
+      build(Persistence.BackingPersistence, layer)
+    )
+    for (let step = 0; step < 100; step += 1) {
+      advance(yield* pick([0, 1, 499, 500]))
+      const [storeId, key, other] = [yield* pick(["", "a"]), yield* pick(keys), yield* pick(keys)]
+      const ttl = yield* pick([undefined, Duration.seconds(1), Duration.weeks(1e9)])
+      const value = { step, "$a.b": [null, "\udc00"] }
+      const operation = yield* pick<
+        (store: Persistence.BackingPersistenceStore) => Effect.Effect<any, any>
+      >([
+        (store) => store.set(key, value, ttl),
+        (store) =>
+          store.setMany([
+            [key, {}, undefined],
+            [other, value, ttl]
+          ]),
+        (store) => (step % 5 === 0 ? store.clear : store.remove(key))
+      ])
+      const [expected, actual] = yield* Effect.forEach(backings, (backing) =>
+        use(
+          Effect.flatMap(backing.make(storeId), (store) =>
+            Effect.andThen(operation(store), store.getMany([key, ...keys]))
+          )
         )
       )
-    )
-    assert.deepEqual(actual, expected, `step ${step}`)
+      assert.deepEqual(actual, expected, `step ${step}`)
+    }
   }
-})
+)
 
 const cacheOn = (cloud: Layer.Layer<Database>, options?: PersistenceDistri.Options) =>
   build(
@@ -167,7 +170,7 @@ test("[RT8] a value may exceed a document, leaves nothing behind, and is missing
   assert.equal((yield* sizeOf("distri-cache")).documents, 0)
 })
 
-long(test)(
+onPostgres(long(test))(
   "[RT9] a full cache deletes its oldest entries, and stores no value above a quarter of its size",
   function* () {
     const { cloud, database, sizeOf } = yield* onNode()
@@ -205,12 +208,15 @@ long(test)(
   }
 )
 
-test("[RT9] in a full database the cache stores nothing, and keeps no outdated value", function* () {
-  const store = yield* cacheOn((yield* onNode({ databaseLimits: { maxBytes: 1000 } })).cloud)
-  yield* store.set("a", { text: "x".repeat(1000) }, undefined)
-  yield* store.set("a", { text: "new" }, undefined)
-  assert.isUndefined(yield* store.get("a"))
-})
+onPostgres(test)(
+  "[RT9] in a full database the cache stores nothing, and keeps no outdated value",
+  function* () {
+    const store = yield* cacheOn((yield* onNode({ databaseLimits: { maxBytes: 1000 } })).cloud)
+    yield* store.set("a", { text: "x".repeat(1000) }, undefined)
+    yield* store.set("a", { text: "new" }, undefined)
+    assert.isUndefined(yield* store.get("a"))
+  }
+)
 
 class Square extends Persistable.Class<{ payload: { of: number } }>()("Square", {
   primaryKey: ({ of }) => String(of),
@@ -220,52 +226,57 @@ class Cached extends Service.make("Cached", { payload: Schema.Number, success: S
 class Take extends Service.make("Take", { success: Schema.Boolean }) {}
 class Inside extends Mutation.make("Inside") {}
 
-test("[RT7] the handlers of three nodes share one cache, and one exact limit", function* () {
-  let lookups = 0
-  const lookup = ({ of }: Square) => Effect.sync(() => (lookups++, of * of))
-  const handlers = Effect.gen(function* () {
-    const limiter = yield* RateLimiter.RateLimiter
-    const take = limiter.consume({ key: "mail", limit: 20, window: Infinity })
-    const cache = yield* PersistedCache.make(lookup, {
-      storeId: "squares",
-      timeToLive: () => "1 hour"
-    })
-    return Layer.mergeAll(
-      Cached.toLayer((of) => Effect.orDie(cache.get(new Square({ of })))),
-      Take.toLayer(() =>
-        take.pipe(
-          Effect.as(true),
-          Effect.catchReason("RateLimiterError", "RateLimitExceeded", () => Effect.succeed(false)),
-          Effect.orDie
-        )
-      ),
-      Inside.toLayer(() => Effect.asVoid(Effect.orDie(take)))
-    )
-  }).pipe(
-    Layer.unwrap,
-    Layer.provide([RateLimiterDistri.layer(), PersistenceDistri.layer()]),
-    Layer.fresh
-  )
-  const ports = [7401, 7402, 7403]
-  const start = (port: number) =>
-    Effect.flatMap(Layer.build(handlers), (context) =>
-      Effect.provideContext(
-        startPlain(port, ports),
-        Context.add(context, NodeServices, RpcGroup.make(Cached, Take, Inside) as never)
+onPostgres(test)(
+  "[RT7] the handlers of three nodes share one cache, and one exact limit",
+  function* () {
+    let lookups = 0
+    const lookup = ({ of }: Square) => Effect.sync(() => (lookups++, of * of))
+    const handlers = Effect.gen(function* () {
+      const limiter = yield* RateLimiter.RateLimiter
+      const take = limiter.consume({ key: "mail", limit: 20, window: Infinity })
+      const cache = yield* PersistedCache.make(lookup, {
+        storeId: "squares",
+        timeToLive: () => "1 hour"
+      })
+      return Layer.mergeAll(
+        Cached.toLayer((of) => Effect.orDie(cache.get(new Square({ of })))),
+        Take.toLayer(() =>
+          take.pipe(
+            Effect.as(true),
+            Effect.catchReason("RateLimiterError", "RateLimitExceeded", () =>
+              Effect.succeed(false)
+            ),
+            Effect.orDie
+          )
+        ),
+        Inside.toLayer(() => Effect.asVoid(Effect.orDie(take)))
       )
+    }).pipe(
+      Layer.unwrap,
+      Layer.provide([RateLimiterDistri.layer(), PersistenceDistri.layer()]),
+      Layer.fresh
     )
-  yield* Effect.forEach(ports, start, { concurrency: 3 })
-  const client = yield* startClient(ports, 3)
-  const each = ports.map((port) => ({ node: address(port) }))
+    const ports = [7401, 7402, 7403]
+    const start = (port: number) =>
+      Effect.flatMap(Layer.build(handlers), (context) =>
+        Effect.provideContext(
+          startPlain(port, ports),
+          Context.add(context, NodeServices, RpcGroup.make(Cached, Take, Inside) as never)
+        )
+      )
+    yield* Effect.forEach(ports, start, { concurrency: 3 })
+    const client = yield* startClient(ports, 3)
+    const each = ports.map((port) => ({ node: address(port) }))
 
-  assert.deepEqual(yield* Effect.forEach(each, (via) => client.call(Cached, 3, via)), [9, 9, 9])
-  assert.equal(lookups, 1)
-  assert.equal(yield* tagOf(client.call(Inside, undefined)), "ServiceFailed")
-  const calls = each.flatMap((via) =>
-    Array.from({ length: 15 }, () => client.call(Take, undefined, via))
-  )
-  assert.lengthOf((yield* Effect.all(calls, { concurrency: "unbounded" })).filter(Boolean), 20)
-})
+    assert.deepEqual(yield* Effect.forEach(each, (via) => client.call(Cached, 3, via)), [9, 9, 9])
+    assert.equal(lookups, 1)
+    assert.equal(yield* tagOf(client.call(Inside, undefined)), "ServiceFailed")
+    const calls = each.flatMap((via) =>
+      Array.from({ length: 15 }, () => client.call(Take, undefined, via))
+    )
+    assert.lengthOf((yield* Effect.all(calls, { concurrency: "unbounded" })).filter(Boolean), 20)
+  }
+)
 
 it.effect("names the cure for a bad option, and for a use without a cloud", () =>
   Effect.gen(function* () {

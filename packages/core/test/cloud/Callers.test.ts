@@ -34,6 +34,7 @@ import {
   read
 } from "../../../harness/callers.ts"
 import { address, Base } from "../../../harness/cloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { reportOf } from "./support.ts"
 
 const forShop = (caller: Identity) =>
@@ -136,7 +137,7 @@ const no = "NotAuthorized"
 const away = "HelloRefused"
 
 describe("callers", () => {
-  simulated("[SE1] [SE2] [SE3] each caller gets a typed answer of each service", () =>
+  onPostgres(simulated)("[SE1] [SE2] [SE3] each caller gets a typed answer of each service", () =>
     Effect.gen(function* () {
       yield* start()
       yield* (yield* clientAs(cloudKey)).call(Refuse, { name: "client/gone" })

@@ -15,7 +15,7 @@ import { Collection, IndexBuilds } from "../../src/index.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 
 const document = Schema.Struct({
   _id: Schema.String,
@@ -129,22 +129,46 @@ long(test)(
   { size: 3 }
 )
 
-test("[IB3] a duplicate fails `alter`, and the build can be repeated without it", function* (cloud) {
-  const { builds, enable, fill, indexed, indexNames, notes } = cloud
-  yield* Effect.all([enable, fill(100), notes.add({ _id: "twin", n: 7 })])
-  assert.include(yield* Effect.flip(indexed.alter), { _tag: "DuplicateKey", index: "n", id: "7" })
-  assert.deepEqual([yield* indexNames, (yield* builds)![0]!.failure?._tag], [[], "DuplicateKey"])
-  yield* Effect.andThen(notes.delete("twin"), indexed.alter)
-  assert.deepEqual([yield* indexNames, yield* builds], [["n"], []])
-})
+onPostgres(test)(
+  "[IB3] a duplicate fails `alter`, and the build can be repeated without it",
+  function* (cloud) {
+    const { builds, enable, fill, indexed, indexNames, notes } = cloud
+    yield* Effect.all([enable, fill(100), notes.add({ _id: "twin", n: 7 })])
+    assert.include(yield* Effect.flip(indexed.alter), { _tag: "DuplicateKey", index: "n", id: "7" })
+    assert.deepEqual([yield* indexNames, (yield* builds)![0]!.failure?._tag], [[], "DuplicateKey"])
+    yield* Effect.andThen(notes.delete("twin"), indexed.alter)
+    assert.deepEqual([yield* indexNames, yield* builds], [["n"], []])
+  }
+)
 
 const begin = { ...createIndex, background: true } as const
 
-test("[IB1] `run` waits for a build that is the first use of language 3", function* (cloud) {
-  yield* cloud.fill(100)
-  yield* IndexBuilds.run(cloud.documents, begin)
-  assert.deepEqual([yield* cloud.indexNames, yield* cloud.builds], [["n"], []])
-})
+onPostgres(test)(
+  "[IB1] `run` waits for a build that is the first use of language 3",
+  function* (cloud) {
+    yield* cloud.fill(100)
+    yield* IndexBuilds.run(cloud.documents, begin)
+    assert.deepEqual([yield* cloud.indexNames, yield* cloud.builds], [["n"], []])
+  }
+)
+
+onPostgres(long(test))(
+  "[IB2] an index is complete after a crash of the leader and concurrent writes",
+  function* ({ builds, documents, fill, nodes, notes }) {
+    yield* fill(600)
+    const leader = yield* leaderOf(nodes)
+    yield* documents.execute(begin)
+    yield* leader.crash
+    for (let n = -20; n < 0; n++) yield* notes.add({ n })
+    yield* Effect.repeat(builds, {
+      until: (all) => all!.length === 0,
+      schedule: Schedule.spaced(50)
+    })
+    const plan = yield* documents.explain({ collection: "notes", filter: { n: { $gt: -1e9 } } })
+    assert.deepInclude(plan, { index: "n", matched: 620 })
+  },
+  { size: 3 }
+)
 
 const room = { databaseLimits: { maxBytes: 60_000 } }
 const wide = { name: "text", keys: ["text"] }
@@ -183,7 +207,7 @@ test(
   room
 )
 
-long(test)(
+onPostgres(long(test))(
   "[IB5] `alter` succeeds if a further index has extended its build",
   function* (cloud) {
     const { documents, enable, fill, indexNames } = cloud
@@ -214,6 +238,21 @@ test(
       IndexBuilds.run(documents, { ...begin, index: wide }, { onProgress })
     )
     assert.include(error.message, "was cancelled")
+  },
+  room
+)
+
+onPostgres(test)(
+  "[IB5] [IB7] a build that is cancelled, or has no room, leaves no index",
+  function* ({ builds, documents, fill, indexNames, notes }) {
+    yield* fill(100, { text: "x".repeat(400) })
+    yield* documents.execute({ ...begin, index: wide })
+    yield* documents.execute({ _tag: "DeleteIndex", collection: "notes", index: "text" })
+    assert.deepEqual([yield* indexNames, yield* builds], [[], []])
+    const error = yield* Effect.flip(IndexBuilds.run(documents, { ...begin, index: wide }))
+    assert.include(error.message, "no room for the new index")
+    yield* notes.add({ n: 0 })
+    assert.deepEqual(yield* indexNames, [])
   },
   room
 )

@@ -11,7 +11,7 @@ import type { ResumeToken } from "../../src/database/protocol/Documents.ts"
 import { AddDocument, DeleteDocument } from "../../src/database/node/DatabaseServices.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onEngines } from "../../../harness/tags.ts"
 
 class Users extends Collection.make("users", {
   document: Schema.Struct({
@@ -45,7 +45,7 @@ const offered = <A, E>(self: Effect.Effect<A, E>) =>
   Effect.retry(self, Schedule.spaced("10 millis"))
 
 describe("typed collections of a cloud", () => {
-  simulated(
+  onEngines(simulated)(
     "[DB21] nodes create their declared collections, which clients of all nodes share",
     () =>
       Effect.gen(function* () {
@@ -73,25 +73,27 @@ describe("typed collections of a cloud", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  long(simulated)("[DB19][LI17] the pages of a snapshot come from the node that keeps it", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const users = (yield* startClient(ports)).collection(Users)
-      yield* offered(users.count())
-      yield* users.addAll(Array.from({ length: 100 }, (_, at) => user(at)))
-      assert.lengthOf((yield* users.read({}, { limit: 1001 })).found, 100)
-      const found = yield* users.stream({}, { mode: "snapshot", limit: 7 }).pipe(
-        Stream.tap(({ document }) => users.update(document["_id"], { set: { name: "changed" } })),
-        Stream.runCollect
-      )
-      assert.deepStrictEqual(
-        found.map(({ document }) => document),
-        Array.from({ length: 100 }, (_, at) => user(at))
-      )
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  onEngines(long(simulated))(
+    "[DB19][LI17] the pages of a snapshot come from the node that keeps it",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const users = (yield* startClient(ports)).collection(Users)
+        yield* offered(users.count())
+        yield* users.addAll(Array.from({ length: 100 }, (_, at) => user(at)))
+        assert.lengthOf((yield* users.read({}, { limit: 1001 })).found, 100)
+        const found = yield* users.stream({}, { mode: "snapshot", limit: 7 }).pipe(
+          Stream.tap(({ document }) => users.update(document["_id"], { set: { name: "changed" } })),
+          Stream.runCollect
+        )
+        assert.deepStrictEqual(
+          found.map(({ document }) => document),
+          Array.from({ length: 100 }, (_, at) => user(at))
+        )
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[ST16] a watcher that starts again from its token misses nothing", () =>
+  onEngines(simulated)("[ST16] a watcher that starts again from its token misses nothing", () =>
     Effect.gen(function* () {
       yield* startThree
       const writer = (yield* startClient([7501])).collection(Users)

@@ -12,6 +12,7 @@ import {
 import { StatsService } from "../../src/cloud/PublicServices.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { onEngines } from "../../../harness/tags.ts"
 
 const ports = [7401, 7402, 7403]
 const others = (port: number) => ports.filter((other) => other !== port)
@@ -22,7 +23,7 @@ const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value)
 const json = (reply: Uint8Array) => JSON.parse(new TextDecoder().decode(reply)) as never
 
 describe("a cloud's database", () => {
-  simulated("a client reads its own write on every other node", () =>
+  onEngines(simulated)("a client reads its own write on every other node", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -47,7 +48,7 @@ describe("a cloud's database", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("sendData takes and returns JSON, with the collection as a parameter", () =>
+  onEngines(simulated)("sendData takes and returns JSON, with the collection as a parameter", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -73,50 +74,57 @@ describe("a cloud's database", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[CL15] a write that is sent twice under one key takes effect once, at any node", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const client = yield* startClient(ports)
-      yield* client.call(CreateCollection, { collection: "catalog" })
-      const add = (port: number) =>
-        client.call(
-          AddDocument,
-          { collection: "catalog", document: { name: "once" } },
-          { idempotencyKey: "the-same", node: address(port) }
-        )
-      const replies = yield* Effect.forEach(ports, add, { concurrency: "unbounded" })
-      assert.strictEqual(new Set(replies.map(({ _id }) => _id)).size, 1)
-      const { found } = yield* client.call(ReadCollection, { query: { collection: "catalog" } })
-      assert.strictEqual(found.length, 1)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  onEngines(simulated)(
+    "[CL15] a write that is sent twice under one key takes effect once, at any node",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const client = yield* startClient(ports)
+        yield* client.call(CreateCollection, { collection: "catalog" })
+        const add = (port: number) =>
+          client.call(
+            AddDocument,
+            { collection: "catalog", document: { name: "once" } },
+            { idempotencyKey: "the-same", node: address(port) }
+          )
+        const replies = yield* Effect.forEach(ports, add, { concurrency: "unbounded" })
+        assert.strictEqual(new Set(replies.map(({ _id }) => _id)).size, 1)
+        const { found } = yield* client.call(ReadCollection, { query: { collection: "catalog" } })
+        assert.strictEqual(found.length, 1)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[CL4] all nodes end at the same version and digest, whatever they report", () =>
-    Effect.gen(function* () {
-      yield* startThree
-      const client = yield* startClient(ports)
-      yield* client.call(CreateCollection, { collection: "catalog" })
-      yield* Effect.forEach(
-        Array.from({ length: 60 }, (_, n) => n),
-        (n) => client.call(AddDocument, { collection: "catalog", document: { n } }),
-        { concurrency: 20 }
-      )
-      // Each read waits until its node has applied the writes above.
-      for (const port of ports) {
-        yield* client.call(
-          ReadCollection,
-          { query: { collection: "catalog" } },
-          { node: address(port) }
+  onEngines(simulated)(
+    "[CL4] all nodes end at the same version and digest, whatever they report",
+    () =>
+      Effect.gen(function* () {
+        yield* startThree
+        const client = yield* startClient(ports)
+        yield* client.call(CreateCollection, { collection: "catalog" })
+        yield* Effect.forEach(
+          Array.from({ length: 60 }, (_, n) => n),
+          (n) => client.call(AddDocument, { collection: "catalog", document: { n } }),
+          { concurrency: 20 }
         )
-      }
-      // On JetStream the last read is an entry too, which the other nodes may still have to apply.
-      const all = yield* client.collectStats.pipe(
-        Effect.map((stats) => ports.map((port) => Result.getOrThrow(stats.get(address(port))!))),
-        Effect.repeat({ until: (each) => new Set(each.map(({ version }) => version)).size === 1 })
-      )
-      assert.strictEqual(new Set(all.map(({ digest, version }) => `${version} ${digest}`)).size, 1)
-      assert.deepInclude(all[0]!.collections[0], { name: "catalog", documents: 60 })
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        // Each read waits until its node has applied the writes above.
+        for (const port of ports) {
+          yield* client.call(
+            ReadCollection,
+            { query: { collection: "catalog" } },
+            { node: address(port) }
+          )
+        }
+        // On JetStream the last read is an entry too, which the other nodes may still have to apply.
+        const all = yield* client.collectStats.pipe(
+          Effect.map((stats) => ports.map((port) => Result.getOrThrow(stats.get(address(port))!))),
+          Effect.repeat({ until: (each) => new Set(each.map(({ version }) => version)).size === 1 })
+        )
+        assert.strictEqual(
+          new Set(all.map(({ digest, version }) => `${version} ${digest}`)).size,
+          1
+        )
+        assert.deepInclude(all[0]!.collections[0], { name: "catalog", documents: 60 })
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("a client can still read after the cloud has restarted empty", () =>

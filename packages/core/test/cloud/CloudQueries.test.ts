@@ -2,6 +2,7 @@ import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
+import * as Schedule from "effect/Schedule"
 import type { Fields } from "@distri/store/value/Value"
 import type { Client } from "../../src/client/Client.ts"
 import * as RemoteDocuments from "../../src/client/internal/remoteDocuments.ts"
@@ -9,7 +10,7 @@ import * as RemoteWatch from "../../src/client/internal/remoteWatch.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onEngines } from "../../../harness/tags.ts"
 
 const collection = "scores"
 const sort = [["n", -1]] as const
@@ -18,30 +19,31 @@ const inSession = { consistency: "session" } as const
 const put = (id: string, set: Fields) =>
   ({ _tag: "UpdateDocument", collection, id, set, upsert: true }) as const
 
-simulated("[QA6] a client's live query goes on when the node that serves it is killed", () =>
-  Effect.gen(function* () {
-    const ports = [7401, 7402, 7403]
-    const nodes = yield* (yield* makeNetwork).startAll(ports, {
-      drainTimeout: 0,
-      leaveOnStop: false
-    })
-    const { documents } = yield* fill(yield* startClient(ports))
-    const pull = yield* Stream.toPull(documents.live({ collection, sort }, { limit: 2 }))
-    const next = Effect.map(pull, ([{ found }]) => found.map(({ document }) => document["_id"]))
-    assert.deepStrictEqual(yield* next, ["c", "b"])
-    const waiting = yield* Effect.forkChild(next)
-    yield* Effect.sleep("100 millis")
-    const serving = yield* Effect.filter(nodes, ({ node }) =>
-      Effect.map(node.stats, ({ running }) => running > 0)
-    )
-    assert.lengthOf(serving, 1)
-    yield* serving[0]!.crash
-    yield* documents.execute(put("c", { n: 0 }))
-    assert.deepStrictEqual(yield* Fiber.join(waiting), ["b", "a"])
-  }).pipe(Effect.scoped, Effect.provide(Base))
+onEngines(simulated)(
+  "[QA6] a client's live query goes on when the node that serves it is killed",
+  () =>
+    Effect.gen(function* () {
+      const ports = [7401, 7402, 7403]
+      const nodes = yield* (yield* makeNetwork).startAll(ports, {
+        drainTimeout: 0,
+        leaveOnStop: false
+      })
+      const { documents } = yield* fill(yield* startClient(ports))
+      const pull = yield* Stream.toPull(documents.live({ collection, sort }, { limit: 2 }))
+      const next = Effect.map(pull, ([{ found }]) => found.map(({ document }) => document["_id"]))
+      assert.deepStrictEqual(yield* next, ["c", "b"])
+      const waiting = yield* Effect.forkChild(next)
+      yield* Effect.sleep("100 millis")
+      const serving = yield* Effect.filter(nodes, ({ node }) =>
+        Effect.map(node.stats, ({ running }) => running > 0)
+      ).pipe(Effect.repeat({ until: ({ length }) => length === 1, schedule: Schedule.spaced(10) }))
+      yield* serving[0]!.crash
+      yield* documents.execute(put("c", { n: 0 }))
+      assert.deepStrictEqual(yield* Fiber.join(waiting), ["b", "a"])
+    }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("[QA1] [QA3] a client aggregates and skips, by type and by name", () =>
+onEngines(simulated)("[QA1] [QA3] a client aggregates and skips, by type and by name", () =>
   Effect.gen(function* () {
     const { documents, send } = yield* oneNode
     const sum = { fields: { n: { $sum: "n" } } }
@@ -80,7 +82,23 @@ simulated("[QA5] a live query by name replies when its page has changed, or its 
   }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated(
+onEngines(simulated)("[QA5] a live query by name gets a new etag only when its page changes", () =>
+  Effect.gen(function* () {
+    const { documents, send } = yield* oneNode
+    const query = { sort, limit: 1, ...inSession }
+    const { etag } = yield* send("LiveQuery", query)
+    const poll = send("LiveQuery", { ...query, etag, waitMs: 200 })
+    yield* documents.execute(put("a", { n: 0 }))
+    assert.equal((yield* poll).etag, etag)
+    const changed = yield* Effect.forkChild(
+      Effect.repeat(poll, { until: (reply) => reply.etag !== etag })
+    )
+    yield* documents.execute(put("c", { n: 1 }))
+    assert.deepEqual((yield* Fiber.join(changed)).documents, [{ _id: "b", n: 2 }])
+  }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+onEngines(simulated)(
   "[QA10] a read uses a service that earlier releases lack if, and only if, it needs one",
   () =>
     Effect.gen(function* () {
@@ -117,7 +135,7 @@ simulated(
     }).pipe(Effect.scoped, Effect.provide(Base))
 )
 
-simulated("[QA14] a page brings the total of its version, by type and by name", () =>
+onEngines(simulated)("[QA14] a page brings the total of its version, by type and by name", () =>
   Effect.gen(function* () {
     const { documents, send } = yield* oneNode
     const query = { collection, filter: { n: { $gte: 2 } } }
@@ -144,7 +162,7 @@ for (const [what, suffix, filter] of [
   ["[QA15] a total, and each read with 10,000 ids,", 2, { _id: { $in: ["a", "c", ...others] } }],
   ["searches and folded sorts", 3, { $nor: [{ $search: { text: "B", fields: ["_id"] } }] }]
 ] as const)
-  long(simulated)(`[QA10] ${what} go to a node that knows them`, () =>
+  onEngines(long(simulated))(`[QA10] ${what} go to a node that knows them`, () =>
     Effect.gen(function* () {
       const client = yield* oneNode
       const used = new Set<string>()

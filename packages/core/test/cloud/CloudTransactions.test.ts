@@ -13,7 +13,7 @@ import { Execute } from "../../src/database/node/DatabaseServices.ts"
 import { Reserve } from "../../src/database/node/DatabaseServicesV2.ts"
 import { Isolation } from "../../src/database/caller/internal/isolation.ts"
 import type { Transaction } from "../../src/database/collection/Transaction.ts"
-import { deadlineMs, simulated } from "../../../harness/simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 import {
   address,
   Base,
@@ -22,7 +22,7 @@ import {
   startClient,
   startNode
 } from "../../../harness/cloud.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onEngines } from "../../../harness/tags.ts"
 
 class Products extends Collection.make("products", {
   document: Schema.Struct({ _id: Schema.String, stock: Schema.Natural })
@@ -58,6 +58,18 @@ const inShop = (
     )
   )
 
+/** Longer than any test may run. */
+const noTimeout = 600_000
+
+/** Registers a test of turns twice: with a timeout of 3 s, and without a timeout, which also suits real servers. */
+const withTurns = (
+  name: string,
+  test: (shop: Shop, timeout: number) => ReturnType<Parameters<typeof inShop>[1]>
+) => {
+  long(inShop)(name, (shop) => test(shop, 3000))
+  onEngines(long(inShop))(`${name}, without a timeout`, (shop) => test(shop, noTimeout))
+}
+
 const stockIn = (tx: Transaction) =>
   Effect.map(tx.collection(Products).get("lamp"), (lamp) => Option.getOrThrow(lamp).stock)
 
@@ -71,7 +83,7 @@ const restock = (
   client: Transactor,
   amount: number,
   between: Effect.Effect<unknown, unknown> = Effect.void,
-  timeout = deadlineMs(3000)
+  timeout = 3000
 ) =>
   client.transaction(
     function* (tx) {
@@ -83,13 +95,15 @@ const restock = (
   )
 
 /** Runs a slow transaction while each of `rivals` repeats a fast one. Its first attempt waits for one of their commits. */
-const restockSlowly = (client: Transactor, rivals: ReadonlyArray<Transactor>) => {
+const restockSlowly = (client: Transactor, rivals: ReadonlyArray<Transactor>, timeout: number) => {
   const hasRivalCommitted = Latch.makeUnsafe()
   return Effect.raceAllFirst([
     ...rivals.map((rival) =>
-      Effect.forever(Effect.andThen(restock(rival, 1), hasRivalCommitted.open))
+      Effect.forever(
+        Effect.andThen(restock(rival, 1, Effect.void, timeout), hasRivalCommitted.open)
+      )
     ),
-    restock(client, 100_000, Effect.delay(hasRivalCommitted.await, "400 millis"))
+    restock(client, 100_000, Effect.delay(hasRivalCommitted.await, "400 millis"), timeout)
   ])
 }
 
@@ -97,9 +111,9 @@ const tagOf = (effect: Effect.Effect<unknown, any>) =>
   Effect.match(effect, { onSuccess: () => "ok", onFailure: ({ _tag }) => _tag })
 
 describe("guarded writes", () => {
-  long(inShop)(
+  withTurns(
     "[WR2] [WR3] [WR5] 64 buyers get 10 lamps, in each of the ways",
-    function* ({ client, products, stock }) {
+    function* ({ client, products, stock }, timeout) {
       const ways = [
         ["InvalidDocument", products.update("lamp", takeOne)],
         ["ConditionFailed", products.update("lamp", takeOne, { if: inStock })],
@@ -107,7 +121,7 @@ describe("guarded writes", () => {
           "NoSuchElementError",
           Effect.flatMap(products.findOneAndUpdate(inStock, takeOne), Effect.fromOption)
         ],
-        ["InvalidDocument", restock(client, -1)]
+        ["InvalidDocument", restock(client, -1, Effect.void, timeout)]
       ] as const
       for (const [soldOut, buy] of ways) {
         yield* products.replace({ _id: "lamp", stock: 10 })
@@ -121,7 +135,7 @@ describe("guarded writes", () => {
     }
   )
 
-  inShop(
+  onEngines(inShop)(
     "[WR4] return their documents by type, under a key, and as JSON",
     function* ({ client, products }) {
       const keyed = products.update("lamp", takeOne, { returning: "before", idempotencyKey: "k" })
@@ -150,7 +164,7 @@ describe("guarded writes", () => {
     }
   )
 
-  long(inShop)("take a duration of zero in every spelling", function* ({ client }) {
+  onEngines(long(inShop))("take a duration of zero in every spelling", function* ({ client }) {
     const untyped: any = client.collection(Products)
     for (const at of [0, 0n, "0 seconds", [0, 0], { seconds: 0 }])
       yield* untyped.update("lamp", { currentDate: { at } }) as Effect.Effect<unknown, unknown>
@@ -181,7 +195,7 @@ describe("guarded writes", () => {
 })
 
 describe("transactions", () => {
-  inShop(
+  onEngines(inShop)(
     "[WR8] read one version with their own writes, and write nothing if they fail",
     function* ({ client, products, stock }) {
       const seen = yield* Effect.flip(
@@ -202,7 +216,7 @@ describe("transactions", () => {
     }
   )
 
-  long(inShop)(
+  onEngines(long(inShop))(
     "[WR8] do not both act on a range that each saw empty",
     function* ({ client, products }) {
       const addIfNone = client.transaction(function* (tx) {
@@ -214,14 +228,14 @@ describe("transactions", () => {
     }
   )
 
-  long(inShop)("[WR9] a slow one commits among fast ones", function* ({ client, stock }) {
-    yield* restockSlowly(client, [client, client, client])
+  withTurns("[WR9] a slow one commits among fast ones", function* ({ client, stock }, timeout) {
+    yield* restockSlowly(client, [client, client, client], timeout)
     assert.isAbove(yield* stock, 100_010)
   })
 
-  long(inShop)(
+  withTurns(
     "[WR9] transactions inside a node that does not lead take turns too",
-    function* ({ client, stock }) {
+    function* ({ client, stock }, timeout) {
       const node = yield* Layer.build(
         CloudNode.layer(Services, {
           listen: address(7504),
@@ -229,12 +243,12 @@ describe("transactions", () => {
           ...(yield* NodeOverrides)
         })
       )
-      yield* restockSlowly(client, [Context.get(node, Database)])
+      yield* restockSlowly(client, [Context.get(node, Database)], timeout)
       assert.isAbove(yield* stock, 100_010)
     }
   )
 
-  inShop("[WR8] cannot go on after a failed read", function* ({ client }) {
+  onEngines(inShop)("[WR8] cannot go on after a failed read", function* ({ client }) {
     assert.strictEqual(
       yield* tagOf(client.transaction((tx) => Effect.exit(tx.count("missing")))),
       "CollectionNotFound"
@@ -283,11 +297,23 @@ describe("transactions", () => {
     assert.strictEqual(yield* stock, 11)
   })
 
+  onEngines(inShop)(
+    "[WR9] commit after a lost one, and report a duplicate key",
+    function* ({ client, stock }) {
+      yield* client.call(Reserve, { transaction: "lost", keys: ["products/"], leaseMs: 500 })
+      yield* restock(client, 1, Effect.void, noTimeout)
+      const duplicate = client.transaction((tx) =>
+        tx.collection(Products).add({ _id: "lamp", stock: 1 })
+      )
+      assert.deepEqual([yield* tagOf(duplicate), yield* stock], ["DuplicateKey", 11])
+    }
+  )
+
   long(inShop)("fail with the cause", function* ({ client, products, stock }) {
     const interfere = Effect.delay(products.update("lamp", { inc: { stock: 1 } }), "200 millis")
     const error = String(yield* Effect.flip(restock(client, 1, interfere, 3000)))
     const conflicts = Number(/changed what it read (\d+) times/.exec(error)?.[1])
-    assert.isAtLeast(conflicts, 3000 / deadlineMs(300), error)
+    assert.isAtLeast(conflicts, 10, error)
     // The timeout can interrupt the last attempt before its conflict.
     const interferences = (yield* stock) - 10
     assert.oneOf(conflicts, [interferences, interferences - 1])

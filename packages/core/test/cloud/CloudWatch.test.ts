@@ -13,7 +13,7 @@ import type { Client } from "../../src/client/Client.ts"
 import type { ChangeEvent, WatchSpec } from "../../src/database/protocol/Documents.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onEngines } from "../../../harness/tags.ts"
 
 const ports = [7401, 7402, 7403]
 const others = (port: number) => ports.filter((other) => other !== port)
@@ -66,8 +66,49 @@ const waiting = (client: Service, port: number) =>
     return { running, inFlight: load.inFlight }
   })
 
+function* watchWhileNodesStop(stopTimeoutMs: number) {
+  const scopes = yield* Effect.forEach(
+    ports,
+    Effect.fnUntraced(function* (port) {
+      const scope = yield* Scope.make()
+      yield* Scope.provide(startNode(port, others(port)), scope)
+      return [port, scope] as const
+    }),
+    { concurrency: "unbounded" }
+  )
+  const [writer, reader] = [yield* startClient([7401]), yield* startClient(ports, 3)]
+  yield* writer.documents.execute(create)
+  yield* reader.documents.read({ collection: "a" })
+  const watches = yield* Effect.forEach(Array.from({ length: 12 }), () =>
+    watched(reader, { collection: "a" })
+  )
+  for (const { until } of watches) yield* until(isReady)
+  const writes = yield* Effect.forkScoped(
+    Effect.forEach(
+      Array.from({ length: 100 }, (_, n) => n + 1),
+      (n) => Effect.andThen(writer.documents.execute(put("1", n)), Effect.sleep(2))
+    )
+  )
+  // The followers, one after the other. Draining does not wait for long polls.
+  for (const [port, scope] of scopes.filter(([port]) => port !== 7401)) {
+    const stopped = yield* Effect.timeoutOption(Scope.close(scope, Exit.void), stopTimeoutMs)
+    assert.isTrue(Option.isSome(stopped), `${port} stopped in time`)
+  }
+  yield* Fiber.join(writes)
+  for (const { events, until } of watches) {
+    yield* until((event) => event.kind === "changed" && event.after?.["n"] === 100)
+    const seen = events.flatMap((event) =>
+      event.kind === "entered" || event.kind === "changed" ? [event.after!["n"]] : []
+    )
+    assert.deepStrictEqual(
+      seen,
+      Array.from({ length: 100 }, (_, n) => n + 1)
+    )
+  }
+}
+
 describe("a client's watch", () => {
-  simulated(
+  onEngines(simulated)(
     "[ST16] shows the documents as they are, and then what anyone changes at any node",
     () =>
       Effect.gen(function* () {
@@ -99,45 +140,12 @@ describe("a client's watch", () => {
     "[CL17] [CL18] goes on at another node when its node stops, misses nothing, and holds up no drain",
     () =>
       Effect.gen(function* () {
-        const scopes = yield* Effect.forEach(
-          ports,
-          Effect.fnUntraced(function* (port) {
-            const scope = yield* Scope.make()
-            yield* Scope.provide(startNode(port, others(port)), scope)
-            return [port, scope] as const
-          }),
-          { concurrency: "unbounded" }
-        )
-        const [writer, reader] = [yield* startClient([7401]), yield* startClient(ports, 3)]
-        yield* writer.documents.execute(create)
-        yield* reader.documents.read({ collection: "a" })
-        const watches = yield* Effect.forEach(Array.from({ length: 12 }), () =>
-          watched(reader, { collection: "a" })
-        )
-        for (const { until } of watches) yield* until(isReady)
-        const writes = yield* Effect.forkScoped(
-          Effect.forEach(
-            Array.from({ length: 100 }, (_, n) => n + 1),
-            (n) => Effect.andThen(writer.documents.execute(put("1", n)), Effect.sleep(2))
-          )
-        )
-        // The followers, one after the other. Draining does not wait for long polls.
-        for (const [port, scope] of scopes.filter(([port]) => port !== 7401)) {
-          const stopped = yield* Effect.timeoutOption(Scope.close(scope, Exit.void), "15 seconds")
-          assert.isTrue(Option.isSome(stopped), `${port} stopped in time`)
-        }
-        yield* Fiber.join(writes)
-        for (const { events, until } of watches) {
-          yield* until((event) => event.kind === "changed" && event.after?.["n"] === 100)
-          const seen = events.flatMap((event) =>
-            event.kind === "entered" || event.kind === "changed" ? [event.after!["n"]] : []
-          )
-          assert.deepStrictEqual(
-            seen,
-            Array.from({ length: 100 }, (_, n) => n + 1)
-          )
-        }
+        yield* watchWhileNodesStop(15_000)
       }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  onEngines(long(simulated))("[CL17] misses nothing, however long its node takes to stop", () =>
+    Effect.gen(() => watchWhileNodesStop(Infinity)).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("a waiting long poll does not count as load, and ends with its caller", () =>
@@ -161,7 +169,7 @@ describe("a client's watch", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[ST22] ends with its collection, and rejects an invalid filter", () =>
+  onEngines(simulated)("[ST22] ends with its collection, and rejects an invalid filter", () =>
     Effect.gen(function* () {
       yield* startThree
       const client = yield* startClient(ports)
@@ -229,6 +237,22 @@ describe("a client's watch", () => {
           _tag: "InvalidPayload"
         })
       }).pipe(Effect.scoped, Effect.provide(Base))
+  )
+
+  onEngines(simulated)("with sendData, starts after an earlier version", () =>
+    Effect.gen(function* () {
+      yield* startNode(7401)
+      const client = yield* startClient([7401])
+      yield* client.documents.execute(create)
+      const { version } = yield* client.documents.execute(put("1", 1))
+      yield* client.documents.execute(put("1", 2))
+      const reply = yield* client.sendDataWithParams(bytes({}), "Watch", ["a", String(version)])
+      const { events } = JSON.parse(new TextDecoder().decode(reply)) as Reply
+      assert.deepEqual(
+        events.map(({ kind }) => kind),
+        ["changed"]
+      )
+    }).pipe(Effect.scoped, Effect.provide(Base))
   )
 })
 

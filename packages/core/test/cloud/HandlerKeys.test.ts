@@ -15,6 +15,7 @@ import * as MemoryTransport from "../../src/transport/MemoryTransport.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { clientAs, cloudKey, keyOf, local, nothing } from "../../../harness/callers.ts"
 import { address, Base } from "../../../harness/cloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 
 /** Writes under the key of its request, and returns that key. */
 class Note extends Service.make("Note", {
@@ -62,34 +63,36 @@ const startWithKey = (port = 7401, others: ReadonlyArray<number> = []) =>
 const create = { _tag: "CreateCollection", collection: "a" } as const
 
 describe("the keys of handlers", () => {
-  simulated("[SE5] the key of a request begins with its caller, and is the same on all nodes", () =>
-    Effect.gen(function* () {
-      const ports = [7401, 7402]
-      yield* Effect.all([startWithKey(7401, [7402]), startWithKey(7402, [7401])], {
-        concurrency: "unbounded"
-      })
-      const long = "k".repeat(126)
-      const hash = createHash("sha256").update(long).digest("hex")
-      const longName = "w".repeat(32)
-      const keys = [
-        [keyOf("web"), "a", "client/web/a"],
-        [keyOf("shop"), "session/a", "client/shop/session/a"],
-        [keyOf(longName), long, `client/${longName}/${hash}`],
-        [cloudKey, "a", "cloud/a"],
-        [nothing, "a", "anonymous/a"],
-        [local, "a", "a"],
-        [local, long, long]
-      ] as const
-      yield* (yield* clientAs(cloudKey, ports)).documents.execute(create)
-      for (const [proof, idempotencyKey, expected] of keys)
-        for (const port of ports) {
-          const { call } = yield* clientAs(proof, ports)
-          const key = yield* call(Note, "", { idempotencyKey, node: address(port) })
-          assert.strictEqual(key, expected)
-        }
-      const { documents } = yield* clientAs(cloudKey, ports)
-      assert.strictEqual(yield* documents.count("a"), keys.length)
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  onPostgres(simulated)(
+    "[SE5] the key of a request begins with its caller, and is the same on all nodes",
+    () =>
+      Effect.gen(function* () {
+        const ports = [7401, 7402]
+        yield* Effect.all([startWithKey(7401, [7402]), startWithKey(7402, [7401])], {
+          concurrency: "unbounded"
+        })
+        const long = "k".repeat(126)
+        const hash = createHash("sha256").update(long).digest("hex")
+        const longName = "w".repeat(32)
+        const keys = [
+          [keyOf("web"), "a", "client/web/a"],
+          [keyOf("shop"), "session/a", "client/shop/session/a"],
+          [keyOf(longName), long, `client/${longName}/${hash}`],
+          [cloudKey, "a", "cloud/a"],
+          [nothing, "a", "anonymous/a"],
+          [local, "a", "a"],
+          [local, long, long]
+        ] as const
+        yield* (yield* clientAs(cloudKey, ports)).documents.execute(create)
+        for (const [proof, idempotencyKey, expected] of keys)
+          for (const port of ports) {
+            const { call } = yield* clientAs(proof, ports)
+            const key = yield* call(Note, "", { idempotencyKey, node: address(port) })
+            assert.strictEqual(key, expected)
+          }
+        const { documents } = yield* clientAs(cloudKey, ports)
+        assert.strictEqual(yield* documents.count("a"), keys.length)
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("[SE5] a caller without a key uses up no key of the program", () =>
@@ -109,7 +112,7 @@ describe("the keys of handlers", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  onPostgres(simulated)(
     "[SE5] a write under the program's own key is made once, whatever key a request has",
     () =>
       Effect.gen(function* () {
@@ -122,7 +125,7 @@ describe("the keys of handlers", () => {
       }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated(
+  onPostgres(simulated)(
     "[SE5] a request's key names no session, also where its node does not know that yet",
     () =>
       Effect.gen(function* () {

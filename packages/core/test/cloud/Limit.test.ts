@@ -23,7 +23,7 @@ import { ada, Me, startNode, tagOf, test } from "../functions/users.ts"
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
 import { address, NodeServices, startClient } from "../../../harness/cloud.ts"
 import { leaderOf, makeNetwork } from "../../../harness/network.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 
 const limit = { calls: 5, per: "1 minute" } as const
 const once = { calls: 1, per: "1 minute" } as const
@@ -275,6 +275,21 @@ test("keeps the count when `calls` changes", function* () {
   const answers = yield* Effect.forEach([2, 2, 2, 3, 3, 1], (calls) => admits("ada", calls))
   assert.deepEqual(answers, [true, true, false, true, false, false])
 })
+
+onPostgres(test)(
+  "[RT1] [RT4] a count is stored, and limits a node that has not seen its calls",
+  function* () {
+    const { context } = yield* startNode(RpcGroup.make(), Layer.empty)
+    const { current } = Context.get(context, Database).host!
+    const decideAfresh = Effect.flatMap(Effect.provideContext(Tallies.make(), context), (decide) =>
+      decide("ada".padEnd(22), { calls: 1, perMs: 86_400_000, id: "" })
+    )
+    assert.equal(yield* decideAfresh, 0)
+    const isStored = () => Tree.get(current().collections, Tallies.collection)?.documents.size === 1
+    yield* Effect.repeat(Effect.sleep(50), { until: isStored })
+    assert.isAbove(yield* decideAfresh, 0)
+  }
+)
 
 it("[RT6] is sent as the NotAuthorized of earlier releases, in both protocols and to a subscriber", () => {
   const error = new TooManyCalls({ service: "Login", retryAfterMs: 1500 })

@@ -18,6 +18,7 @@ import {
 } from "../../../harness/callers.ts"
 import { connect } from "../../../harness/callers.ts"
 import { Base, startNode } from "../../../harness/cloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 
 const own = "distri--refused"
 const put = (id: string, n: number, collection = "a"): UserOperation => ({
@@ -34,27 +35,29 @@ const start = startNode(7401, [], { database: "anyone" }).pipe(
 )
 
 describe("ownership", () => {
-  simulated("[SE5] a guessed key neither reads nor blocks the write of another caller", () =>
-    Effect.gen(function* () {
-      yield* start
-      const proofs = [keyOf("web"), keyOf("shop"), keyOf("cloud"), cloudKey, nothing]
-      const clients = yield* Effect.forEach(proofs, (proof) => clientAs(proof))
-      yield* clients[0]!.documents.execute(create)
-      const idempotencyKey = "payment-1"
-      for (const [n, { documents }] of clients.entries()) {
-        const first = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
-        const again = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
-        assert.deepStrictEqual(again, first)
-      }
-      assert.strictEqual(yield* clients[0]!.documents.count("a"), proofs.length)
-      // A client of the same name is the same caller.
-      const { documents } = yield* clientAs(keyOf("web"))
-      const other = yield* Effect.flip(documents.execute(put("x", 1), { idempotencyKey }))
-      assert.strictEqual(other._tag, "IdempotencyKeyReused")
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  onPostgres(simulated)(
+    "[SE5] a guessed key neither reads nor blocks the write of another caller",
+    () =>
+      Effect.gen(function* () {
+        yield* start
+        const proofs = [keyOf("web"), keyOf("shop"), keyOf("cloud"), cloudKey, nothing]
+        const clients = yield* Effect.forEach(proofs, (proof) => clientAs(proof))
+        yield* clients[0]!.documents.execute(create)
+        const idempotencyKey = "payment-1"
+        for (const [n, { documents }] of clients.entries()) {
+          const first = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
+          const again = yield* documents.execute(put(`${n}`, n), { idempotencyKey })
+          assert.deepStrictEqual(again, first)
+        }
+        assert.strictEqual(yield* clients[0]!.documents.count("a"), proofs.length)
+        // A client of the same name is the same caller.
+        const { documents } = yield* clientAs(keyOf("web"))
+        const other = yield* Effect.flip(documents.execute(put("x", 1), { idempotencyKey }))
+        assert.strictEqual(other._tag, "IdempotencyKeyReused")
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE5] a caller cannot write in another caller's session", () =>
+  onPostgres(simulated)("[SE5] a caller cannot write in another caller's session", () =>
     Effect.gen(function* () {
       yield* start
       const web = yield* connect({ proof: keyOf("web") })
@@ -73,7 +76,7 @@ describe("ownership", () => {
     }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE3] the collections of the cloud itself are closed to all callers", () =>
+  onPostgres(simulated)("[SE3] the collections of the cloud itself are closed to all callers", () =>
     Effect.gen(function* () {
       yield* startNode(7401)
       const { call, documents } = yield* clientAs(local)

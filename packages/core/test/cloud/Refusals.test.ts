@@ -22,6 +22,7 @@ import {
 } from "../../../harness/callers.ts"
 import { address, Base, Echo, Gate, HeldPure, startNode } from "../../../harness/cloud.ts"
 import { makeNetwork, until } from "../../../harness/network.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 
 const three = [7401, 7402, 7403]
 const web = { proof: keyOf("web") }
@@ -34,57 +35,61 @@ const startWithKey = (port: number) =>
 const network = makeNetwork.pipe(Effect.provide(MemoryTransport.layerAs(cloudKey)))
 
 describe("a refused client", () => {
-  simulated("[SE4] [SE6] loses its connections, and gets a typed answer until it is allowed", () =>
-    Effect.gen(function* () {
-      yield* startWithKey(7401)
-      const operator = yield* clientAs(cloudKey)
-      const client = yield* clientAs(web.proof)
-      const connection = yield* connect(web)
-      const bystander = yield* connect({ proof: keyOf("shop") })
-      assert.strictEqual(yield* ask(connection, echo), "answered")
-      yield* client.call(Echo, bytes)
+  onPostgres(simulated)(
+    "[SE4] [SE6] loses its connections, and gets a typed answer until it is allowed",
+    () =>
+      Effect.gen(function* () {
+        yield* startWithKey(7401)
+        const operator = yield* clientAs(cloudKey)
+        const client = yield* clientAs(web.proof)
+        const connection = yield* connect(web)
+        const bystander = yield* connect({ proof: keyOf("shop") })
+        assert.strictEqual(yield* ask(connection, echo), "answered")
+        yield* client.call(Echo, bytes)
 
-      yield* operator.call(Refuse, { name: "client/web" })
-      yield* connection.closed
-      assert.strictEqual(yield* ask(connection, echo), "RequestLost")
-      assert.strictEqual(yield* asked(web, echo), "HelloRefused")
-      const error = yield* Effect.flip(client.call(Echo, bytes))
-      assert.deepInclude(error, { _tag: "NotAuthorized", service: "Echo" })
-      assert.include(error.message, "distri allow client/web")
-      assert.strictEqual(yield* ask(bystander, echo), "answered")
-      assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), ["client/web"])
+        yield* operator.call(Refuse, { name: "client/web" })
+        yield* connection.closed
+        assert.strictEqual(yield* ask(connection, echo), "RequestLost")
+        assert.strictEqual(yield* asked(web, echo), "HelloRefused")
+        const error = yield* Effect.flip(client.call(Echo, bytes))
+        assert.deepInclude(error, { _tag: "NotAuthorized", service: "Echo" })
+        assert.include(error.message, "distri allow client/web")
+        assert.strictEqual(yield* ask(bystander, echo), "answered")
+        assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), ["client/web"])
 
-      yield* operator.call(Allow, { name: "client/web" })
-      assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), [])
-      assert.strictEqual(yield* asked(web, echo), "answered")
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        yield* operator.call(Allow, { name: "client/web" })
+        assert.deepStrictEqual(yield* operator.call(ListRefused, undefined), [])
+        assert.strictEqual(yield* asked(web, echo), "answered")
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
-  simulated("[SE4] cannot prevent its refusal by exhausting collections or by overload", () =>
-    Effect.gen(function* () {
-      const isProven = Effect.map(Transport, (transport) =>
-        Transport.of({ ...transport, isProven: true })
-      )
-      const load = { eventLoopP99Ms: 0, heapRatio: 0 }
-      yield* startNode(7401).pipe(
-        Effect.provideServiceEffect(Transport, isProven),
-        Effect.provide(MemoryTransport.layerAs(cloudKey)),
-        Effect.provideService(Load, Load.of({ sample: Effect.sync(() => load), cores: 1 }))
-      )
-      const { documents } = yield* clientAs(web.proof)
-      const error = yield* Effect.forEach(
-        Array.from({ length: 1001 }),
-        (_, n) => documents.execute({ _tag: "CreateCollection", collection: `c${n}` }),
-        { concurrency: 100 }
-      ).pipe(Effect.flip)
-      assert.strictEqual(error._tag, "LimitReached")
+  onPostgres(simulated)(
+    "[SE4] cannot prevent its refusal by exhausting collections or by overload",
+    () =>
+      Effect.gen(function* () {
+        const isProven = Effect.map(Transport, (transport) =>
+          Transport.of({ ...transport, isProven: true })
+        )
+        const load = { eventLoopP99Ms: 0, heapRatio: 0 }
+        yield* startNode(7401).pipe(
+          Effect.provideServiceEffect(Transport, isProven),
+          Effect.provide(MemoryTransport.layerAs(cloudKey)),
+          Effect.provideService(Load, Load.of({ sample: Effect.sync(() => load), cores: 1 }))
+        )
+        const { documents } = yield* clientAs(web.proof)
+        const error = yield* Effect.forEach(
+          Array.from({ length: 1001 }),
+          (_, n) => documents.execute({ _tag: "CreateCollection", collection: `c${n}` }),
+          { concurrency: 100 }
+        ).pipe(Effect.flip)
+        assert.strictEqual(error._tag, "LimitReached")
 
-      load.eventLoopP99Ms = 10_000
-      yield* Effect.repeat(asked(web, echo), { until: (answer) => answer === "Overloaded" })
-      const refuse = { service: "distri/Refuse", data: { name: "client/web" } }
-      assert.strictEqual(yield* asked({ proof: cloudKey }, refuse), "answered")
-      assert.strictEqual(yield* asked(web, echo), "HelloRefused")
-    }).pipe(Effect.scoped, Effect.provide(Base))
+        load.eventLoopP99Ms = 10_000
+        yield* Effect.repeat(asked(web, echo), { until: (answer) => answer === "Overloaded" })
+        const refuse = { service: "distri/Refuse", data: { name: "client/web" } }
+        assert.strictEqual(yield* asked({ proof: cloudKey }, refuse), "answered")
+        assert.strictEqual(yield* asked(web, echo), "HelloRefused")
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
   simulated("[SE3] only the holder of the cloud key refuses, whatever a client is called", () =>

@@ -4,20 +4,23 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Base, startClient, startNode } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 
 const collection = "a"
 const add = { _tag: "AddDocument", collection, document: { text: "x".repeat(1000) } } as const
 
 for (const databaseLimits of [{ maxDocuments: 2 }, { maxBytes: 2000 }])
-  simulated(`a node with ${JSON.stringify(databaseLimits)} rejects the third document`, () =>
-    Effect.gen(function* () {
-      yield* startNode(7401, [], { databaseLimits })
-      const { execute } = (yield* startClient([7401])).documents
-      yield* execute({ _tag: "CreateCollection", collection })
-      yield* execute(add)
-      yield* execute(add)
-      assert.strictEqual((yield* Effect.flip(execute(add)))._tag, "DatabaseFull")
-    }).pipe(Effect.scoped, Effect.provide(Base))
+  onPostgres(simulated)(
+    `a node with ${JSON.stringify(databaseLimits)} rejects the third document`,
+    () =>
+      Effect.gen(function* () {
+        yield* startNode(7401, [], { databaseLimits })
+        const { execute } = (yield* startClient([7401])).documents
+        yield* execute({ _tag: "CreateCollection", collection })
+        yield* execute(add)
+        yield* execute(add)
+        assert.strictEqual((yield* Effect.flip(execute(add)))._tag, "DatabaseFull")
+      }).pipe(Effect.scoped, Effect.provide(Base))
   )
 
 simulated("[TX12] `maxBytes` counts an index on $words as it is packed", () =>

@@ -2,6 +2,7 @@
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { type Cloud, Items, items, test } from "../functions/mutations.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 
 const limited = { databaseLimits: { maxScanned: 10 } }
 const tooLong =
@@ -12,7 +13,7 @@ const fill = ({ stored }: Cloud, length: number) =>
 const messageOf = <A, R>(effect: Effect.Effect<A, Error, R>) =>
   Effect.map(Effect.flip(effect), ({ message }) => message)
 
-test(
+onPostgres(test)(
   "[PG35] a write by filter is refused once it examines more than maxScanned, unless an index serves it",
   function* (cloud) {
     const { stored } = cloud
@@ -30,7 +31,7 @@ test(
   limited
 )
 
-test(
+onPostgres(test)(
   "[PG35] maxScanned limits the reads of mutations and transactions",
   function* (cloud) {
     yield* fill(cloud, 11)

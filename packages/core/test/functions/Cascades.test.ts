@@ -2,8 +2,7 @@
 import { assert } from "@effect/vitest"
 import { DateTime, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import type { State } from "@distri/store/state/State"
-import { runner } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { address, Services, startClient } from "../../../harness/cloud.ts"
 import { RawDatabase } from "../../src/database/node/RawDatabase.ts"
 import * as Host from "../../src/functions/Host.ts"
@@ -37,12 +36,19 @@ const becomes = Effect.fnUntraced(function* (cloud: Cloud, collection: string, i
   assert.equal(yield* reading, ids)
 })
 
+/** Like `becomes`, without a deadline. */
+const untilIds = (cloud: Cloud, collection: string, ids: string) =>
+  Effect.repeat(storedIds(cloud, collection), {
+    until: (now) => now === ids,
+    schedule: Schedule.spaced("50 millis")
+  })
+
 const inOrder = (...steps: Array<Step>): Step => Effect.all(steps)
 
 const addUnchecked = ({ client }: Cloud, collection: string, document: Record<string, string>) =>
   client.documents.execute({ _tag: "AddDocument", collection, document })
 
-long(test)(
+onPostgres(long(test))(
   "[RF7] a client's delete and an expiry are recorded before they happen",
   function* (cloud) {
     yield* fill(cloud)
@@ -63,7 +69,7 @@ long(test)(
     yield* cloud.client.collection(Orgs).deleteAll({ _id: { $lt: "b" } })
     assert.equal(yield* look(cloud, bodyOf(comments.count())), 1)
     yield* cloud.client.collection(Orgs).update("b", { currentDate: { until: true } })
-    yield* becomes(cloud, "comments", "")
+    yield* untilIds(cloud, "comments", "")
     yield* barrier
     assert.deepEqual(order, ["a", "deleted", "updated", "b", "expired"])
   }
@@ -102,6 +108,18 @@ test("[RF7] the leader settles a notice whose writer has failed", function* (clo
   assert.equal(yield* storedIds(cloud, "comments"), "ca,cb")
 })
 
+onPostgres(test)(
+  "[RF7] an abandoned notice cascades only for deleted documents",
+  function* (cloud) {
+    yield* fill(cloud)
+    yield* addUnchecked(cloud, "staff", { _id: "x", org: "deleted" })
+    const gone = { collection: "orgs", key: "_id", values: ["a", "deleted"] }
+    yield* run(cloud, db(Notices).add({ ...gone, kind: "delete", lifetimeMs: 100 }))
+    yield* untilIds(cloud, "staff", "sa,sb")
+    assert.equal(yield* storedIds(cloud, "comments"), "ca,cb")
+  }
+)
+
 long(test)("[RF7] a delete by a node that lacks the reference cascades", function* (cloud) {
   yield* fill(cloud)
   const { node } = yield* cloud.start(7402)
@@ -110,13 +128,6 @@ long(test)("[RF7] a delete by a node that lacks the reference cascades", functio
   assert.equal(yield* storedIds(cloud, "comments"), "ca,cb")
   yield* becomes(cloud, "comments", "cb")
 })
-
-/** A write waits up to 2 s for a cascade, and then asks for a retry. A busy machine can take longer. */
-const retryInRealTime = <A>(write: Effect.Effect<A, Error>) =>
-  Effect.retry(write, {
-    while: ({ message }) => runner.isRealTime && message.includes("still being deleted"),
-    times: 9
-  })
 
 test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   yield* fill(cloud)
@@ -131,15 +142,24 @@ test("[RF9] a reused id inherits nothing, however soon", function* (cloud) {
   assert.include((yield* Effect.flip(atOnce)).message, "deleted and added in one write")
   assert.equal((yield* Effect.flip(direct.add({ _id: "a" })))._tag, "DuplicateKey")
   yield* direct.delete("a")
-  yield* retryInRealTime(direct.add({ _id: "a" }))
+  yield* direct.add({ _id: "a" })
   const until = DateTime.toDate(DateTime.subtract(yield* DateTime.now, { minutes: 1 }))
   const reuse = inOrder(orgs.update("b", { set: { until } }), orgs.add({ _id: "b" }))
   assert.include(yield* run(cloud, reuse), "still being deleted")
-  yield* retryInRealTime(direct.replace({ _id: "b" }, { upsert: true }))
+  yield* direct.replace({ _id: "b" }, { upsert: true })
   assert.equal(yield* look(cloud, bodyOf(comments.count())), 0)
   yield* becomes(cloud, "comments", "")
   assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
   assert.notInclude(cloud.takeLog(), "was added again")
+})
+
+onPostgres(test)("[RF9] an id is taken until its cascade has ended", function* (cloud) {
+  yield* fill(cloud)
+  const reuse = inOrder(later(orgs.delete("a")), orgs.add({ _id: "a" }))
+  assert.include(yield* run(cloud, reuse), "still being deleted")
+  yield* untilSwept(cloud)
+  yield* cloud.client.collection(Orgs).add({ _id: "a" })
+  assert.equal(yield* storedIds(cloud, "comments"), "cb")
 })
 
 long(test)("[RF9] a reuse that no check has prevented is reported", function* (cloud) {
@@ -155,14 +175,17 @@ long(test)("[RF9] a reuse that no check has prevented is reported", function* (c
   assert.include(log, `"a" of "orgs" was added again before the cascade`)
 })
 
-test("[RF9] an upsert does not call off a cascade that begins during its mutation", function* (cloud) {
-  yield* fill(cloud)
-  const remove = yield* once(run(cloud, later(orgs.delete("a"))))
-  yield* run(cloud, inOrder(orgs.replace({ _id: "a" }, { upsert: true }), remove))
-  yield* becomes(cloud, "comments", "cb")
-})
+onPostgres(test)(
+  "[RF9] an upsert does not call off a cascade that begins during its mutation",
+  function* (cloud) {
+    yield* fill(cloud)
+    const remove = yield* once(run(cloud, later(orgs.delete("a"))))
+    yield* run(cloud, inOrder(orgs.replace({ _id: "a" }, { upsert: true }), remove))
+    yield* untilIds(cloud, "comments", "cb")
+  }
+)
 
-test("[RF10] a cascade leaves alone what was dangling before", function* (cloud) {
+onPostgres(test)("[RF10] a cascade leaves alone what was dangling before", function* (cloud) {
   yield* fill(cloud)
   yield* addUnchecked(cloud, "tickets", { _id: "old", org: "gone", owner: "gone" })
   const seen = yield* cloud.run(function* () {
@@ -177,16 +200,19 @@ test("[RF10] a cascade leaves alone what was dangling before", function* (cloud)
 })
 
 for (const isDeleteFirst of [true, false])
-  test(`[RF11] of a large delete and a new refuse, the ${isDeleteFirst ? "reference" : "delete"} fails if it commits last`, function* (cloud) {
-    yield* fill(cloud)
-    const [refer, remove] = [
-      tickets.update("tb", { set: { author: "sa" } }),
-      later(orgs.delete("a"))
-    ]
-    const between = yield* once(run(cloud, isDeleteFirst ? remove : refer))
-    const result = yield* run(cloud, inOrder(isDeleteFirst ? refer : remove, between))
-    assert.include(result, isDeleteFirst ? `no document "sa"` : "cannot be deleted")
-  })
+  onPostgres(test)(
+    `[RF11] of a large delete and a new refuse, the ${isDeleteFirst ? "reference" : "delete"} fails if it commits last`,
+    function* (cloud) {
+      yield* fill(cloud)
+      const [refer, remove] = [
+        tickets.update("tb", { set: { author: "sa" } }),
+        later(orgs.delete("a"))
+      ]
+      const between = yield* once(run(cloud, isDeleteFirst ? remove : refer))
+      const result = yield* run(cloud, inOrder(isDeleteFirst ? refer : remove, between))
+      assert.include(result, isDeleteFirst ? `no document "sa"` : "cannot be deleted")
+    }
+  )
 
 class Desks extends Collection.make("desks", {
   document: Schema.Struct({ _id, org: _id, place: Schema.Int, user: Schema.NullOr(_id) }),
@@ -201,7 +227,7 @@ const desks = db(Desks)
 const withDesks = { collections: [...collections, Desks, Lamps] }
 const desk = (id: number, org: string, place = id) => ({ _id: `d${id}`, org, place, user: null })
 
-test(
+onPostgres(test)(
   "[RF5] what a cascade has yet to delete holds no id and no unique key",
   function* (cloud) {
     yield* fill(cloud)
@@ -218,20 +244,23 @@ test(
   withDesks
 )
 
-test("[RF2] [RF5] an id that a cascade has yet to clear cannot be written again", function* (cloud) {
-  yield* fill(cloud)
-  const writes: Record<string, Step> = {
-    x: tickets.update("tb", { set: { owner: "x" } }),
-    y: tickets.replace({ _id: "tb", org: "b", watchers: ["sb", "y"] })
+onPostgres(test)(
+  "[RF2] [RF5] an id that a cascade has yet to clear cannot be written again",
+  function* (cloud) {
+    yield* fill(cloud)
+    const writes: Record<string, Step> = {
+      x: tickets.update("tb", { set: { owner: "x" } }),
+      y: tickets.replace({ _id: "tb", org: "b", watchers: ["sb", "y"] })
+    }
+    for (const [id, write] of Object.entries(writes)) {
+      assert.equal(yield* run(cloud, inOrder(staff.add({ _id: id, org: "a" }), write)), "done")
+      const again = inOrder(later(staff.delete(id)), write)
+      assert.equal(yield* run(cloud, again), `"staff" has no document "${id}"`)
+    }
   }
-  for (const [id, write] of Object.entries(writes)) {
-    assert.equal(yield* run(cloud, inOrder(staff.add({ _id: id, org: "a" }), write)), "done")
-    const again = inOrder(later(staff.delete(id)), write)
-    assert.equal(yield* run(cloud, again), `"staff" has no document "${id}"`)
-  }
-})
+)
 
-test(
+onPostgres(test)(
   "[RF6] a cascade that fails blocks no other",
   function* (cloud) {
     yield* fill(cloud)
@@ -240,8 +269,10 @@ test(
     const used = desks.addAll([desk(1, "b"), { ...desk(2, "b"), user: "x" }])
     yield* run(cloud, inOrder(staff.add({ _id: "x", org: "a" }), used, later(orgs.delete("a"))))
     yield* run(cloud, later(tickets.delete("tb")))
-    yield* becomes(cloud, "comments", "")
-    assert.include(cloud.takeLog(), "a cascade cannot go on")
+    yield* untilIds(cloud, "comments", "")
+    yield* Effect.repeat(Effect.sleep(50), {
+      until: () => cloud.takeLog().includes("a cascade cannot go on")
+    })
     yield* cloud.client.documents.execute({
       _tag: "DeleteIndex",
       collection: "desks",

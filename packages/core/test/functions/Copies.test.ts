@@ -15,6 +15,7 @@ import { date, isDate } from "@distri/store/value/Compare"
 import { CloudNode, Collection, Database, db, Mutation, Query, User } from "../../src/index.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { type Body, Look, many, test } from "./mutations.ts"
 
 const Thing = Schema.Struct({
@@ -59,7 +60,7 @@ function* scrambling<A>(value: A) {
 
 const groups = { groupBy: "day", fields: { last: { $max: "any" } } } as never
 
-test("[FN20] a handler changes what db has returned", function* (cloud) {
+onPostgres(test)("[FN20] a handler changes what db has returned", function* (cloud) {
   const stored = cloud.client.collection(Things)
   yield* Effect.andThen(stored.create, stored.add(thing()))
   const body: Body = function* () {
@@ -73,7 +74,7 @@ test("[FN20] a handler changes what db has returned", function* (cloud) {
   assert.isNull(Option.getOrThrow(live).value)
 })
 
-test("[FN20] a mutation changes what it has given to db", function* (cloud) {
+onPostgres(test)("[FN20] a mutation changes what it has given to db", function* (cloud) {
   const stored = cloud.client.collection(Things)
   yield* stored.create
   const outcome = yield* cloud.run(function* () {
@@ -185,7 +186,7 @@ simulated(
 )
 
 for (const through of ["Database", "a client"])
-  simulated(
+  onPostgres(simulated)(
     `[DB49] a program changes what ${through} gets and gives`,
     () =>
       Effect.gen(function* () {

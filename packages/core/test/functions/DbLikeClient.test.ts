@@ -2,6 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { db, Query, User } from "../../src/index.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import {
   type Body,
   bodyOf,
@@ -28,7 +29,7 @@ describe("a document that does not fit", () => {
     yield* cloud.client.documents.execute({ ...update, set: { count: "many" } })
   })
 
-  test("[FN25] a query skips it, pages past it, and logs it once", function* (cloud) {
+  onPostgres(test)("[FN25] a query skips it, pages past it, and logs it once", function* (cloud) {
     yield* spoil(cloud)
     const pages = yield* look(cloud, function* () {
       const first = yield* items.page({ limit: 2, total: true })
@@ -40,25 +41,28 @@ describe("a document that does not fit", () => {
     assert.lengthOf(cloud.takeLog().match(/Look skips a document: "b" of "items"/g)!, 1)
   })
 
-  test("[FN25] whatever decides on its absence fails, unless it says otherwise", function* (cloud) {
-    yield* spoil(cloud)
-    const failing = [
-      cloud.run(list()),
-      cloud.run(bodyOf(Effect.asVoid(items.page()))),
-      cloud.run(bodyOf(Look.run(cloud.payloadOf(list())))),
-      look(cloud, bodyOf(Effect.asVoid(items.get("b")))),
-      look(cloud, list({ onUndecodable: "fail" }))
-    ]
-    for (const each of failing) {
-      assert.equal(yield* each, "ServiceFailed")
-      assert.include(cloud.takeLog(), "DocumentDecodeError")
+  onPostgres(test)(
+    "[FN25] whatever decides on its absence fails, unless it says otherwise",
+    function* (cloud) {
+      yield* spoil(cloud)
+      const failing = [
+        cloud.run(list()),
+        cloud.run(bodyOf(Effect.asVoid(items.page()))),
+        cloud.run(bodyOf(Look.run(cloud.payloadOf(list())))),
+        look(cloud, bodyOf(Effect.asVoid(items.get("b")))),
+        look(cloud, list({ onUndecodable: "fail" }))
+      ]
+      for (const each of failing) {
+        assert.equal(yield* each, "ServiceFailed")
+        assert.include(cloud.takeLog(), "DocumentDecodeError")
+      }
+      const seen: Array<string> = []
+      const note = ({ id }: { readonly id: string }) => Effect.sync(() => seen.push(id))
+      assert.equal(yield* cloud.run(list({ onUndecodable: note })), "acd")
+      assert.deepEqual([[...new Set(seen)], cloud.takeLog()], [["b"], ""])
+      assert.equal(yield* cloud.run(list({ onUndecodable: "skip" })), "acd")
     }
-    const seen: Array<string> = []
-    const note = ({ id }: { readonly id: string }) => Effect.sync(() => seen.push(id))
-    assert.equal(yield* cloud.run(list({ onUndecodable: note })), "acd")
-    assert.deepEqual([[...new Set(seen)], cloud.takeLog()], [["b"], ""])
-    assert.equal(yield* cloud.run(list({ onUndecodable: "skip" })), "acd")
-  })
+  )
 })
 
 describe("a page", () => {
@@ -74,39 +78,45 @@ describe("a page", () => {
     return pages
   })
 
-  test("[FN28] of a query ends at 512 KiB", function* (cloud) {
+  onPostgres(test)("[FN28] of a query ends at 512 KiB", function* (cloud) {
     yield* fill(cloud, "abcdefghijkl", text)
     assert.deepEqual(yield* walk((body) => look(cloud, body)), ["abcde", "fghij", "kl"])
   })
 
-  test("[FN28] of a mutation ends sooner only if its outcome needs that", function* (cloud) {
-    yield* fill(cloud, "abcdefg", "x".repeat(20_000))
-    const whole = bodyOf(Effect.map(items.page(), ({ documents }) => ids(documents)))
-    assert.equal(yield* cloud.run(whole), "abcdefg")
-    assert.deepEqual(yield* walk(cloud.run), ["ab", "cd", "efg"])
-    const always = bodyOf(Effect.as(items.page(), "x".repeat(70_000)))
-    assert.equal(yield* cloud.run(always), "ServiceFailed")
-  })
+  onPostgres(test)(
+    "[FN28] of a mutation ends sooner only if its outcome needs that",
+    function* (cloud) {
+      yield* fill(cloud, "abcdefg", "x".repeat(20_000))
+      const whole = bodyOf(Effect.map(items.page(), ({ documents }) => ids(documents)))
+      assert.equal(yield* cloud.run(whole), "abcdefg")
+      assert.deepEqual(yield* walk(cloud.run), ["ab", "cd", "efg"])
+      const always = bodyOf(Effect.as(items.page(), "x".repeat(70_000)))
+      assert.equal(yield* cloud.run(always), "ServiceFailed")
+    }
+  )
 })
 
-test("[FN29] findOneAndUpdate and findOneAndDelete return what they have taken", function* (cloud) {
-  yield* fill(cloud, "abcd")
-  const [raise, sort] = [{ inc: { count: 10 } }, [["count", -1]] as const]
-  const counts = yield* cloud.run(function* () {
-    const take = items.findOneAndDelete({}, { sort })
-    const found = [
-      ...(yield* Effect.all([take, take], { concurrency: 2 })),
-      yield* items.findOneAndUpdate({ _id: "a" }, raise),
-      yield* items.findOneAndUpdate({ _id: "b" }, raise, { returning: "after" }),
-      yield* items.findOneAndUpdate({ _id: "z" }, raise),
-      yield* items.findOneAndUpdate({ _id: "z" }, raise, { upsert: true, returning: "after" })
-    ]
-    return found.map((each) => Option.getOrUndefined(each)?.count ?? null)
-  })
-  assert.deepEqual(counts, [3, 2, 0, 11, null, 10])
-  const values = items.distinct("count", {}, { skip: 1, limit: 1 })
-  assert.deepEqual([yield* look(cloud, bodyOf(values)), yield* cloud.stored.count()], [[11], 3])
-})
+onPostgres(test)(
+  "[FN29] findOneAndUpdate and findOneAndDelete return what they have taken",
+  function* (cloud) {
+    yield* fill(cloud, "abcd")
+    const [raise, sort] = [{ inc: { count: 10 } }, [["count", -1]] as const]
+    const counts = yield* cloud.run(function* () {
+      const take = items.findOneAndDelete({}, { sort })
+      const found = [
+        ...(yield* Effect.all([take, take], { concurrency: 2 })),
+        yield* items.findOneAndUpdate({ _id: "a" }, raise),
+        yield* items.findOneAndUpdate({ _id: "b" }, raise, { returning: "after" }),
+        yield* items.findOneAndUpdate({ _id: "z" }, raise),
+        yield* items.findOneAndUpdate({ _id: "z" }, raise, { upsert: true, returning: "after" })
+      ]
+      return found.map((each) => Option.getOrUndefined(each)?.count ?? null)
+    })
+    assert.deepEqual(counts, [3, 2, 0, 11, null, 10])
+    const values = items.distinct("count", {}, { skip: 1, limit: 1 })
+    assert.deepEqual([yield* look(cloud, bodyOf(values)), yield* cloud.stored.count()], [[11], 3])
+  }
+)
 
 test("[FN29] db has each member and option of a client, or refuses it by name", function* (cloud) {
   const untyped = items as unknown as Record<string, (...args: Array<unknown>) => unknown>
@@ -146,11 +156,14 @@ const sizes = Topics.Numbers.consume("sizes", () =>
   )
 )
 
-Topics.test("[EV8] a query in a consumer sees the writes of its events", function* (cloud) {
-  yield* cloud.consume(Layer.provide(sizes, size))
-  yield* cloud.publish(7, 7, 7)
-  assert.deepEqual(yield* cloud.awaitList("sizes", 3), [0, 1, 2])
-})
+onPostgres(Topics.test)(
+  "[EV8] a query in a consumer sees the writes of its events",
+  function* (cloud) {
+    yield* cloud.consume(Layer.provide(sizes, size))
+    yield* cloud.publish(7, 7, 7)
+    assert.deepEqual(yield* cloud.awaitList("sizes", 3), [0, 1, 2])
+  }
+)
 
 test("[FN25] a guard does not skip a document", function* (cloud) {
   yield* cloud.client.documents.execute({ _tag: "AddDocument", collection: "items", document: {} })

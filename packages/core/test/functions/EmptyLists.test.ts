@@ -5,6 +5,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../src/database/node/Backup.ts"
 import { bulkLoad, Collection, db, TakeBackup } from "../../src/index.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { bodyOf, type Cloud, test } from "./mutations.ts"
 
 const document = Schema.Struct({ _id: Schema.String, phones: Schema.Array(Schema.String) })
@@ -44,8 +45,12 @@ const addIndex =
   (options: { readonly background?: true }): Step =>
   ({ client }) =>
     client.documents.execute({ _tag: "CreateIndex", collection: "users", index, ...options })
+const afterBuild = (cloud: Cloud) =>
+  Effect.repeat(Effect.delay(backupOf(cloud), 100), {
+    until: ({ builds }) => builds.every((build) => "reason" in build)
+  })
 const awaitBuild: Step = (cloud) =>
-  Effect.flatMap(Effect.delay(backupOf(cloud), "2 seconds"), ({ builds: [build] }) =>
+  Effect.flatMap(afterBuild(cloud), ({ builds: [build] }) =>
     build === undefined ? Effect.void : Effect.fail(new Error(JSON.stringify(build)))
   )
 
@@ -70,15 +75,18 @@ const ways: Record<string, Step> = {
 }
 
 for (const [name, way] of Object.entries(ways)) {
-  test(`[ST23] [ST24] ${name} with a second empty list enables language 4`, function* (cloud) {
-    yield* way(cloud)
-    assert.equal((yield* backupOf(cloud)).language, 4)
-    assert.isAbove(yield* cloud.client.documents.count("users", { phones: [] }), 1)
-    yield* usersOf(cloud).add(user("y", "x"))
-    assert.equal((yield* Effect.flip(usersOf(cloud).add(user("z", "x"))))._tag, "DuplicateKey")
-  })
+  onPostgres(test)(
+    `[ST23] [ST24] ${name} with a second empty list enables language 4`,
+    function* (cloud) {
+      yield* way(cloud)
+      assert.equal((yield* backupOf(cloud)).language, 4)
+      assert.isAbove(yield* cloud.client.documents.count("users", { phones: [] }), 1)
+      yield* usersOf(cloud).add(user("y", "x"))
+      assert.equal((yield* Effect.flip(usersOf(cloud).add(user("z", "x"))))._tag, "DuplicateKey")
+    }
+  )
 
-  test(
+  onPostgres(test)(
     `[ST24] ${name} with a second empty list names the node that keeps language 3`,
     function* (cloud) {
       const { message } = (yield* Effect.flip(way(cloud))) as Error
@@ -88,10 +96,13 @@ for (const [name, way] of Object.entries(ways)) {
   )
 }
 
-test("[ST24] [WR14] one empty list keeps the way back, also while it moves", function* (cloud) {
-  yield* fill(cloud)
-  yield* load(user("bob"), user("ada", "1"))(cloud)
-  yield* inMutation(db(Users).update("bob", { set: { phones: [] } }))(cloud)
-  const taken = yield* cloud.run(bodyOf(db(Users).addAll([user("cy"), user("dan", "1")])))
-  assert.deepEqual([taken, (yield* backupOf(cloud)).language], ["DuplicateKey", 3])
-})
+onPostgres(test)(
+  "[ST24] [WR14] one empty list keeps the way back, also while it moves",
+  function* (cloud) {
+    yield* fill(cloud)
+    yield* load(user("bob"), user("ada", "1"))(cloud)
+    yield* inMutation(db(Users).update("bob", { set: { phones: [] } }))(cloud)
+    const taken = yield* cloud.run(bodyOf(db(Users).addAll([user("cy"), user("dan", "1")])))
+    assert.deepEqual([taken, (yield* backupOf(cloud)).language], ["DuplicateKey", 3])
+  }
+)

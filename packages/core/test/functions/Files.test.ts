@@ -1,44 +1,28 @@
 /** What programs and callers may do wrong with files. `simulation/test/cloud/files.test.ts` has the crashes. */
 import { assert, it } from "@effect/vitest"
-import {
-  Clock,
-  DateTime,
-  Context,
-  Effect,
-  Layer,
-  Schedule,
-  Schema,
-  type Scope,
-  Stream
-} from "effect"
+import { Clock, DateTime, Context, Effect, Schema, Stream } from "effect"
 import {
   Albums,
-  Api,
   Clear,
   Copy,
   fileOf,
   Found,
-  handlers,
   Me,
   Note,
   Push,
   Save,
   Send
 } from "../../../harness/albums.ts"
-import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { drawer } from "../../../harness/drawnTexts.ts"
 import { assertKept, hide, hideFiles } from "../../../harness/hiddenIds.ts"
 import { shiftedClock } from "../../../harness/shiftedClock.ts"
-import { simulated } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
 import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
 import { FileRecords, Holds, KeepFreeMs } from "../../src/database/node/internal/fileRecords.ts"
 import { mentionedIds } from "../../src/database/node/internal/mentionedIds.ts"
 import {
   Backup,
-  CloudNode,
-  type CloudNodeOptions,
   Collection,
   Database,
   db,
@@ -47,24 +31,20 @@ import {
   StoredFile,
   Upload
 } from "../../src/index.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { StandIn } from "../../src/storage/Storage.ts"
+import { IsSweptOnDemand, keepMs, start, test } from "./filesCloud.ts"
 
 const { RUNS = 2000, SEED = 1 } = process.env
-const keepMs = 4000
 const asBob = Me.as({ id: "bob" })
-type Body = Effect.fn.Return<void, unknown, Scope.Scope | Layer.Success<typeof Base>>
-const test = (name: string, body: () => Body) =>
-  simulated(name, () =>
-    Effect.gen(body).pipe(
-      Effect.scoped,
-      Me.as({ id: "ada" }),
-      Effect.provideService(StandIn, new MemoryBucket()),
-      Effect.provide(Base)
-    )
-  )
 
-long(test)("[FI1] [FI2] a file stays exactly while a document has it", function* () {
+const withBothSweepers: typeof test = (name, body) => {
+  test(name, body)
+  onPostgres(long(test))(`${name}, swept on demand`, function* () {
+    yield* Effect.provideService(Effect.gen(body), IsSweptOnDemand, true)
+  })
+}
+
+long(withBothSweepers)("[FI1] [FI2] a file stays exactly while a document has it", function* () {
   const { albums, call, documents, send, stay } = yield* start()
   yield* send("forgotten")
   yield* call(Save, { _id: "a", cover: yield* send("replaced"), photos: [] })
@@ -85,7 +65,7 @@ long(test)("[FI1] [FI2] a file stays exactly while a document has it", function*
   assert.deepStrictEqual([yield* records, yield* holds], [0, /* the cursor */ 1])
 })
 
-long(test)("[RF3] a cascade frees the files of what it deletes", function* () {
+long(withBothSweepers)("[RF3] a cascade frees the files of what it deletes", function* () {
   class Scans extends Collection.make("scans", {
     document: Schema.Struct({ _id: Schema.String, album: Schema.String, file: StoredFile }),
     references: { album: { to: Albums, onDelete: "cascade" } }
@@ -99,7 +79,7 @@ long(test)("[RF3] a cascade frees the files of what it deletes", function* () {
   yield* stay("b")
 })
 
-long(test)("[FI2] the sweeper gets past a page of holds", function* () {
+long(withBothSweepers)("[FI2] the sweeper gets past a page of holds", function* () {
   const { albums, send, stay } = yield* start()
   const [first, last] = [yield* send("a"), yield* send("b")].toSorted((a, b) =>
     a.fileId < b.fileId ? -1 : 1
@@ -110,7 +90,7 @@ long(test)("[FI2] the sweeper gets past a page of holds", function* () {
   yield* stay(first!.name)
 })
 
-long(test)("[FI1] a file that is altered, unknown or gone is refused", function* () {
+long(withBothSweepers)("[FI1] a file that is altered, unknown or gone is refused", function* () {
   const { albums, call, send, stay } = yield* start()
   const gone = yield* send("gone")
   const file = yield* send("kept")
@@ -125,7 +105,7 @@ long(test)("[FI1] a file that is altered, unknown or gone is refused", function*
   assert.strictEqual(yield* albums.count({ "cover.size": 4, "cover.type": "text/plain" }), 1)
 })
 
-long(test)("[FI3] the writes of clients and migrations hold their files", function* () {
+long(withBothSweepers)("[FI3] the writes of clients and migrations hold their files", function* () {
   const { albums, client, documents, send, stay } = yield* start()
   const cover = yield* send("added")
   yield* albums.add({ _id: "a", cover, photos: [] })
@@ -151,7 +131,7 @@ long(test)("[FI3] the writes of clients and migrations hold their files", functi
   yield* stay("added", "in a transaction", "untyped")
 })
 
-long(test)(
+long(withBothSweepers)(
   "[FI3] an id alone keeps its file, and a text that looks like one stays a text",
   function* () {
     const { albums, call, send, stay } = yield* start()
@@ -205,19 +185,22 @@ long(test)("[FI11] an id that is written after the search still saves its file",
   assert.lengthOf(texts(), 4)
 })
 
-test("[FI11] a file that only a job has can be stored days later, by its first user", function* () {
-  const { call, documents, node, stay } = yield* start()
-  const file = yield* Effect.provide(Files.put(fileOf("of a job")), node)
-  const collection = "distri--cluster-any"
-  yield* documents.execute({ _tag: "CreateCollection", collection })
-  yield* documents.execute({
-    _tag: "AddDocument",
-    collection,
-    document: { result: JSON.stringify(file) }
-  })
-  yield* stay("of a job")
-  yield* call(Save, { _id: "a", photos: [file] })
-})
+withBothSweepers(
+  "[FI11] a file that only a job has can be stored days later, by its first user",
+  function* () {
+    const { call, documents, node, stay } = yield* start()
+    const file = yield* Effect.provide(Files.put(fileOf("of a job")), node)
+    const collection = "distri--cluster-any"
+    yield* documents.execute({ _tag: "CreateCollection", collection })
+    yield* documents.execute({
+      _tag: "AddDocument",
+      collection,
+      document: { result: JSON.stringify(file) }
+    })
+    yield* stay("of a job")
+    yield* call(Save, { _id: "a", photos: [file] })
+  }
+)
 
 it("[FI3] a schema that hides a file is refused", () => {
   class Post extends Schema.Class<Post>("Post")({
@@ -234,7 +217,7 @@ it("[FI3] a schema that hides a file is refused", () => {
   }
 })
 
-test("[FI4] a caller cannot take the file of another", function* () {
+withBothSweepers("[FI4] a caller cannot take the file of another", function* () {
   const { call, node, send } = yield* start()
   const album = { _id: "a", photos: [yield* send("of ada")] }
   yield* fails(asBob(call(Save, album)), "somebody else has uploaded")
@@ -252,14 +235,17 @@ test("[FI4] a caller cannot take the file of another", function* () {
   )
 })
 
-test("[FI4] nor by its bare id, nor through asSystem, unless the handler has read it", function* () {
-  const { call, send } = yield* start()
-  const file = yield* send("of ada")
-  yield* call(Save, { _id: "a", photos: [file] })
-  yield* fails(asBob(call(Note, { note: file.fileId })), "somebody else has uploaded")
-  yield* fails(asBob(call(Found, { file })), "somebody else has uploaded")
-  yield* asBob(call(Found, { file, from: "a" }))
-})
+withBothSweepers(
+  "[FI4] nor by its bare id, nor through asSystem, unless the handler has read it",
+  function* () {
+    const { call, send } = yield* start()
+    const file = yield* send("of ada")
+    yield* call(Save, { _id: "a", photos: [file] })
+    yield* fails(asBob(call(Note, { note: file.fileId })), "somebody else has uploaded")
+    yield* fails(asBob(call(Found, { file })), "somebody else has uploaded")
+    yield* asBob(call(Found, { file, from: "a" }))
+  }
+)
 
 test("[FI4] on a closed node, what the system has read is not its user's to attach", function* () {
   const Open = Collection.make(Albums.collection, { document: Albums.document, open: true })
@@ -270,7 +256,7 @@ test("[FI4] on a closed node, what the system has read is not its user's to atta
   yield* asBob(call(Found, { file, from: "a" }))
 })
 
-test("[FI8] an upload passes its guard and its limit first", function* () {
+withBothSweepers("[FI8] an upload passes its guard and its limit first", function* () {
   const { albums, client, send, texts } = yield* start()
   yield* albums.add({ _id: "ban bob", photos: [] })
   yield* fails(asBob(send("banned")), "NotAuthorized")
@@ -300,7 +286,7 @@ test("[FI1] an upload is refused while a node may not track files", function* ()
   yield* fails((yield* start({ language: 3 })).send("a"), "need language 4")
 })
 
-test("[FI5] a cloud that starts empty deletes nothing", function* () {
+withBothSweepers("[FI5] a cloud that starts empty deletes nothing", function* () {
   yield* Effect.scoped(
     Effect.flatMap(start({ leaveOnStop: false }), ({ send }) => send("of the first"))
   )
@@ -344,7 +330,7 @@ long(test)("[FI6] a file stays while a backup has it, and can be restored", func
   yield* stay()
 })
 
-test("[BK16] a restore that lacks a file changes nothing", function* () {
+withBothSweepers("[BK16] a restore that lacks a file changes nothing", function* () {
   const { albums, client, node, send, stay } = yield* start()
   yield* albums.add({ _id: "a", photos: [yield* send("stays")] })
   yield* albums.add({ _id: "b", photos: [yield* send("goes")] })
@@ -379,38 +365,3 @@ test("[BK16] a restore also needs a file whose id is inside a text, if the backu
 
 const fails = <R>(effect: Effect.Effect<unknown, unknown, R>, words: string) =>
   Effect.map(Effect.flip(effect), (error) => assert.include(String(error), words))
-
-const start = Effect.fnUntraced(function* (options: Partial<CloudNodeOptions> = {}) {
-  const node = yield* CloudNode.layer(Api, {
-    listen: address(1),
-    collections: [Albums],
-    ...options
-  }).pipe(
-    Layer.provide([handlers, Layer.succeed(KeepFreeMs, options.backup ? 5 * keepMs : keepMs)]),
-    Layer.build
-  )
-  const client = yield* startClient([1], 1, options.cluster)
-  const { objects } = (yield* StandIn)!
-  const texts = () =>
-    [...objects].flatMap(([key, { bytes }]) =>
-      key.startsWith("files/") ? new TextDecoder().decode(bytes) : []
-    )
-  const stay = Effect.fnUntraced(function* (...expected: Array<string>) {
-    yield* Effect.sleep(2 * keepMs)
-    const until = () => texts().length <= expected.length
-    yield* Effect.repeat(Effect.void, { until, schedule: Schedule.spaced(1000), times: 60 })
-    assert.sameMembers(texts(), expected)
-  })
-  const send = (text: string) => client.upload(Send, { file: fileOf(text) })
-  const { documents } = Context.get(node, Database)
-  return {
-    albums: client.collection(Albums),
-    call: client.call,
-    client,
-    documents,
-    node,
-    send,
-    stay,
-    texts
-  }
-})

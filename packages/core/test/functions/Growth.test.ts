@@ -1,7 +1,7 @@
 /** What a handler meets only with much data. */
 import { assert, describe } from "@effect/vitest"
 import { Clock, Duration, Effect, Schedule, Schema, Stream } from "effect"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
 import { type Body, bodyOf, type Cloud, items, Look, look, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
@@ -25,6 +25,11 @@ describe("a timer in a query", () => {
       assert.equal(yield* look(cloud, bodyOf(each)), "read")
       assert.equal(yield* cloud.run(bodyOf(Look.run(cloud.payloadOf(bodyOf(each))))), "read")
     }
+  })
+
+  onPostgres(test)("[FN26] never fires while a read loads documents", function* (cloud) {
+    yield* cloud.stored.addAll(make(300))
+    assert.equal(yield* look(cloud, bodyOf(Effect.timeout(items.count({ count: 0 }), 1))), 300)
   })
 
   test("[FN26] is a defect if the query waits for it", function* (cloud) {
@@ -60,7 +65,7 @@ describe("half of a limit", () => {
     )
   })
 
-  test("[FN27] is logged once, with the handler and the cure", function* (cloud) {
+  onPostgres(test)("[FN27] is logged once, with the handler and the cure", function* (cloud) {
     const run = (step: Effect.Effect<unknown, unknown, unknown>) => cloud.run(bodyOf(step))
     const text = "x".repeat(240_000)
     yield* run(Effect.andThen(items.addAll(make(1, text)), times(500, items.count({ code: "a" }))))
@@ -129,7 +134,7 @@ const says = (cloud: Topics.Cloud, words: RegExp) =>
   Topics.until(Effect.sync(() => cloud.logged.some((line) => words.test(line))))
 
 describe("a consumer that meets a limit", () => {
-  Topics.test("[EV8] names it", function* (cloud) {
+  onPostgres(Topics.test)("[EV8] names it", function* (cloud) {
     const write = items.addAll(make(4, "x".repeat(250_000)))
     yield* Effect.andThen(
       cloud.consume(Topics.Numbers.consume("big", () => write)),

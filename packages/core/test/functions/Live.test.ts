@@ -11,7 +11,7 @@ import * as Tracer from "effect/Tracer"
 import { LiveService, type Subscribe } from "../../src/functions/protocol/LiveService.ts"
 import { type FullClient, MemoryTransport, type Query } from "../../src/index.ts"
 import { keyOf, nothing } from "../../../harness/callers.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import {
   as,
   connect,
@@ -33,24 +33,23 @@ import {
 } from "./liveCloud.ts"
 
 describe("what is run again", () => {
-  test("[FN8] only a change in what was read repeats the run", function* ({
-    client,
-    runsOf,
-    stored
-  }) {
-    yield* stored.addAll([5, 4].map((count) => ({ _id: `a${count}`, shelf: "a", count })))
-    const [one, two] = yield* Effect.all([follow(client, Top, "a"), follow(client, Top, "a")])
-    yield* client.synced
-    yield* stored.add({ shelf: "b", count: 9 })
-    yield* stored.add({ _id: "a1", shelf: "a", count: 1 })
-    yield* client.synced
-    assert.equal(runsOf("top"), 1)
-    yield* Effect.andThen(stored.update("a5", { inc: { count: 1 } }), settle)
-    yield* Effect.andThen(stored.delete("a4"), settle)
-    yield* Effect.andThen(stored.drop, settle)
-    assert.deepEqual([one, runsOf("top")], [[["a5", "a4"], ["a5", "a1"], []], 4])
-    assert.deepEqual(two, one)
-  })
+  onPostgres(test)(
+    "[FN8] only a change in what was read repeats the run",
+    function* ({ client, runsOf, stored }) {
+      yield* stored.addAll([5, 4].map((count) => ({ _id: `a${count}`, shelf: "a", count })))
+      const [one, two] = yield* Effect.all([follow(client, Top, "a"), follow(client, Top, "a")])
+      yield* client.synced
+      yield* stored.add({ shelf: "b", count: 9 })
+      yield* stored.add({ _id: "a1", shelf: "a", count: 1 })
+      yield* client.synced
+      assert.equal(runsOf("top"), 1)
+      yield* Effect.andThen(stored.update("a5", { inc: { count: 1 } }), client.synced)
+      yield* Effect.andThen(stored.delete("a4"), client.synced)
+      yield* Effect.andThen(stored.drop, client.synced)
+      assert.deepEqual([one, runsOf("top")], [[["a5", "a4"], ["a5", "a1"], []], 4])
+      assert.deepEqual(two, one)
+    }
+  )
 
   test("[FN8] a slow run is repeated for the changes that it has missed, and no others", function* ({
     client,
@@ -101,6 +100,26 @@ describe("what is run again", () => {
     assert.equal(screens.at(-1), "[[],2,1,2]")
   })
 
+  onPostgres(test)(
+    "[FN7] [FN15] a document that expires leaves every kind of read at once",
+    function* ({ client, stored }) {
+      yield* stored.add({ _id: "x", shelf: "a", count: 7 })
+      const screen = () => JSON.stringify(all.map(({ current }) => shown(current())))
+      const screens = new Set<string>()
+      const all: Array<Query.Subscription<unknown, unknown>> = []
+      const onChange = () => screens.add(screen())
+      all.push(yield* client.subscribe(Top, "a", onChange))
+      for (const how of ["get", "count", "sum"])
+        all.push(yield* client.subscribe(Totals, how, onChange))
+      yield* client.synced
+      assert.equal(screen(), '[["x"],7,1,7]')
+      screens.clear()
+      yield* stored.update("x", { currentDate: { until: 300 } })
+      yield* Effect.repeat(Effect.sleep(10), { until: () => screens.size > 0 })
+      assert.deepEqual([...screens], ["[[],0,0,0]"])
+    }
+  )
+
   test("[FN8] an equal result is not sent again", function* ({ client, runsOf, set }) {
     yield* set("x", 1)
     const frames = yield* framesOf(client, [{ query: "Top", payload: '"counts"' }])
@@ -128,27 +147,25 @@ const framesOf = (client: FullClient, asked: ReadonlyArray<Omit<Subscribe, "grou
 }
 
 describe("sharing", () => {
-  test("[FN9] users share a run behind a guard, which is live", function* ({
-    client,
-    runsOf,
-    set,
-    stored
-  }) {
-    yield* Effect.all([set("pass/ada", 0), set("pass/bob", 0)])
-    const [ada, bob, eve] = yield* Effect.forEach(["ada", "bob", "eve"], (id) =>
-      follow(client, Guarded, "a").pipe(as(id))
-    )
-    yield* client.synced
-    yield* client.transaction(function* (tx) {
-      yield* tx.collection(Items).delete("pass/bob")
-      yield* tx.collection(Items).add({ _id: "secret", shelf: "a", count: 0 })
-    })
-    yield* client.synced
-    assert.deepEqual([ada, bob, eve], [[[], ["secret"]], [[], "Denied"], ["Denied"]])
-    assert.deepEqual([runsOf("guard"), runsOf("top")], [4, 2])
-    yield* Effect.andThen(stored.add({ _id: "pass/eve", shelf: "b", count: 0 }), client.synced)
-    assert.deepEqual([eve, runsOf("top")], [["Denied", ["secret"]], 2])
-  })
+  onPostgres(test)(
+    "[FN9] users share a run behind a guard, which is live",
+    function* ({ client, runsOf, set, stored }) {
+      yield* Effect.all([set("pass/ada", 0), set("pass/bob", 0)])
+      const [ada, bob, eve] = yield* Effect.forEach(["ada", "bob", "eve"], (id) =>
+        follow(client, Guarded, "a").pipe(as(id))
+      )
+      yield* client.synced
+      yield* client.transaction(function* (tx) {
+        yield* tx.collection(Items).delete("pass/bob")
+        yield* tx.collection(Items).add({ _id: "secret", shelf: "a", count: 0 })
+      })
+      yield* client.synced
+      assert.deepEqual([ada, bob, eve], [[[], ["secret"]], [[], "Denied"], ["Denied"]])
+      assert.deepEqual([runsOf("guard"), runsOf("top")], [4, 2])
+      yield* Effect.andThen(stored.add({ _id: "pass/eve", shelf: "b", count: 0 }), client.synced)
+      assert.deepEqual([eve, runsOf("top")], [["Denied", ["secret"]], 2])
+    }
+  )
 
   test("[FN9] a user without access causes no run of the handler", function* ({ client, runsOf }) {
     const seen = yield* follow(client, Guarded, "a").pipe(as("eve"))

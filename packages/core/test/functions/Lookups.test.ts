@@ -3,6 +3,7 @@ import { assert } from "@effect/vitest"
 import { DateTime, Effect, Fiber, Layer, Option, Stream } from "effect"
 import { sessionEnded } from "../../src/rpc/denial.ts"
 import { address, startClient } from "../../../harness/cloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { settle } from "./liveCloud.ts"
 import { once } from "./mutations.ts"
 import {
@@ -65,23 +66,50 @@ test("[AC1] a session that expires ends a live query", function* () {
   assert.deepEqual(seen, ["hi", refused])
 })
 
-test("[AC1] a mutation does not commit after a logout that has overtaken it", function* () {
-  const { call, store } = yield* start()
-  const logout = yield* once(store(sessions.delete("ada")))
-  assert.equal(yield* call(Run, Effect.andThen(logout, seats.delete("ada"))), refused)
-  assert.equal(yield* store(seats.count()), 3)
-})
+onPostgres(test)(
+  "[AC1] [AC2] a logout ends calls on all nodes, a live query and a stream",
+  function* () {
+    const { call, client, live, store } = yield* start(undefined, { size: 3 })
+    const seen = yield* live(Guarded, hi)
+    const stream = yield* Stream.runDrain(client.stream(Endless, undefined)).pipe(
+      Me.as({ id: "ada" }),
+      Effect.flip,
+      Effect.forkChild
+    )
+    yield* Effect.all([client.synced!, store(sessions.delete("ada")), client.synced!])
+    assert.deepEqual(seen, ["hi", refused])
+    for (const port of [7401, 7402, 7403])
+      for (const service of [Look, Run, Quick, Plain])
+        assert.equal(yield* call(service, hi, "ada", { node: address(port) }), refused)
+    assert.include(String(yield* Fiber.join(stream)), sessionEnded)
+  }
+)
 
-test("[AC1] the retry of a logout gets its result, and a refused key works after a login", function* () {
-  const { call, store } = yield* start()
-  const logout = call(Run, Effect.as(sessions.delete("ada"), "bye"), "ada", { idempotencyKey: "1" })
-  const greet = call(Run, hi, "ada", { idempotencyKey: "2" })
-  assert.deepEqual(yield* Effect.all([logout, logout, greet]), ["bye", "bye", refused])
-  yield* store(sessions.add({ _id: "ada" }))
-  assert.equal(yield* greet, "hi")
-})
+onPostgres(test)(
+  "[AC1] a mutation does not commit after a logout that has overtaken it",
+  function* () {
+    const { call, store } = yield* start()
+    const logout = yield* once(store(sessions.delete("ada")))
+    assert.equal(yield* call(Run, Effect.andThen(logout, seats.delete("ada"))), refused)
+    assert.equal(yield* store(seats.count()), 3)
+  }
+)
 
-test("[AC1] a node that has not heard of a login does not refuse it", function* () {
+onPostgres(test)(
+  "[AC1] the retry of a logout gets its result, and a refused key works after a login",
+  function* () {
+    const { call, store } = yield* start()
+    const logout = call(Run, Effect.as(sessions.delete("ada"), "bye"), "ada", {
+      idempotencyKey: "1"
+    })
+    const greet = call(Run, hi, "ada", { idempotencyKey: "2" })
+    assert.deepEqual(yield* Effect.all([logout, logout, greet]), ["bye", "bye", refused])
+    yield* store(sessions.add({ _id: "ada" }))
+    assert.equal(yield* greet, "hi")
+  }
+)
+
+onPostgres(test)("[AC1] a node that has not heard of a login does not refuse it", function* () {
   const { call, payloadOf } = yield* start(undefined, { size: 3 })
   const other = yield* startClient([7401, 7402, 7403], 3)
   for (const service of [Quick, Run])

@@ -7,8 +7,7 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as SchemaGetter from "effect/SchemaGetter"
-import { deadlineMs } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { Collection, db } from "../../src/index.ts"
 import {
   Denied,
@@ -53,8 +52,14 @@ function* book() {
   if ((yield* items.count({ shelf: "a" })) < 3) yield* items.add({ shelf: "a", count: 0 })
 }
 
+/** Like `inBothLanguages`. PostgreSQL does not support language 2. */
+const inBothAndOnPostgres: typeof test = (name, body) => {
+  test(`${name}, in language 2`, body, { language: 2 })
+  onPostgres(test)(`${name}, in language 3`, body, { language: 3 })
+}
+
 describe("idempotency keys", () => {
-  inBothLanguages(
+  inBothAndOnPostgres(
     "[FN1] every retry gets the first result, and writes nothing",
     function* ({ countOf, run }) {
       const results = yield* many(5, run(draw, { idempotencyKey: "k" }))
@@ -64,7 +69,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothLanguages(
+  inBothAndOnPostgres(
     "[FN1] an error, a defect and nothing are outcomes too",
     function* ({ run, takeLog }) {
       const ends = [new Denied(), Effect.die("a bug"), Effect.interrupt, Effect.void]
@@ -85,7 +90,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothLanguages(
+  inBothAndOnPostgres(
     "[FN1] a retry finds the outcome after a refused commit",
     function* ({ run, stored }) {
       const rival = yield* once(stored.add(tea))
@@ -101,7 +106,7 @@ describe("idempotency keys", () => {
     }
   )
 
-  inBothLanguages("[FN3] a key is refused for another payload or service", function* (cloud) {
+  inBothAndOnPostgres("[FN3] a key is refused for another payload or service", function* (cloud) {
     const key = { idempotencyKey: "k" }
     yield* cloud.stored.add(tea)
     yield* cloud.run(increment, key)
@@ -112,7 +117,7 @@ describe("idempotency keys", () => {
 })
 
 describe("serializability", () => {
-  inBothLanguages(
+  inBothAndOnPostgres(
     "[FN2] 50 takers get 40 items, each a different one",
     function* ({ run, stored }) {
       const conflicts = Effect.map(Metric.snapshot, (all) =>
@@ -125,12 +130,15 @@ describe("serializability", () => {
     }
   )
 
-  test("[FN2] a document that enters a range is a conflict", function* ({ run, stored }) {
-    yield* many(10, run(book))
-    assert.equal(yield* stored.count(), 3)
-  })
+  onPostgres(test)(
+    "[FN2] a document that enters a range is a conflict",
+    function* ({ run, stored }) {
+      yield* many(10, run(book))
+      assert.equal(yield* stored.count(), 3)
+    }
+  )
 
-  test("[FN2] an error or a defect writes nothing", function* ({ run, stored }) {
+  onPostgres(test)("[FN2] an error or a defect writes nothing", function* ({ run, stored }) {
     const failAndDie = Effect.ensuring(new Denied(), Effect.die("a bug"))
     const outcomes = yield* Effect.forEach(
       [new Denied(), items.delete("absent"), failAndDie],
@@ -144,21 +152,24 @@ describe("serializability", () => {
     assert.equal(yield* stored.count(), 0)
   })
 
-  long(test)("[FN2] a read that pauses sees no later write of another fiber", function* (cloud) {
-    const text = "x".repeat(2000)
-    yield* cloud.stored.addAll(range(3000).map((at) => ({ _id: `a${at}`, count: 0, text })))
-    let runs = 0
-    const seen = yield* cloud.run(function* () {
-      runs += 1
-      yield* items.add({ _id: "y", count: 0, text: "xy" })
-      const counting = items.count({ text: { $contains: "xy" } })
-      const reader = yield* Effect.forkChild(counting, { startImmediately: true })
-      yield* items.add({ _id: "z", count: 0, text: "xy" })
-      return [yield* Fiber.join(reader), yield* counting]
-    })
-    // No conflict: three runs are the trial of its fiber (FN22).
-    assert.deepEqual([seen, runs], [[1, 2], 4])
-  })
+  onPostgres(long(test))(
+    "[FN2] a read that pauses sees no later write of another fiber",
+    function* (cloud) {
+      const text = "x".repeat(2000)
+      yield* cloud.stored.addAll(range(3000).map((at) => ({ _id: `a${at}`, count: 0, text })))
+      let runs = 0
+      const seen = yield* cloud.run(function* () {
+        runs += 1
+        yield* items.add({ _id: "y", count: 0, text: "xy" })
+        const counting = items.count({ text: { $contains: "xy" } })
+        const reader = yield* Effect.forkChild(counting, { startImmediately: true })
+        yield* items.add({ _id: "z", count: 0, text: "xy" })
+        return [yield* Fiber.join(reader), yield* counting]
+      })
+      // No conflict: three runs are the trial of its fiber (FN22).
+      assert.deepEqual([seen, runs], [[1, 2], 4])
+    }
+  )
 
   test("[FN2] writes that pause take turns, and an interrupted one is undone", function* (cloud) {
     const slowly = SchemaGetter.transformEffect((n: number) => Effect.delay(Effect.succeed(n), 10))
@@ -203,7 +214,7 @@ test("a trace has the commits of a mutation, its retries and its replays", funct
 })
 
 describe("writes by id", () => {
-  test("[FN4] increments do not conflict", function* ({ countOf, run, stored }) {
+  onPostgres(test)("[FN4] increments do not conflict", function* ({ countOf, run, stored }) {
     yield* Effect.andThen(stored.add(tea), run(increment))
     let runs = 0
     function* counted() {
@@ -219,36 +230,47 @@ describe("writes by id", () => {
     function* ({ run, stored }) {
       yield* stored.add({ ...tea, count: 5 })
       yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
-      for (const _ of range(3))
-        assert.isNumber(yield* run(takeSlowly, { timeout: deadlineMs(500) }))
+      for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly, { timeout: 500 }))
     }
   )
 
-  test("[FN4] a write fails at its line, changes nothing, and may be caught", function* (cloud) {
-    yield* cloud.stored.add({ ...tea, code: "t" })
-    const seen = yield* cloud.run(function* () {
-      const writes: ReadonlyArray<Effect.Effect<unknown, { _tag: string }, unknown>> = [
-        items.add({ count: 1, code: "t" }),
-        items.addAll([{ _id: "milk", count: 1 }, tea]),
-        items.update("absent", plusOne),
-        items.replace({ ...tea, count: 1 }, { if: { count: 7 } }),
-        items.count({ count: 1 }),
-        items.addAll([{ count: 2 }, { count: 2 }])
-      ]
-      return yield* Effect.forEach(writes, tagOf)
-    })
-    assert.deepEqual(seen, [
-      "DuplicateKey",
-      "DuplicateKey",
-      "DocumentNotFound",
-      "ConditionFailed",
-      0,
-      2
-    ])
-    assert.equal(yield* cloud.stored.count(), 3)
-  })
+  onPostgres(test)(
+    "[FN4] a reader commits during an endless stream of increments",
+    function* ({ run, stored }) {
+      yield* stored.add({ ...tea, count: 5 })
+      yield* Effect.forkScoped(many(16, Effect.forever(run(increment))))
+      for (const _ of range(3)) assert.isNumber(yield* run(takeSlowly))
+    }
+  )
 
-  test("[FN4] a caught error is a read of what caused it", function* ({ run, stored }) {
+  onPostgres(test)(
+    "[FN4] a write fails at its line, changes nothing, and may be caught",
+    function* (cloud) {
+      yield* cloud.stored.add({ ...tea, code: "t" })
+      const seen = yield* cloud.run(function* () {
+        const writes: ReadonlyArray<Effect.Effect<unknown, { _tag: string }, unknown>> = [
+          items.add({ count: 1, code: "t" }),
+          items.addAll([{ _id: "milk", count: 1 }, tea]),
+          items.update("absent", plusOne),
+          items.replace({ ...tea, count: 1 }, { if: { count: 7 } }),
+          items.count({ count: 1 }),
+          items.addAll([{ count: 2 }, { count: 2 }])
+        ]
+        return yield* Effect.forEach(writes, tagOf)
+      })
+      assert.deepEqual(seen, [
+        "DuplicateKey",
+        "DuplicateKey",
+        "DocumentNotFound",
+        "ConditionFailed",
+        0,
+        2
+      ])
+      assert.equal(yield* cloud.stored.count(), 3)
+    }
+  )
+
+  onPostgres(test)("[FN4] a caught error is a read of what caused it", function* ({ run, stored }) {
     yield* stored.add({ ...tea, code: "t" })
     const rival = yield* once(stored.delete("tea"))
     const hasWon = yield* run(function* () {
@@ -259,7 +281,7 @@ describe("writes by id", () => {
 })
 
 describe("writes by filter", () => {
-  test("[FN2] they return what they did at the commit", function* ({ run, stored }) {
+  onPostgres(test)("[FN2] they return what they did at the commit", function* ({ run, stored }) {
     yield* stored.addAll(shelf("a", 3))
     const rival = yield* once(stored.add({ _id: "late", shelf: "a", count: 9 }))
     const written = yield* run(function* () {
@@ -278,34 +300,40 @@ describe("writes by filter", () => {
     ])
   })
 
-  test("a mutation deletes by several filters, one of any size", function* ({ run, stored }) {
-    yield* stored.addAll([...shelf("a", 3), ...shelf("b", 500), ...shelf("c", 90)])
-    const left = yield* run(function* () {
-      const counts = []
-      for (const name of ["a", "b", "c", "d"]) {
-        yield* items.deleteAll({ shelf: name })
-        counts.push(yield* items.count())
-      }
-      return counts
-    })
-    assert.deepEqual([left, yield* stored.count()], [[590, 90, 0, 0], 0])
-  })
-
-  test("they upgrade their matches, and check each against the schema", function* (cloud) {
-    const document = Schema.Struct({ _id: Schema.String, count: Schema.Int, most: Schema.Int })
-    const capped = db(
-      Collection.make("items", {
-        document: document.check(Schema.makeFilter(({ count, most }) => count <= most)),
-        upgrades: [Collection.upgrade(Items.document, (old) => ({ ...old, most: 3 }))]
+  onPostgres(test)(
+    "a mutation deletes by several filters, one of any size",
+    function* ({ run, stored }) {
+      yield* stored.addAll([...shelf("a", 3), ...shelf("b", 500), ...shelf("c", 90)])
+      const left = yield* run(function* () {
+        const counts = []
+        for (const name of ["a", "b", "c", "d"]) {
+          yield* items.deleteAll({ shelf: name })
+          counts.push(yield* items.count())
+        }
+        return counts
       })
-    )
-    yield* cloud.stored.addAll(shelf("a", 3))
-    function* raise() {
-      yield* Effect.catchCause(capped.updateAll({}, plusOne), () => Effect.void)
-      return Option.getOrThrow(yield* capped.get("a2"))
+      assert.deepEqual([left, yield* stored.count()], [[590, 90, 0, 0], 0])
     }
-    assert.deepEqual(yield* cloud.run(raise), { _id: "a2", count: 3, most: 3 })
-    assert.equal(yield* cloud.run(raise), "ServiceFailed")
-    assert.deepEqual(yield* Effect.forEach(["a0", "a2"], cloud.countOf), [1, 3])
-  })
+  )
+
+  onPostgres(test)(
+    "they upgrade their matches, and check each against the schema",
+    function* (cloud) {
+      const document = Schema.Struct({ _id: Schema.String, count: Schema.Int, most: Schema.Int })
+      const capped = db(
+        Collection.make("items", {
+          document: document.check(Schema.makeFilter(({ count, most }) => count <= most)),
+          upgrades: [Collection.upgrade(Items.document, (old) => ({ ...old, most: 3 }))]
+        })
+      )
+      yield* cloud.stored.addAll(shelf("a", 3))
+      function* raise() {
+        yield* Effect.catchCause(capped.updateAll({}, plusOne), () => Effect.void)
+        return Option.getOrThrow(yield* capped.get("a2"))
+      }
+      assert.deepEqual(yield* cloud.run(raise), { _id: "a2", count: 3, most: 3 })
+      assert.equal(yield* cloud.run(raise), "ServiceFailed")
+      assert.deepEqual(yield* Effect.forEach(["a0", "a2"], cloud.countOf), [1, 3])
+    }
+  )
 })

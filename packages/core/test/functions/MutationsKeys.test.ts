@@ -16,13 +16,14 @@ import { CloudNode, MemoryTransport, Mutation, type Service, User } from "../../
 import { clientAs, cloudKey, keyOf } from "../../../harness/callers.ts"
 import { address, Base } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { startNode } from "./users.ts"
 
 class Me extends User.make("Me", Schema.Struct({ id: Schema.String }), { trust: ["a", "b"] }) {}
 class Mine extends Mutation.make("Mine", { success: Schema.Int, user: Me }) {}
 class Plain extends Mutation.make("Plain", { success: Schema.Int }) {}
 
-simulated("[FN3] a key belongs to the user, or else to the caller", () =>
+onPostgres(simulated)("[FN3] a key belongs to the user, or else to the caller", () =>
   Effect.gen(function* () {
     let runs = 0
     const next = () => Effect.sync(() => ++runs)

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Backup from "../../src/database/node/Backup.ts"
 import { Collection, db, TakeBackup } from "../../src/index.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { type Body, bodyOf, type Cloud, Items, items, once, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
 
@@ -28,13 +29,13 @@ const large: Record<string, readonly [Body, number]> = {
 }
 
 for (const [name, [body, left]] of Object.entries(large))
-  test(`[FN24] ${name} commits in language 4`, function* (cloud) {
+  onPostgres(test)(`[FN24] ${name} commits in language 4`, function* (cloud) {
     yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
     assert.notEqual(yield* cloud.run(body), "ServiceFailed", cloud.takeLog())
     assert.deepEqual([yield* cloud.stored.count(), yield* languageOf(cloud)], [left, 4])
   })
 
-test("[FN24] [WR14] what fits into a plain batch keeps language 3", function* (cloud) {
+onPostgres(test)("[FN24] [WR14] what fits into a plain batch keeps language 3", function* (cloud) {
   yield* cloud.stored.addAll([...shelf("a", 98), ...shelf("b", 120)])
   assert.equal(yield* cloud.run(clear), 218)
   yield* cloud.run(function* () {
@@ -49,27 +50,33 @@ test("[FN24] [WR14] what fits into a plain batch keeps language 3", function* (c
   )
 })
 
-test("[FN24] [FN2] a large mutation runs again if a match comes in between", function* (cloud) {
-  yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
-  yield* cloud.run(large["addAll"]![0])
-  const between = yield* once(cloud.stored.add({ count: 0, shelf: "b" }))
-  const deleted = yield* cloud.run(function* () {
-    return yield* Effect.tap(Effect.gen(clear), between)
-  })
-  assert.deepEqual([deleted, yield* cloud.stored.count()], [241, 150])
-})
+onPostgres(test)(
+  "[FN24] [FN2] a large mutation runs again if a match comes in between",
+  function* (cloud) {
+    yield* cloud.stored.addAll([...shelf("a", 120), ...shelf("b", 120)])
+    yield* cloud.run(large["addAll"]![0])
+    const between = yield* once(cloud.stored.add({ count: 0, shelf: "b" }))
+    const deleted = yield* cloud.run(function* () {
+      return yield* Effect.tap(Effect.gen(clear), between)
+    })
+    assert.deepEqual([deleted, yield* cloud.stored.count()], [241, 150])
+  }
+)
 
-test("[FN24] an updateAll upgrades more matches than a batch has writes", function* (cloud) {
-  const document = Schema.Struct({ _id: Schema.String, count: Schema.Int, most: Schema.Int })
-  const Capped = Collection.make("items", {
-    document: document.check(Schema.makeFilter(({ count, most }) => count <= most)),
-    upgrades: [Collection.upgrade(Items.document, (old) => ({ ...old, most: 3 }))]
-  })
-  yield* cloud.stored.addAll(shelf("a", 120))
-  const raised = yield* cloud.run(bodyOf(db(Capped).updateAll({}, { inc: { count: 1 } })))
-  assert.deepEqual(raised, { matched: 120, modified: 120 })
-  assert.equal(yield* cloud.client.documents.count("items", { count: 1, most: 3 }), 120)
-})
+onPostgres(test)(
+  "[FN24] an updateAll upgrades more matches than a batch has writes",
+  function* (cloud) {
+    const document = Schema.Struct({ _id: Schema.String, count: Schema.Int, most: Schema.Int })
+    const Capped = Collection.make("items", {
+      document: document.check(Schema.makeFilter(({ count, most }) => count <= most)),
+      upgrades: [Collection.upgrade(Items.document, (old) => ({ ...old, most: 3 }))]
+    })
+    yield* cloud.stored.addAll(shelf("a", 120))
+    const raised = yield* cloud.run(bodyOf(db(Capped).updateAll({}, { inc: { count: 1 } })))
+    assert.deepEqual(raised, { matched: 120, modified: 120 })
+    assert.equal(yield* cloud.client.documents.count("items", { count: 1, most: 3 }), 120)
+  }
+)
 
 for (const language of [2, 3])
   test(
@@ -92,12 +99,15 @@ const fanOut = Topics.Numbers.consume("fan", (number) =>
   Effect.andThen(items.addAll(shelf(`${number}-`, number)), Topics.append("fan", number))
 )
 
-Topics.test("[FN24] [EV3] a consumer commits large events among small ones", function* (cloud) {
-  yield* cloud.publish(1, 150, 2, 120, 130)
-  yield* cloud.consume(fanOut)
-  assert.deepEqual(yield* cloud.awaitList("fan", 5), [1, 150, 2, 120, 130])
-  assert.equal(yield* cloud.database.documents.count("items"), 403)
-})
+onPostgres(Topics.test)(
+  "[FN24] [EV3] a consumer commits large events among small ones",
+  function* (cloud) {
+    yield* cloud.publish(1, 150, 2, 120, 130)
+    yield* cloud.consume(fanOut)
+    assert.deepEqual(yield* cloud.awaitList("fan", 5), [1, 150, 2, 120, 130])
+    assert.equal(yield* cloud.database.documents.count("items"), 403)
+  }
+)
 
 Topics.test(
   "[FN24] a consumer says that it waits for language 4",

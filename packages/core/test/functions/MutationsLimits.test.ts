@@ -7,6 +7,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Collection, Database, db, DbWrite } from "../../src/index.ts"
 import { Deadline, Echo } from "../../../harness/cloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { bodyOf, type Cloud, Denied, Items, items, Look, Run, tagOf, test } from "./mutations.ts"
 
 type Step = Effect.Effect<unknown, unknown, unknown>
@@ -27,7 +28,7 @@ const isDefect = Effect.fnUntraced(function* (cloud: Cloud, step: () => Step, ca
 })
 
 describe("limits", () => {
-  test("[FN2] 1,000 searches and 65,536 characters, and no more", function* (cloud) {
+  onPostgres(test)("[FN2] 1,000 searches and 65,536 characters, and no more", function* (cloud) {
     const add = items.add({ count: 0 })
     const longest = yield* cloud.run(function* () {
       yield* Effect.andThen(times(99, add), times(1000, items.count({ code: "a" })))
@@ -83,7 +84,7 @@ describe("limits", () => {
     assert.equal(yield* stored.count(), 0)
   })
 
-  test(
+  onPostgres(test)(
     "a full database accepts the mutations that do not make it larger",
     function* (cloud) {
       const text = "x".repeat(6000)
@@ -103,32 +104,35 @@ describe("limits", () => {
     { databaseLimits: { maxBytes: 10_000 } }
   )
 
-  test("only a mutation that commits a write creates a collection", function* ({ client, run }) {
-    const Notes = Collection.make("notes", {
-      document: Schema.Struct({ _id: Schema.String, slug: Schema.String }),
-      indexes: [{ name: "slug", keys: ["slug"], unique: true }]
-    })
-    const add = db(Notes).add({ slug: "a" })
-    const outcomes = []
-    for (const step of [
-      db(Notes).count(),
-      Effect.andThen(add, new Denied()),
-      Effect.asVoid(add),
-      add
-    ])
-      outcomes.push([
-        yield* run(function* () {
-          return yield* step as Step
-        }),
-        yield* tagOf(client.collection(Notes).count())
+  onPostgres(test)(
+    "only a mutation that commits a write creates a collection",
+    function* ({ client, run }) {
+      const Notes = Collection.make("notes", {
+        document: Schema.Struct({ _id: Schema.String, slug: Schema.String }),
+        indexes: [{ name: "slug", keys: ["slug"], unique: true }]
+      })
+      const add = db(Notes).add({ slug: "a" })
+      const outcomes = []
+      for (const step of [
+        db(Notes).count(),
+        Effect.andThen(add, new Denied()),
+        Effect.asVoid(add),
+        add
       ])
-    assert.deepEqual(outcomes, [
-      [0, "CollectionNotFound"],
-      ["Denied", "CollectionNotFound"],
-      [null, 1],
-      ["DuplicateKey", 1]
-    ])
-  })
+        outcomes.push([
+          yield* run(function* () {
+            return yield* step as Step
+          }),
+          yield* tagOf(client.collection(Notes).count())
+        ])
+      assert.deepEqual(outcomes, [
+        [0, "CollectionNotFound"],
+        ["Denied", "CollectionNotFound"],
+        [null, 1],
+        ["DuplicateKey", 1]
+      ])
+    }
+  )
 })
 
 const defectOf = (step: Step) =>

@@ -11,8 +11,7 @@ import { Backup, Collection, db, TakeBackup } from "../../src/index.ts"
 import { CurrentRequest } from "../../src/rpc/RequestContext.ts"
 import { address } from "../../../harness/cloud.ts"
 import { leaderOf } from "../../../harness/network.ts"
-import { deadlineMs } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { type Cloud, items, many, Run, test } from "./mutations.ts"
 
 const stateOf = ({ client }: Cloud) =>
@@ -37,7 +36,7 @@ function* next() {
   return count
 }
 
-long(test)(
+onPostgres(long(test))(
   "[FN17] a node keeps one outcome for each call in flight, and each one of a given key",
   function* (cloud) {
     const before = (yield* stateOf(cloud)).keys.size
@@ -51,15 +50,18 @@ long(test)(
   }
 )
 
-long(test)("[FN17] an acknowledged call does not run again", function* ({ countOf, run }) {
-  const idempotencyKey = String(yield* run(keyOfCall))
-  assert.equal(yield* run(keyOfCall, { idempotencyKey }), idempotencyKey)
-  yield* run(keyOfCall)
-  assert.deepEqual(
-    [yield* run(keyOfCall, { idempotencyKey }), yield* countOf("tea")],
-    ["InvalidPayload", 2]
-  )
-})
+onPostgres(long(test))(
+  "[FN17] an acknowledged call does not run again",
+  function* ({ countOf, run }) {
+    const idempotencyKey = String(yield* run(keyOfCall))
+    assert.equal(yield* run(keyOfCall, { idempotencyKey }), idempotencyKey)
+    yield* run(keyOfCall)
+    assert.deepEqual(
+      [yield* run(keyOfCall, { idempotencyKey }), yield* countOf("tea")],
+      ["InvalidPayload", 2]
+    )
+  }
+)
 
 long(test)(
   "[FN5] [FN17] the key of an error finds its outcome after any number of later calls",
@@ -83,18 +85,27 @@ long(test)(
   { size: 3 }
 )
 
+/** Checks the results, and returns the number of log entries. */
+function* countUp(cloud: Cloud) {
+  const { version } = yield* cloud.stored.add(tea)
+  const counts = yield* many(50, Effect.replicateEffect(cloud.run(next), 10))
+  assert.sameMembers(counts.flat(), upTo(500))
+  return (yield* stateOf(cloud)).index - version
+}
+
 long(test)(
   "[FN18] mutations on one document share entries, and each sees the one before",
   function* (cloud) {
-    const { version } = yield* cloud.stored.add(tea)
-    const counts = yield* many(50, Effect.replicateEffect(cloud.run(next), 10))
-    assert.sameMembers(counts.flat(), upTo(500))
     // The first 50 conflict with each other, an entry each.
-    assert.isBelow((yield* stateOf(cloud)).index - version, 100)
+    assert.isBelow(yield* countUp(cloud), 100)
   }
 )
 
-long(test)(
+onPostgres(long(test))("[FN18] mutations on one document lose no update", function* (cloud) {
+  yield* countUp(cloud)
+})
+
+onPostgres(long(test))(
   "[FN18] a plain write between them fails the rest of an entry, and nothing is lost",
   function* (cloud) {
     yield* cloud.stored.add(tea)
@@ -132,23 +143,36 @@ function* transfer(from: string, to: string) {
   return count
 }
 
+/** Checks the results, and returns the number of log entries. */
+function* transferAll(cloud: Cloud) {
+  const payers = upTo(8).map(String)
+  yield* cloud.stored.addAll([...accounts, ...payers].map((_id) => ({ _id, count: 100 })))
+  const { index } = yield* stateOf(cloud)
+  yield* Effect.forEach(
+    [...accounts, ...accounts, ...accounts, ...payers],
+    (from, at) =>
+      Effect.replicateEffect(
+        cloud.run(() => transfer(from, accounts[(at + 1) % 4]!)),
+        20
+      ),
+    { concurrency: "unbounded" }
+  )
+  assert.deepEqual(yield* Effect.forEach(accounts, cloud.countOf), [140, 140, 140, 140])
+  return (yield* stateOf(cloud)).index - index
+}
+
 long(test)(
   "[FN45] transfers between hot accounts share entries, and so do payments into them",
   function* (cloud) {
-    const payers = upTo(8).map(String)
-    yield* cloud.stored.addAll([...accounts, ...payers].map((_id) => ({ _id, count: 100 })))
-    const { index } = yield* stateOf(cloud)
-    yield* Effect.forEach(
-      [...accounts, ...accounts, ...accounts, ...payers],
-      (from, at) =>
-        Effect.replicateEffect(
-          cloud.run(() => transfer(from, accounts[(at + 1) % 4]!)),
-          20
-        ),
-      { concurrency: "unbounded" }
-    )
-    assert.deepEqual(yield* Effect.forEach(accounts, cloud.countOf), [140, 140, 140, 140])
-    assert.isBelow((yield* stateOf(cloud)).index - index, 100)
+    assert.isBelow(yield* transferAll(cloud), 100)
+  },
+  { size: 3 }
+)
+
+onPostgres(long(test))(
+  "[FN45] transfers between hot accounts lose no update",
+  function* (cloud) {
+    yield* transferAll(cloud)
   },
   { size: 3 }
 )
@@ -170,7 +194,7 @@ function* viaFiber() {
 
 test("[FN18] a hot read in a fiber of the handler does not leave the handler waiting", function* (cloud) {
   yield* cloud.stored.add(tea)
-  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: deadlineMs(1000) })), upTo(5))
+  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
 })
 
 function* large() {
@@ -179,11 +203,20 @@ function* large() {
   return count
 }
 
-long(test)("[FN18] mutations that are too large for one entry share several", function* (cloud) {
+/** Checks the results, and returns the number of log entries. */
+function* countUpLarge(cloud: Cloud) {
   const { version } = yield* cloud.stored.add(tea)
   const counts = yield* many(12, Effect.replicateEffect(cloud.run(large), 4))
   assert.sameMembers(counts.flat(), upTo(48))
-  assert.isBelow((yield* stateOf(cloud)).index - version, 30)
+  return (yield* stateOf(cloud)).index - version
+}
+
+long(test)("[FN18] mutations that are too large for one entry share several", function* (cloud) {
+  assert.isBelow(yield* countUpLarge(cloud), 30)
+})
+
+onPostgres(long(test))("[FN18] large mutations on one document lose no update", function* (cloud) {
+  yield* countUpLarge(cloud)
 })
 
 test("[FN18] a handler that hangs in a group delays the others by moments", function* (cloud) {
@@ -206,7 +239,7 @@ const Stamps = Collection.make("stamps", {
   document: Schema.Struct({ _id: Schema.String, at: Schema.optionalKey(Schema.Date) })
 })
 
-long(test)("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
+onPostgres(long(test))("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
   const stamps = cloud.client.collection(Stamps)
   yield* Effect.andThen(stamps.create, stamps.add({ _id: "s" }))
   function* stamp() {

@@ -1,7 +1,7 @@
 /** Collections in which documents of an earlier schema remain. */
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Option, Schema, Stream } from "effect"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { Random } from "../../../simulation/src/random/Random.ts"
 import { Collection, db } from "../../src/index.ts"
 import { type Body, bodyOf, type Cloud, look, Look, test } from "./mutations.ts"
@@ -54,13 +54,16 @@ const store = Effect.fnUntraced(function* (
 
 const sum = (prices: Prices) => db(prices).aggregate({ fields: { cents: { $sum: "cents" } } })
 
-test("[DB70] an aggregation counts the documents of an earlier schema", function* (cloud) {
-  yield* store(cloud, Prices, [old("x", 2), current("y", 100)])
-  assert.deepEqual(yield* look(cloud, bodyOf(sum(Prices))), [{ _id: null, cents: 300 }])
-  assert.deepEqual(yield* cloud.run(bodyOf(sum(Prices))), [{ _id: null, cents: 300 }])
-  const { found } = yield* cloud.client.documents.read({ collection: "prices" })
-  assert.deepEqual(found[0]!.document, old("x", 2), "a read rewrites nothing")
-})
+onPostgres(test)(
+  "[DB70] an aggregation counts the documents of an earlier schema",
+  function* (cloud) {
+    yield* store(cloud, Prices, [old("x", 2), current("y", 100)])
+    assert.deepEqual(yield* look(cloud, bodyOf(sum(Prices))), [{ _id: null, cents: 300 }])
+    assert.deepEqual(yield* cloud.run(bodyOf(sum(Prices))), [{ _id: null, cents: 300 }])
+    const { found } = yield* cloud.client.documents.read({ collection: "prices" })
+    assert.deepEqual(found[0]!.document, old("x", 2), "a read rewrites nothing")
+  }
+)
 
 const words = ["red", "green", "lamp", "chair"]
 
@@ -158,7 +161,7 @@ const asText = (step: Effect.Effect<unknown, any, any>): Body =>
 const seeds = Array.from({ length: Number(process.env["RUNS"] ?? 2) }, (_, at) => at + 1)
 
 for (const seed of seeds) {
-  long(test)(
+  onPostgres(long(test))(
     `[DB70] each read and write of db is as on a migrated collection, seed ${seed}`,
     function* (cloud) {
       const random = new Random(seed, "outdated")
@@ -177,7 +180,7 @@ for (const seed of seeds) {
     }
   )
 
-  long(test)(
+  onPostgres(long(test))(
     `[DB71] each read of a client is as on a migrated collection, or names the cure, seed ${seed}`,
     function* (cloud) {
       const random = new Random(seed, "outdated")
@@ -196,36 +199,42 @@ for (const seed of seeds) {
   )
 }
 
-test("[DB71] a client's write by filter, watch and transaction are refused too", function* (cloud) {
-  yield* store(cloud, Prices, [old("x", 2)])
-  const [prices, filter] = [cloud.client.collection(Prices), { currency: "EUR" }]
-  const uses: Array<Effect.Effect<unknown, Error>> = [
-    prices.deleteAll(filter),
-    Stream.runHead(prices.watch({ filter })),
-    Stream.runHead(prices.live({ filter })),
-    cloud.client.transaction((tx) => tx.collection(Prices).count(filter)),
-    cloud.client.transaction((tx) => tx.collection(Prices).find({ filter }))
-  ]
-  for (const use of uses) assert.include((yield* Effect.flip(use)).message, `their "currency"`)
-  assert.equal(yield* prices.count({ currency: "USD" }), 0, "no form of x matches")
-  yield* Stream.runDrain(prices.migrate)
-  assert.equal(yield* prices.count(filter), 1)
-})
+onPostgres(test)(
+  "[DB71] a client's write by filter, watch and transaction are refused too",
+  function* (cloud) {
+    yield* store(cloud, Prices, [old("x", 2)])
+    const [prices, filter] = [cloud.client.collection(Prices), { currency: "EUR" }]
+    const uses: Array<Effect.Effect<unknown, Error>> = [
+      prices.deleteAll(filter),
+      Stream.runHead(prices.watch({ filter })),
+      Stream.runHead(prices.live({ filter })),
+      cloud.client.transaction((tx) => tx.collection(Prices).count(filter)),
+      cloud.client.transaction((tx) => tx.collection(Prices).find({ filter }))
+    ]
+    for (const use of uses) assert.include((yield* Effect.flip(use)).message, `their "currency"`)
+    assert.equal(yield* prices.count({ currency: "USD" }), 0, "no form of x matches")
+    yield* Stream.runDrain(prices.migrate)
+    assert.equal(yield* prices.count(filter), 1)
+  }
+)
 
-test("[DB70] a live query follows what an earlier release writes after the migration", function* (cloud) {
-  yield* store(cloud, Prices, [current("y", 500)])
-  const expensive = cloud.payloadOf(bodyOf(db(Prices).count({ cents: { $gt: 100 } })))
-  const reaching = (count: number) =>
-    Stream.runHead(
-      Stream.filter(cloud.client.live!(Look, expensive), ({ value }) => value === count)
-    )
-  const seen = yield* Effect.forkChild(reaching(3))
-  yield* reaching(1)
-  yield* store(cloud, Prices, [old("x", 2)])
-  yield* reaching(2)
-  yield* store(cloud, Prices, [old("z", 3)])
-  yield* Fiber.join(seen)
-})
+onPostgres(test)(
+  "[DB70] a live query follows what an earlier release writes after the migration",
+  function* (cloud) {
+    yield* store(cloud, Prices, [current("y", 500)])
+    const expensive = cloud.payloadOf(bodyOf(db(Prices).count({ cents: { $gt: 100 } })))
+    const reaching = (count: number) =>
+      Stream.runHead(
+        Stream.filter(cloud.client.live!(Look, expensive), ({ value }) => value === count)
+      )
+    const seen = yield* Effect.forkChild(reaching(3))
+    yield* reaching(1)
+    yield* store(cloud, Prices, [old("x", 2)])
+    yield* reaching(2)
+    yield* store(cloud, Prices, [old("z", 3)])
+    yield* Fiber.join(seen)
+  }
+)
 
 const WithLogin = Schema.Struct({ _id: Schema.String, email: Schema.String, login: Schema.String })
 class People extends Collection.make("people", {
@@ -239,7 +248,7 @@ class People extends Collection.make("people", {
   ]
 }) {}
 
-test("[DB70] a unique key is taken by a document that will have it", function* (cloud) {
+onPostgres(test)("[DB70] a unique key is taken by a document that will have it", function* (cloud) {
   yield* store(cloud, People, [{ _id: "ada", email: "Ada@x" }])
   const add = (login: string) => cloud.run(bodyOf(db(People).add({ _id: login, email: "", login })))
   assert.equal(yield* add("ada@x"), "DuplicateKey")

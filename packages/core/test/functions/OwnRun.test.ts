@@ -10,8 +10,7 @@ import * as Request from "effect/Request"
 import * as RequestResolver from "effect/RequestResolver"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
-import { deadlineMs } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import type { DbRead } from "../../src/index.ts"
 import { items, Look, many, tagOf, test } from "./mutations.ts"
 import * as Topics from "./topics.ts"
@@ -50,31 +49,34 @@ const increment = (reading: Reading) =>
     return count
   }
 
-long(test)("[FN22] what several runs share is refused, also in a single call", function* (cloud) {
-  const { client, countOf, payloadOf, run, stored, takeLog } = cloud
-  yield* stored.add({ _id: "a", count: 0 })
-  for (const [name, make] of Object.entries(keepers)) {
-    assert.strictEqual(yield* run(increment(yield* make)), "ServiceFailed", name)
-    assert.include(takeLog(), "Run makes a get of items through a Cache", name)
-    const outcomes = yield* many(10, run(increment(yield* make)))
-    assert.deepStrictEqual(new Set(outcomes), new Set(["ServiceFailed"]), name)
+onPostgres(long(test))(
+  "[FN22] what several runs share is refused, also in a single call",
+  function* (cloud) {
+    const { client, countOf, payloadOf, run, stored, takeLog } = cloud
+    yield* stored.add({ _id: "a", count: 0 })
+    for (const [name, make] of Object.entries(keepers)) {
+      assert.strictEqual(yield* run(increment(yield* make)), "ServiceFailed", name)
+      assert.include(takeLog(), "Run makes a get of items through a Cache", name)
+      const outcomes = yield* many(10, run(increment(yield* make)))
+      assert.deepStrictEqual(new Set(outcomes), new Set(["ServiceFailed"]), name)
 
-    const [called, followed] = [yield* make, yield* make]
-    const look = (reading: Reading) =>
-      payloadOf(function* () {
-        return yield* reading
-      })
-    assert.strictEqual(yield* tagOf(client.call(Look, look(called))), "ServiceFailed", name)
-    const first = yield* tagOf(Stream.runHead(client.live!(Look, look(followed))))
-    assert.strictEqual(first, "ServiceFailed", name)
+      const [called, followed] = [yield* make, yield* make]
+      const look = (reading: Reading) =>
+        payloadOf(function* () {
+          return yield* reading
+        })
+      assert.strictEqual(yield* tagOf(client.call(Look, look(called))), "ServiceFailed", name)
+      const first = yield* tagOf(Stream.runHead(client.live!(Look, look(followed))))
+      assert.strictEqual(first, "ServiceFailed", name)
+    }
+    assert.strictEqual(yield* countOf("a"), 0)
   }
-  assert.strictEqual(yield* countOf("a"), 0)
-})
+)
 
 test("[FN22] concurrent reads do not vouch for what the handler shares", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })
   const [others, last] = [many(2, read), (counts: Array<number>) => counts.at(-1)!]
-  assert.strictEqual(yield* cloud.run(increment(Effect.timeout(read, deadlineMs(1000)))), 1)
+  assert.strictEqual(yield* cloud.run(increment(Effect.timeout(read, 1000))), 1)
   for (const [name, make] of Object.entries(keepers)) {
     const after = Effect.andThen(others, yield* make)
     const beside = Effect.map(Effect.all([read, yield* make], { concurrency: 2 }), last)
@@ -83,7 +85,7 @@ test("[FN22] concurrent reads do not vouch for what the handler shares", functio
   }
 })
 
-test("[FN22] a handler that catches the refusal loses no update", function* (cloud) {
+onPostgres(test)("[FN22] a handler that catches the refusal loses no update", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })
   const reading = Effect.catchCause(yield* keepers["a resolver"]!, () => read)
   const outcomes = yield* many(5, cloud.run(increment(reading)))
@@ -108,26 +110,29 @@ const ownWays: Record<string, Reading> = {
 }
 
 for (const [name, reading] of Object.entries(ownWays))
-  test(`[FN22] ${name} works inside a handler, which sees nothing of the trial`, function* (cloud) {
-    yield* cloud.stored.add({ _id: "a", count: 0 })
-    let defects = 0
-    const watched = Effect.tapDefect(reading, () => Effect.sync(() => defects++))
-    const counts = yield* many(4, cloud.run(increment(watched)))
-    assert.sameMembers(counts, [1, 2, 3, 4])
-    let runs = 0
-    const look = cloud.payloadOf(function* () {
-      runs++
-      return yield* watched
-    })
-    assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 4])
-    assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 5])
-    assert.strictEqual(defects, 0)
-  })
+  onPostgres(test)(
+    `[FN22] ${name} works inside a handler, which sees nothing of the trial`,
+    function* (cloud) {
+      yield* cloud.stored.add({ _id: "a", count: 0 })
+      let defects = 0
+      const watched = Effect.tapDefect(reading, () => Effect.sync(() => defects++))
+      const counts = yield* many(4, cloud.run(increment(watched)))
+      assert.sameMembers(counts, [1, 2, 3, 4])
+      let runs = 0
+      const look = cloud.payloadOf(function* () {
+        runs++
+        return yield* watched
+      })
+      assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 4])
+      assert.deepStrictEqual([yield* cloud.client.call(Look, look), runs], [4, 5])
+      assert.strictEqual(defects, 0)
+    }
+  )
 
 const both = (list: string, number: number) =>
   Effect.all([Topics.append(list, number), items.count()], { concurrency: 2 })
 
-test("[FN22] runs may share a semaphore", function* (cloud) {
+onPostgres(test)("[FN22] runs may share a semaphore", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })
   for (const permits of [1, 2]) {
     const limited = many(3, Semaphore.makeUnsafe(permits).withPermit(read))
@@ -137,25 +142,28 @@ test("[FN22] runs may share a semaphore", function* (cloud) {
   }
 })
 
-Topics.test("[FN22] a consumer may read concurrently, but not through a cache", function* (cloud) {
-  const cached = yield* Effect.cached(items.count())
-  const mails: Array<number> = []
-  yield* cloud.run(function* () {
-    yield* items.add({ count: 0 })
-  })
-  yield* cloud.consume(
-    Topics.Numbers.consume("own", (number) => (mails.push(number), both("own", number)))
-  )
-  yield* cloud.consume(
-    Topics.Numbers.consume("kept", (number) =>
-      Effect.andThen(cached, Topics.append("kept", number))
+onPostgres(Topics.test)(
+  "[FN22] a consumer may read concurrently, but not through a cache",
+  function* (cloud) {
+    const cached = yield* Effect.cached(items.count())
+    const mails: Array<number> = []
+    yield* cloud.run(function* () {
+      yield* items.add({ count: 0 })
+    })
+    yield* cloud.consume(
+      Topics.Numbers.consume("own", (number) => (mails.push(number), both("own", number)))
     )
-  )
-  yield* cloud.publish(1, 2)
-  assert.deepStrictEqual(yield* cloud.awaitList("own", 2), [1, 2])
-  assert.deepStrictEqual(mails, [1, 2])
-  assert.deepStrictEqual(yield* cloud.list("kept"), [])
-})
+    yield* cloud.consume(
+      Topics.Numbers.consume("kept", (number) =>
+        Effect.andThen(cached, Topics.append("kept", number))
+      )
+    )
+    yield* cloud.publish(1, 2)
+    assert.deepStrictEqual(yield* cloud.awaitList("own", 2), [1, 2])
+    assert.deepStrictEqual(mails, [1, 2])
+    assert.deepStrictEqual(yield* cloud.list("kept"), [])
+  }
+)
 
 test("[FN21] a write in a fiber that is not joined fails its mutation", function* (cloud) {
   const forking = (child: Effect.Effect<unknown, unknown, unknown>) =>

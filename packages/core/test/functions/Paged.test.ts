@@ -6,7 +6,8 @@ import { Base, NodeServices } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
 import { simulated } from "../../../harness/simulated.ts"
 import { Collection, db, type DbRead, paged, Query } from "../../src/index.ts"
-import { connect, Denied, settle } from "./liveCloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
+import { connect, Denied } from "./liveCloud.ts"
 
 const { Int, String: Text } = Schema
 class Rows extends Collection.make("rows", {
@@ -67,7 +68,7 @@ for (const sort of [
     ["a", -1]
   ]
 ] as const)
-  test(
+  onPostgres(test)(
     `[FN40] [FN41] has no gap and no double, sorted by [${sort}]`,
     (cursor) => db(Rows).page({ sort, limit: 2, cursor }),
     function* ({ client, list, loadMore, stored }) {
@@ -84,7 +85,7 @@ for (const sort of [
     }
   )
 
-test(
+onPostgres(test)(
   "[FN40] [FN44] splits a page of too many rows or bytes before it is synced",
   byA,
   function* ({ add, errors, loadMore, numbers, stored }) {
@@ -99,7 +100,7 @@ test(
 )
 
 const runs: Array<unknown> = []
-test(
+onPostgres(test)(
   "[FN8] a new first row runs only the first page again",
   (cursor) => (runs.push(cursor), byA(cursor)),
   function* ({ add, list, loadMore }) {
@@ -119,7 +120,7 @@ const withoutPins: Record<string, Handler> = {
     })
 }
 for (const [name, handler] of Object.entries(withoutPins))
-  test(
+  onPostgres(test)(
     `[FN43] works with a handler that ${name}`,
     handler,
     function* ({ add, errors, loadMore, numbers }) {
@@ -144,11 +145,11 @@ test(
 const guarded: Handler = Effect.fnUntraced(function* (cursor) {
   return Option.isSome(yield* db(Rows).get("99")) ? yield* new Denied() : yield* byA(cursor)
 })
-test(
+onPostgres(test)(
   "[FN41] fails with its query, and comes back as long as it was",
   guarded,
-  function* ({ add, errors, list, loadMore, numbers, stored }) {
-    yield* Effect.all([loadMore, list, add(99, 100), settle])
+  function* ({ add, client, errors, list, loadMore, numbers, stored }) {
+    yield* Effect.all([loadMore, list, add(99, 100), client.synced])
     assert.include(errors[0], "Denied")
     yield* stored.delete("99")
     assert.deepEqual(yield* numbers, range(0, 6))

@@ -16,7 +16,7 @@ import {
 } from "../../src/index.ts"
 import { address, Base, startClient } from "../../../harness/cloud.ts"
 import { simulated } from "../../../harness/simulated.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 
 const { Int, String: Text } = Schema
 
@@ -106,20 +106,23 @@ const test = (
   )
 
 describe("a query", () => {
-  test("[FN6] reads one version, also while it waits", function* ({ fill, read, stored }) {
-    yield* fill(2)
-    let resume: (() => void) | undefined
-    const wait = Effect.callback<void>((done) => void (resume = () => done(Effect.void)))
-    const counts = yield* Effect.forkChild(
-      read(() => Effect.all([items.count(), Effect.andThen(wait, items.count())]))
-    )
-    yield* Effect.sleep(100)
-    yield* stored.add({ shelf: "a", count: 0 })
-    resume!()
-    assert.deepStrictEqual(yield* Fiber.join(counts), [2, 2])
-  })
+  onPostgres(test)(
+    "[FN6] reads one version, also while it waits",
+    function* ({ fill, read, stored }) {
+      yield* fill(2)
+      let resume: (() => void) | undefined
+      const wait = Effect.callback<void>((done) => void (resume = () => done(Effect.void)))
+      const counts = yield* Effect.forkChild(
+        read(() => Effect.all([items.count(), Effect.andThen(wait, items.count())]))
+      )
+      yield* Effect.repeat(Effect.sleep(10), { until: () => resume !== undefined })
+      yield* stored.add({ shelf: "a", count: 0 })
+      resume!()
+      assert.deepStrictEqual(yield* Fiber.join(counts), [2, 2])
+    }
+  )
 
-  test(
+  onPostgres(test)(
     "[FN6] has, on every node, what another client has just written",
     function* ({ fill, stored, use }) {
       yield* fill(0)
@@ -164,7 +167,7 @@ describe("a query", () => {
 })
 
 describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind) => {
-  test("finds a collection that does not exist empty", function* ({ [kind]: call }) {
+  onPostgres(test)("finds a collection that does not exist empty", function* ({ [kind]: call }) {
     const all = [
       items.find(),
       items.count(),
@@ -184,7 +187,7 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     assert.deepStrictEqual(yield* call(() => Effect.all([pop, pop])), ["x", "x"])
   })
 
-  test("aggregates, and lists distinct values", function* ({ fill, [kind]: call }) {
+  onPostgres(test)("aggregates, and lists distinct values", function* ({ fill, [kind]: call }) {
     yield* fill(5)
     const sums = items.aggregate({ groupBy: "shelf", fields: { sum: { $sum: "count" } } })
     const shelves = items.distinct("shelf", { count: { $gt: 3 } })
@@ -197,42 +200,48 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
     ])
   })
 
-  test("pages without repeating a document", function* ({ fill, stored, [kind]: call }) {
-    yield* fill(4)
-    const page = (cursor?: string) =>
-      call(() => items.page({ sort: [["count", -1]], limit: 2, cursor }))
-    const first: any = yield* page()
-    yield* stored.add({ shelf: "a", count: 9 })
-    const second: any = yield* page(first.next)
-    const ids = [...first.documents, ...second.documents].map(({ _id }) => _id)
-    assert.deepStrictEqual([ids, second.next], [["i3", "i2", "i1", "i0"], undefined])
-    assert.instanceOf(yield* Effect.flip(page("made up")), CursorInvalid)
-    const otherSort = call(() => items.page({ cursor: first.next }))
-    assert.instanceOf(yield* Effect.flip(otherSort), CursorInvalid)
-  })
+  onPostgres(test)(
+    "pages without repeating a document",
+    function* ({ fill, stored, [kind]: call }) {
+      yield* fill(4)
+      const page = (cursor?: string) =>
+        call(() => items.page({ sort: [["count", -1]], limit: 2, cursor }))
+      const first: any = yield* page()
+      yield* stored.add({ shelf: "a", count: 9 })
+      const second: any = yield* page(first.next)
+      const ids = [...first.documents, ...second.documents].map(({ _id }) => _id)
+      assert.deepStrictEqual([ids, second.next], [["i3", "i2", "i1", "i0"], undefined])
+      assert.instanceOf(yield* Effect.flip(page("made up")), CursorInvalid)
+      const otherSort = call(() => items.page({ cursor: first.next }))
+      assert.instanceOf(yield* Effect.flip(otherSort), CursorInvalid)
+    }
+  )
 
-  test("[QA14] gives a page its total", function* ({ fill, [kind]: call }) {
+  onPostgres(test)("[QA14] gives a page its total", function* ({ fill, [kind]: call }) {
     yield* fill(4)
     const page = items.page({ filter: { count: { $gte: 1 } }, limit: 1, total: true })
     const sizes = Effect.map(page, ({ documents, total }) => [documents.length, total])
     assert.deepStrictEqual(yield* call(() => sizes), [1, 3])
   })
 
-  test("[FN19] skips matches before the first page", function* ({ fill, [kind]: call }) {
-    yield* fill(9)
-    const query = { filter: { shelf: "a" }, sort: [["count", -1]], skip: 1, limit: 2 } as const
-    const first: any = yield* call(() => items.page({ ...query, total: true }))
-    const second: any = yield* call(() => items.page({ ...query, cursor: first.next }))
-    assert.deepStrictEqual(
-      [counts(first.documents), first.total, counts(second.documents), second.next],
-      [[6, 4], 5, [2, 0], undefined]
-    )
-    const finds = [{ skip: 7 }, { skip: 7, limit: 0 }, { skip: 20_000, sort: query.sort }]
-    const found: any = yield* call(() => Effect.forEach(finds, (each) => items.find(each)))
-    assert.deepStrictEqual(found.map(counts), [[7, 8], [], []])
-  })
+  onPostgres(test)(
+    "[FN19] skips matches before the first page",
+    function* ({ fill, [kind]: call }) {
+      yield* fill(9)
+      const query = { filter: { shelf: "a" }, sort: [["count", -1]], skip: 1, limit: 2 } as const
+      const first: any = yield* call(() => items.page({ ...query, total: true }))
+      const second: any = yield* call(() => items.page({ ...query, cursor: first.next }))
+      assert.deepStrictEqual(
+        [counts(first.documents), first.total, counts(second.documents), second.next],
+        [[6, 4], 5, [2, 0], undefined]
+      )
+      const finds = [{ skip: 7 }, { skip: 7, limit: 0 }, { skip: 20_000, sort: query.sort }]
+      const found: any = yield* call(() => Effect.forEach(finds, (each) => items.find(each)))
+      assert.deepStrictEqual(found.map(counts), [[7, 8], [], []])
+    }
+  )
 
-  long(test)(
+  onPostgres(long(test))(
     "finds at most 10,000 documents",
     function* ({ defectOf, fill, stored, [kind]: call }) {
       yield* fill(10_001)
@@ -292,21 +301,24 @@ describe.each(["read", "write"] as const)("db, in a handler that may %s,", (kind
 })
 
 describe("the reads of a query that a handler runs", () => {
-  test("[FN2] see the mutation's writes, and are validated", function* ({ fill, write }) {
-    yield* fill(0)
-    const addIfLow = Effect.gen(function* () {
-      if ((yield* Total.run("a")) < 3) yield* items.add({ shelf: "a", count: 1 })
-      return yield* Total.run("a")
-    })
-    const totals = yield* Effect.replicateEffect(
-      write(() => addIfLow),
-      6,
-      { concurrency: 6 }
-    )
-    assert.deepStrictEqual(totals.toSorted(), [1, 2, 3, 3, 3, 3])
-  })
+  onPostgres(test)(
+    "[FN2] see the mutation's writes, and are validated",
+    function* ({ fill, write }) {
+      yield* fill(0)
+      const addIfLow = Effect.gen(function* () {
+        if ((yield* Total.run("a")) < 3) yield* items.add({ shelf: "a", count: 1 })
+        return yield* Total.run("a")
+      })
+      const totals = yield* Effect.replicateEffect(
+        write(() => addIfLow),
+        6,
+        { concurrency: 6 }
+      )
+      assert.deepStrictEqual(totals.toSorted(), [1, 2, 3, 3, 3, 3])
+    }
+  )
 
-  test("[FN8] keep a live query current", function* ({ client, fill, stored, use }) {
+  onPostgres(test)("[FN8] keep a live query current", function* ({ client, fill, stored, use }) {
     yield* fill(5)
     yield* use(() => Total.run("a"))
     const totals = client.live!(Read, undefined).pipe(

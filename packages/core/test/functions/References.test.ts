@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Schedule, Schema, Stream } from "effect"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { DbRead } from "../../src/functions/DbRead.ts"
 import { References } from "../../src/database/node/internal/references.ts"
 import { Collection, db } from "../../src/index.ts"
@@ -60,79 +60,94 @@ it("[RF1] a reference that cannot work is refused, and one that can gets an inde
   assert.deepEqual<unknown>(indexed.indexes, indexes)
 })
 
-test("[RF2] a write that names a missing document fails, and changes nothing", function* (cloud) {
-  yield* fill(cloud)
-  const missing = `"staff" has no document "nobody"`
-  for (const write of [
-    tickets.add({ org: "a", owner: "nobody" }),
-    tickets.addAll([{ org: "a" }, { org: "a", watchers: ["sa", "nobody"] }]),
-    tickets.update("ta", { push: { watchers: "nobody" } }),
-    tickets.updateAll({}, { set: { reviewer: "nobody" } }),
-    tickets.replace({ _id: "new", org: "a", author: "nobody" }, { upsert: true })
-  ])
-    assert.equal(yield* run(cloud, write), missing)
-  const direct = cloud.client.collection(Tickets)
-  const writes: Array<Effect.Effect<unknown, Error>> = [
-    direct.add({ org: "a", owner: "nobody" }),
-    direct.update("ta", { addToSet: { watchers: { $each: ["sa", "nobody"] } } }),
-    cloud.client.transaction((tx) => tx.collection(Tickets).add({ org: "a", owner: "nobody" }))
-  ]
-  for (const write of writes) assert.equal((yield* Effect.flip(write)).message, missing)
-  assert.deepEqual(yield* look(cloud, bodyOf(tickets.find({ filter: { org: "a" } }))), [
-    { _id: "ta", org: "a", author: "sa" }
-  ])
-})
+onPostgres(test)(
+  "[RF2] a write that names a missing document fails, and changes nothing",
+  function* (cloud) {
+    yield* fill(cloud)
+    const missing = `"staff" has no document "nobody"`
+    for (const write of [
+      tickets.add({ org: "a", owner: "nobody" }),
+      tickets.addAll([{ org: "a" }, { org: "a", watchers: ["sa", "nobody"] }]),
+      tickets.update("ta", { push: { watchers: "nobody" } }),
+      tickets.updateAll({}, { set: { reviewer: "nobody" } }),
+      tickets.replace({ _id: "new", org: "a", author: "nobody" }, { upsert: true })
+    ])
+      assert.equal(yield* run(cloud, write), missing)
+    const direct = cloud.client.collection(Tickets)
+    const writes: Array<Effect.Effect<unknown, Error>> = [
+      direct.add({ org: "a", owner: "nobody" }),
+      direct.update("ta", { addToSet: { watchers: { $each: ["sa", "nobody"] } } }),
+      cloud.client.transaction((tx) => tx.collection(Tickets).add({ org: "a", owner: "nobody" }))
+    ]
+    for (const write of writes) assert.equal((yield* Effect.flip(write)).message, missing)
+    assert.deepEqual(yield* look(cloud, bodyOf(tickets.find({ filter: { org: "a" } }))), [
+      { _id: "ta", org: "a", author: "sa" }
+    ])
+  }
+)
 
-test("[RF2] a document from before the reference can still be changed", function* (cloud) {
-  const document = { _id: "old", org: "gone" }
-  yield* cloud.client.documents.execute({ _tag: "AddDocument", collection: "tickets", document })
-  assert.equal(yield* run(cloud, tickets.replace({ ...document, views: 1 })), "done")
-})
+onPostgres(test)(
+  "[RF2] a document from before the reference can still be changed",
+  function* (cloud) {
+    const document = { _id: "old", org: "gone" }
+    yield* cloud.client.documents.execute({ _tag: "AddDocument", collection: "tickets", document })
+    assert.equal(yield* run(cloud, tickets.replace({ ...document, views: 1 })), "done")
+  }
+)
 
 for (const isDeleteFirst of [true, false])
-  test(`[RF2] no orphan comes of a ${isDeleteFirst ? "delete during an add" : "add during a delete"}`, function* (cloud) {
-    yield* fill(cloud)
-    const [add, remove] = [comments.add({ _id: "new", ticket: "ta" }), tickets.delete("ta")]
-    const outside = yield* Effect.context<never>()
-    const between = yield* Effect.cached(
-      Effect.setContext(run(cloud, isDeleteFirst ? remove : add), outside)
-    )
-    yield* run(
-      cloud,
-      Effect.andThen<unknown, any, any, unknown, any, any>(isDeleteFirst ? add : remove, between)
-    )
-    assert.equal(yield* storedIds(cloud, "comments"), "cb")
-  })
+  onPostgres(test)(
+    `[RF2] no orphan comes of a ${isDeleteFirst ? "delete during an add" : "add during a delete"}`,
+    function* (cloud) {
+      yield* fill(cloud)
+      const [add, remove] = [comments.add({ _id: "new", ticket: "ta" }), tickets.delete("ta")]
+      const outside = yield* Effect.context<never>()
+      const between = yield* Effect.cached(
+        Effect.setContext(run(cloud, isDeleteFirst ? remove : add), outside)
+      )
+      yield* run(
+        cloud,
+        Effect.andThen<unknown, any, any, unknown, any, any>(isDeleteFirst ? add : remove, between)
+      )
+      assert.equal(yield* storedIds(cloud, "comments"), "cb")
+    }
+  )
 
 for (const [what, read] of Object.entries<Effect.Effect<unknown, never, any>>({
   "its parent": tickets.find({ filter: { org: "a" } }),
   "the parent's id in another collection": staff.get("ta")
 }))
-  test(`[RF2] no orphan comes of a delete during an add that has read ${what}`, function* (cloud) {
+  onPostgres(test)(
+    `[RF2] no orphan comes of a delete during an add that has read ${what}`,
+    function* (cloud) {
+      yield* fill(cloud)
+      yield* run(cloud, staff.add({ _id: "ta", org: "b" }))
+      const outside = yield* Effect.context<never>()
+      const between = yield* Effect.cached(
+        Effect.setContext(run(cloud, tickets.delete("ta")), outside)
+      )
+      yield* run(cloud, Effect.all([read, comments.add({ _id: "new", ticket: "ta" }), between]))
+      assert.equal(yield* storedIds(cloud, "comments"), "cb")
+    }
+  )
+
+onPostgres(test)(
+  "[FN20] a handler cannot change a reference through what DbRead returns",
+  function* (cloud) {
     yield* fill(cloud)
-    yield* run(cloud, staff.add({ _id: "ta", org: "b" }))
-    const outside = yield* Effect.context<never>()
-    const between = yield* Effect.cached(
-      Effect.setContext(run(cloud, tickets.delete("ta")), outside)
-    )
-    yield* run(cloud, Effect.all([read, comments.add({ _id: "new", ticket: "ta" }), between]))
-    assert.equal(yield* storedIds(cloud, "comments"), "cb")
-  })
+    const change = Effect.gen(function* () {
+      const { find, get } = yield* DbRead
+      const found = yield* find(Tickets, { collection: "tickets", filter: { org: "a" } })
+      for (const stored of [...found, yield* get(Tickets, "ta")])
+        Object.assign(stored!.document, { org: "b" })
+    })
+    assert.equal(yield* run(cloud, change), "done")
+    const { document } = Option.getOrThrow<any>(yield* cloud.client.documents.get("tickets", "ta"))
+    assert.equal(document.org, "a")
+  }
+)
 
-test("[FN20] a handler cannot change a reference through what DbRead returns", function* (cloud) {
-  yield* fill(cloud)
-  const change = Effect.gen(function* () {
-    const { find, get } = yield* DbRead
-    const found = yield* find(Tickets, { collection: "tickets", filter: { org: "a" } })
-    for (const stored of [...found, yield* get(Tickets, "ta")])
-      Object.assign(stored!.document, { org: "b" })
-  })
-  assert.equal(yield* run(cloud, change), "done")
-  const { document } = Option.getOrThrow<any>(yield* cloud.client.documents.get("tickets", "ta"))
-  assert.equal(document.org, "a")
-})
-
-test("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
+onPostgres(test)("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
   yield* fill(cloud)
   const set = { owner: "x", reviewer: "x", watchers: ["x", "sb"] }
   yield* run(
@@ -152,20 +167,23 @@ test("[RF3] a delete cascades and clears in its own commit", function* (cloud) {
   })
 })
 
-test("[RF4] a delete is refused for a document that its cascade would leave", function* (cloud) {
-  yield* fill(cloud)
-  const refusal = `"sa" of "staff" cannot be deleted, because "author" of a document of "tickets" refers to it`
-  assert.include(yield* run(cloud, staff.delete("sa")), refusal)
-  yield* run(cloud, tickets.update("tb", { set: { author: "sa" } }))
-  for (const remove of [orgs.delete("a"), later(orgs.deleteAll({ _id: "a" }))])
-    assert.include(yield* run(cloud, remove), refusal)
-  assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
-  assert.equal(yield* run(cloud, orgs.deleteAll({})), "done")
-})
+onPostgres(test)(
+  "[RF4] a delete is refused for a document that its cascade would leave",
+  function* (cloud) {
+    yield* fill(cloud)
+    const refusal = `"sa" of "staff" cannot be deleted, because "author" of a document of "tickets" refers to it`
+    assert.include(yield* run(cloud, staff.delete("sa")), refusal)
+    yield* run(cloud, tickets.update("tb", { set: { author: "sa" } }))
+    for (const remove of [orgs.delete("a"), later(orgs.deleteAll({ _id: "a" }))])
+      assert.include(yield* run(cloud, remove), refusal)
+    assert.equal(yield* storedIds(cloud, "orgs"), "a,b")
+    assert.equal(yield* run(cloud, orgs.deleteAll({})), "done")
+  }
+)
 
 const failure = (step: Step) => Effect.map(Effect.flip(step), ({ _tag }) => _tag)
 
-test("[RF5] db shows nothing of a cascade that is under way", function* (cloud) {
+onPostgres(test)("[RF5] db shows nothing of a cascade that is under way", function* (cloud) {
   yield* fill(cloud)
   yield* run(cloud, tickets.update("tb", { set: { owner: "sa" } }))
   const seen = yield* cloud.run(function* () {
@@ -196,7 +214,7 @@ const addTickets = (cloud: Cloud, count: number) =>
     yield* comments.addAll(ids.map((ticket) => ({ ticket })))
   })
 
-long(test)(
+onPostgres(long(test))(
   "[RF6] the leader finishes a large cascade, and a live query loses it all at once",
   function* (cloud) {
     yield* fill(cloud)
@@ -218,7 +236,7 @@ long(test)(
   }
 )
 
-test(
+onPostgres(test)(
   "[RF6] a full database lets a tenant be deleted",
   function* (cloud) {
     yield* fill(cloud)
@@ -231,18 +249,21 @@ test(
   { databaseLimits: { maxDocuments: 20 } }
 )
 
-test("[RF7] a delete by a client and an expiry cascade a little later", function* (cloud) {
-  yield* fill(cloud)
-  const direct = cloud.client.collection(Orgs)
-  yield* direct.delete("a")
-  yield* direct.update("b", { currentDate: { until: true } })
-  yield* Effect.repeat(storedIds(cloud, "comments"), {
-    until: (ids) => ids === "",
-    schedule: Schedule.spaced("200 millis")
-  })
-  yield* untilSwept(cloud)
-  assert.equal(yield* storedIds(cloud, "staff"), "")
-})
+onPostgres(test)(
+  "[RF7] a delete by a client and an expiry cascade a little later",
+  function* (cloud) {
+    yield* fill(cloud)
+    const direct = cloud.client.collection(Orgs)
+    yield* direct.delete("a")
+    yield* direct.update("b", { currentDate: { until: true } })
+    yield* Effect.repeat(storedIds(cloud, "comments"), {
+      until: (ids) => ids === "",
+      schedule: Schedule.spaced("200 millis")
+    })
+    yield* untilSwept(cloud)
+    assert.equal(yield* storedIds(cloud, "staff"), "")
+  }
+)
 
 class Notes extends Collection.make("notes", {
   document: Schema.Struct({ _id, org: Schema.String, by: Schema.NullOr(Schema.String) }),
@@ -259,7 +280,7 @@ for (const [when, how] of [
   ["at once", (it: Step) => it],
   ["later", later]
 ] as const)
-  test(
+  onPostgres(test)(
     `[RF3] a cascade follows a field that only an upgrade supplies, ${when}`,
     function* (cloud) {
       yield* fill(cloud)
@@ -282,7 +303,7 @@ for (const [when, how] of [
     { collections: [...collections, Notes] }
   )
 
-test(
+onPostgres(test)(
   "[RF2] a migration rewrites a document that names a missing one",
   function* ({ client }) {
     const document = { tenant: "gone", who: "gone" }
@@ -319,7 +340,7 @@ class Orders extends Collection.make("orders", {
   references: { org: { to: Orgs }, "lines.ticket": { to: Tickets } }
 }) {}
 
-test(
+onPostgres(test)(
   "[RF2] [RF4] a reference may have a default, or lie in the objects of a list",
   function* (cloud) {
     yield* fill(cloud)
@@ -337,7 +358,7 @@ test(
   { collections: [...collections, Orders] }
 )
 
-test(
+onPostgres(test)(
   "[RF3] a delete warns of a document that it may miss, because no upgrade fits",
   function* (cloud) {
     yield* fill(cloud)

@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Layer, Option, Stream } from "effect"
 import { asSystem, Client, Collection, db, type DbRead } from "../../src/index.ts"
-import { settle } from "./liveCloud.ts"
+import { onPostgres } from "../../../harness/tags.ts"
 import { once, tagOf } from "./mutations.ts"
 import {
   Guarded,
@@ -35,28 +35,34 @@ const bump = (id: string) => tickets.update(id, { inc: { n: 1 } })
 const startWith = (...rules: ReadonlyArray<Layer.Layer<never>>) =>
   start(Layer.mergeAll(lookup, ...rules))
 
-test("[AC7] code without the user is refused, unless it acts for the system", function* (takeLog) {
-  const { call, client, payloadOf } = yield* start()
-  const twin = db(Collection.make("tickets", ticketOptions))
-  for (const [service, step] of [
-    [OfNobody, ids],
-    [OfNobody, bump("ada")],
-    [OfStaff, ids],
-    [OfNobody, twin.count()],
-    [Run, asSystem(Staff.as({ id: "ada" })(ids))]
-  ] as const) {
-    assert.equal(yield* call(service, step), failed)
-    assert.match(takeLog(), /cannot access tickets: no rule covers the caller.*asSystem/)
+onPostgres(test)(
+  "[AC7] code without the user is refused, unless it acts for the system",
+  function* (takeLog) {
+    const { call, client, payloadOf } = yield* start()
+    const twin = db(Collection.make("tickets", ticketOptions))
+    for (const [service, step] of [
+      [OfNobody, ids],
+      [OfNobody, bump("ada")],
+      [OfStaff, ids],
+      [OfNobody, twin.count()],
+      [Run, asSystem(Staff.as({ id: "ada" })(ids))]
+    ] as const) {
+      assert.equal(yield* call(service, step), failed)
+      assert.match(takeLog(), /cannot access tickets: no rule covers the caller.*asSystem/)
+    }
+    assert.equal(
+      yield* tagOf(client.call(Public, payloadOf(ids)) as Effect.Effect<unknown>),
+      refused
+    )
+    const nested = Guarded.run(payloadOf(ids))
+    const all = asSystem(function* () {
+      return yield* nested
+    })
+    const steps = Effect.all([all, nested, Me.as({ id: "bob" })(nested), ids])
+    for (const service of [Look, Run])
+      assert.deepEqual(yield* call(service, steps), ["ada,amy,bob", "ada,amy", "bob", "ada,amy"])
   }
-  assert.equal(yield* tagOf(client.call(Public, payloadOf(ids)) as Effect.Effect<unknown>), refused)
-  const nested = Guarded.run(payloadOf(ids))
-  const all = asSystem(function* () {
-    return yield* nested
-  })
-  const steps = Effect.all([all, nested, Me.as({ id: "bob" })(nested), ids])
-  for (const service of [Look, Run])
-    assert.deepEqual(yield* call(service, steps), ["ada,amy,bob", "ada,amy", "bob", "ada,amy"])
-})
+)
 
 test("[AC7] a nested query inside asSystem acts for the user that it is given", function* () {
   const { call, payloadOf } = yield* start()
@@ -73,12 +79,19 @@ test("[AC7] a user that a handler names passes its lookups, unless the system na
   assert.deepEqual([yield* call(Look, asBob), yield* call(Look, asSystem(asBob))], [refused, "bob"])
 })
 
-test("[AC7] a live query follows the rules of a user that its handler names", function* () {
-  const { live, store } = yield* start()
-  const seen = yield* live(Guarded, Me.as({ id: "bob" })(ids))
-  yield* Effect.all([settle, store(seats.update("bob", { set: { orgs: ["a"] } })), settle])
-  assert.deepEqual(seen, ["bob", "ada,amy"])
-})
+onPostgres(test)(
+  "[AC7] a live query follows the rules of a user that its handler names",
+  function* () {
+    const { client, live, store } = yield* start()
+    const seen = yield* live(Guarded, Me.as({ id: "bob" })(ids))
+    yield* Effect.all([
+      client.synced!,
+      store(seats.update("bob", { set: { orgs: ["a"] } })),
+      client.synced!
+    ])
+    assert.deepEqual(seen, ["bob", "ada,amy"])
+  }
+)
 
 test("[AC7] under tryAs a refusal is an error, and the mutation goes on", function* () {
   const { call, store } = yield* start()
@@ -131,16 +144,19 @@ test("[AC7] rules for an optional user also serve a guest, and without write nob
   assert.equal(yield* call(Run, bump("ada")), refused)
 })
 
-test("[AC4] a denied write ends the mutation even if it is caught, also for a retry", function* (takeLog) {
-  const { call, store } = yield* start()
-  const both = Effect.andThen(bump("ada"), Effect.ignoreCause(bump("amy")))
-  const attempt = call(Run, both, "ada", { idempotencyKey: "k" })
-  assert.deepEqual([yield* attempt, yield* attempt], [refused, refused])
-  assert.equal(yield* store(tickets.count({ n: 0 })), 3)
-  assert.notInclude(takeLog(), "failed (")
-})
+onPostgres(test)(
+  "[AC4] a denied write ends the mutation even if it is caught, also for a retry",
+  function* (takeLog) {
+    const { call, store } = yield* start()
+    const both = Effect.andThen(bump("ada"), Effect.ignoreCause(bump("amy")))
+    const attempt = call(Run, both, "ada", { idempotencyKey: "k" })
+    assert.deepEqual([yield* attempt, yield* attempt], [refused, refused])
+    assert.equal(yield* store(tickets.count({ n: 0 })), 3)
+    assert.notInclude(takeLog(), "failed (")
+  }
+)
 
-test("[AC4] a taken key does not name a hidden document", function* () {
+onPostgres(test)("[AC4] a taken key does not name a hidden document", function* () {
   const { call } = yield* start()
   const holderOf = (code: string) =>
     call(
@@ -154,99 +170,111 @@ for (const [what, change] of [
   ["its user has left", seats.update("ada", { set: { orgs: [] } })],
   ["its document has moved", tickets.update("ada", { set: { org: "b" } })]
 ] as const)
-  test(`[AC4] a write does not commit after ${what}`, function* () {
+  onPostgres(test)(`[AC4] a write does not commit after ${what}`, function* () {
     const { call, store } = yield* start()
     const overtake = yield* once(store(change))
     assert.equal(yield* call(Run, Effect.tap(tagOf(bump("ada")), overtake)), "DocumentNotFound")
   })
 
-test("[AC5] a rule runs once for a run, and again after that has written what it reads", function* () {
-  let runs = 0
-  const read = (user: { id: string }) => (runs++, Effect.andThen(Effect.yieldNow, inOrgs(user)))
-  const { call } = yield* startWith(Tickets.rules(Me, { read, write: inOrgs }))
-  const crowd = call(Look, Effect.replicateEffect(ids, 20, { concurrency: 20 }))
-  yield* crowd
-  runs = 0
-  yield* crowd
-  assert.equal(runs, 1)
-  const join = seats.update("ada", { push: { orgs: "b" } })
-  const steps = [bump("ada"), join, bump("bob")].map((step) => Effect.andThen(step, ids))
-  assert.deepEqual(yield* call(Run, Effect.all(steps)), ["ada,amy", "ada,amy,bob", "ada,amy,bob"])
-  assert.equal(runs, 3)
-})
-
-test("[AC6] users with one filter share a run, and a write runs no query of another tenant", function* () {
-  let runs = 0
-  const drafts = Collection.make("drafts", ticketOptions).rules(Me, {
-    read: ({ id }) => Effect.succeed({ by: id })
-  })
-  const { live, store } = yield* startWith(drafts, Tickets.rules(Me, { read: inOrgs }))
-  const counted = Effect.suspend(() => (runs++, ids))
-  const views = yield* Effect.forEach(["ada", "amy", "bob"], (id) => live(Guarded, counted, id))
-  yield* Effect.andThen(live(Look, counted, "bob"), settle)
-  runs = 0
-  yield* Effect.andThen(store(tickets.delete("amy")), settle)
-  assert.equal(runs, 1)
-  // At no version may amy see the new ticket.
-  const move = Effect.andThen(
-    seats.update("amy", { set: { orgs: ["b"] } }),
-    tickets.add({ _id: "new", org: "a", n: 0 })
-  )
-  yield* Effect.andThen(store(move), settle)
-  yield* Effect.andThen(store(seats.delete("bob")), settle)
-  assert.deepEqual(views, [
-    ["ada,amy", "ada", "ada,new"],
-    ["ada,amy", "ada", "bob"],
-    ["bob", refused]
-  ])
-})
-
-test("[AC6] a shared handler may begin to use a collection with rules later", function* () {
-  const { live, store } = yield* start()
-  const later = Effect.flatMap(seats.count(), (count) =>
-    count > 3 ? Effect.ignoreCause(ids).pipe(Effect.andThen(ids)) : Effect.succeed("closed")
-  )
-  const views = [yield* live(Guarded, later), yield* live(Guarded, later, "bob")]
-  yield* Effect.all([settle, store(seats.add({ orgs: [] })), settle])
-  assert.deepEqual(views, [
-    ["closed", "ada,amy"],
-    ["closed", "bob"]
-  ])
-})
-
-test("[AC8] no client passes by the rules, unless it acts for the system", function* (takeLog) {
-  const { call, client } = yield* start()
-  assert.equal(yield* tagOf(client.collection(Tickets).count()), refused)
-  const uses: ReadonlyArray<(own: typeof client) => Effect.Effect<unknown, unknown>> = [
-    (own) => Stream.runHead(own.collection(Tickets).live({})),
-    (own) => own.collection(Tickets).update("bob", { inc: { n: 1 } }),
-    (own) => own.collection(Tickets).addAll([{ org: "b", n: 1 }]),
-    (own) => own.transaction((tx) => tx.collection(Tickets).get("bob")),
-    (own) => own.transaction((tx) => tx.collection(Tickets).add({ org: "b", n: 1 }))
-  ]
-  for (const use of uses) {
-    const step = Effect.as(Client.use(use as never), "done")
-    assert.equal(yield* call(Plain, step), failed, `${use}`)
-    assert.include(takeLog(), "Plain uses tickets through a client")
-    assert.equal(yield* call(PlainOpen, step), failed, `${use}`)
-    assert.include(takeLog(), "PlainOpen cannot access tickets through a client")
-    assert.equal(yield* call(Plain, asSystem(step)), "done")
+onPostgres(test)(
+  "[AC5] a rule runs once for a run, and again after that has written what it reads",
+  function* () {
+    let runs = 0
+    const read = (user: { id: string }) => (runs++, Effect.andThen(Effect.yieldNow, inOrgs(user)))
+    const { call } = yield* startWith(Tickets.rules(Me, { read, write: inOrgs }))
+    const crowd = call(Look, Effect.replicateEffect(ids, 20, { concurrency: 20 }))
+    yield* crowd
+    runs = 0
+    yield* crowd
+    assert.equal(runs, 1)
+    const join = seats.update("ada", { push: { orgs: "b" } })
+    const steps = [bump("ada"), join, bump("bob")].map((step) => Effect.andThen(step, ids))
+    assert.deepEqual(yield* call(Run, Effect.all(steps)), ["ada,amy", "ada,amy,bob", "ada,amy,bob"])
+    assert.equal(runs, 3)
   }
-  const count = Client.use((own) => own.documents.count("tickets"))
-  assert.deepEqual([yield* call(Plain, count), yield* call(PlainOpen, count)], [2, failed])
-  const lost = Client.use((own) =>
-    Effect.promise(() => Effect.runPromise(own.documents.count("tickets")))
-  )
-  assert.equal(yield* call(Plain, asSystem(lost)), failed)
-  assert.include(takeLog(), "such as a callback of a promise")
-  assert.equal(
-    yield* call(
-      Plain,
-      Client.use((own) => own.collection(Seats).count())
-    ),
-    3
-  )
-})
+)
+
+onPostgres(test)(
+  "[AC6] users with one filter share a run, and a write runs no query of another tenant",
+  function* () {
+    let runs = 0
+    const drafts = Collection.make("drafts", ticketOptions).rules(Me, {
+      read: ({ id }) => Effect.succeed({ by: id })
+    })
+    const { client, live, store } = yield* startWith(drafts, Tickets.rules(Me, { read: inOrgs }))
+    const counted = Effect.suspend(() => (runs++, ids))
+    const views = yield* Effect.forEach(["ada", "amy", "bob"], (id) => live(Guarded, counted, id))
+    yield* Effect.andThen(live(Look, counted, "bob"), client.synced!)
+    runs = 0
+    yield* Effect.andThen(store(tickets.delete("amy")), client.synced!)
+    assert.equal(runs, 1)
+    // At no version may amy see the new ticket.
+    const move = Effect.andThen(
+      seats.update("amy", { set: { orgs: ["b"] } }),
+      tickets.add({ _id: "new", org: "a", n: 0 })
+    )
+    yield* Effect.andThen(store(move), client.synced!)
+    yield* Effect.andThen(store(seats.delete("bob")), client.synced!)
+    assert.deepEqual(views, [
+      ["ada,amy", "ada", "ada,new"],
+      ["ada,amy", "ada", "bob"],
+      ["bob", refused]
+    ])
+  }
+)
+
+onPostgres(test)(
+  "[AC6] a shared handler may begin to use a collection with rules later",
+  function* () {
+    const { client, live, store } = yield* start()
+    const later = Effect.flatMap(seats.count(), (count) =>
+      count > 3 ? Effect.ignoreCause(ids).pipe(Effect.andThen(ids)) : Effect.succeed("closed")
+    )
+    const views = [yield* live(Guarded, later), yield* live(Guarded, later, "bob")]
+    yield* Effect.all([client.synced!, store(seats.add({ orgs: [] })), client.synced!])
+    assert.deepEqual(views, [
+      ["closed", "ada,amy"],
+      ["closed", "bob"]
+    ])
+  }
+)
+
+onPostgres(test)(
+  "[AC8] no client passes by the rules, unless it acts for the system",
+  function* (takeLog) {
+    const { call, client } = yield* start()
+    assert.equal(yield* tagOf(client.collection(Tickets).count()), refused)
+    const uses: ReadonlyArray<(own: typeof client) => Effect.Effect<unknown, unknown>> = [
+      (own) => Stream.runHead(own.collection(Tickets).live({})),
+      (own) => own.collection(Tickets).update("bob", { inc: { n: 1 } }),
+      (own) => own.collection(Tickets).addAll([{ org: "b", n: 1 }]),
+      (own) => own.transaction((tx) => tx.collection(Tickets).get("bob")),
+      (own) => own.transaction((tx) => tx.collection(Tickets).add({ org: "b", n: 1 }))
+    ]
+    for (const use of uses) {
+      const step = Effect.as(Client.use(use as never), "done")
+      assert.equal(yield* call(Plain, step), failed, `${use}`)
+      assert.include(takeLog(), "Plain uses tickets through a client")
+      assert.equal(yield* call(PlainOpen, step), failed, `${use}`)
+      assert.include(takeLog(), "PlainOpen cannot access tickets through a client")
+      assert.equal(yield* call(Plain, asSystem(step)), "done")
+    }
+    const count = Client.use((own) => own.documents.count("tickets"))
+    assert.deepEqual([yield* call(Plain, count), yield* call(PlainOpen, count)], [2, failed])
+    const lost = Client.use((own) =>
+      Effect.promise(() => Effect.runPromise(own.documents.count("tickets")))
+    )
+    assert.equal(yield* call(Plain, asSystem(lost)), failed)
+    assert.include(takeLog(), "such as a callback of a promise")
+    assert.equal(
+      yield* call(
+        Plain,
+        Client.use((own) => own.collection(Seats).count())
+      ),
+      3
+    )
+  }
+)
 
 test("[AC9] a rule that returns no proper filter shows nothing, and the log has the cure", function* (takeLog) {
   let value: any = false
@@ -271,7 +299,7 @@ test("[AC9] a rule that returns no proper filter shows nothing, and the log has 
   for (value of [{ org: { $eq: null } }, { $or: [] }]) assert.equal(yield* call(Look, ids), "")
 })
 
-test("[AC4] a write cannot move a document out of its user's sight", function* () {
+onPostgres(test)("[AC4] a write cannot move a document out of its user's sight", function* () {
   const { call } = yield* startWith(
     Tickets.rules(Me, { read: inOrgs, write: () => Effect.succeed({}) })
   )

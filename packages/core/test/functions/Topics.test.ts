@@ -11,9 +11,9 @@ import * as Schema from "effect/Schema"
 import { consumers } from "../../src/functions/topics/storage.ts"
 import { Collection, Database, db, Topic } from "../../src/index.ts"
 import { Gate } from "../../../harness/cloud.ts"
-import { long } from "../../../harness/tags.ts"
+import { long, onPostgres } from "../../../harness/tags.ts"
 import { items, many } from "./mutations.ts"
-import { append, appender, Lists, Numbers, range, test, until } from "./topics.ts"
+import { append, appender, type Cloud, Lists, Numbers, range, test, until } from "./topics.ts"
 
 const defectOf = (exit: Exit.Exit<unknown, unknown>) =>
   Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "none"
@@ -24,8 +24,11 @@ function* increment() {
 }
 
 describe("publishing", () => {
-  for (const language of [2, 3])
-    test(
+  for (const [language, register] of [
+    [2, test],
+    [3, onPostgres(test)]
+  ] as const)
+    register(
       `[EV1] an event exists exactly if its mutation commits, in language ${language}`,
       function* ({ awaitList, consume, publish, run }) {
         yield* publish(1, 2)
@@ -41,7 +44,7 @@ describe("publishing", () => {
       { language, database: "nodes" }
     )
 
-  test("[EV1] publishers do not conflict", function* ({ publish, run }) {
+  onPostgres(test)("[EV1] publishers do not conflict", function* ({ publish, run }) {
     yield* publish(0)
     let runs = 0
     yield* many(
@@ -56,8 +59,29 @@ describe("publishing", () => {
   })
 })
 
+/** Checks the order of events from conflicting mutations, and returns the numbers of log entries. */
+function* publishInOrder(cloud: Cloud) {
+  yield* cloud.run(function* () {
+    yield* items.add({ _id: "next", count: 2 })
+    yield* Effect.forEach([0, 1], Numbers.publish)
+  })
+  const publishNext = Effect.suspend(() =>
+    cloud.run(function* () {
+      const { count } = yield* items.getOrFail("next")
+      yield* items.update("next", { set: { count: count + 2 } })
+      yield* Effect.forEach([count, count + 1], Numbers.publish)
+    })
+  )
+  const before = yield* cloud.database.version
+  yield* many(60, publishNext)
+  const shared = yield* cloud.database.version
+  yield* cloud.consume(appender("a"))
+  assert.deepEqual(yield* cloud.awaitList("a", 122), range(122))
+  return { publishing: shared - before, consuming: (yield* cloud.database.version) - shared }
+}
+
 describe("order", () => {
-  test("[EV2] is that of the commits, and not of the runs", function* (cloud) {
+  onPostgres(test)("[EV2] is that of the commits, and not of the runs", function* (cloud) {
     yield* cloud.publish()
     const publishAfter = (number: number) =>
       cloud.run(function* () {
@@ -74,26 +98,15 @@ describe("order", () => {
   long(test)(
     "[EV2] holds within a mutation, and among those that share a version",
     function* (cloud) {
-      yield* cloud.run(function* () {
-        yield* items.add({ _id: "next", count: 2 })
-        yield* Effect.forEach([0, 1], Numbers.publish)
-      })
-      const publishNext = Effect.suspend(() =>
-        cloud.run(function* () {
-          const { count } = yield* items.getOrFail("next")
-          yield* items.update("next", { set: { count: count + 2 } })
-          yield* Effect.forEach([count, count + 1], Numbers.publish)
-        })
-      )
-      const before = yield* cloud.database.version
-      yield* many(60, publishNext)
-      const shared = yield* cloud.database.version
-      assert.isBelow(shared - before, 90, "60 conflicts, and a few groups")
-      yield* cloud.consume(appender("a"))
-      assert.deepEqual(yield* cloud.awaitList("a", 122), range(122))
-      assert.isBelow((yield* cloud.database.version) - shared, 15, "events share entries too")
+      const { consuming, publishing } = yield* publishInOrder(cloud)
+      assert.isBelow(publishing, 90, "60 conflicts, and a few groups")
+      assert.isBelow(consuming, 15, "events share entries too")
     }
   )
+
+  onPostgres(long(test))("[EV2] holds among conflicting mutations", function* (cloud) {
+    yield* publishInOrder(cloud)
+  })
 })
 
 describe("a consumer", () => {
@@ -113,6 +126,37 @@ describe("a consumer", () => {
     // The other node is silent, so its lease ends.
     assert.deepEqual(yield* cloud.awaitList("a", 1), [7])
   })
+
+  onPostgres(test)(
+    "[EV3] [EV4] discards a run that has lost its claim, and takes over from a silent node",
+    function* (cloud) {
+      const [started, claimed] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      yield* cloud.consume(
+        Numbers.consume("a", function* (number) {
+          const isStale = !claimed.isOpen()
+          yield* Effect.andThen(started.open, claimed.await)
+          yield* append("a", isStale ? -1 : number)
+        })
+      )
+      yield* Effect.andThen(cloud.publish(7), started.await)
+      const claim = { collection: consumers, id: "Numbers/a", set: { holder: "another" } }
+      yield* cloud.database.documents.execute({ _tag: "UpdateDocument", ...claim })
+      yield* claimed.open
+      assert.deepEqual(yield* cloud.awaitList("a", 1), [7])
+    }
+  )
+
+  onPostgres(test)(
+    "[EV4] continues on another node after a stop",
+    function* ({ awaitList, consume, publish }) {
+      const stop = yield* consume(appender("a"), 0)
+      yield* Effect.andThen(publish(1), awaitList("a", 1))
+      yield* consume(appender("a"), 1)
+      yield* Effect.all([publish(2), stop, publish(3)])
+      assert.deepEqual(yield* awaitList("a", 3), [1, 2, 3])
+    },
+    { size: 2 }
+  )
 
   long(test)(
     "[EV4] runs on one of the nodes that have it, also if it is slow, and moves when that stops",
@@ -159,7 +203,7 @@ describe("a consumer", () => {
     assert.match(failures[5]!, /^Error .*attempt 6/)
   })
 
-  test(
+  onPostgres(test)(
     "[EV5] leaves an event that it cannot read to a node that can",
     function* ({ awaitList, consume, logged, publish }) {
       const Old = Topic.make("Numbers", Schema.Literal(1))
@@ -188,23 +232,26 @@ describe("a consumer", () => {
     }
   )
 
-  test("reads its writes, publishes, and has the limits of a mutation for each event", function* (cloud) {
-    const Totals = Topic.make("Totals", Schema.Int)
-    const fill = Numbers.consume("fill", function* () {
-      yield* items.addAll(range(98).map((count) => ({ count })))
-      yield* Totals.publish(yield* items.count())
-    })
-    yield* cloud.consume(
-      Layer.merge(
-        fill,
-        Totals.consume("a", (total) => append("a", total))
+  onPostgres(test)(
+    "reads its writes, publishes, and has the limits of a mutation for each event",
+    function* (cloud) {
+      const Totals = Topic.make("Totals", Schema.Int)
+      const fill = Numbers.consume("fill", function* () {
+        yield* items.addAll(range(98).map((count) => ({ count })))
+        yield* Totals.publish(yield* items.count())
+      })
+      yield* cloud.consume(
+        Layer.merge(
+          fill,
+          Totals.consume("a", (total) => append("a", total))
+        )
       )
-    )
-    yield* cloud.publish(1, 2, 3, 4)
-    assert.deepEqual(yield* cloud.awaitList("a", 4), [98, 196, 294, 392])
-  })
+      yield* cloud.publish(1, 2, 3, 4)
+      assert.deepEqual(yield* cloud.awaitList("a", 4), [98, 196, 294, 392])
+    }
+  )
 
-  test("runs again if what it has read has changed", function* (cloud) {
+  onPostgres(test)("runs again if what it has read has changed", function* (cloud) {
     const lists = Collection.over(cloud.database.documents, Lists)
     yield* lists.add({ _id: "a", numbers: [] })
     const [read, changed] = [Latch.makeUnsafe(), Latch.makeUnsafe()]

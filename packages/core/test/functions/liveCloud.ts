@@ -26,7 +26,7 @@ import {
 } from "../../src/index.ts"
 import { address, Base, NodeServices } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
-import { deadlineMs, simulated } from "../../../harness/simulated.ts"
+import { simulated } from "../../../harness/simulated.ts"
 
 const { Int, String: Text } = Schema
 
@@ -223,8 +223,8 @@ export const follow = <Q extends Query.Any>(
     )
   })
 
-/** In real time, results take longer. */
-export const settle = Effect.suspend(() => Effect.sleep(deadlineMs(100)))
+/** Long enough for any result in simulated time. A test on a real server awaits `client.synced` instead. */
+export const settle = Effect.sleep(100)
 
 export const values = <A, E>(results: Stream.Stream<Query.Result<A>, E>) =>
   Stream.map(results, ({ value }) => value)

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { execFile } from "node:child_process"
 import { promisify } from "node:util"
-import { awaitCommands, killServer, withCluster } from "./support.ts"
+import { killServer, watchCommands, withCluster } from "./support.ts"
 
 const command =
   "examples/image-cloud/main.ts --mode test-client-db --n 250 --n-servers 3 --json --log"
@@ -21,7 +21,7 @@ for (const victim of ["nats-server", "node"])
         running.child.stderr!.on("data", (text) => (output += text))
         return running
       }).pipe(Effect.forkChild)
-      yield* Effect.raceFirst(awaitCommands(nats, 200), Fiber.join(run))
+      yield* Effect.raceFirst(yield* watchCommands(nats, 200), Fiber.join(run))
       if (victim === "node") {
         const lease = yield* Effect.promise(() =>
           nats.api.getMessage("distri_state", { last_by_subj: "distri.*.*.state.lease" })

@@ -20,16 +20,16 @@ export const withCluster = (
     )
   })
 
-/** Waits until `count` commands were appended to any log. */
-export const awaitCommands = Effect.fnUntraced(function* (
+/** Returns an effect that waits until `count` further commands were appended to any log. */
+export const watchCommands = Effect.fnUntraced(function* (
   { url }: NatsCluster.NatsCluster,
   count: number
 ) {
   const { nats } = yield* NatsCluster.connect(url)
-  yield* Effect.promise(
-    () => nats.subscribe("distri.*.*.live.command", { max: count, callback: () => {} }).closed
-  )
-}, Effect.scoped)
+  const { closed } = nats.subscribe("distri.*.*.live.command", { max: count, callback: () => {} })
+  yield* Effect.promise(() => nats.flush())
+  return Effect.promise(() => closed)
+})
 
 /** Kills a server that has this role in the stream of the log. */
 export const killServer = (nats: NatsCluster.NatsCluster, role: "leader" | "follower") =>

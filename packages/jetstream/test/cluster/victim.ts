@@ -1,8 +1,6 @@
 /** A node that joins a test's cloud, in order to be killed. */
-import { LogEngine } from "@distri/core/log/LogEngine"
 import { Address } from "@distri/core/transport/Address"
 import { assert } from "@effect/vitest"
-import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -19,12 +17,11 @@ const port = 7999
 /**
  * Returns the engine for the test's own nodes. Its first use starts the victim, because only then does the
  * test's in-memory network exist. `kill` silences the victim at once, so it cannot give up its lease.
- * It starts first, so it leads unless it resigns.
+ * It starts first, so it leads.
  */
 export const makeVictim = Effect.fnUntraced(function* <A, E, R>(
   nats: NatsCluster,
-  engine: Layer.Layer<A, E, R>,
-  role: "leader" | "replica"
+  engine: Layer.Layer<A, E, R>
 ) {
   const scope = yield* Effect.scope
   const server = Address.make(nats.servers[0]!.address)
@@ -32,18 +29,14 @@ export const makeVictim = Effect.fnUntraced(function* <A, E, R>(
   const relayed = JetStreamLog.layer({
     servers: relays.routes(Network.clients).get(server)!,
     connection: { ignoreClusterUpdates: true }
-  }).pipe(
-    Layer.tap((context) =>
-      role === "leader" ? Effect.void : Context.get(context, LogEngine).resign
-    )
-  )
+  })
   const started = yield* Deferred.make<Effect.Effect<void>>()
   const start = Effect.gen(function* () {
     const memory = yield* MemoryNetwork
     const network = yield* makeNetwork
     const { node, stop } = yield* network.start(port, [], { drainTimeout: 0 })
     const kill = Effect.gen(function* () {
-      assert.strictEqual((yield* node.stats).role, role)
+      assert.strictEqual((yield* node.stats).role, "leader")
       yield* relays.impose({ isCut: true, covers: () => true })
       yield* network.block(() => true)
       yield* memory.cut(address(port))

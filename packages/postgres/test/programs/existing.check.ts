@@ -1,20 +1,21 @@
-/** Runs tests of the other packages in real time, with the option `engine` added to each of their nodes. */
+/** Runs the tests with the tag `postgres` in real time, with the option `engine` added to each of their nodes. */
 import { CloudNode } from "@distri/core"
-import { assert, describe, it } from "@effect/vitest"
+import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import { BatchTimeFactor } from "../../../core/src/functions/internal/batchTime.ts"
-import { runner } from "../../../harness/simulated.ts"
+import { LeaseMs } from "../../../harness/lease.ts"
+import { rerun } from "../../../harness/rerun.ts"
+import type { runner } from "../../../harness/simulated.ts"
 import { startCloud } from "../../../harness/peer/cloud.ts"
 import { PostgresEngine } from "../../src/index.ts"
 import * as Server from "../../src/internal/server.ts"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
-import { alone, batched, files, skipped } from "./selection.ts"
 
 const Cloud = Context.Reference("test/Cloud", {
-  defaultValue: (): { readonly url: string; readonly schema: string } | undefined => undefined
+  defaultValue: (): { readonly url: string; readonly schema: string; nodes: number } | undefined =>
+    undefined
 })
 
 const { layer } = CloudNode
@@ -22,7 +23,7 @@ const onPostgres: typeof layer = (group, options) =>
   Layer.unwrap(
     Effect.map(Cloud, (cloud) => {
       if (cloud === undefined) return layer(group, options)
-      nodes += 1
+      cloud.nodes += 1
       const { data: _data, log: _log, ...rest } = options
       const schema = `${cloud.schema}_${options.cluster ?? ""}`
       const engine = Layer.orDie(PostgresEngine.layer({ url: cloud.url, schema }))
@@ -32,34 +33,24 @@ const onPostgres: typeof layer = (group, options) =>
 Object.assign(CloudNode, { layer: onPostgres })
 
 const test = withSharedServer()
-let [tests, nodes] = [0, 0]
-const unused = new Set([...alone, ...batched, ...Object.values(skipped).flat()])
+let tests = 0
 
 const run = (name: string, body: Parameters<typeof runner.register>[1]) =>
   test(name, function* ({ sql, url }) {
-    const cloud = { url, schema: `test_${++tests}` }
+    const cloud = { url, schema: `test_${++tests}`, nodes: 0 }
     // As after a restart of the server in many years, so that no code relies on small versions.
     const create = Effect.scoped(Server.open({ url, schema: `${cloud.schema}_` }, "distri"))
     yield* Effect.provide(create, Logger.layer([]))
     yield* sql(`update ${cloud.schema}_.eras set version = ${2 ** 46}`)
     yield* Effect.scoped(body()).pipe(
       Effect.provideService(Cloud, cloud),
+      Effect.provideService(LeaseMs, 3_600_000),
       Effect.provide(Logger.layer([]))
     )
+    assert.isAbove(cloud.nodes, 0, "the test started no node on PostgreSQL")
   })
 
-const later: Array<Parameters<typeof run>> = []
-
-runner.isRealTime = true
-runner.register = (name, body) => {
-  const isIn = (parts: ReadonlyArray<string>) =>
-    parts.filter((part) => name.includes(part)).map((part) => unused.delete(part)).length > 0
-  const [reason] = Object.keys(skipped).filter((each) => isIn(skipped[each]!))
-  if (reason !== undefined) return
-  const adapted = isIn(batched) ? () => Effect.provideService(body(), BatchTimeFactor, 10) : body
-  if (isIn(alone)) later.push([name, adapted])
-  else run(name, adapted)
-}
+rerun("postgres", run)
 
 const sharing = Effect.fnUntraced(function* () {
   const { join } = yield* startCloud()
@@ -70,16 +61,4 @@ const sharing = Effect.fnUntraced(function* () {
   assert.isFalse(yield* Effect.isSuccess(ben.accessResource(ana.id, "note")))
 })
 
-// The tests spend most of their time waiting.
-describe.concurrent("on PostgreSQL", async () => {
-  for (const file of files) await import(`../../../${file}.test.ts`)
-  run("a peer views what another has granted, as often as granted", sharing)
-})
-
-describe("on PostgreSQL, one at a time", () => {
-  for (const each of later) run(...each)
-  it("the selection names no test that is gone, and the nodes have had the engine", () => {
-    assert.deepEqual([...unused], [])
-    assert.isAbove(nodes, tests)
-  })
-})
+run("a peer views what another has granted, as often as granted", sharing)

@@ -8,6 +8,7 @@ export default defineConfig({
   test: {
     ...common,
     include: ["packages/postgres/test/programs/*.check.ts"],
+    hideSkippedTests: true,
     maxConcurrency: 3,
     maxWorkers: 1,
     reporters: "verbose",
