@@ -5,7 +5,6 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { monotonicMsOf } from "../../monotonicMs.ts"
-import { BatchTimeFactor } from "../internal/batchTime.ts"
 import { Keyring } from "../Keyring.ts"
 import { Spread } from "../pure/Spread.ts"
 import * as HotKeys from "./hotKeys.ts"
@@ -26,8 +25,7 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
     const hotKeys = yield* HotKeys.make(host, nowMs, newId, kind)
     // For work that several calls wait for. The caller of any one of them may give up.
     const fork = yield* FiberSet.makeRuntime()
-    const timeFactor = yield* BatchTimeFactor
-    const sharing = SharedCommits.make({ host, clock, nowMs, newId, hotKeys, fork, timeFactor })
+    const sharing = SharedCommits.make({ host, clock, nowMs, newId, hotKeys, fork })
     const keyring = yield* Keyring
     const formOf = yield* Secrecy.make(host)
     const { documents } = database

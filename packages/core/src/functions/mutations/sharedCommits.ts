@@ -72,8 +72,6 @@ interface Node {
   readonly clock: Clock.Clock
   readonly hotKeys: HotKeys
   readonly fork: (work: Effect.Effect<void>) => void
-  /** The value of `BatchTimeFactor`. */
-  readonly timeFactor: number
 }
 
 /** Returns undefined unless the handler succeeds. */
@@ -88,8 +86,7 @@ const prepare = ({ call, resume, run }: Waiting, draft: Draft) =>
 const makeRunner = (node: Node) => {
   const slowUntilMs = new WeakMap<object, number>()
   const { isExternal } = node.host
-  const pauseMs = node.timeFactor * (isExternal ? externalMaxMs : pauseMaxMs)
-  const groupMs = node.timeFactor * (isExternal ? externalMaxMs : groupMaxMs)
+  const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
   /** A call that has once had to run alone stays alone. */
   const admits = (call: Call): boolean =>
     (call.mayShare &&= (slowUntilMs.get(call.service) ?? -Infinity) <= node.nowMs())

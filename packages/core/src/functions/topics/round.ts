@@ -19,7 +19,6 @@ import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
-import { BatchTimeFactor } from "../internal/batchTime.ts"
 import { isFault } from "../internal/isFault.ts"
 import { Attempt } from "../mutations/attempt.ts"
 import { isLarge, toCommit, writesTime } from "../mutations/journal.ts"
@@ -68,7 +67,7 @@ export const run = Effect.fnUntraced(function* (
   events: ReadonlyArray<Event>
 ): Effect.fn.Return<Outcome> {
   const { host } = runner
-  const endMs = host.elapsedMs() + roundMaxMs * (yield* BatchTimeFactor)
+  const endMs = host.elapsedMs() + roundMaxMs
   const done: Array<Handled> = []
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
