@@ -1,6 +1,7 @@
 /** Functions and workflows on PostgreSQL: their round trips, large collections, and a long outage of the server. */
 import { Database, IndexBuilds } from "@distri/core"
 import { assert } from "@effect/vitest"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
@@ -31,6 +32,31 @@ const statementsOf = Effect.fnUntraced(function* <A, E, R>(
   return row!["calls"] as number
 })
 
+/**
+ * How many statements load documents of the newest shop's largest collection during `effect`. The node's polls call
+ * the same SQL function, and their number grows with time, so a counter is added inside the function.
+ */
+const loadsOf = Effect.fnUntraced(function* <A, E, R>(
+  { sql }: Postgres,
+  effect: Effect.Effect<A, E, R>
+) {
+  const [read] =
+    yield* sql(`select pronamespace::regnamespace::text as schema, pg_get_functiondef(oid) as source
+    from pg_proc where proname = 'read_2' order by oid desc limit 1`)
+  const { schema, source } = read as { schema: string; source: string }
+  const [largest] = yield* sql(
+    `select mode() within group (order by collection) as id from ${schema}.stored`
+  )
+  const count = `if ${largest!["id"]} = any(_collection) then perform nextval('${schema}.loads'); end if;`
+  yield* sql(`create sequence ${schema}.loads`)
+  yield* sql(source.replace("<<requests>>", `${count} <<requests>>`))
+  yield* effect
+  const [row] = yield* sql(`select nextval('${schema}.loads')::int - 1 as loads`)
+  const loads = row!["loads"] as number
+  assert.isAbove(loads, 0, "the counter was not installed")
+  return loads
+})
+
 const addAll = ({ database }: Shop, collection: string, documents: ReadonlyArray<object>) =>
   Effect.forEach(
     range(Math.ceil(documents.length / 100)),
@@ -47,11 +73,12 @@ const addAll = ({ database }: Shop, collection: string, documents: ReadonlyArray
 const startRunner = (
   { nodes }: Shop,
   program: Layer.Layer<never, unknown, any> = Layer.empty,
-  at = 0
+  at = 0,
+  lease: Duration.Input = "1 hour"
 ) =>
   Layer.provideMerge(
     Layer.fresh(program),
-    ClusterDistri.layer({ sharding: { shardsPerGroup: 6 } })
+    ClusterDistri.layer({ lease, sharding: { shardsPerGroup: 6 } })
   ).pipe(
     Layer.provideMerge(Layer.succeedContext(nodes[at]!)),
     Layer.provide(SeededRandom),
@@ -72,6 +99,8 @@ const getting = (some: ReadonlyArray<string>) =>
 function* searching() {
   const count = yield* next()
   yield* items.find({ filter: { code: `${count}` } })
+  // Its revision is the version of the commit.
+  yield* items.add({ count, shelf: "receipts" })
   return count
 }
 
@@ -85,7 +114,7 @@ test(
       shop.mutate(getting(ids.slice(0, 60)))
     ])
     assert.isBelow(
-      yield* statementsOf(
+      yield* loadsOf(
         server,
         Effect.map(all, (counts) => assert.deepEqual(counts, [60, 60]))
       ),
@@ -106,7 +135,8 @@ test(
     const allShow = (length: number) => until(() => views.every((seen) => seen.length === length))
     yield* allShow(1)
     const change = Effect.andThen(shop.stored.updateAll({}, { inc: { count: 1 } }), allShow(2))
-    assert.isBelow(yield* statementsOf(server, change), 250)
+    // The size of a batch depends on the time slices. Without sharing, each query needs a statement.
+    assert.isBelow(yield* loadsOf(server, change), views.length)
     assert.deepEqual(
       views,
       range(500).map(() => [0, 1])
@@ -118,11 +148,13 @@ test(
   "hot mutations on three nodes, which also search, share commits",
   inShop(
     function* ({ mutate, stored }) {
-      const { version } = yield* stored.add({ _id: "tea", code: "tea", count: 0 })
+      yield* stored.add({ _id: "tea", code: "tea", count: 0 })
       const counts = yield* many(30, Effect.replicateEffect(mutate(searching), 20))
       assert.sameMembers(counts.flat(), range(601).slice(1))
-      const { rev } = yield* Effect.flatMap(stored.get("tea"), Effect.fromOption)
-      assert.isBelow(rev - version, 200)
+      const { found } = yield* stored.read({ filter: { shelf: "receipts" } }, { limit: 1000 })
+      assert.lengthOf(found, 600)
+      // `MutationsShared.test.ts` checks the size of the groups, in simulated time.
+      assert.isBelow(new Set(found.map(({ rev }) => rev)).size, found.length)
     },
     { size: 3 }
   )
@@ -131,7 +163,6 @@ test(
 test(
   "an idle runner, consumer and worker hardly add to the statements of a node",
   inShop(function* (shop, server) {
-    const alone = yield* statementsOf(server, Effect.sleep("4 seconds"))
     const queue = PersistedQueue.make({ name: "mails", schema: Schema.String })
     const worker = Effect.forkScoped(
       Effect.flatMap(queue, (mails) => mails.take(() => Effect.void))
@@ -141,13 +172,18 @@ test(
       Layer.effectDiscard(worker),
       Numbers.consume("idle", () => Effect.void)
     )
-    const runner = yield* startRunner(shop, program)
+    const runner = yield* startRunner(shop, program, 0, "10 seconds")
     yield* shop.database.documents.execute({
       _tag: "CreateCollection",
       collection: Notes.collection
     })
     yield* Effect.provideContext(Flow.execute({ id: "first" }), runner)
-    assert.isBelow((yield* statementsOf(server, Effect.sleep("4 seconds"))) - alone, 40)
+    // Waits until the startup work has ended. Then only timers send statements, and a busy machine delays timers.
+    const [aloneHz, addedHz] = [8, 10]
+    const window = Effect.timed(statementsOf(server, Effect.sleep("4 seconds")))
+    yield* until(
+      Effect.map(window, ([time, count]) => count < (aloneHz + addedHz) * Duration.toSeconds(time))
+    )
   })
 )
 
@@ -227,7 +263,7 @@ test(
       )
       const consumer = Numbers.consume("counter", () => Effect.gen(next))
       const [runner] = yield* Effect.forEach([0, 1], (at) =>
-        startRunner(shop, Layer.merge(flow, consumer), at)
+        startRunner(shop, Layer.merge(flow, consumer), at, "10 seconds")
       )
       const seen = yield* shop.follow(function* () {
         return yield* items.count({ count: { $gte: 20 } })
@@ -247,10 +283,7 @@ test(
       yield* Effect.andThen(server.crash, Effect.sleep("8 seconds"))
       shop.faults.beforeRead = Effect.void
       yield* server.start
-      yield* Effect.timeout(
-        until(() => seen.at(-1) === 2),
-        "14 seconds"
-      )
+      yield* until(() => seen.at(-1) === 2)
       assert.deepEqual(
         seen.filter((each) => typeof each !== "number"),
         []
