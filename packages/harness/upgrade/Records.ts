@@ -20,9 +20,11 @@ export const third = {
   dataFolder: "2026-12-27",
   commit: "77817488a2233e03dd85b436040ea8dcbce365bb"
 }
-export const latest = { name: "0.3.0" }
+export const lastWithoutLogArchive = { name: "0.3.0" }
+export const latest = { name: "0.4.0" }
 export const all: ReadonlyArray<Record> = [
   latest,
+  lastWithoutLogArchive,
   { name: "0.2.0" },
   third,
   {

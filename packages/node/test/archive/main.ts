@@ -17,7 +17,7 @@ const help = `Checks the continuous backup on real processes, under load. Needs 
 
   pnpm check archive
 
-1. Upgrades three nodes of the previous release one by one, rolls them back, and upgrades them again.
+1. Upgrades three nodes of 0.3.0 one by one, rolls them back, and upgrades them again.
    "distri restore --at" must reproduce a digest from each step since the first upgrade.
 2. Kills a single node, deletes its data folder, and restores it. Then does the same to the restored
    node. At most 10 s of acknowledged writes may be lost each time.
@@ -124,7 +124,7 @@ const loseDisk = Effect.fnUntraced(function* (
 
 Effect.gen(function* () {
   const later = Release.checkout(yield* newFolder, programs)
-  const packages = yield* Records.packagesOf(Records.latest, () => {})
+  const packages = yield* Records.packagesOf(Records.lastWithoutLogArchive, () => {})
   const moments = yield* acrossUpgrade(
     yield* Release.install(packages!, yield* newFolder, programs),
     later
