@@ -2,13 +2,10 @@
  * Checks the packed `distri` against the records in `releases`: runs their programs, imports the promised names,
  * checks the types, and opens the archives. With `--all`, releases from 0.1.0 on get the newest Effect too.
  *
- *   node scripts/release/checkReleases.ts [--all] [TEXT]      only the checks that have TEXT in their name
+ *   node scripts/release/checkReleases.ts [--all] [TEXT...]   only the checks that have a TEXT in their name
  *
- * `RELEASE_CHECKS=timed` selects the checks that run real nodes. A node sheds requests when it gets too little CPU,
- * and a recorded program cannot be changed to expect that, so they need the machine. `untimed` selects the others.
- *
- * An archive whose server is not installed is left out, or fails if `CI` is set. The first record imports the
- * separate packages, so `pnpm test-long` runs it.
+ * An archive whose server is not installed is skipped. The exit status is then 77, or 1 if `CI` is set. The first
+ * record imports the separate packages, so `pnpm test-long` runs it.
  */
 import { execFile } from "node:child_process"
 import * as fs from "node:fs"
@@ -23,14 +20,17 @@ answerHelp()
 
 /** Each record, with its archives that need a server. */
 const records = {
+  "0.4.0": [],
   "0.3.0": ["postgres"],
   "0.2.0": ["postgres"],
   "0.1.0": ["postgres", "postgres-workflows"],
   "0.1.0-supplement": ["jetstream"],
   "0.0.0-fe3841e2": ["jetstream"]
 }
-/** From this record on, programs also run with the newest Effect. */
-const firstWithNewest = "0.1.0"
+/** This record promises nothing about later releases of Effect. */
+const onlyWithRecordedEffect = "0.0.0-fe3841e2"
+
+const releases = join(import.meta.dirname, "../../releases")
 
 /** Nodes and simulations would read these variables as their settings. */
 const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
@@ -38,11 +38,13 @@ const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name))),
   // `go install` puts nats-server there.
   PATH: [process.env["PATH"], join(homedir(), "go/bin")].join(delimiter),
+  // Unlike a flag, the variable also reaches child processes.
+  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${import.meta.resolve("./constantLoad.ts")}`,
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
-/** Of a check that hangs. */
-const timeoutMs = 600_000
+/** Ends a check that hangs. It exceeds the 25 minutes that the library of 0.4.0 allows its own test. */
+const timeoutMs = 1_800_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
 const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
@@ -60,61 +62,88 @@ const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
 const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
   lastLine(cwd, ...args).then(() => "ok")
 
-const selected = process.env["RELEASE_CHECKS"]
-/** Type checks, lists of names and flags, and simulations do not depend on real time. */
-const kindOf = (file: string) =>
-  /(tsconfig\.json|(names|-flags|-check|-simulator|app\.test)\.ts)$/.test(file)
-    ? "untimed"
-    : "timed"
+/** Returns a line that begins with "skipped" if `open.ts` has passed without one of `archives`. */
+const open = async (cwd: string, file: string, archives: ReadonlyArray<string>) => {
+  const line = await lastLine(cwd, file)
+  const [verdict, ...opened] = line.split(":")[0]!.split(" ")
+  const leftOut = archives.filter((archive) => !opened.includes(archive)).join(", ")
+  if (verdict !== "ok" || leftOut === "") return line
+  if (!process.env["CI"]) return `skipped ${leftOut}, whose server is not installed`
+  throw new Error(`CI is set, so ${leftOut} must open. AGENTS.md says how to install its server`)
+}
 
-const checks = new Map<string, () => Promise<string>>()
+interface Check {
+  readonly file: string
+  readonly cwd: string
+  /** The result begins with "ok" or "skipped". Any other result is a failure. */
+  readonly run: (file: string) => Promise<string>
+}
 
-const addRecord = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
-  const [only = ""] = named
-  const add = (file: string, check: () => Promise<string>) =>
-    file.includes(only) &&
-    (selected === undefined || selected === kindOf(file)) &&
-    checks.set(`${file}, Effect ${effectIn(cwd)}`, check)
-  fs.cpSync(join(import.meta.dirname, "../../releases", record), join(cwd, record), {
-    recursive: true
-  })
-  // The supplement imports the record of 0.1.0 by this name.
-  if (record === "0.1.0") fs.cpSync(join(cwd, record), join(cwd, "2026-12-27"), { recursive: true })
-  add(`${record}/format/open.ts`, async () => {
-    const line = await lastLine(cwd, `${record}/format/open.ts`)
-    const opened = line.split(":")[0]!.split(" ")
-    const leftOut = archives.filter((archive) => !opened.includes(archive)).join(", ")
-    if (leftOut === "") return line
-    if (!process.env["CI"]) return `${line} (left out for lack of a server: ${leftOut})`
-    throw new Error(`CI is set, so ${leftOut} must open. AGENTS.md says how to install its server`)
-  })
-  for (const file of fs.globSync(`${record}/api/{[0-9]*,names}.ts`, { cwd }))
-    add(file, () => lastLine(cwd, file))
-  for (const file of fs.globSync(`${record}/*/tsconfig.json`, { cwd }))
-    add(file, () => passes(cwd, "node_modules/typescript/bin/tsc", "--project", file))
-  for (const file of fs.globSync(`${record}/*/*.test.ts`, { cwd }))
-    add(file, () =>
+const checksOf = (cwd: string, record: string, archives: ReadonlyArray<string>) => {
+  const each = (pattern: string, run: Check["run"]) =>
+    fs.globSync(`${record}/${pattern}`, { cwd }).map((file): Check => ({ file, cwd, run }))
+  return [
+    { file: `${record}/format/open.ts`, cwd, run: (file: string) => open(cwd, file, archives) },
+    ...each("api/{[0-9]*,names}.ts", (file) => lastLine(cwd, file)),
+    ...each("*/tsconfig.json", (file) =>
+      passes(cwd, "node_modules/typescript/bin/tsc", "--project", file)
+    ),
+    ...each("*/*.test.ts", (file) =>
       passes(cwd, "node_modules/vitest/vitest.mjs", "run", "--root", dirname(file), basename(file))
     )
+  ]
 }
 
-for (const [record, archives] of Object.entries(records)) {
-  addRecord(project("recorded"), record, archives)
-  if (withRepeats && record >= firstWithNewest) addRecord(project("newest"), record, archives)
+/** Copies the records into a project, and returns their checks. Throws if the preload has no effect there. */
+const prepare = async (effect: "recorded" | "newest") => {
+  const cwd = project(effect)
+  const copy = (from: string, to = from) =>
+    fs.cpSync(join(releases, from), join(cwd, to), { recursive: true })
+  for (const record of Object.keys(records)) copy(record)
+  // The supplement imports the record of 0.1.0 by this name.
+  copy("0.1.0", "2026-12-27")
+  copy("checkConstantLoad.ts")
+  await passes(cwd, "checkConstantLoad.ts")
+  return Object.entries(records)
+    .filter(([record]) => effect === "recorded" || record !== onlyWithRecordedEffect)
+    .flatMap(([record, archives]) => checksOf(cwd, record, archives))
 }
 
-const failed: Array<string> = []
-const pending = checks.entries()
-const work = async () => {
-  for (const [name, check] of pending) {
-    const result = await check().catch(({ message }: Error) => `FAILED: ${message}`)
-    if (!/^ok\b/.test(result)) failed.push(name)
-    console.log(`${name}: ${result}`)
+/** Long checks start first, so that no core is idle at the end. */
+const longestFirst = [/app\.test\.ts$/, /-(check|simulator|cli|flags)\.ts$/, /\/\d+-/, /./]
+const rankOf = ({ file }: Check) => longestFirst.findIndex((pattern) => pattern.test(file))
+
+const checks = [...(await prepare("recorded")), ...(withRepeats ? await prepare("newest") : [])]
+  .filter(({ file }) => named.length === 0 || named.some((text) => file.includes(text)))
+  .toSorted((a, b) => rankOf(a) - rankOf(b))
+
+const failed = checks.length === 0 ? ["no check has that name"] : []
+const skipped: Array<string> = []
+
+const runInTurn = async (pending: Iterable<Check>) => {
+  for (const { cwd, file, run } of pending) {
+    const name = `${file}, Effect ${effectIn(cwd)}`
+    const startMs = performance.now()
+    const result = await run(file).catch(({ message }: Error) => `FAILED: ${message}`)
+    if (result.startsWith("skipped ")) skipped.push(name)
+    else if (!/^ok\b/.test(result)) failed.push(name)
+    console.log(`${name}, ${Math.round((performance.now() - startMs) / 1000)} s: ${result}`)
   }
 }
-// The untimed checks share the machine with others.
-await Promise.all(selected === "untimed" ? [work()] : [work(), work()])
 
-if (checks.size === 0) failed.push("no check has that name")
-console.log(failed.length === 0 ? `passed: ${checks.size} checks` : `FAILED: ${failed.join("; ")}`)
-if (failed.length > 0) process.exitCode = 1
+// Two workers, because older records have deadlines of their own and so need a core each. One worker opens all
+// archives first, because they take long and the older archives need fixed ports.
+const opensArchives = ({ file }: Check) => file.endsWith("/open.ts")
+const others = checks.filter((check) => !opensArchives(check)).values()
+await Promise.all([
+  runInTurn(checks.filter(opensArchives)).then(() => runInTurn(others)),
+  runInTurn(others)
+])
+
+if (failed.length > 0) {
+  console.log(`FAILED: ${failed.join("; ")}`)
+  process.exitCode = 1
+} else if (skipped.length > 0) {
+  console.log(`skipped: archives of ${skipped.join("; ")}`)
+  process.exitCode = 77
+} else console.log(`passed: ${checks.length} checks`)

@@ -7,7 +7,8 @@
  *
  * A release comes from releases/RECORD/packages, here or in $DISTRI_DATA, or else is built from its commit. The first
  * release is checked only if it is there, and only with data folders.
- * Needs the npm registry. The exit status is 0 if every run passed.
+ * Needs the npm registry. The exit status is 0 if every run passed. If a release is missing, the status is 77, or 1
+ * if `CI` is set.
  */
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
@@ -44,17 +45,19 @@ const upgrade = Effect.fnUntraced(function* (
     needsDistinctVersions: name !== Records.latest.name,
     goesOn: false,
     keeps: false,
-    say: (line) => say(`${label.padEnd(20)}${line}`)
+    say: (line) => say(`${label.padEnd(25)}${line}`)
   })
   say(`\n${label}:${Report.render(report)}`)
   if (!Report.hasPassed(report)) return yield* Effect.fail(new Error(`${label} has failed`))
 }, turns.withPermit)
 
+const skipped: Array<string> = []
+
 const program = Effect.gen(function* () {
   const later = Release.checkout(yield* newFolder, Upgrade.programs)
   const check = Effect.fnUntraced(function* (record: Records.Record) {
     const packages = yield* Records.packagesOf(record, say)
-    if (packages === undefined) return
+    if (packages === undefined) return void skipped.push(record.name)
     const earlier = yield* Release.install(packages, yield* newFolder, Upgrade.programs)
     const modes = earlier.language === 1 || !withRepeats ? [true] : [false, true]
     yield* Effect.forEach(modes, (hasData) => upgrade(record.name, [earlier, later], hasData), {
@@ -63,6 +66,11 @@ const program = Effect.gen(function* () {
   })
   const records = withRepeats ? Records.all : [Records.latest]
   yield* Effect.forEach(records, check, { concurrency: "unbounded" })
+  if (skipped.length === 0) return
+  const missing = `the packages of ${skipped.join(", ")} are missing`
+  if (process.env["CI"]) return yield* Effect.fail(new Error(`CI is set, but ${missing}`))
+  say(`skipped: ${missing}`)
+  process.exitCode = 77
 })
 
 const stop = new AbortController()
