@@ -65,7 +65,7 @@ const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
 /** Returns a line that begins with "skipped" if `open.ts` has passed without one of `archives`. */
 const open = async (cwd: string, file: string, archives: ReadonlyArray<string>) => {
   const line = await lastLine(cwd, file)
-  const [verdict, ...opened] = line.split(":")[0]!.split(" ")
+  const [verdict, ...opened] = line.split(":")[0]!.split(/,? /)
   const leftOut = archives.filter((archive) => !opened.includes(archive)).join(", ")
   if (verdict !== "ok" || leftOut === "") return line
   if (!process.env["CI"]) return `skipped ${leftOut}, whose server is not installed`
