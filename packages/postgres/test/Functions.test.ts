@@ -128,11 +128,11 @@ test(
 
 long(test)(
   "[PG34] mutations on one document share commits, although their reads take time",
-  inShop(function* ({ faults, mutate, stored }) {
+  inShop(function* ({ faults, mutate, paced, stored }) {
     const { version } = yield* stored.add(tea)
-    yield* many(3, mutate(next))
+    yield* paced(many(3, mutate(next)))
     faults.beforeRead = Effect.sleep(3)
-    yield* many(10, Effect.replicateEffect(mutate(next), 3))
+    yield* paced(many(10, Effect.replicateEffect(mutate(next), 3)))
     const { rev } = yield* Effect.flatMap(stored.get("tea"), Effect.fromOption)
     assert.isBelow(rev - version, 30)
   })

@@ -1,6 +1,7 @@
 /** A cloud on PostgreSQL whose functions run whatever a test gives them, and whose engine the test can disturb. */
 import { Ambiguous, CloudNode, type CloudNodeOptions, Database } from "@distri/core"
 import { LogEngine } from "@distri/core/log/LogEngine"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -15,6 +16,7 @@ import type { Unavailable } from "../../core/src/log/ReplicatedLog.ts"
 import type { Overloaded } from "../../core/src/rpc/RpcError.ts"
 import { PostgresEngine } from "../src/index.ts"
 import type { Postgres } from "../../harness/postgres/Postgres.ts"
+import { makePacedClock } from "./pacedClock.ts"
 
 interface Faults {
   /** Runs before each read of documents. */
@@ -48,6 +50,7 @@ const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...opt
     Effect.map(Effect.gen(bodies[at]!), (value) => value ?? null) as Effect.Effect<Schema.Json>
   const logged: Array<string> = []
   const logger = Logger.make(({ cause, message }) => logged.push(`${message} ${cause}`))
+  const { clock, paced } = yield* makePacedClock(url)
   const ports = [1, 2, 3].slice(0, size)
   const nodes = yield* Effect.forEach(ports, (port) =>
     CloudNode.layer(RpcGroup.make(Run, Look), {
@@ -59,6 +62,7 @@ const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...opt
     }).pipe(
       Layer.provide([Run.toLayer(handler), Look.toLayer(handler)]),
       Layer.provideMerge(Logger.layer([logger])),
+      Layer.provide(Layer.succeed(Clock.Clock, clock)),
       Layer.build
     )
   )
@@ -72,6 +76,7 @@ const start = Effect.fnUntraced(function* ({ url }: Postgres, { size = 1, ...opt
     faults,
     logged,
     nodes,
+    paced,
     stored,
     database: Context.get(nodes[0]!, Database),
     /** These return the result, or the tag of the error. */

@@ -135,8 +135,7 @@ test(
     const allShow = (length: number) => until(() => views.every((seen) => seen.length === length))
     yield* allShow(1)
     const change = Effect.andThen(shop.stored.updateAll({}, { inc: { count: 1 } }), allShow(2))
-    // The size of a batch depends on the time slices. Without sharing, each query needs a statement.
-    assert.isBelow(yield* loadsOf(server, change), views.length)
+    assert.isBelow(yield* loadsOf(server, shop.paced(change)), 250)
     assert.deepEqual(
       views,
       range(500).map(() => [0, 1])
@@ -147,14 +146,13 @@ test(
 test(
   "hot mutations on three nodes, which also search, share commits",
   inShop(
-    function* ({ mutate, stored }) {
+    function* ({ mutate, paced, stored }) {
       yield* stored.add({ _id: "tea", code: "tea", count: 0 })
-      const counts = yield* many(30, Effect.replicateEffect(mutate(searching), 20))
+      const counts = yield* paced(many(30, Effect.replicateEffect(mutate(searching), 20)))
       assert.sameMembers(counts.flat(), range(601).slice(1))
       const { found } = yield* stored.read({ filter: { shelf: "receipts" } }, { limit: 1000 })
       assert.lengthOf(found, 600)
-      // `MutationsShared.test.ts` checks the size of the groups, in simulated time.
-      assert.isBelow(new Set(found.map(({ rev }) => rev)).size, found.length)
+      assert.isBelow(new Set(found.map(({ rev }) => rev)).size, 200)
     },
     { size: 3 }
   )

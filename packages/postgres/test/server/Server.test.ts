@@ -2,7 +2,6 @@ import { Database, Unavailable } from "@distri/core"
 import { assert, describe } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -13,6 +12,7 @@ import * as fs from "node:fs"
 import { inspect } from "node:util"
 import { Address } from "@distri/core/transport/Address"
 import { ClusterId } from "@distri/core/log/ReplicatedLog"
+import { startStopwatch } from "../../../harness/hang.ts"
 import { long } from "../../../harness/tags.ts"
 import * as Engine from "../../src/internal/engine.ts"
 import * as Lease from "../../src/internal/lease.ts"
@@ -314,14 +314,13 @@ describe.concurrent("failures", { tags: "long" }, () => {
     yield* Effect.flip(Fiber.join(waiting))
     yield* Effect.eventually(commit("a"))
     proxy.swallow()
-    const [duration] = yield* Effect.timed(
-      Effect.andThen(
-        Effect.flip(server.query({ sql: "select" }, 50)),
-        Scope.close(scope, Exit.void)
-      )
+    const elapsedMs = startStopwatch()
+    yield* Effect.andThen(
+      Effect.flip(server.query({ sql: "select" }, 50)),
+      Scope.close(scope, Exit.void)
     )
     // The driver alone would wait for 5 s.
-    assert.isBelow(Duration.toMillis(duration), 4000)
+    assert.isBelow(elapsedMs(), 4000)
   })
 
   test("[LM28] a compute-only node does not take a free lease", function* ({ url }) {
