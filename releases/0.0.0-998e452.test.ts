@@ -31,7 +31,7 @@ it.concurrent("the folders open, with every document as it was", async ({ expect
   expect(await lastLine("format/open.ts")).toBe(
     "ok one snapshot killed three: 2240 documents as they were"
   )
-}, 180_000)
+})
 
 describe.concurrent("a program", () => {
   it.for([...programs, "names.ts"])(

@@ -13,6 +13,5 @@ it.effect.each([1, 2])(
     assert.deepStrictEqual(violations, [])
     assert.isAbove(seen.posts.size, 20)
     assert.isAbove(seen.comparisons, 200)
-  }),
-  120_000
+  })
 )

@@ -65,4 +65,4 @@ const options = {
   check: [Sim.noStalls, Sim.noErrors]
 }
 
-it.effect("counts every visit once", () => Sim.passes(options), 60_000)
+it.effect("counts every visit once", () => Sim.passes(options))

@@ -31,4 +31,4 @@ it("[OB10] the trace and the metrics of docs/operating/observing.md reach an OTL
   assert.strictEqual(instances?.length, received.match(/"resource":/g)!.length)
   for (const name of ["buy tea", "AddDocument orders", "ExecuteAll", "rpc.server.call.duration"])
     assert.include(received, `"name":"${name}"`)
-}, 60_000)
+})

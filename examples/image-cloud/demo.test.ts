@@ -42,8 +42,7 @@ it.live(
       assert.isBelow(failover.killedAfter, 60)
       assert.match(ended.stderr, /no request was lost\.\n$/)
       for (const { pid } of command.serversIn(ended.stderr)) assert.isFalse(command.isAlive(pid))
-    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)),
-  120_000
+    }).pipe(Effect.scoped, Effect.provide(NodeServices.layer))
 )
 
 interface Result {

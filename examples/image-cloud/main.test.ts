@@ -31,7 +31,7 @@ const platform = Layer.mergeAll(NodeServices.layer, DistriNode.layer, silence)
 const runs = <A, E, R extends Layer.Success<typeof platform>>(
   name: string,
   test: () => Effect.Effect<A, E, R | Scope.Scope>
-) => it.live(name, () => test().pipe(Effect.scoped, Effect.provide(platform)) as never, 120_000)
+) => it.live(name, () => test().pipe(Effect.scoped, Effect.provide(platform)) as never)
 
 describe("input that cannot be used", () => {
   long(runs)("is reported in one line with the fix, and a failing exit status", () =>

@@ -4,4 +4,4 @@ import { Sim } from "distri/simulation"
 import { app, options } from "./check.ts"
 
 // Drawn orders reuse their ids, which fails no check of a node that is not closed.
-it.live("the shop passes its check", () => Sim.check(app, { ...options, seeds: [2] }), 120_000)
+it.live("the shop passes its check", () => Sim.check(app, { ...options, seeds: [2] }))

@@ -36,27 +36,23 @@ it.live("the program of docs/guides/peers.md prints what the page shows", () =>
   }).pipe(Effect.provide(NodeServices.layer))
 )
 
-it.live(
-  "the photograph is relayed where routers let neither peer dial the other",
-  (context) => {
-    Hosts.skipIfUnavailable(context, { routers: true })
-    return Effect.gen(function* () {
-      const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))
-      const cloud = yield* startCloud(
-        hosts.slice(0, 3).map((host, at) => [`10.0.0.${at + 1}:7400`, on(host)])
-      )
-      const [left, right] = [hosts[3]!, hosts[4]!]
-      const [home, office] = [left.behind("192.168.1"), right.behind("192.168.2")]
-      const casts = [
-        [home, office, "relayed"],
-        [left, right, "direct"],
-        [home, right, "direct"]
-      ] as const
-      for (const [at, [owner, viewer, path]] of casts.slice(0, runs).entries()) {
-        const cast = { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] } as const
-        assert.strictEqual(yield* story(cloud, cast, quiet), path)
-      }
-    }).pipe(Effect.provide(NodeServices.layer))
-  },
-  120_000
-)
+it.live("the photograph is relayed where routers let neither peer dial the other", (context) => {
+  Hosts.skipIfUnavailable(context, { routers: true })
+  return Effect.gen(function* () {
+    const { hosts } = yield* Hosts.make([1, 2, 3, 4, 5].map((last) => `10.0.0.${last}`))
+    const cloud = yield* startCloud(
+      hosts.slice(0, 3).map((host, at) => [`10.0.0.${at + 1}:7400`, on(host)])
+    )
+    const [left, right] = [hosts[3]!, hosts[4]!]
+    const [home, office] = [left.behind("192.168.1"), right.behind("192.168.2")]
+    const casts = [
+      [home, office, "relayed"],
+      [left, right, "direct"],
+      [home, right, "direct"]
+    ] as const
+    for (const [at, [owner, viewer, path]] of casts.slice(0, runs).entries()) {
+      const cast = { owner: [`ana${at}`, on(owner)], viewer: [`ben${at}`, on(viewer)] } as const
+      assert.strictEqual(yield* story(cloud, cast, quiet), path)
+    }
+  }).pipe(Effect.provide(NodeServices.layer))
+})

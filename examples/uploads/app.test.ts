@@ -16,4 +16,4 @@ it("[FI10] the check uploads pictures, and stores them", async () => {
     })
   )
   assert.isAbove(stored, 0)
-}, 60_000)
+})

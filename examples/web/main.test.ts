@@ -42,8 +42,7 @@ it.live(
       })
       assert.deepStrictEqual(problems, [])
     })
-  },
-  120_000
+  }
 )
 
 const submit = async (page: Chromium.Page, label: string, text: string) => {

@@ -34,21 +34,18 @@ const visitor = ({ call, nodes }: Sim.Client<string, Array<number>>) =>
     )
   )
 
-it.effect(
-  "[SIM24] the gateway's routes and logins run under faults, the same way each time",
-  () =>
-    Effect.gen(function* () {
-      const { history, violations } = yield* Sim.runTwice({
-        seed: 1,
-        nodes: 3,
-        clients: 1,
-        livenessPhase: "2 seconds",
-        node: ({ address, others }) => app.node({ listen: address, seeds: others }),
-        client: visitor,
-        faults: Sim.faults({ resets: true, restarts: true })
-      })
-      assert.deepStrictEqual(violations, [])
-      assert.deepStrictEqual(history[0]?.outcome?.value, [201, 200, 401])
-    }),
-  60_000
+it.effect("[SIM24] the gateway's routes and logins run under faults, the same way each time", () =>
+  Effect.gen(function* () {
+    const { history, violations } = yield* Sim.runTwice({
+      seed: 1,
+      nodes: 3,
+      clients: 1,
+      livenessPhase: "2 seconds",
+      node: ({ address, others }) => app.node({ listen: address, seeds: others }),
+      client: visitor,
+      faults: Sim.faults({ resets: true, restarts: true })
+    })
+    assert.deepStrictEqual(violations, [])
+    assert.deepStrictEqual(history[0]?.outcome?.value, [201, 200, 401])
+  })
 )

@@ -43,8 +43,7 @@ it.live(
       })
       assert.deepStrictEqual(problems, [])
     }).pipe(Effect.scoped)
-  },
-  240_000
+  }
 )
 
 const title = "Three nodes and no other server"

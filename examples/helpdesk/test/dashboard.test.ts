@@ -58,8 +58,7 @@ it.live(
       })
       assert.deepStrictEqual(problems, [])
     }).pipe(Effect.scoped)
-  },
-  240_000
+  }
 )
 
 /** The link comes from the mail that the dashboard shows. */

@@ -195,15 +195,12 @@ describe("an App", () => {
       join(import.meta.dirname, "page")
     ))
 
-  long(it.live)(
-    "[AP1] is checked and rehearsed",
-    () =>
-      Effect.gen(function* () {
-        const counter = App.make({ api: Count, collections: Notes, handlers: count })
-        assert.isEmpty((yield* Sim.check(counter, { seeds: 1 })).neverSucceeded)
-        yield* Sim.check(counter, { seeds: 1, previous: counter })
-      }),
-    60_000
+  long(it.live)("[AP1] is checked and rehearsed", () =>
+    Effect.gen(function* () {
+      const counter = App.make({ api: Count, collections: Notes, handlers: count })
+      assert.isEmpty((yield* Sim.check(counter, { seeds: 1 })).neverSucceeded)
+      yield* Sim.check(counter, { seeds: 1, previous: counter })
+    })
   )
 })
 

@@ -253,6 +253,5 @@ long(it.live)(
         await shows("#account [role=status]", "Unbanned")
       })
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
-  },
-  180_000
+  }
 )

@@ -145,7 +145,7 @@ test("a cloud of processes moves there and back by the commands of the docs", fu
   )
   const { text: run } = yield* startProcess({ data: `${folder}/new` })
   assert.deepStrictEqual(yield* users(run, "a", "b", "c"), all)
-}, 180_000)
+})
 
 test("a backup that is larger than the heap is verified and copied, but refused for a folder", function* (postgres) {
   const url = `${postgres.url}?schema=large`
@@ -163,4 +163,4 @@ test("a backup that is larger than the heap is verified and copied, but refused 
       "does not fit into a heap"
     )
   assert.isEmpty(fs.readdirSync(`${folder}/data`))
-}, 180_000)
+})

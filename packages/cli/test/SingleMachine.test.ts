@@ -36,44 +36,38 @@ it.each([
   }
 )
 
-long(it.live)(
-  "[DP5] [DP6] a removed leader hands over and halts, and the last node warns",
-  () =>
-    Effect.gen(function* () {
-      const a = yield* startNode({ name: "a", data: yield* newFolder })
-      assert.include(yield* a.text("nodes"), "Writes work. This is a single-node cloud.")
-      assert.include(yield* a.error("nodes remove a"), "a is the only voter")
-      const [silent] = yield* FreePorts.find(1)
-      const unknown = commands().error(`nodes remove ${silent} --address ${a.address},${silent}`)
-      assert.include(yield* unknown, `there is no node "${silent}"`)
-      const b = yield* startNode({ name: "b", data: yield* newFolder, seeds: [a.address] })
-      yield* untilPrinted(`nodes remove a --address ${b.address}`, "a is removed")
-      assert.include(String(yield* Effect.flip(Effect.sandbox(a.halted))), "distri allow node/a")
-      assert.deepStrictEqual((yield* b.stats).voters, ["b"])
-      yield* untilPrinted(`nodes --address ${b.address}`, "stop if one voter fails")
-    }),
-  120_000
+long(it.live)("[DP5] [DP6] a removed leader hands over and halts, and the last node warns", () =>
+  Effect.gen(function* () {
+    const a = yield* startNode({ name: "a", data: yield* newFolder })
+    assert.include(yield* a.text("nodes"), "Writes work. This is a single-node cloud.")
+    assert.include(yield* a.error("nodes remove a"), "a is the only voter")
+    const [silent] = yield* FreePorts.find(1)
+    const unknown = commands().error(`nodes remove ${silent} --address ${a.address},${silent}`)
+    assert.include(yield* unknown, `there is no node "${silent}"`)
+    const b = yield* startNode({ name: "b", data: yield* newFolder, seeds: [a.address] })
+    yield* untilPrinted(`nodes remove a --address ${b.address}`, "a is removed")
+    assert.include(String(yield* Effect.flip(Effect.sandbox(a.halted))), "distri allow node/a")
+    assert.deepStrictEqual((yield* b.stats).voters, ["b"])
+    yield* untilPrinted(`nodes --address ${b.address}`, "stop if one voter fails")
+  })
 )
 
-long(it.live)(
-  "[DP2] a folder in which a node has refused to start can be restored",
-  () =>
-    Effect.gen(function* () {
-      const [storage, data] = [yield* newFolder, yield* newFolder]
-      const file = `${storage}/backups/shop.backup`
-      fs.mkdirSync(`${storage}/backups`)
-      const lost = yield* startNode()
-      yield* lost.succeed(`db add notes {"_id":"n1"}`)
-      yield* lost.succeed(`backup ${file}`)
+long(it.live)("[DP2] a folder in which a node has refused to start can be restored", () =>
+  Effect.gen(function* () {
+    const [storage, data] = [yield* newFolder, yield* newFolder]
+    const file = `${storage}/backups/shop.backup`
+    fs.mkdirSync(`${storage}/backups`)
+    const lost = yield* startNode()
+    yield* lost.succeed(`db add notes {"_id":"n1"}`)
+    yield* lost.succeed(`backup ${file}`)
 
-      const backup = { cron: "0 3 * * *", zone: "UTC", continuous: true }
-      const options = { [expectsData]: true, data, backup, storage: FolderStorage.layer(storage) }
-      const refusal = yield* Effect.flip(Effect.sandbox(Effect.scoped(startNode(options))))
-      assert.include(String(refusal), "does not start an empty cloud")
-      yield* commands().succeed(`restore ${file} --data ${data}`)
-      assert.include(yield* (yield* startNode(options)).text("db get notes n1"), "n1")
-    }),
-  120_000
+    const backup = { cron: "0 3 * * *", zone: "UTC", continuous: true }
+    const options = { [expectsData]: true, data, backup, storage: FolderStorage.layer(storage) }
+    const refusal = yield* Effect.flip(Effect.sandbox(Effect.scoped(startNode(options))))
+    assert.include(String(refusal), "does not start an empty cloud")
+    yield* commands().succeed(`restore ${file} --data ${data}`)
+    assert.include(yield* (yield* startNode(options)).text("db get notes n1"), "n1")
+  })
 )
 
 /** On a busy machine, the cloud may be without a leader for a moment. */

@@ -48,7 +48,7 @@ it(
   }
 )
 
-it("[DA18] builds the page without a warning", { tags: "long", timeout: 60_000 }, (context) => {
+it("[DA18] builds the page without a warning", { tags: "long" }, (context) => {
   const build = ["build", "page", "--emptyOutDir", "--outDir", packed(context).cwd]
   const { status, stderr } = spawnSync(
     process.execPath,

@@ -150,6 +150,5 @@ long(it.live)(
         assert.strictEqual(await page.locator("#call form").count(), 0)
       })
     }).pipe(Effect.scoped, Effect.provide(Platform))
-  },
-  180_000
+  }
 )

@@ -21,22 +21,18 @@ const helpersOf = (page: Page) => ({
 })
 
 const test = (name: string, body: (page: Page, data: Data) => Promise<void>) =>
-  it.live(
-    `${name}`,
-    (context) => {
-      skipIfMissing(context)
-      return Effect.gen(function* () {
-        const data = yield* startData({ allowEdits: true, interval: "200 millis" })
-        const { page, problems } = yield* openPage
-        yield* Effect.promise(async () => {
-          await page.emulateMedia({ reducedMotion: "reduce" })
-          await body(page, data)
-          assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
-        })
-      }).pipe(Effect.scoped, Effect.provide(Platform))
-    },
-    120_000
-  )
+  it.live(`${name}`, (context) => {
+    skipIfMissing(context)
+    return Effect.gen(function* () {
+      const data = yield* startData({ allowEdits: true, interval: "200 millis" })
+      const { page, problems } = yield* openPage
+      yield* Effect.promise(async () => {
+        await page.emulateMedia({ reducedMotion: "reduce" })
+        await body(page, data)
+        assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
+      })
+    }).pipe(Effect.scoped, Effect.provide(Platform))
+  })
 
 const run = Effect.runPromise
 

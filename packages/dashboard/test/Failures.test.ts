@@ -81,6 +81,5 @@ long(it.live)(
         await shows("[role=status]", "keeps only its recent failures")
       })
     }).pipe(Effect.scoped, Effect.provide(Platform))
-  },
-  60_000
+  }
 )

@@ -12,20 +12,16 @@ const runAddress = href(["work", `Order ${markup}`, "r1"])
 
 /** Runs `body` with a browser and the URL of a dashboard that needs a token. */
 const browserTest = (name: string, body: (page: Page, url: string) => Promise<void>) =>
-  it.live(
-    `${name}`,
-    (context) => {
-      skipIfMissing(context)
-      return Effect.gen(function* () {
-        const { client } = yield* startRunner()
-        const url = yield* startDashboard(client, { token, allowEdits: true, interval: 100 })
-        const { page, problems } = yield* openPage
-        yield* Effect.promise(() => body(page, `${url}/`))
-        assert.isEmpty(problems)
-      }).pipe(Effect.scoped, Effect.provide(Platform))
-    },
-    180_000
-  )
+  it.live(`${name}`, (context) => {
+    skipIfMissing(context)
+    return Effect.gen(function* () {
+      const { client } = yield* startRunner()
+      const url = yield* startDashboard(client, { token, allowEdits: true, interval: 100 })
+      const { page, problems } = yield* openPage
+      yield* Effect.promise(() => body(page, `${url}/`))
+      assert.isEmpty(problems)
+    }).pipe(Effect.scoped, Effect.provide(Platform))
+  })
 
 const shows = (page: Page, selector: string, hasText: string) =>
   page.locator(selector, { hasText }).first().waitFor()

@@ -67,8 +67,7 @@ long(it.live)(
         assert.deepStrictEqual([...problems, ...(await accessibilityViolations(page))], [])
       })
     }).pipe(Effect.scoped, Effect.provide(Platform))
-  },
-  180_000
+  }
 )
 
 const deleteJob = (field: string) =>

@@ -32,8 +32,6 @@ it.effect("[SIM68] a check has 12 shards, unless the program sets their number",
   })
 )
 
-long(it.effect)(
-  "[SIM68] a rehearsal has the usual number of shards",
-  () => Effect.map(countShards({}, true), (count) => assert.equal(count, 300)),
-  120_000
+long(it.effect)("[SIM68] a rehearsal has the usual number of shards", () =>
+  Effect.map(countShards({}, true), (count) => assert.equal(count, 300))
 )

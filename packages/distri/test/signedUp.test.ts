@@ -33,7 +33,7 @@ const options: Sim.CheckOptions = {
   }
 }
 
-describe("Sim.check", { timeout: 120_000 }, () => {
+describe("Sim.check", () => {
   it.effect("[SIM55] names each write that lacks its yield*, and no other", () =>
     Effect.gen(function* () {
       const { notes = [] } = yield* checkSeed(press("no yield"), replaying(...begun), 1)

@@ -26,7 +26,7 @@ it("[FN46] a slip is a short error at its handler, and right handlers compile", 
     assert.include(lines.join("\n"), expected[at]!.text)
     assert.isAtMost(lines.length, 2, lines.join("\n"))
   }
-}, 120_000)
+})
 
 const linesOf = ({ messageChain = [], text }: Diagnostic): ReadonlyArray<string> => [
   text,

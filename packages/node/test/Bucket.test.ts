@@ -175,8 +175,7 @@ long(it.live)(
       )
       assert.isEmpty(yield* use)
     })
-  },
-  120_000
+  }
 )
 
 const warningsOf = <E, R>(effect: Effect.Effect<unknown, E, R>) =>

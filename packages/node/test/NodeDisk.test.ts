@@ -49,8 +49,7 @@ long(it.live)(
         }
         acknowledged = last
       }
-    }),
-  60_000
+    })
 )
 
 it.live("where Node.js is too old for a lock, the error says which release has one", () =>

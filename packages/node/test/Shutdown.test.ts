@@ -25,4 +25,4 @@ it("a process with closed output shuts down gracefully, and immediately on a sec
   } finally {
     await stop()
   }
-}, 60_000)
+})

@@ -27,37 +27,33 @@ for (const { name, run } of tests) {
   )
 }
 
-long(it.live)(
-  "[SO1] [SO2] [SO3] [SO9] a bucket of a real server keeps the contract",
-  (context) => {
-    skipOrFail(context, missingMinio)
-    return Effect.gen(function* () {
-      const { kill, options } = yield* startMinio
-      for (const [at, { run }] of tests.entries())
-        yield* Effect.provide(run, S3.layer({ ...options, prefix: at ? `cloud/${at}` : undefined }))
+long(it.live)("[SO1] [SO2] [SO3] [SO9] a bucket of a real server keeps the contract", (context) => {
+  skipOrFail(context, missingMinio)
+  return Effect.gen(function* () {
+    const { kill, options } = yield* startMinio
+    for (const [at, { run }] of tests.entries())
+      yield* Effect.provide(run, S3.layer({ ...options, prefix: at ? `cloud/${at}` : undefined }))
 
-      const aws = new AwsClient({ ...options, forcePathStyle: true })
-      const Bucket = options.bucket
-      for (const Key of ["files/killed", "other/files/a"])
-        yield* Effect.promise(() => aws.createMultipartUpload({ Bucket, Key }))
-      const uploadsAfter = (beforeMs: number) =>
-        Storage.use((storage) => storage.removeAbandoned!(beforeMs)).pipe(
-          Effect.provide(S3.layer(options)),
-          Effect.andThen(Effect.promise(() => aws.listMultipartUploads({ Bucket }))),
-          Effect.map(({ Uploads = [] }) => Uploads.map(({ Key }) => Key))
-        )
-      assert.sameMembers(yield* uploadsAfter(1), ["files/killed", "other/files/a"])
-      assert.sameMembers(yield* uploadsAfter(Infinity), ["other/files/a"])
+    const aws = new AwsClient({ ...options, forcePathStyle: true })
+    const Bucket = options.bucket
+    for (const Key of ["files/killed", "other/files/a"])
+      yield* Effect.promise(() => aws.createMultipartUpload({ Bucket, Key }))
+    const uploadsAfter = (beforeMs: number) =>
+      Storage.use((storage) => storage.removeAbandoned!(beforeMs)).pipe(
+        Effect.provide(S3.layer(options)),
+        Effect.andThen(Effect.promise(() => aws.listMultipartUploads({ Bucket }))),
+        Effect.map(({ Uploads = [] }) => Uploads.map(({ Key }) => Key))
+      )
+    assert.sameMembers(yield* uploadsAfter(1), ["files/killed", "other/files/a"])
+    assert.sameMembers(yield* uploadsAfter(Infinity), ["other/files/a"])
 
-      const wrong = { ...credentials, secretAccessKey: "mistyped" }
-      assert.match(yield* failure({ ...options, bucket: "tset" }), /^Refused.*tset.*create it/)
-      assert.match(yield* failure({ ...options, credentials: wrong }), /^Refused.*AWS_SECRET/)
-      yield* kill
-      assert.match(yield* failure(options), /^Unavailable.*ECONNREFUSED.*check its server/)
-    })
-  },
-  120_000
-)
+    const wrong = { ...credentials, secretAccessKey: "mistyped" }
+    assert.match(yield* failure({ ...options, bucket: "tset" }), /^Refused.*tset.*create it/)
+    assert.match(yield* failure({ ...options, credentials: wrong }), /^Refused.*AWS_SECRET/)
+    yield* kill
+    assert.match(yield* failure(options), /^Unavailable.*ECONNREFUSED.*check its server/)
+  })
+})
 
 long(it.live)("[SO3] a read outlasts a busy server, a silent one, and a reply that stalls", () =>
   Effect.gen(function* () {

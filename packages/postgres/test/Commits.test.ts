@@ -230,8 +230,7 @@ long(test)(
     pauses.push(lockIdleMs + 200)
     const [inOneStep] = yield* third!.commit([{ command: slow(add("at once"), pause) }])
     assert.equal(inOneStep!.result!._tag, "Written")
-  },
-  60_000
+  }
 )
 
 test("[PG84] a node loads and keeps only so many bytes of stored results", function* ({ url }) {

@@ -70,17 +70,13 @@ long(test)(
   }
 )
 
-long(test)(
-  "a node gives up a commit whose connection is silent",
-  function* ({ address }) {
-    const proxy = yield* Proxy.make(() => address)
-    const { count, increment } = yield* startCloud(proxy.url, "silence")
-    yield* increment
-    yield* Effect.all([proxy.loseReply("silence"), increment], { concurrency: 2 })
-    assert.strictEqual(yield* count, 2)
-  },
-  60_000
-)
+long(test)("a node gives up a commit whose connection is silent", function* ({ address }) {
+  const proxy = yield* Proxy.make(() => address)
+  const { count, increment } = yield* startCloud(proxy.url, "silence")
+  yield* increment
+  yield* Effect.all([proxy.loseReply("silence"), increment], { concurrency: 2 })
+  assert.strictEqual(yield* count, 2)
+})
 
 long(test)(
   "[PG41] [PG60] a crash of the server loses nothing, and a watch continues",

@@ -29,4 +29,4 @@ test("[FI11] no file is swept whose id a drawn document hides, and any other is"
     const sweep = Effect.flatMap(start, (node) => assertKept(node, keys))
     yield* Effect.provideService(Effect.scoped(sweep), KeepFreeMs, 500)
   }).pipe(Effect.provideService(StandIn, new MemoryBucket()), Effect.provide(Base))
-}, 120_000)
+})

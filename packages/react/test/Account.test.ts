@@ -43,8 +43,7 @@ long(it.live)(
       yield* asked
       render({ error: new Error("offline") }, {})
       yield* asked
-    }).pipe(Effect.scoped, Effect.provide(Platform)),
-  30_000
+    }).pipe(Effect.scoped, Effect.provide(Platform))
 )
 
 long(it.live)("[AC40] renews the session of a page that stays open", () =>

@@ -16,23 +16,19 @@ import { handlers } from "./board/handlers.ts"
 import type { Render } from "./board/page.ts"
 
 const test = (name: string, body: (tab: Effect.Success<typeof start>) => Promise<void>) =>
-  it.live(
-    `${name}`,
-    (context) => {
-      Chromium.skipIfMissing(context)
-      return Effect.flatMap(start, (tab) =>
-        Effect.promise(async () => {
-          await tab.until({ connection: "connected", note: "empty" })
-          await body(tab)
-          const folder = process.env["SCREENSHOTS"]
-          if (folder)
-            await tab.page.screenshot({ path: join(folder, `${name.replace(/\W+/g, "_")}.png`) })
-          assert.deepStrictEqual(tab.problems, [])
-        })
-      ).pipe(Effect.scoped, Effect.provide(Platform))
-    },
-    120_000
-  )
+  it.live(`${name}`, (context) => {
+    Chromium.skipIfMissing(context)
+    return Effect.flatMap(start, (tab) =>
+      Effect.promise(async () => {
+        await tab.until({ connection: "connected", note: "empty" })
+        await body(tab)
+        const folder = process.env["SCREENSHOTS"]
+        if (folder)
+          await tab.page.screenshot({ path: join(folder, `${name.replace(/\W+/g, "_")}.png`) })
+        assert.deepStrictEqual(tab.problems, [])
+      })
+    ).pipe(Effect.scoped, Effect.provide(Platform))
+  })
 
 test("[UI20] load more has no gap and no double during inserts and deletes", async (tab) => {
   const rows = new Set<number>()

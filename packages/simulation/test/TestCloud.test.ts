@@ -87,25 +87,22 @@ it("names a wrong argument, and requires every handler", () => {
   const _: Layer.Layer<Client, unknown> = TestCloud.layer([Greet, Visit], greet)
 })
 
-long(it.effect)(
-  "in the simulator, a retried call makes its nested mutation once",
-  () =>
-    Sim.passes({
-      seeds: [1, 2],
-      nodes: 3,
-      clients: 2,
-      duration: "4 seconds",
-      node: ({ address, others }) => app({ listen: address, seeds: others }),
-      client: ({ name, nodes }) =>
-        Effect.gen(function* () {
-          const { call } = yield* Client
-          for (let done = 1; done <= 15; done++) {
-            const greeted = call(Greet, undefined, { idempotencyKey: `${name}-${done}` })
-            yield* Effect.delay(Effect.eventually(Effect.delay(greeted, 100)), 100)
-            assert.equal(yield* Effect.eventually(Effect.delay(call(Visits, undefined), 10)), done)
-          }
-        }).pipe(Me.as({ id: name }), Effect.provide(Client.layer({ seeds: nodes }))),
-      faults: Sim.faults({ partitions: true, resets: true })
-    }),
-  60_000
+long(it.effect)("in the simulator, a retried call makes its nested mutation once", () =>
+  Sim.passes({
+    seeds: [1, 2],
+    nodes: 3,
+    clients: 2,
+    duration: "4 seconds",
+    node: ({ address, others }) => app({ listen: address, seeds: others }),
+    client: ({ name, nodes }) =>
+      Effect.gen(function* () {
+        const { call } = yield* Client
+        for (let done = 1; done <= 15; done++) {
+          const greeted = call(Greet, undefined, { idempotencyKey: `${name}-${done}` })
+          yield* Effect.delay(Effect.eventually(Effect.delay(greeted, 100)), 100)
+          assert.equal(yield* Effect.eventually(Effect.delay(call(Visits, undefined), 10)), done)
+        }
+      }).pipe(Me.as({ id: name }), Effect.provide(Client.layer({ seeds: nodes }))),
+    faults: Sim.faults({ partitions: true, resets: true })
+  })
 )

@@ -38,7 +38,7 @@ it("[SIM26] passes a correct program without a secret, and keeps its output out 
   const { status, stderr, stdout } = distri(folder, "check --workers 1 --json")
   assert.strictEqual(status, 0, stderr + stdout)
   assert.deepInclude(JSON.parse(stdout), { passed: true, seeds: 2, files: ["check.ts", "app.ts"] })
-}, 120_000)
+})
 
 it("[SIM27] the first line of a failure is the command that repeats it", () => {
   const folder = projectWith({ "app.ts": program(`throw new Error("no sum")`) })
@@ -46,7 +46,7 @@ it("[SIM27] the first line of a failure is the command that repeats it", () => {
   assert.match(found.stdout, /^npx distri check --seed 5\n[^]*no sum/)
   const again = distri(folder, "check --seed 5")
   assert.deepEqual([again.stdout, again.status, found.status], [found.stdout, 1, 1])
-}, 240_000)
+})
 
 it("[SIM54] begins with its coverage, and fails below the share of check.ts or the flag", () => {
   const folder = projectWith({
@@ -57,7 +57,7 @@ it("[SIM54] begins with its coverage, and fails below the share of check.ts or t
   assert.match(stdout, /^0 of 0 calls succeeded, covering 0 of 1 services/)
   assert.include(stderr, "coverageMin is 0.9")
   assert.deepEqual([status, distri(folder, "check --coverage-min 0").status], [1, 0])
-}, 240_000)
+})
 
 it("[SIM28] a handler that exits the process fails its seed", () => {
   const { status, stdout } = distri(
@@ -66,7 +66,7 @@ it("[SIM28] a handler that exits the process fails its seed", () => {
   )
   assert.match(stdout, /Crashed: the program called process.exit\(0\)\n.*adding.*app.ts/)
   assert.strictEqual(status, 1)
-}, 120_000)
+})
 
 it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown meanwhile", () => {
   const folder = projectWith({ "app.ts": program("for (;;);") })
@@ -76,7 +76,7 @@ it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown mean
   assert.include(stdout, "Stuck: the program was still running after 1s of real time")
   assert.match(stderr, /checking: 0 seeds of 1 \(seed 1: .+ simulated, [\d,]+ events?\)/)
   assert.strictEqual(status, 1)
-}, 120_000)
+})
 
 it.live.each([
   ["never yields", program("for (;;);"), /\n.*adding.*app.ts/],
@@ -120,4 +120,4 @@ it("[SIM29] the previous release gets this project's Distri and Effect, and the 
     "node_modules/distri/index.js": ""
   })
   assert.include(distri(folder, `check --previous ${previous}`).stderr, "Error: lent old")
-}, 120_000)
+})

@@ -33,7 +33,7 @@ it("[DB81] [RF5] [RF6] [AC4] every entry point agrees with the model", async () 
     (name) => !tally[name]?.accepted
   )
   assert.deepEqual(untried, [], "no write of these kinds was accepted; add a seed")
-}, 180_000)
+})
 
 withSharedServer()(
   "[DB81] they agree with it on PostgreSQL too",

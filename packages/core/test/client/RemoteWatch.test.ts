@@ -147,8 +147,7 @@ describe("a client's watch", () => {
       return Effect.gen(function* () {
         for (const one of fc.sample(story, { numRuns, seed })) yield* run(one)
       })
-    },
-    120_000
+    }
   )
 
   it.effect("[ST16] tries the other nodes before it reports that a token has expired", () =>

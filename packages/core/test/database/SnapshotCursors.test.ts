@@ -129,25 +129,22 @@ it.effect("[DB19] a node pins 64 versions and never evicts an active cursor", ()
   })
 )
 
-long(it.effect)(
-  "[DB19] bytes replaced since the oldest snapshot are bounded",
-  () =>
-    Effect.gen(function* () {
-      const { database } = yield* filled
-      const document = { _id: "big", text: "x".repeat(500_000) }
-      yield* database.documents.execute({ _tag: "AddDocument", collection: "a", document })
-      const inc = { _tag: "UpdateDocument", collection: "a", id: "big", inc: { n: 1 } } as const
-      const touch = Effect.replicateEffect(database.documents.execute(inc), 140)
-      const first = yield* page(database, {})
-      yield* touch
-      const later = yield* page(database, {})
-      const second = yield* page(database, { cursor: first.next })
-      yield* touch
-      const gone = yield* Effect.flip(page(database, { cursor: second.next }))
-      assert.strictEqual(gone._tag, "CursorExpired")
-      yield* page(database, { cursor: later.next })
-    }),
-  60_000
+long(it.effect)("[DB19] bytes replaced since the oldest snapshot are bounded", () =>
+  Effect.gen(function* () {
+    const { database } = yield* filled
+    const document = { _id: "big", text: "x".repeat(500_000) }
+    yield* database.documents.execute({ _tag: "AddDocument", collection: "a", document })
+    const inc = { _tag: "UpdateDocument", collection: "a", id: "big", inc: { n: 1 } } as const
+    const touch = Effect.replicateEffect(database.documents.execute(inc), 140)
+    const first = yield* page(database, {})
+    yield* touch
+    const later = yield* page(database, {})
+    const second = yield* page(database, { cursor: first.next })
+    yield* touch
+    const gone = yield* Effect.flip(page(database, { cursor: second.next }))
+    assert.strictEqual(gone._tag, "CursorExpired")
+    yield* page(database, { cursor: later.next })
+  })
 )
 
 it.effect("an altered or malformed cursor is rejected", () =>

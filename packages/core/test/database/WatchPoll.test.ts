@@ -278,7 +278,6 @@ describe("watches", () => {
         for (const one of fc.sample(story, { numRuns, seed })) yield* run(one)
         assert.isAbove(compared, numRuns)
       })
-    },
-    120_000
+    }
   )
 })

@@ -200,6 +200,5 @@ long(it.live)(
     assert.equal(ended, 100_000)
     assert.isBelow(aheadMax, 64)
     assert.isBelow(heapBytes[1]! - heapBytes[0]!, 4_000_000)
-  }),
-  240_000
+  })
 )

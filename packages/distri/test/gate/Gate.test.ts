@@ -95,7 +95,7 @@ it.live("[AC7] [AC8] [AC10] only the innermost actor counts, at every door and p
   onMachine(compare(1, 1))
 )
 
-it.live("[AC7] so it is on three nodes", () => onMachine(compare(4, 3)), 180_000)
+it.live("[AC7] so it is on three nodes", () => onMachine(compare(4, 3)))
 
 withSharedServer()(
   "[AC7] so it is on PostgreSQL",

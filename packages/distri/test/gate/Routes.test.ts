@@ -219,7 +219,7 @@ it.live("[AC8] [FI4] routes, pages and files reach what their actor may", () =>
   onMachine(compare(3, 1))
 )
 
-it.live("[AC8] so they do on three nodes", () => onMachine(compare(8, 3)), 180_000)
+it.live("[AC8] so they do on three nodes", () => onMachine(compare(8, 3)))
 
 withSharedServer()(
   "[AC8] so they do on PostgreSQL",

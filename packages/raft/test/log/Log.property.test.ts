@@ -54,21 +54,17 @@ const marks = ({ firstIndex, commit, handedOut, applied }: Log) => [
 ]
 
 describe("Log, compared with a model of plain lists and a disk", () => {
-  it(
-    "[RA3] its entries, bounds and answers are those of the list",
-    { tags: "long", timeout: 60_000 },
-    () => {
-      fc.assert(
-        fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
-          play(schedule, (model) => {
-            sameBounds(model)
-            sameAnswers(model, index % (model.plain.length + 3), term)
-          })
-        }),
-        { numRuns }
-      )
-    }
-  )
+  it("[RA3] its entries, bounds and answers are those of the list", { tags: "long" }, () => {
+    fc.assert(
+      fc.property(schedules, fc.nat({ max: 40 }), fc.nat({ max: 9 }), (schedule, index, term) => {
+        play(schedule, (model) => {
+          sameBounds(model)
+          sameAnswers(model, index % (model.plain.length + 3), term)
+        })
+      }),
+      { numRuns }
+    )
+  })
 
   it("[RA7] its indexes never decrease, and keep their order", () => {
     fc.assert(
@@ -88,14 +84,14 @@ describe("Log, compared with a model of plain lists and a disk", () => {
       }),
       { numRuns }
     )
-  }, 60_000)
+  })
 
   it("[RA9] what counts as durable survives a crash at any moment from now on", () => {
     fc.assert(
       fc.property(schedules, (schedule) => void play(schedule, survives)),
       { numRuns }
     )
-  }, 60_000)
+  })
 
   it("[RA9] written entries count as durable unless they were truncated since", () => {
     fc.assert(
@@ -108,7 +104,7 @@ describe("Log, compared with a model of plain lists and a disk", () => {
       }),
       { numRuns }
     )
-  }, 60_000)
+  })
 
   it("[RA9] these schedules detect the bug staleStorageAnswer", async () => {
     const broken = await withBugs(["staleStorageAnswer"], () => import("./LogModel.ts"))
@@ -117,7 +113,7 @@ describe("Log, compared with a model of plain lists and a disk", () => {
       { numRuns: 5000, seed: 1 }
     )
     assert.propertyVal(found.errorInstance, "name", "AssertionError")
-  }, 60_000)
+  })
 })
 
 /**

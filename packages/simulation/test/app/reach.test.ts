@@ -28,7 +28,7 @@ const run = async () => {
 let once: ReturnType<typeof run> | undefined
 const seed = () => (once ??= run())
 
-describe("Sim.check", { timeout: 120_000 }, () => {
+describe("Sim.check", () => {
   it("[SIM60] takes the examples of a field, a list, an item and a struct, if they fit", () => {
     const { Array: List, Int, NullOr, String: Text, Struct } = Schema
     const schema = Struct({

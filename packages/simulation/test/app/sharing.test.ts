@@ -57,10 +57,8 @@ it("[SIM45] changes every part of a value, and restores it", () => {
   assert.deepStrictEqual([look(), parts.length], [before, 5])
 })
 
-long(it.effect)(
-  "[SIM45] passes that program under faults too",
-  () => Sim.check(diary, { seeds: 2 }),
-  60_000
+long(it.effect)("[SIM45] passes that program under faults too", () =>
+  Sim.check(diary, { seeds: 2 })
 )
 
 it.each([
@@ -68,11 +66,7 @@ it.each([
   ["writeNotCopied", /^Shared: an argument of db or publish was changed after the call/],
   ["payloadNotCopied", /^Shared: the payload of the handler of Write is the same object/],
   ["liveResultNotCopied", /^Shared: a live result of Since is the same object/]
-] as const)(
-  "[SIM8] [SIM45] finds the bug %s",
-  { tags: "long", timeout: 60_000 },
-  async (bug, words) => {
-    const broken = await withBugs([bug], () => import("./diary.ts"))
-    assert.match((await Effect.runPromise(broken.finding)) ?? "nothing", words)
-  }
-)
+] as const)("[SIM8] [SIM45] finds the bug %s", { tags: "long" }, async (bug, words) => {
+  const broken = await withBugs([bug], () => import("./diary.ts"))
+  assert.match((await Effect.runPromise(broken.finding)) ?? "nothing", words)
+})

@@ -24,7 +24,6 @@ describe("many writers in one client", () => {
         const { broken, done } = yield* run(seed, faults)
         assert.deepStrictEqual(broken, [])
         assert.isAbove(done, 100)
-      }),
-    120_000
+      })
   )
 })

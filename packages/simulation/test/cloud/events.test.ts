@@ -11,6 +11,5 @@ it.effect.each([1, 2])(
     const { violations } = yield* Sim.run(eventsOptions(seed, acknowledged))
     assert.deepStrictEqual(violations, [])
     assert.isAbove(acknowledged.length, 30)
-  }),
-  60_000
+  })
 )

@@ -38,8 +38,7 @@ it.effect.each([2, 5, 6, 12, 16])(
       const pauses = answeredMs.map((ms, index) => ms - (answeredMs[index - 1] ?? ms))
       assert.isAbove(Math.max(...pauses), 100)
       assert.isBelow(Math.max(...pauses), 400)
-    }),
-  60_000
+    })
 )
 
 const killed = {

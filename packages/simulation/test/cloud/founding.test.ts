@@ -12,38 +12,32 @@ describe("when the founder of an in-memory cloud crashes", () => {
     [1, [310, 330, 350, 370]],
     [2, [250]],
     [3, [250, 290, 330, 390, 450]]
-  ] as const)(
-    "[LM19] bootstrap completes or starts again: seed %i, at %j ms",
-    ([seed, times]) =>
-      Effect.gen(function* () {
-        const events: Array<string> = []
-        for (const at of times) {
-          const run = { seed, nodes: 3, seconds: 14, clients: 1, rounds: 3 }
-          const { violations, lastEvents } = yield* Sim.run(
-            cloudOptions({ ...run, faults: [dies(at)] })
-          )
-          assert.deepStrictEqual(violations, [], `at ${at} ms`)
-          events.push(...lastEvents)
-        }
-        assert.isTrue(events.some((event) => event.includes("bootstrapped again")))
-      }),
-    120_000
+  ] as const)("[LM19] bootstrap completes or starts again: seed %i, at %j ms", ([seed, times]) =>
+    Effect.gen(function* () {
+      const events: Array<string> = []
+      for (const at of times) {
+        const run = { seed, nodes: 3, seconds: 14, clients: 1, rounds: 3 }
+        const { violations, lastEvents } = yield* Sim.run(
+          cloudOptions({ ...run, faults: [dies(at)] })
+        )
+        assert.deepStrictEqual(violations, [], `at ${at} ms`)
+        events.push(...lastEvents)
+      }
+      assert.isTrue(events.some((event) => event.includes("bootstrapped again")))
+    })
   )
 
-  it.effect(
-    "[LM19] repeatedly, bootstrap still completes",
-    () =>
-      Effect.gen(function* () {
-        const faults = [300, 3_000, 6_000, 6_600, 12_000, 15_000].map(dies)
-        for (const seed of [1, 2, 3, 4]) {
-          const run = { seed, nodes: 3, seconds: 20, clients: 1, rounds: 3, faults }
-          // The other nodes keep their state, so every acknowledged write survives.
-          const { canLose: _, ...options } = cloudOptions(run)
-          const { violations } = yield* Sim.run(options)
-          assert.deepStrictEqual(violations, [], `seed ${seed}`)
-        }
-      }),
-    120_000
+  it.effect("[LM19] repeatedly, bootstrap still completes", () =>
+    Effect.gen(function* () {
+      const faults = [300, 3_000, 6_000, 6_600, 12_000, 15_000].map(dies)
+      for (const seed of [1, 2, 3, 4]) {
+        const run = { seed, nodes: 3, seconds: 20, clients: 1, rounds: 3, faults }
+        // The other nodes keep their state, so every acknowledged write survives.
+        const { canLose: _, ...options } = cloudOptions(run)
+        const { violations } = yield* Sim.run(options)
+        assert.deepStrictEqual(violations, [], `seed ${seed}`)
+      }
+    })
   )
 })
 

@@ -62,33 +62,27 @@ const onlyLeaderStaysFull = Effect.fnUntraced(function* (optionsOf: typeof cloud
   return { leader, faults: nodes.map((node, at) => full(node, at === leader ? 60_000 : 4_000)) }
 })
 
-long(it.effect)(
-  "[RL19] [RL20] when all disks fill up, a voter that gets room takes over",
-  () =>
-    Effect.gen(function* () {
-      const { faults, leader } = yield* onlyLeaderStaysFull(cloudOptions)
-      const seen: Array<string> = []
-      const { violations } = yield* Sim.run({
-        ...cloud(9.1, faults),
-        check: [observeAt(9_000, seen)]
-      })
-      assert.deepStrictEqual(violations, [])
-      assert.strictEqual(seen[leader], "voter 0")
-      assert.sameMembers(seen, ["leader 0", "voter 0", "voter 0"])
-    }),
-  60_000
+long(it.effect)("[RL19] [RL20] when all disks fill up, a voter that gets room takes over", () =>
+  Effect.gen(function* () {
+    const { faults, leader } = yield* onlyLeaderStaysFull(cloudOptions)
+    const seen: Array<string> = []
+    const { violations } = yield* Sim.run({
+      ...cloud(9.1, faults),
+      check: [observeAt(9_000, seen)]
+    })
+    assert.deepStrictEqual(violations, [])
+    assert.strictEqual(seen[leader], "voter 0")
+    assert.sameMembers(seen, ["leader 0", "voter 0", "voter 0"])
+  })
 )
 
-long(it.effect)(
-  "[SIM8] [SIM11] the liveness check finds a full leader that stays",
-  () =>
-    Effect.gen(function* () {
-      const broken = yield* cloudOptionsWith("keepLeading")
-      const { faults } = yield* onlyLeaderStaysFull(broken)
-      const { violations } = yield* Sim.run(withLiveness(cloud(23, faults, broken)))
-      assert.include(violations[0]?.detail, "no write of c1 succeeded for 15 s")
-    }),
-  60_000
+long(it.effect)("[SIM8] [SIM11] the liveness check finds a full leader that stays", () =>
+  Effect.gen(function* () {
+    const broken = yield* cloudOptionsWith("keepLeading")
+    const { faults } = yield* onlyLeaderStaysFull(broken)
+    const { violations } = yield* Sim.run(withLiveness(cloud(23, faults, broken)))
+    assert.include(violations[0]?.detail, "no write of c1 succeeded for 15 s")
+  })
 )
 
 it.effect("[SIM10] a node that cannot start on its full disk starts when there is room", () =>

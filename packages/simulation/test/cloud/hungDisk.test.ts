@@ -31,8 +31,7 @@ it.effect.each([1, 2, 3])(
         client: writes(hung)
       })
       assert.deepStrictEqual(violations, [])
-    }),
-  60_000
+    })
 )
 
 const diskOf = (isHung: () => boolean): Sim.Hardware<Disk> => {

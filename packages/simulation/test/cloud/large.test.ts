@@ -11,41 +11,38 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Stream from "effect/Stream"
 import * as Sim from "../../src/program/Sim.ts"
 
-it.effect(
-  "[LI21] [LI22] replicas know of each other through the leader, and the next one",
-  () =>
-    Effect.gen(function* () {
-      const dialled = new Map<string, number>()
-      const seen: Array<unknown> = []
-      const look = Effect.fnUntraced(function* (replica: string) {
-        const open = ["n6", "n7", "n8"].map((name) => dialled.get(name)!)
-        seen.push({ ...(yield* seenFrom(replica)), onlyToMembers: Math.max(...open) <= 5 })
-      })
-      const { violations } = yield* Sim.run({
-        seed: 1,
-        nodes: 9,
-        clients: 1,
-        duration: "24 seconds",
-        healing: 0,
-        network: { delayMinMs: 1, delayMaxMs: 5, lossRatio: 0 },
-        faults: [
-          { kind: "partition", at: 12_000, forMs: 12_000, shape: "split", nodes: ["n1", "n9"] }
-        ],
-        node: ({ address, name, others }) =>
-          CloudNode.layer(RpcGroup.make(), { name, listen: address, seeds: others }).pipe(
-            Layer.provide(counting((by) => dialled.set(name, (dialled.get(name) ?? 0) + by)))
-          ),
-        client: ({ nodes }) =>
-          Effect.repeat(Effect.delay(look(nodes[7]!), "11 seconds"), { times: 1 }),
-        check: [Sim.noErrors]
-      })
-      assert.deepStrictEqual(violations, [])
-      assert.deepStrictEqual(seen, [
-        { up: "n1 n2 n3 n4 n5 n6 n7 n8 n9", voters: "n1 n2 n3 n4 n5", onlyToMembers: true },
-        { up: "n2 n3 n4 n5 n6 n7 n8", voters: "n1 n2 n3 n4 n5", onlyToMembers: true }
-      ])
-    }),
-  60_000
+it.effect("[LI21] [LI22] replicas know of each other through the leader, and the next one", () =>
+  Effect.gen(function* () {
+    const dialled = new Map<string, number>()
+    const seen: Array<unknown> = []
+    const look = Effect.fnUntraced(function* (replica: string) {
+      const open = ["n6", "n7", "n8"].map((name) => dialled.get(name)!)
+      seen.push({ ...(yield* seenFrom(replica)), onlyToMembers: Math.max(...open) <= 5 })
+    })
+    const { violations } = yield* Sim.run({
+      seed: 1,
+      nodes: 9,
+      clients: 1,
+      duration: "24 seconds",
+      healing: 0,
+      network: { delayMinMs: 1, delayMaxMs: 5, lossRatio: 0 },
+      faults: [
+        { kind: "partition", at: 12_000, forMs: 12_000, shape: "split", nodes: ["n1", "n9"] }
+      ],
+      node: ({ address, name, others }) =>
+        CloudNode.layer(RpcGroup.make(), { name, listen: address, seeds: others }).pipe(
+          Layer.provide(counting((by) => dialled.set(name, (dialled.get(name) ?? 0) + by)))
+        ),
+      client: ({ nodes }) =>
+        Effect.repeat(Effect.delay(look(nodes[7]!), "11 seconds"), { times: 1 }),
+      check: [Sim.noErrors]
+    })
+    assert.deepStrictEqual(violations, [])
+    assert.deepStrictEqual(seen, [
+      { up: "n1 n2 n3 n4 n5 n6 n7 n8 n9", voters: "n1 n2 n3 n4 n5", onlyToMembers: true },
+      { up: "n2 n3 n4 n5 n6 n7 n8", voters: "n1 n2 n3 n4 n5", onlyToMembers: true }
+    ])
+  })
 )
 
 /** What a new client hears from this one node. */

@@ -24,7 +24,7 @@ const run = Effect.fnUntraced(function* (
   return (yield* Sim.run(options)).violations
 })
 
-describe("an in-memory node that shuts down on a slow network", { timeout: 60_000 }, () => {
+describe("an in-memory node that shuts down on a slow network", () => {
   long(it.effect.each([300, 500]))(
     "[LM24] as the only voter, exits once its successor no longer needs it: %i ms per message",
     (extraMs) =>

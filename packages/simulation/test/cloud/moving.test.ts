@@ -31,7 +31,7 @@ const moves: ReadonlyArray<readonly [how: string, hasDisk: boolean, faults: Clou
   ["in memory", false, [move(8_000, 3, ["n1"], false), move(16_000, 4, ["n2"])]]
 ]
 
-describe("nodes that come back at other addresses", { timeout: 60_000 }, () => {
+describe("nodes that come back at other addresses", () => {
   it.effect.each(moves)("[SE12] keep their identity and their data: %s", ([, hasDisk, faults]) =>
     Effect.gen(function* () {
       const run = { seed: 3, nodes: 3, seconds: 26, healing: 8_000, clients: 2, hasDisk, faults }

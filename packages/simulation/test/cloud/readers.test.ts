@@ -86,17 +86,13 @@ describe("many reads in one client", () => {
         const { broken, reads } = yield* run(seed)
         assert.deepStrictEqual(broken, [])
         assert.isAbove(reads, 500)
-      }),
-    120_000
+      })
   )
 
-  it.effect(
-    "[SIM8] the check detects a node that serves stale local reads",
-    () =>
-      Effect.gen(function* () {
-        const { broken } = yield* run(1, yield* cloudOptionsWith("readLocally"))
-        assert.strictEqual(broken[0]?.rule, "ClientFailed")
-      }),
-    120_000
+  it.effect("[SIM8] the check detects a node that serves stale local reads", () =>
+    Effect.gen(function* () {
+      const { broken } = yield* run(1, yield* cloudOptionsWith("readLocally"))
+      assert.strictEqual(broken[0]?.rule, "ClientFailed")
+    })
   )
 })

@@ -69,13 +69,9 @@ describe("Simulation", () => {
     return
   }
 
-  it(
-    "keeps all rules with the seeds that once found a bug",
-    { tags: "long", timeout: 60_000 },
-    () => {
-      for (const pin of pinned) expectSound(pinnedRun(pin))
-    }
-  )
+  it("keeps all rules with the seeds that once found a bug", { tags: "long" }, () => {
+    for (const pin of pinned) expectSound(pinnedRun(pin))
+  })
 
   for (const number of [0, 1, 2])
     it(

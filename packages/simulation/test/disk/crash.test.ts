@@ -9,8 +9,7 @@ long(it.effect.each([40, 250]))(
   (seeds) =>
     Effect.gen(function* () {
       assert.isUndefined(yield* search(seeds))
-    }),
-  60_000
+    })
 )
 
 for (const [name, rule] of [
@@ -18,16 +17,11 @@ for (const [name, rule] of [
   ["noDirectorySync", "WA9"],
   ["failedSyncRetried", "WA7"]
 ] as const) {
-  it.effect(
-    `[${rule}] [SIM8] the search finds the build with ${name}`,
-    () =>
-      Effect.gen(function* () {
-        const broken = yield* Effect.promise(() =>
-          withBugs([name], () => import("./crashSearch.ts"))
-        )
-        // Not a `ReferenceError` or a `TypeError`, which would mean that the patch is outdated.
-        assert.match((yield* broken.search(200)) ?? "", /^SEED=\d+, life \d+: Error: /)
-      }),
-    60_000
+  it.effect(`[${rule}] [SIM8] the search finds the build with ${name}`, () =>
+    Effect.gen(function* () {
+      const broken = yield* Effect.promise(() => withBugs([name], () => import("./crashSearch.ts")))
+      // Not a `ReferenceError` or a `TypeError`, which would mean that the patch is outdated.
+      assert.match((yield* broken.search(200)) ?? "", /^SEED=\d+, life \d+: Error: /)
+    })
   )
 }

@@ -95,27 +95,21 @@ const outcomes = Effect.fnUntraced(function* (seeds: number, build = DiskStorage
   return counts
 })
 
-long(it.effect)(
-  "[WA6] every flipped bit is either detected or harmless",
-  () =>
-    Effect.gen(function* () {
-      const { same, anew, refused } = yield* outcomes(400)
-      for (const count of [same, anew, refused]) assert.isAbove(count, 40)
-    }),
-  60_000
+long(it.effect)("[WA6] every flipped bit is either detected or harmless", () =>
+  Effect.gen(function* () {
+    const { same, anew, refused } = yield* outcomes(400)
+    for (const count of [same, anew, refused]) assert.isAbove(count, 40)
+  })
 )
 
-it.effect(
-  "[WA6] the search finds the build with damageSkipped",
-  () =>
-    Effect.gen(function* () {
-      const broken = yield* Effect.promise(() =>
-        withBugs(["damageSkipped"], () => import("@distri/core/log/storage/DiskStorage"))
-      )
-      const exit = yield* Effect.exit(outcomes(100, broken))
-      assert.include(String(exit), "AssertionError")
-    }),
-  60_000
+it.effect("[WA6] the search finds the build with damageSkipped", () =>
+  Effect.gen(function* () {
+    const broken = yield* Effect.promise(() =>
+      withBugs(["damageSkipped"], () => import("@distri/core/log/storage/DiskStorage"))
+    )
+    const exit = yield* Effect.exit(outcomes(100, broken))
+    assert.include(String(exit), "AssertionError")
+  })
 )
 
 it.effect("[WA5] a corrupt last record with a zero sector is treated as torn", () =>

@@ -66,7 +66,7 @@ const inKernel =
         Effect.orDie
       )
       valueOf(kernel, program, place.process)
-    }, 60_000)
+    })
 
 describe("the simulated network keeps the contract of a transport", () => {
   contract(inKernel(1))

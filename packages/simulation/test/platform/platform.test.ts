@@ -99,19 +99,15 @@ describe("ordinary JavaScript", () => {
     ])
   })
 
-  it(
-    "[SIM13] repeats a handler that uses five libraries",
-    { tags: "long", timeout: 30_000 },
-    async () => {
-      for (const seed of [1, 2]) {
-        const run = Sim.run(Libraries.options(seed))
-        const [first, second] = await Effect.runPromise(Effect.all([run, run]))
-        assert.deepStrictEqual(first.violations, [])
-        assert.isTrue(first.history.some(({ outcome }) => outcome !== undefined))
-        assert.deepStrictEqual([second.hash, second.history], [first.hash, first.history])
-      }
+  it("[SIM13] repeats a handler that uses five libraries", { tags: "long" }, async () => {
+    for (const seed of [1, 2]) {
+      const run = Sim.run(Libraries.options(seed))
+      const [first, second] = await Effect.runPromise(Effect.all([run, run]))
+      assert.deepStrictEqual(first.violations, [])
+      assert.isTrue(first.history.some(({ outcome }) => outcome !== undefined))
+      assert.deepStrictEqual([second.hash, second.history], [first.hash, first.history])
     }
-  )
+  })
 
   it("[SIM14] runs no continuation of a paused or crashed process", async () => {
     const times: Array<number> = []

@@ -49,27 +49,23 @@ describe("Sim.run", () => {
         }
         // The interleaving matters only if several tasks are ready at the same instant.
         assert.isAbove(hashes.size, 3)
-      }),
-    60_000
+      })
   )
 
-  long(it.effect)(
-    "[SIM1] gives the same run in another process",
-    () =>
-      Effect.gen(function* () {
-        const file = fileURLToPath(new URL("hash.ts", import.meta.url))
-        const seeds = [4, 5]
-        const printed = execFileSync(
-          process.execPath,
-          ["--no-warnings", file, ...seeds.map(String)],
-          {
-            encoding: "utf8"
-          }
-        )
-        const here = yield* Effect.forEach(seeds, (seed) => Sim.run(options({ seed, faults })))
-        assert.strictEqual(printed, here.map(({ hash }) => `${hash}\n`).join(""))
-      }),
-    60_000
+  long(it.effect)("[SIM1] gives the same run in another process", () =>
+    Effect.gen(function* () {
+      const file = fileURLToPath(new URL("hash.ts", import.meta.url))
+      const seeds = [4, 5]
+      const printed = execFileSync(
+        process.execPath,
+        ["--no-warnings", file, ...seeds.map(String)],
+        {
+          encoding: "utf8"
+        }
+      )
+      const here = yield* Effect.forEach(seeds, (seed) => Sim.run(options({ seed, faults })))
+      assert.strictEqual(printed, here.map(({ hash }) => `${hash}\n`).join(""))
+    })
   )
 
   it.effect("checks the clients' history", () =>
@@ -343,40 +339,34 @@ describe("Sim.search", () => {
     })
   )
 
-  long(it.effect)(
-    "shrinks a failure to a minimal run",
-    () =>
-      Effect.gen(function* () {
-        const failure = (yield* search())!
-        const smallest = failure.smallest!
-        const { report, runs } = smallest
-        assert.deepStrictEqual(rules(report), ["Linearizable"])
-        assert.deepStrictEqual([report.nodes, report.clients, report.faults], [1, 1, []])
-        assert.isBelow(report.history.length, 8)
-        assert.isAtLeast(runs, 3)
-        for (const fewer of [{ clients: 0 }, { rounds: smallest.options.rounds - 1 }]) {
-          const less = yield* Sim.run({ ...smallest.options, ...fewer })
-          assert.deepStrictEqual(rules(less), [])
-        }
-      }),
-    60_000
+  long(it.effect)("shrinks a failure to a minimal run", () =>
+    Effect.gen(function* () {
+      const failure = (yield* search())!
+      const smallest = failure.smallest!
+      const { report, runs } = smallest
+      assert.deepStrictEqual(rules(report), ["Linearizable"])
+      assert.deepStrictEqual([report.nodes, report.clients, report.faults], [1, 1, []])
+      assert.isBelow(report.history.length, 8)
+      assert.isAtLeast(runs, 3)
+      for (const fewer of [{ clients: 0 }, { rounds: smallest.options.rounds - 1 }]) {
+        const less = yield* Sim.run({ ...smallest.options, ...fewer })
+        assert.deepStrictEqual(rules(less), [])
+      }
+    })
   )
 
-  long(it.effect)(
-    "[SIM9] prints a command that reproduces the failure",
-    () =>
-      Effect.gen(function* () {
-        const { report, text } = (yield* search())!
-        const line = /^SEED=(\d+) INTERLEAVE=(\d+) npx vitest run\n/.exec(text)
-        assert.isNotNull(line)
-        const [, SEED, INTERLEAVE] = line!
-        const environment = ConfigProvider.fromUnknown({ SEED, INTERLEAVE })
-        const again = yield* search({ seeds: [77] }).pipe(
-          Effect.provideService(ConfigProvider.ConfigProvider, environment)
-        )
-        assert.deepStrictEqual(again!.report, report)
-      }),
-    60_000
+  long(it.effect)("[SIM9] prints a command that reproduces the failure", () =>
+    Effect.gen(function* () {
+      const { report, text } = (yield* search())!
+      const line = /^SEED=(\d+) INTERLEAVE=(\d+) npx vitest run\n/.exec(text)
+      assert.isNotNull(line)
+      const [, SEED, INTERLEAVE] = line!
+      const environment = ConfigProvider.fromUnknown({ SEED, INTERLEAVE })
+      const again = yield* search({ seeds: [77] }).pipe(
+        Effect.provideService(ConfigProvider.ConfigProvider, environment)
+      )
+      assert.deepStrictEqual(again!.report, report)
+    })
   )
 
   it.effect("does not shrink a failure caused from outside the simulation", () =>

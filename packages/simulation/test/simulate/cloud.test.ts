@@ -46,25 +46,21 @@ describe("simulate cloud", () => {
     assert.deepStrictEqual(simulate("--sedes", "3"), { status: 2, stdout: "", stderr })
   })
 
-  it(
-    "runs a seed, says how much happened, and exits with 0",
-    { tags: "long", timeout: 120_000 },
-    () => {
-      const { status, stdout } = simulate(
-        "--seed",
-        "3",
-        "--nodes",
-        "1",
-        "--seconds",
-        "2",
-        "--rounds",
-        "10"
-      )
-      assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
-      assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
-      assert.strictEqual(status, 0)
-    }
-  )
+  it("runs a seed, says how much happened, and exits with 0", { tags: "long" }, () => {
+    const { status, stdout } = simulate(
+      "--seed",
+      "3",
+      "--nodes",
+      "1",
+      "--seconds",
+      "2",
+      "--rounds",
+      "10"
+    )
+    assert.match(stdout, /^1 of 1 seeds, .* simulated hours, /m)
+    assert.match(stdout, /^[1-9]\d* calls, [1-9]\d* answered, \d+ faults$/m)
+    assert.strictEqual(status, 0)
+  })
 
   const base = { nodes: 3, faults: { fromMs: 6_000 } }
   it.each<CloudRun>([
@@ -77,23 +73,19 @@ describe("simulate cloud", () => {
     assert.deepStrictEqual(again, expected)
   })
 
-  it(
-    "[SIM9] fails with the first broken rule, and its line repeats it",
-    { tags: "long", timeout: 120_000 },
-    () => {
-      const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
-        " "
-      )
-      const search = ["--break", "readLocally", "--jobs", "1"]
-      const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
-      assert.strictEqual(status, 1)
-      const failure = stdout.slice(stdout.indexOf("npx -y pnpm@12 simulate cloud --seed"))
-      const [line, ...rest] = failure.split("\n")
-      const again = simulate(...line!.split(" ").slice(5))
-      assert.strictEqual(again.status, 1)
-      assert.include(again.stdout, `${line}\n${rest[0]}\n`)
-    }
-  )
+  it("[SIM9] fails with the first broken rule, and its line repeats it", { tags: "long" }, () => {
+    const broken = "--nodes 3 --seconds 7 --clients 8 --rounds 20 --kinds resets,slowness".split(
+      " "
+    )
+    const search = ["--break", "readLocally", "--jobs", "1"]
+    const { status, stdout } = simulate("--seeds", "20", ...broken, ...search)
+    assert.strictEqual(status, 1)
+    const failure = stdout.slice(stdout.indexOf("npx -y pnpm@12 simulate cloud --seed"))
+    const [line, ...rest] = failure.split("\n")
+    const again = simulate(...line!.split(" ").slice(5))
+    assert.strictEqual(again.status, 1)
+    assert.include(again.stdout, `${line}\n${rest[0]}\n`)
+  })
 })
 
 describe("a simulated cloud", () => {
@@ -107,8 +99,7 @@ describe("a simulated cloud", () => {
         const { violations, history } = yield* Sim.runTwice(options)
         assert.deepStrictEqual(violations, [])
         assert.isAbove(history.filter(({ outcome }) => outcome !== undefined).length, 20)
-      }),
-    120_000
+      })
   )
 
   long(it.effect)(
@@ -120,7 +111,6 @@ describe("a simulated cloud", () => {
         const { violations, lastEvents, faults: drawn } = yield* Sim.run(options)
         assert.deepStrictEqual(violations, [], lastEvents.join("\n"))
         assert.isAbove(drawn.length, 3)
-      }),
-    120_000
+      })
   )
 })

@@ -84,7 +84,7 @@ describe("simulate", () => {
 
   it(
     "[SIM9] writes the faults of a shrunk failure to a file that reproduces it",
-    { tags: "long", timeout: 60_000 },
+    { tags: "long" },
     async () => {
       const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
       const { status, stdout } = simulate(...line.split(" "))
@@ -114,8 +114,7 @@ describe("the replay command", () => {
       const again = repeated(line)
       assert.strictEqual(again.length, 1)
       assert.deepStrictEqual(run(again[0]!), report, line)
-    },
-    60_000
+    }
   )
 
   it("[SIM9] names the file where the faults are not those of the seed", () => {

@@ -79,15 +79,11 @@ it("[TX2] [TX3] keys and scores are those of language 4", { tags: "long" }, () =
   assert.strictEqual(indexHash(), pinned)
 )
 
-it(
-  "[TX2] Node.js 22, with an earlier Unicode, gives the same",
-  { tags: "long", timeout: 120_000 },
-  () => {
-    const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/indexHash.ts`]
-    const printed = execFileSync("npx", args, { cwd: tmpdir(), encoding: "utf8" })
-    assert.strictEqual(printed.trim(), `${pinned} v22.19.0 16.0`)
-  }
-)
+it("[TX2] Node.js 22, with an earlier Unicode, gives the same", { tags: "long" }, () => {
+  const args = ["-y", "-p", "node@22.19.0", "node", `${import.meta.dirname}/indexHash.ts`]
+  const printed = execFileSync("npx", args, { cwd: tmpdir(), encoding: "utf8" })
+  assert.strictEqual(printed.trim(), `${pinned} v22.19.0 16.0`)
+})
 
 it("[TX3] a short field, a repeat and a whole word each score more", () => {
   const filler = " and so on".repeat(30)

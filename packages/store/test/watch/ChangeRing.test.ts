@@ -72,7 +72,7 @@ describe("ChangeRing", () => {
       }),
       { numRuns }
     )
-  }, 120_000)
+  })
 
   it("[ST16] its memory stays bounded, also within one entry that changes more than fits", () => {
     const ring = new ChangeRing({ changesMax: 100, bytesMax: 5000 })

@@ -194,11 +194,11 @@ describe("WatchFilter", () => {
       }),
       { numRuns }
     )
-  }, 120_000)
+  })
 
   it(
     "[ST16] every node returns the same events and tokens, and each token resumes with the rest",
-    { tags: "long", timeout: 120_000 },
+    { tags: "long" },
     () => {
       fc.assert(
         fc.property(entries, ringLimits, lookLimits, range, (log, ring, limits, range) => {
@@ -256,7 +256,7 @@ describe("WatchFilter", () => {
       }),
       { numRuns: Math.ceil(numRuns / 3) }
     )
-  }, 120_000)
+  })
 
   it("[ST16] a token resumes within its entry, or at the next entry after the last change", () => {
     const two = [put("a", "2"), put("b", "1"), put("a", "3"), put("b", "1")]
