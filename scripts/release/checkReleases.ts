@@ -12,6 +12,7 @@ import * as fs from "node:fs"
 import { homedir } from "node:os"
 import { basename, delimiter, dirname, join } from "node:path"
 import { promisify } from "node:util"
+import { reportSkipped } from "../../packages/harness/missingProgram.ts"
 import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
 import { effectIn, project, shared } from "./projects.ts"
@@ -43,8 +44,8 @@ const env = {
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
-/** Ends a check that hangs. It exceeds the 25 minutes that the library of 0.4.0 allows its own test. */
-const timeoutMs = 1_800_000
+/** Ends a check that hangs. */
+const timeoutMs = 600_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
 const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
@@ -69,7 +70,9 @@ const open = async (cwd: string, file: string, archives: ReadonlyArray<string>) 
   const leftOut = archives.filter((archive) => !opened.includes(archive)).join(", ")
   if (verdict !== "ok" || leftOut === "") return line
   if (!process.env["CI"]) return `skipped ${leftOut}, whose server is not installed`
-  throw new Error(`CI is set, so ${leftOut} must open. AGENTS.md says how to install its server`)
+  throw new Error(
+    `CI is set, so ${leftOut} must open. CONTRIBUTING.md says how to install its server`
+  )
 }
 
 interface Check {
@@ -143,7 +146,5 @@ await Promise.all([
 if (failed.length > 0) {
   console.log(`FAILED: ${failed.join("; ")}`)
   process.exitCode = 1
-} else if (skipped.length > 0) {
-  console.log(`skipped: archives of ${skipped.join("; ")}`)
-  process.exitCode = 77
-} else console.log(`passed: ${checks.length} checks`)
+} else if (skipped.length > 0) reportSkipped(`archives of ${skipped.join("; ")}`)
+else console.log(`passed: ${checks.length} checks`)

@@ -7,12 +7,12 @@
  *
  * A release comes from releases/RECORD/packages, here or in $DISTRI_DATA, or else is built from its commit. The first
  * release is checked only if it is there, and only with data folders.
- * Needs the npm registry. The exit status is 0 if every run passed. If a release is missing, the status is 77, or 1
- * if `CI` is set.
+ * Needs the npm registry. The exit status is 0 if every run passed. If a release is missing, the status is 77.
  */
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { availableParallelism } from "node:os"
+import { reportSkipped } from "../../../harness/missingProgram.ts"
 import { newFolder } from "../../../harness/newFolder.ts"
 import { withRepeats } from "../../../harness/repeats.ts"
 import * as Records from "../../../harness/upgrade/Records.ts"
@@ -66,11 +66,7 @@ const program = Effect.gen(function* () {
   })
   const records = withRepeats ? Records.all : [Records.latest]
   yield* Effect.forEach(records, check, { concurrency: "unbounded" })
-  if (skipped.length === 0) return
-  const missing = `the packages of ${skipped.join(", ")} are missing`
-  if (process.env["CI"]) return yield* Effect.fail(new Error(`CI is set, but ${missing}`))
-  say(`skipped: ${missing}`)
-  process.exitCode = 77
+  if (skipped.length > 0) reportSkipped(`the packages of ${skipped.join(", ")} are missing`)
 })
 
 const stop = new AbortController()
