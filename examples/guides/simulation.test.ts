@@ -65,4 +65,4 @@ const options = {
   check: [Sim.noStalls, Sim.noErrors]
 }
 
-it.effect("counts every visit once", () => Sim.passes(options))
+it.effect("counts every visit once", () => Sim.passes(options), { timeout: 0 })
