@@ -148,6 +148,8 @@ const defaultsOf = ({ from }: Input) => (from === undefined ? defaults : default
 const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Settings) {
   const startedMs = performance.now()
   const elapsedMs = () => Math.round(performance.now() - startedMs)
+  let describeProgress: (() => string) | undefined = undefined
+  yield* showProgress(() => describeProgress?.() ?? "importing the program")
   // One thread loads first, since the project may name the seeds.
   const [first, Coverage, Exposure] = yield* Effect.all(
     [
@@ -165,10 +167,10 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
   /** The seeds that are running, oldest first. */
   const running = new Map<number, RunProgress>()
-  yield* showProgress(() => {
+  describeProgress = () => {
     const [oldest] = running
-    return `checking: ${plural(ran, "seed")}${ofCount}${oldest ? ` (${describeRun(...oldest)})` : ""}`
-  })
+    return `checking: ${plural(ran, "seed")}${ofCount} done${oldest ? ` (${describeRun(...oldest)})` : ""}`
+  }
 
   const runOn = (thread: Thread.Thread) => (seed: number) =>
     Effect.sync(() => running.set(seed, thread.progress)).pipe(
@@ -250,7 +252,7 @@ const explain = Effect.fnUntraced(function* (
   if (finding instanceof Thread.ThreadLost) return plain
   let runs = 0
   yield* note(`seed ${seed} found ${plain.split("\n", 1)[0]}`)
-  yield* showProgress(() => `shrinking: ${plural(runs, "run")} for ${finding.rule}`)
+  yield* showProgress(() => `shrinking the failure: ${plural(runs, "run")} done`)
   return yield* Thread.start({ ...settings, showsOutput: false }).pipe(
     Effect.flatMap((thread) => thread.explain(finding, (count) => (runs = count))),
     Effect.catch((error) =>

@@ -79,7 +79,7 @@ export const start = Effect.fnUntraced(function* (settings: Settings) {
   const runEnded = Latch.makeUnsafe()
   const stall = Effect.as(
     awaitStall(probe, stallMaxMs),
-    `the program ran for ${formatDuration(stallMaxMs)} without letting simulated time advance`
+    `the program used the CPU or blocked for ${formatDuration(stallMaxMs)} without letting simulated time advance`
   )
   // Shrinking makes many runs, and each one renews the timeout.
   const timeout = Effect.andThen(runEnded.close, runEnded.await).pipe(
@@ -143,10 +143,17 @@ const describeCrash = (error: NodeJS.ErrnoException | undefined) =>
     ? "the heap is full. All simulated nodes share one heap; raise its limit with NODE_OPTIONS=--max-old-space-size=MIB"
     : `uncaught ${error?.stack ?? error}`
 
-/** The innermost frames, without those of Node.js, this command and the simulator. */
+const libraryFolders = [
+  // Contains this package and the other packages of Distri.
+  new URL("../../../", import.meta.url).href,
+  "/node_modules/@distri/",
+  "/node_modules/effect/"
+]
+
+/** The innermost frames, without those of Node.js, Distri and Effect. */
 const framesOf = (stack: string) =>
   (stack.match(/\n +at .*file:.*/g) ?? [])
-    .filter((frame) => !/\/(cli|simulation)\/(src|dist)\//.test(frame))
+    .filter((frame) => !libraryFolders.some((folder) => frame.includes(folder)))
     .slice(0, 3)
     .join("")
 
@@ -158,7 +165,7 @@ const stackOf = Effect.fnUntraced(function* (worker: Worker) {
   session.connect()
   // A promise resumes the fiber outside the inspector's callback, where it is safe to disconnect.
   const stack = new Promise<string>((resolve) => {
-    const params = { expression: "new Error().stack" }
+    const params = { expression: "Error.stackTraceLimit = 100; new Error().stack" }
     const message = JSON.stringify({ id: 1, method: "Runtime.evaluate", params })
     session.on("NodeWorker.attachedToWorker", ({ params: { sessionId, workerInfo } }) => {
       if (workerInfo.title.startsWith(`[worker ${worker.threadId}]`))

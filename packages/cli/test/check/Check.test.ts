@@ -74,7 +74,7 @@ it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown mean
   const terminal = ["--import", "data:text/javascript,process.stderr.isTTY=true"]
   const { status, stderr, stdout } = distri(folder, "check --seed 1 --seed-timeout 1s", terminal)
   assert.include(stdout, "Stuck: the program was still running after 1s of real time")
-  assert.match(stderr, /checking: 0 seeds of 1 \(seed 1: .+ simulated, [\d,]+ events?\)/)
+  assert.match(stderr, /checking: 0 seeds of 1 done \(seed 1: .+ simulated, [\d,]+ events?\)/)
   assert.strictEqual(status, 1)
 })
 
@@ -83,7 +83,8 @@ it.live.each([
   [
     "yields, but never waits",
     program("for (let i = 0; i < 1e6; i++);").replace("}))", "}).pipe(Effect.forever))"),
-    /\n +at /
+    // The loop may be interrupted inside Effect, whose frames are left out.
+    /--seed-timeout(\n.*app.ts.*)*$/
   ]
 ] as const)("[SIM28] without a timeout, a loop that %s is stuck", ([, source, place]) =>
   Effect.gen(function* () {
@@ -97,7 +98,7 @@ it.live.each([
     })
     const lost = yield* Effect.flip(thread.check(2))
     assert.instanceOf(lost, Thread.ThreadLost)
-    assert.include(lost.detail, "ran for 3s without letting simulated time advance")
+    assert.include(lost.detail, "blocked for 3s without letting simulated time advance")
     assert.match(lost.detail, place)
     assert.isAbove(thread.progress.eventCount, 0)
     assert.isAbove(thread.progress.simulatedMs, 0)
