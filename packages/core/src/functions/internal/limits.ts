@@ -18,7 +18,7 @@ export interface Limit {
 const limit = (max: number, what: string, cure: string): Limit => ({ max, what, cure })
 
 const inParts = "do a part, and publish an event whose consumer does the next part"
-const withOneFind = "read many documents with one find and $in"
+const withOneFind = "read many documents with one find and $in, or look for an infinite loop"
 
 export const readsOfQuery = limit(20_000, "reads", withOneFind)
 export const depth = limit(32, "levels of queries in queries", "use a loop or a plain function")
