@@ -8,23 +8,13 @@ import { describe, it } from "vitest"
 
 const release = join(import.meta.dirname, "0.0.0-998e452")
 
-const preload = new URL("../scripts/release/constantLoad.ts", import.meta.url)
-const env = {
-  ...process.env,
-  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${preload.href}`
-}
-
 /** The last line that a program prints. One that fails throws with all of them. */
 const lastLine = async (file: string) => {
-  const { stdout } = await promisify(execFile)(process.execPath, [join(release, file)], { env })
+  const { stdout } = await promisify(execFile)(process.execPath, [join(release, file)])
   return stdout.trimEnd().split("\n").at(-1)
 }
 
 const programs = readdirSync(join(release, "api")).filter((file) => /^\d+-/.test(file))
-
-it("the programs get a constant load", async ({ expect }) => {
-  expect(await lastLine("../checkConstantLoad.ts")).toMatch(/^ok /)
-})
 
 // Its nodes mostly wait, so the programs run meanwhile.
 it.concurrent("the folders open, with every document as it was", async ({ expect }) => {

@@ -40,7 +40,7 @@ const env = {
   // `go install` puts nats-server there.
   PATH: [process.env["PATH"], join(homedir(), "go/bin")].join(delimiter),
   // Unlike a flag, the variable also reaches child processes.
-  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${import.meta.resolve("./constantLoad.ts")}`,
+  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${import.meta.resolve("../../packages/harness/capLoopDelay.js")}`,
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
@@ -97,16 +97,14 @@ const checksOf = (cwd: string, record: string, archives: ReadonlyArray<string>) 
   ]
 }
 
-/** Copies the records into a project, and returns their checks. Throws if the preload has no effect there. */
-const prepare = async (effect: "recorded" | "newest") => {
+/** Copies the records into a project, and returns their checks. */
+const prepare = (effect: "recorded" | "newest") => {
   const cwd = project(effect)
   const copy = (from: string, to = from) =>
     fs.cpSync(join(releases, from), join(cwd, to), { recursive: true })
   for (const record of Object.keys(records)) copy(record)
   // The supplement imports the record of 0.1.0 by this name.
   copy("0.1.0", "2026-12-27")
-  copy("checkConstantLoad.ts")
-  await passes(cwd, "checkConstantLoad.ts")
   return Object.entries(records)
     .filter(([record]) => effect === "recorded" || record !== onlyWithRecordedEffect)
     .flatMap(([record, archives]) => checksOf(cwd, record, archives))
@@ -116,7 +114,7 @@ const prepare = async (effect: "recorded" | "newest") => {
 const longestFirst = [/app\.test\.ts$/, /-(check|simulator|cli|flags)\.ts$/, /\/\d+-/, /./]
 const rankOf = ({ file }: Check) => longestFirst.findIndex((pattern) => pattern.test(file))
 
-const checks = [...(await prepare("recorded")), ...(withRepeats ? await prepare("newest") : [])]
+const checks = [...prepare("recorded"), ...(withRepeats ? prepare("newest") : [])]
   .filter(({ file }) => named.length === 0 || named.some((text) => file.includes(text)))
   .toSorted((a, b) => rankOf(a) - rankOf(b))
 

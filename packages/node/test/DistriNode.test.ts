@@ -42,7 +42,9 @@ it.effect("shows the delay of an event loop that is kept busy", () =>
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60)
       yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
     }
-    assert.isAbove((yield* load.sample).eventLoopP99Ms, 30)
+    const { eventLoopP99Ms } = yield* load.sample
+    assert.isAbove(eventLoopP99Ms, 30)
+    assert.isAtMost(eventLoopP99Ms, 40, "harness/capLoopDelay.js has no effect")
   }).pipe(Effect.provide(DistriNode.layer))
 )
 
