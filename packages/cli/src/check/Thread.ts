@@ -23,7 +23,7 @@ export class ThreadLost extends Data.TaggedError("ThreadLost")<{
 export interface Settings extends Subject {
   /** How long the program may compute or block at one instant of simulated time. */
   readonly stallMaxMs: number
-  /** How much wall-clock time one run may take. If it is `Infinity`, only the simulator's event budget applies. */
+  /** How much wall-clock time one run may take. May be `Infinity`. */
   readonly timeoutMs: number
   /** Whether the program's `console.log` goes to stderr, or nowhere. */
   readonly showsOutput: boolean
