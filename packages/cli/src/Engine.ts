@@ -62,7 +62,7 @@ const loadEngine = <A>(run: () => Promise<A>, name: string, dependencies: string
 const loadJetStream = loadEngine(
   async () => (await import("@distri/jetstream")).JetStreamBackup,
   "jetstream",
-  "@nats-io/jetstream@3.4 and @nats-io/transport-node@3.4"
+  "@nats-io/jetstream@3.4 and @nats-io/transport-node@3.5"
 )
 
 const loadPostgres = loadEngine(

@@ -50,9 +50,14 @@ export class NatsError extends Data.TaggedError("NatsError")<{ readonly cause: E
     return this.cause instanceof JetStreamApiError ? this.cause.code : undefined
   }
 
-  /** No server received the request. The JetStream client wraps the `RequestError`, hence `cause.cause`. */
+  /**
+   * No server received the request. The JetStream client wraps the `RequestError` only if it shares its copy of
+   * `@nats-io/nats-core` with the transport.
+   */
   get hasNoResponders() {
-    return this.cause.cause instanceof RequestError && this.cause.cause.isNoResponders()
+    return [this.cause, this.cause.cause].some(
+      (each) => each instanceof RequestError && each.isNoResponders()
+    )
   }
 
   /** Retrying cannot help: an operator has to change the credentials or the servers' setup. */

@@ -117,7 +117,7 @@ const isServerUrl = (url: URL | null): url is URL =>
 const tlsOptionsOf = (urls: ReadonlyArray<URL>, given: NodeConnectionOptions["tls"]) => {
   if (!given && !urls.some(({ protocol }) => protocol === "tls:")) return {}
   const ips = urls.map(({ hostname }) => hostname.replaceAll(/[[\]]/g, "")).filter(isIP)
-  // The NATS client gives TLS no name for an IP address, and Node.js then expects "localhost". Which address
+  // NATS client 3.4 gives TLS no name for an IP address, and Node.js then expects "localhost". Which address
   // was dialled is not known here, so any of those that the user has named will do.
   const checkIdentity = (host: string, certificate: PeerCertificate) => {
     const names = host === "localhost" ? [...ips, host] : [host]
