@@ -162,7 +162,10 @@ describe("a load test", () => {
 
   long(runs)("loses nothing when a server is killed in the middle", () =>
     Effect.gen(function* () {
-      const ended = yield* signalOneOf("SIGKILL")
+      const running = yield* startLoad("--n-servers", "3")
+      const servers = yield* serversOf(running, 3)
+      yield* signalUnderLoad(running, servers, servers[0]!.pid, "SIGKILL")
+      const ended = yield* running.ended
       assert.match(ended.stderr, /Server \S+ \(pid \d+\) was killed; the run continues/)
       assert.include(command.lastLine(ended), { failed: 0, tasks: 500, saved: 500 })
       assert.strictEqual(ended.status, 0, ended.stderr)
@@ -172,11 +175,21 @@ describe("a load test", () => {
 
   long(runs)("loses nothing when a server is told to stop in the middle", () =>
     Effect.gen(function* () {
-      const ended = yield* signalOneOf("SIGTERM")
-      assert.match(ended.stderr, /Server \S+ \(pid \d+\) ended with status 0; the run continues/)
+      // The servers must outlive the command, whose load can end before the server has drained.
+      const lines: Array<string> = []
+      const say = (line: string) => Effect.sync(() => void lines.push(line))
+      const { addresses } = yield* Servers.start({ count: 3 }).pipe(
+        Effect.updateService(Screen, (screen) => ({ ...screen, say }))
+      )
+      const running = yield* startLoad("--ips", addresses.join())
+      const servers = command.serversIn(lines.join("\n"))
+      yield* signalUnderLoad(running, servers, servers[0]!.pid, "SIGTERM")
+      const ended = yield* running.ended
       assert.include(command.lastLine(ended), { failed: 0, tasks: 500, saved: 500 })
       assert.strictEqual(ended.status, 0, ended.stderr)
-      noneLeft(ended)
+      const report = () => lines.find((line) => line.startsWith("Server "))
+      yield* until(() => report() !== undefined)
+      assert.match(report()!, /ended with status 0; the run continues/, lines.join("\n"))
     })
   )
 
@@ -184,13 +197,12 @@ describe("a load test", () => {
     Effect.forEach(
       ["SIGINT", "SIGKILL"] as const,
       Effect.fnUntraced(function* (signal) {
-        const args = ["--mode", "test-client-encrypt", "--n", "200", "--n-servers", "2", "--json"]
-        const running = yield* command.start("main.ts", args)
-        const servers = yield* underLoad(running.output)
-        process.kill(running.pid, signal)
+        const running = yield* startLoad("--n-servers", "2")
+        const servers = yield* serversOf(running, 2)
+        yield* signalUnderLoad(running, servers, running.pid, signal)
         const { status } = yield* running.ended
         assert.strictEqual(status, signal === "SIGINT" ? 130 : null)
-        yield* soon(() => servers.every(({ pid }) => !command.isAlive(pid)))
+        yield* until(() => servers.every(({ pid }) => !command.isAlive(pid)))
       }),
       { concurrency: "unbounded" }
     )
@@ -251,33 +263,40 @@ const noneLeft = ({ stderr }: command.Ended) => {
   for (const { pid } of command.serversIn(stderr)) assert.isFalse(command.isAlive(pid), `${pid}`)
 }
 
-/** Sends a signal to one of three servers while 50 clients keep them busy. */
-const signalOneOf = Effect.fnUntraced(function* (signal: "SIGKILL" | "SIGTERM") {
-  const args = ["--mode", "test-client-encrypt", "--n", "50", "--n-servers", "3", "--json"]
-  const { ended, output } = yield* command.start("main.ts", args)
-  const [first] = yield* underLoad(output)
-  process.kill(first!.pid, signal)
-  return yield* ended
+/** Starts 50 clients with 10 tasks each. */
+const startLoad = (...args: ReadonlyArray<string>) =>
+  command.start("main.ts", ["--mode", "test-client-encrypt", "--n", "50", "--json", ...args])
+
+type Running = Effect.Success<ReturnType<typeof startLoad>>
+
+const serversOf = ({ output }: Running, count: number) =>
+  Effect.map(
+    until(() => command.serversIn(output.stderr).length === count && output.stderr.endsWith("\n")),
+    () => command.serversIn(output.stderr)
+  )
+
+/**
+ * Signals the process `pid` once every server has completed tasks. The load is paused while the servers are asked,
+ * so that it cannot end before the signal.
+ */
+const signalUnderLoad = Effect.fnUntraced(function* (
+  load: Running,
+  servers: ReadonlyArray<{ readonly address: string }>,
+  pid: number,
+  signal: NodeJS.Signals
+) {
+  const seeds = servers.map(({ address }) => Address.Address.make(address))
+  const areAllBusy = (reports: Nodes.Reports) =>
+    seeds.every((seed) =>
+      reports.get(seed)?.services.some(({ name, completed }) => name === "Encrypt" && completed > 3)
+    )
+  yield* Effect.acquireUseRelease(
+    Effect.sync(() => process.kill(load.pid, "SIGSTOP")),
+    () => Nodes.reports(seeds),
+    () => Effect.sync(() => process.kill(load.pid, "SIGCONT"))
+  ).pipe(Effect.repeat({ until: areAllBusy, schedule: Schedule.spaced("50 millis") }))
+  process.kill(pid, signal)
 })
 
-/** Waits until the servers that a command has started work on its tasks. */
-const underLoad = Effect.fnUntraced(function* (output: { readonly stderr: string }) {
-  const servers = () => command.serversIn(output.stderr)
-  yield* soon(() => servers().length > 0 && output.stderr.endsWith("\n"))
-  const seeds = servers().map(({ address }) => Address.Address.make(address))
-  yield* Nodes.reports(seeds).pipe(
-    Effect.flatMap((reports) => {
-      const busy = [...reports.values()].filter(({ completed }) => completed > 3)
-      return busy.length === seeds.length ? Effect.void : Effect.fail("not yet")
-    }),
-    Effect.retry({ schedule: Schedule.spaced("50 millis") }),
-    Effect.timeout("30 seconds")
-  )
-  return servers()
-})
-
-const soon = (holds: () => boolean) =>
-  Effect.suspend(() => (holds() ? Effect.void : Effect.fail("not yet"))).pipe(
-    Effect.retry({ schedule: Schedule.spaced("20 millis") }),
-    Effect.timeout("30 seconds")
-  )
+const until = (holds: () => boolean) =>
+  Effect.repeat(Effect.void, { until: holds, schedule: Schedule.spaced("20 millis") })
