@@ -25,7 +25,7 @@ it.each([
   let seconds = 0
   const elapsedMs = startStopwatch(() => ({
     wallMs: 1000 * ++seconds,
-    processes: new Map(
+    threads: new Map(
       timesPerSecond.map(([run, wait], pid) => [
         pid,
         { runMs: run * seconds, waitMs: wait * seconds }

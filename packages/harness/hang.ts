@@ -8,31 +8,42 @@ import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
-import { readFileSync } from "node:fs"
+import { readdirSync, readFileSync } from "node:fs"
 
 export interface Sample {
   readonly wallMs: number
-  /** For each process id, how long its main thread has run, and how long it has waited for a CPU. */
-  readonly processes: ReadonlyMap<number, { readonly runMs: number; readonly waitMs: number }>
+  /** For each thread id, how long the thread has run, and how long it has waited for a CPU. */
+  readonly threads: ReadonlyMap<number, { readonly runMs: number; readonly waitMs: number }>
 }
 
-/** Empty if the process has exited, or if there is no `/proc`. */
-const numbersIn = (pid: number, file: string): ReadonlyArray<number> => {
-  const text = Result.try(() => readFileSync(`/proc/${pid}/task/${pid}/${file}`, "utf8"))
+/** Empty if the thread has exited, or if there is no `/proc`. */
+const numbersIn = (thread: number, file: string): ReadonlyArray<number> => {
+  const text = Result.try(() => readFileSync(`/proc/${thread}/task/${thread}/${file}`, "utf8"))
   return Result.getOrUndefined(text)?.match(/\d+/g)?.map(Number) ?? []
 }
 
-const sampleProcesses = (): Sample => ({
+const sampleOf = (threads: ReadonlyArray<number>): Sample => ({
   wallMs: performance.now(),
-  processes: new Map(
-    [process.pid, ...numbersIn(process.pid, "children")].flatMap((pid) => {
-      const [runNanos, waitNanos] = numbersIn(pid, "schedstat")
+  threads: new Map(
+    threads.flatMap((thread) => {
+      const [runNanos, waitNanos] = numbersIn(thread, "schedstat")
       return waitNanos === undefined
         ? []
-        : [[pid, { runMs: runNanos! / 1e6, waitMs: waitNanos / 1e6 }]]
+        : [[thread, { runMs: runNanos! / 1e6, waitMs: waitNanos / 1e6 }]]
     })
   )
 })
+
+/** Samples the main threads of this process and its children. A main thread has the id of its process. */
+const sampleProcesses = () => sampleOf([process.pid, ...numbersIn(process.pid, "children")])
+
+const threadsOfTree = (pid: number): ReadonlyArray<number> =>
+  (Result.getOrUndefined(Result.try(() => readdirSync(`/proc/${pid}/task`))) ?? [])
+    .map(Number)
+    .flatMap((thread) => [thread, ...numbersIn(thread, "children").flatMap(threadsOfTree)])
+
+/** Samples all threads of this process and its descendants, such as a browser's. */
+export const sampleProcessTree = () => sampleOf(threadsOfTree(process.pid))
 
 /** Returns a function that gives the milliseconds since this call, without the waits for a CPU. */
 export const startStopwatch = (sample = sampleProcesses) => {
@@ -41,8 +52,8 @@ export const startStopwatch = (sample = sampleProcesses) => {
   return (): number => {
     const current = sample()
     let [longestRunMs, totalWaitMs] = [0, 0]
-    for (const [pid, { runMs, waitMs }] of current.processes) {
-      const before = previous.processes.get(pid) ?? { runMs: 0, waitMs: 0 }
+    for (const [thread, { runMs, waitMs }] of current.threads) {
+      const before = previous.threads.get(thread) ?? { runMs: 0, waitMs: 0 }
       longestRunMs = Math.max(longestRunMs, runMs - before.runMs)
       totalWaitMs += waitMs - before.waitMs
     }

@@ -14,7 +14,7 @@ export default defineConfig(({ mode }) => {
       ...base.test,
       // A slow test starts several processes, which need the processors.
       ...(stage !== "first" && { maxWorkers: "100%" }),
-      provide: { stage },
+      provide: { ...base.test!.provide, stage },
       silent: "passed-only",
       reporters: ["./scripts/stages/summary.ts", "./scripts/checkRules.ts"]
     }

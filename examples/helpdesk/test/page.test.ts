@@ -88,8 +88,7 @@ it.live(
       })
       assert.deepStrictEqual(problems, [])
     }).pipe(Effect.scoped)
-  },
-  400_000
+  }
 )
 
 const workTogether = async (ada: Page, bob: Page, finishReply: () => void) => {

@@ -64,8 +64,7 @@ it.live(
       assert(text === attachment, text.slice(0, 200))
       yield* restored.json(`${ticket}/files`, "more")
     })
-  },
-  400_000
+  }
 )
 
 const dataIn = (folder: string) => [1, 2, 3].map((n) => `${folder}/3-nodes/node-${n}`)

@@ -66,8 +66,7 @@ it.live(
       const direct = client.collection(Visitors).get("Earth", { timeout: "2 minutes" })
       assert.strictEqual((yield* Effect.flip(direct))._tag, "NotAuthorized")
     }).pipe(Effect.scoped, Effect.provide(DistriNode.layer))
-  },
-  400_000
+  }
 )
 
 it.live(
@@ -136,52 +135,48 @@ it.live(
           assert.notInclude(text, fs.readFileSync(join(folder, file), "utf8").slice(0, 20), path)
         }
     }).pipe(Effect.scoped)
-  },
-  400_000
+  }
 )
 
-it.live(
-  "[DA19] [DA21] threads follow a change, and keep the old code if the new one fails",
-  () =>
-    Effect.gen(function* () {
-      const { edit, folder } = yield* copyStarter
-      for (const [file, text] of Object.entries(threadedProgram))
-        fs.writeFileSync(join(folder, file), text)
-      const { printed } = yield* startDev(join(folder, "main.ts"), 1, "--dashboard=127.0.0.1:0")
-      const url = lastWord(yield* printed("open http"))
-      const say = Effect.map(post(url, "Say", null), String)
-      const pid = lastWord(yield* say)
+it.live("[DA19] [DA21] threads follow a change, and keep the old code if the new one fails", () =>
+  Effect.gen(function* () {
+    const { edit, folder } = yield* copyStarter
+    for (const [file, text] of Object.entries(threadedProgram))
+      fs.writeFileSync(join(folder, file), text)
+    const { printed } = yield* startDev(join(folder, "main.ts"), 1, "--dashboard=127.0.0.1:0")
+    const url = lastWord(yield* printed("open http"))
+    const say = Effect.map(post(url, "Say", null), String)
+    const pid = lastWord(yield* say)
 
-      edit("word.ts", '"one"', '"two"')
-      yield* printed("a thread has ended")
-      yield* printed("the change is in effect")
-      assert.strictEqual(yield* say, `two from ${pid}`)
+    edit("word.ts", '"one"', '"two"')
+    yield* printed("a thread has ended")
+    yield* printed("the change is in effect")
+    assert.strictEqual(yield* say, `two from ${pid}`)
 
-      edit("say.ts", "Effect.void", 'Effect.die(new Error("no model"))')
-      assert.include(
-        yield* printed("The program failed to start"),
-        "The previous version is still running"
-      )
-      yield* printed("no model")
-      assert.strictEqual(yield* say, `two from ${pid}`)
+    edit("say.ts", "Effect.void", 'Effect.die(new Error("no model"))')
+    assert.include(
+      yield* printed("The program failed to start"),
+      "The previous version is still running"
+    )
+    yield* printed("no model")
+    assert.strictEqual(yield* say, `two from ${pid}`)
 
-      edit("word.ts", '"two"', '"two')
-      assert.include(
-        yield* printed("The program failed to start"),
-        "The previous version is still running"
-      )
-      yield* printed("word.ts:1")
-      assert.strictEqual(yield* say, `two from ${pid}`)
+    edit("word.ts", '"two"', '"two')
+    assert.include(
+      yield* printed("The program failed to start"),
+      "The previous version is still running"
+    )
+    yield* printed("word.ts:1")
+    assert.strictEqual(yield* say, `two from ${pid}`)
 
-      fs.writeFileSync(
-        join(folder, "say.ts"),
-        threadedProgram["say.ts"].replace('" from "', '" by "')
-      )
-      edit("word.ts", '"two', '"two"')
-      yield* printed("the change is in effect")
-      assert.strictEqual(yield* say, `two by ${pid}`)
-    }).pipe(Effect.scoped),
-  400_000
+    fs.writeFileSync(
+      join(folder, "say.ts"),
+      threadedProgram["say.ts"].replace('" from "', '" by "')
+    )
+    edit("word.ts", '"two', '"two"')
+    yield* printed("the change is in effect")
+    assert.strictEqual(yield* say, `two by ${pid}`)
+  }).pipe(Effect.scoped)
 )
 
 it.live("without a gateway, --listen is for the dashboard; the secret of 0.1.0 stays", () =>

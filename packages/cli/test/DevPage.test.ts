@@ -79,8 +79,7 @@ it.live(
         assert.match(yield* get(path, { host: "shop.test" }), /^200/)
         assert.match(yield* get(path, { host: "other.test" }), /^4/)
       }
-    }).pipe(Effect.scoped),
-  400_000
+    }).pipe(Effect.scoped)
 )
 
 const startProject = Effect.gen(function* () {

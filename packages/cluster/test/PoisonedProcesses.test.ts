@@ -4,6 +4,5 @@ import * as Check from "./poison/check.ts"
 
 it.live.each(["message", "job"] as const)(
   "a %s that ends real processes is set aside while writes go on, and a retry finishes it",
-  (kind) => Check.run([kind]),
-  300_000
+  (kind) => Check.run([kind])
 )

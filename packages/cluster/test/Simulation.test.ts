@@ -4,21 +4,15 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { load, replayOf, type WorkflowBug } from "./simulation/load.ts"
 
-const timeoutMs = 300_000
-
 const passes = Effect.fnUntraced(function* (seed: number) {
   const { coverage, report } = yield* (yield* load())(seed)
   if (report.violations.length > 0) assert.fail(Sim.describe(report, () => replayOf(seed)))
   assert.isAbove(coverage["runs completed"]!, 0)
 })
 
-it.effect("[WF60] runs end right while nodes fail", () => passes(3), timeoutMs)
-it.effect("[WF60] runs end right through the switch of engines", () => passes(5), timeoutMs)
-it.effect(
-  "[WF14] a worker that is cut off does not run its block again",
-  () => passes(103),
-  timeoutMs
-)
+it.effect("[WF60] runs end right while nodes fail", () => passes(3))
+it.effect("[WF60] runs end right through the switch of engines", () => passes(5))
+it.effect("[WF14] a worker that is cut off does not run its block again", () => passes(103))
 
 /** With what the check says, and a seed to try first. A change of the code may move it to another seed. */
 const planted: Record<WorkflowBug, readonly [RegExp, number]> = {
@@ -30,17 +24,14 @@ const planted: Record<WorkflowBug, readonly [RegExp, number]> = {
 }
 
 for (const [bug, [finding, from]] of Object.entries(planted))
-  it.effect(
-    `[SIM8] the simulation of workflows finds ${bug}`,
-    () =>
-      Effect.gen(function* () {
-        const simulate = yield* load([bug as WorkflowBug])
-        // Every fifth seed has the same kind of deploy.
-        for (let seed = from; seed < from + 100; seed += 5) {
-          const { report } = yield* simulate(seed)
-          if (report.violations.some(({ detail }) => finding.test(detail))) return
-        }
-        assert.fail("no seed shows it")
-      }),
-    timeoutMs
+  it.effect(`[SIM8] the simulation of workflows finds ${bug}`, () =>
+    Effect.gen(function* () {
+      const simulate = yield* load([bug as WorkflowBug])
+      // Every fifth seed has the same kind of deploy.
+      for (let seed = from; seed < from + 100; seed += 5) {
+        const { report } = yield* simulate(seed)
+        if (report.violations.some(({ detail }) => finding.test(detail))) return
+      }
+      assert.fail("no seed shows it")
+    })
   )

@@ -10,8 +10,7 @@ import { type Release, shop } from "./rehearsal/shop.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "rehearsal-"))
 const from = join(folder, "shop.backup")
-const timeoutMs = 180_000
-beforeAll(() => Effect.runPromise(makeBackup(from, 20, 2)), timeoutMs)
+beforeAll(() => Effect.runPromise(makeBackup(from, 20, 2)))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const thereAndBack = (next: Release) =>
@@ -29,8 +28,7 @@ long(it.live)(
         /^after the deploy: the workflow Remind cannot be decoded.*charge/
       )
       assert.notInclude(finding!.detail, "secret")
-    }),
-  timeoutMs
+    })
 )
 
 long(
@@ -38,63 +36,41 @@ long(
     ["required", /^after the deploy: documents of orders do not match the schema at currency/m],
     ["unique", /^after the deploy: the collection orders cannot be created.*"email"/m]
   ] as const)
-)(
-  "[SIM31] the deploy %s is reported",
-  ([release, expected]) =>
-    Effect.map(deploy("previous", release), ({ finding }) =>
-      assert.match(finding!.detail, expected)
-    ),
-  timeoutMs
+)("[SIM31] the deploy %s is reported", ([release, expected]) =>
+  Effect.map(deploy("previous", release), ({ finding }) => assert.match(finding!.detail, expected))
 )
 
-long(it.live)(
-  "[DB66] an index that only the handlers declare is reported with its command",
-  () =>
-    Effect.map(deploy("previous", "unlisted"), ({ finding }) =>
-      assert.match(
-        finding!.detail,
-        /^after the deploy: the collection orders lacks the unique index "email"\n.*: distri db index orders email --name email --unique$/
-      )
-    ),
-  timeoutMs
+long(it.live)("[DB66] an index that only the handlers declare is reported with its command", () =>
+  Effect.map(deploy("previous", "unlisted"), ({ finding }) =>
+    assert.match(
+      finding!.detail,
+      /^after the deploy: the collection orders lacks the unique index "email"\n.*: distri db index orders email --name email --unique$/
+    )
+  )
 )
 
-long(it.live)(
-  "[DB73] a read that has had to upgrade documents is named",
-  () =>
-    Effect.map(deploy("previous", "by currency"), ({ finding, notes }) => {
-      assert.isUndefined(finding)
-      assert.match(
-        notes!.join(),
-        /Price reads orders by currency, .*: it has examined \d+ documents/
-      )
-    }),
-  timeoutMs
+long(it.live)("[DB73] a read that has had to upgrade documents is named", () =>
+  Effect.map(deploy("previous", "by currency"), ({ finding, notes }) => {
+    assert.isUndefined(finding)
+    assert.match(notes!.join(), /Price reads orders by currency, .*: it has examined \d+ documents/)
+  })
 )
 
-long(it.live)(
-  "[SIM31] a compatible deploy passes, and so does its rollback",
-  () => Effect.map(thereAndBack("good"), ({ finding }) => assert.isUndefined(finding)),
-  timeoutMs
+long(it.live)("[SIM31] a compatible deploy passes, and so does its rollback", () =>
+  Effect.map(thereAndBack("good"), ({ finding }) => assert.isUndefined(finding))
 )
 
-long(it.live)(
-  "[SIM31] a deploy that the old release cannot follow fails its rollback",
-  () =>
-    Effect.map(thereAndBack("one-way"), ({ finding }) =>
-      assert.match(finding!.detail, /^after the rollback: the workflow Remind/)
-    ),
-  timeoutMs
+long(it.live)("[SIM31] a deploy that the old release cannot follow fails its rollback", () =>
+  Effect.map(thereAndBack("one-way"), ({ finding }) =>
+    assert.match(finding!.detail, /^after the rollback: the workflow Remind/)
+  )
 )
 
-long(it.live)(
-  "[SIM32] an index that the previous release lacks too is only mentioned",
-  () =>
-    Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
-      assert.isUndefined(finding)
-      assert.match(notes!.join(), /also without the deploy.*unique index "email"/)
-    }),
-  timeoutMs
+long(it.live)("[SIM32] an index that the previous release lacks too is only mentioned", () =>
+  Effect.map(deploy("unique", "unique"), ({ finding, notes }) => {
+    assert.isUndefined(finding)
+    assert.match(notes!.join(), /also without the deploy.*unique index "email"/)
+  })
 )
 
 it.live("[SIM33] a missing or damaged backup is refused", () =>

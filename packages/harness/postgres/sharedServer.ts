@@ -14,14 +14,11 @@ export const withSharedServer = (settings?: Postgres.Settings) => {
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)), 60_000)
   return (
     name: string,
-    test: (postgres: Postgres.Postgres) => Effect.fn.Return<void, unknown, Scope.Scope>,
-    timeoutMs?: number
+    test: (postgres: Postgres.Postgres) => Effect.fn.Return<void, unknown, Scope.Scope>
   ) =>
     Postgres.installed === undefined
       ? it(name, (context) => skipOrFail(context, Postgres.notInstalled))
-      : it.live(
-          name,
-          () => Effect.provide(Effect.flatMap(server, Effect.fnUntraced(test)), Logger.layer([])),
-          timeoutMs
+      : it.live(name, () =>
+          Effect.provide(Effect.flatMap(server, Effect.fnUntraced(test)), Logger.layer([]))
         )
 }

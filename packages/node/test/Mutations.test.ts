@@ -54,6 +54,5 @@ it.live(
         assert.equal(yield* client.collection(Counters).count({ count: calls.length / 50 }), 50)
         assert.isAtLeast(kills, 5)
       })
-    ),
-  600_000
+    )
 )

@@ -5,5 +5,6 @@ import ofStage from "../vitest.config.ts"
 export default defineConfig((environment) => {
   const { projects: _, ...common } = ofStage(environment).test!
   const include = ["scripts/stages/sample/cases.ts"]
-  return { test: { ...common, include, reporters: ["./scripts/stages/summary.ts"] } }
+  const provide = { ...common.provide, hangMs: 0 }
+  return { test: { ...common, include, provide, reporters: ["./scripts/stages/summary.ts"] } }
 })

@@ -2,22 +2,16 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { spawnSync } from "node:child_process"
 import { join } from "node:path"
+import { runNode } from "../../../harness/runNode.ts"
 import * as Thread from "../../src/check/Thread.ts"
 import { folderWith, projectWith } from "./projects.ts"
 
 const distri = (cwd: string, line: string, nodeFlags: ReadonlyArray<string> = []) =>
-  spawnSync(
-    process.execPath,
-    [...nodeFlags, join(import.meta.dirname, "../../src/bin.ts"), ...line.split(" ")],
-    {
-      cwd,
-      encoding: "utf8",
-      env: { ...process.env, DISTRI_SECRET: undefined, NODE_ENV: undefined },
-      timeout: 110_000
-    }
-  )
+  runNode([...nodeFlags, join(import.meta.dirname, "../../src/bin.ts"), ...line.split(" ")], {
+    cwd,
+    env: { ...process.env, DISTRI_SECRET: undefined, NODE_ENV: undefined }
+  })
 
 const program = (handler: string, first = "") => `
 import { CloudNode, Service } from "distri"
@@ -29,38 +23,38 @@ const add = Add.toLayer(() => Effect.sync(function adding() { ${handler} }))
 export const app = (options) => CloudNode.layer(RpcGroup.make(Add), options).pipe(Layer.provide(add))
 `
 
-it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON", () => {
+it("[SIM26] passes a correct program without a secret, and keeps its output out of the JSON", async () => {
   const secret = `import { DistriNode } from "distri/node"; DistriNode.secret(); console.log("hello")`
   const folder = projectWith({
     "app.ts": program("", secret),
     "check.ts": "export const options = { seeds: [4, 9] }"
   })
-  const { status, stderr, stdout } = distri(folder, "check --workers 1 --json")
+  const { status, stderr, stdout } = await distri(folder, "check --workers 1 --json")
   assert.strictEqual(status, 0, stderr + stdout)
   assert.deepInclude(JSON.parse(stdout), { passed: true, seeds: 2, files: ["check.ts", "app.ts"] })
 })
 
-it("[SIM27] the first line of a failure is the command that repeats it", () => {
+it("[SIM27] the first line of a failure is the command that repeats it", async () => {
   const folder = projectWith({ "app.ts": program(`throw new Error("no sum")`) })
-  const found = distri(folder, "check --first-seed 5 --workers 2")
+  const found = await distri(folder, "check --first-seed 5 --workers 2")
   assert.match(found.stdout, /^npx distri check --seed 5\n[^]*no sum/)
-  const again = distri(folder, "check --seed 5")
+  const again = await distri(folder, "check --seed 5")
   assert.deepEqual([again.stdout, again.status, found.status], [found.stdout, 1, 1])
 })
 
-it("[SIM54] begins with its coverage, and fails below the share of check.ts or the flag", () => {
+it("[SIM54] begins with its coverage, and fails below the share of check.ts or the flag", async () => {
   const folder = projectWith({
     "app.ts": program("").replace("Schema.Int", "Schema.Never"),
     "check.ts": "export const options = { seeds: [2], coverageMin: 0.9 }"
   })
-  const { status, stderr, stdout } = distri(folder, "check")
+  const { status, stderr, stdout } = await distri(folder, "check")
   assert.match(stdout, /^0 of 0 calls succeeded, covering 0 of 1 services/)
   assert.include(stderr, "coverageMin is 0.9")
-  assert.deepEqual([status, distri(folder, "check --coverage-min 0").status], [1, 0])
+  assert.deepEqual([status, (await distri(folder, "check --coverage-min 0")).status], [1, 0])
 })
 
-it("[SIM28] a handler that exits the process fails its seed", () => {
-  const { status, stdout } = distri(
+it("[SIM28] a handler that exits the process fails its seed", async () => {
+  const { status, stdout } = await distri(
     projectWith({ "app.ts": program("process.exit(0)") }),
     "check --seed 1"
   )
@@ -68,11 +62,15 @@ it("[SIM28] a handler that exits the process fails its seed", () => {
   assert.strictEqual(status, 1)
 })
 
-it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown meanwhile", () => {
+it("[SIM28] --seed-timeout limits a seed's real time, and progress is shown meanwhile", async () => {
   const folder = projectWith({ "app.ts": program("for (;;);") })
   // On a terminal, the first line of progress is due before the timeout.
   const terminal = ["--import", "data:text/javascript,process.stderr.isTTY=true"]
-  const { status, stderr, stdout } = distri(folder, "check --seed 1 --seed-timeout 1s", terminal)
+  const { status, stderr, stdout } = await distri(
+    folder,
+    "check --seed 1 --seed-timeout 1s",
+    terminal
+  )
   assert.include(stdout, "Stuck: the program was still running after 1s of real time")
   assert.match(stderr, /checking: 0 seeds of 1 done \(seed 1: .+ simulated, [\d,]+ events?\)/)
   assert.strictEqual(status, 1)
@@ -105,7 +103,7 @@ it.live.each([
   }).pipe(Effect.scoped)
 )
 
-it("[SIM29] the previous release gets this project's Distri and Effect, and the packages it lacks", () => {
+it("[SIM29] the previous release gets this project's Distri and Effect, and the packages it lacks", async () => {
   const folder = projectWith({
     "app.ts": program(""),
     "node_modules/lent/index.js": `module.exports = "lent"`,
@@ -120,5 +118,5 @@ it("[SIM29] the previous release gets this project's Distri and Effect, and the 
     "node_modules/effect/index.js": "",
     "node_modules/distri/index.js": ""
   })
-  assert.include(distri(folder, `check --previous ${previous}`).stderr, "Error: lent old")
+  assert.include((await distri(folder, `check --previous ${previous}`)).stderr, "Error: lent old")
 })

@@ -56,7 +56,7 @@ it.each(["_gitignore", "_dockerignore"])("[DP7] %s has the secrets and backups",
 const trialOfOne: Deployment = (dotEnv) =>
   Deployments.singleCompose({ ...dotEnv, DISTRI_STORAGE: "/storage" })
 
-describe("docs/operating/deploying.md", { timeout: 300_000 }, () => {
+describe("docs/operating/deploying.md", () => {
   beforeEach((context) => Hosts.skipIfUnavailable(context))
 
   long(

@@ -35,12 +35,8 @@ it("[DB81] [RF5] [RF6] [AC4] every entry point agrees with the model", async () 
   assert.deepEqual(untried, [], "no write of these kinds was accepted; add a seed")
 })
 
-withSharedServer()(
-  "[DB81] they agree with it on PostgreSQL too",
-  function* ({ url }) {
-    const history = generate(46)
-    const failure = yield* checkOnPostgres(url, history)
-    if (failure) assert.fail(report(history, failure))
-  },
-  180_000
-)
+withSharedServer()("[DB81] they agree with it on PostgreSQL too", function* ({ url }) {
+  const history = generate(46)
+  const failure = yield* checkOnPostgres(url, history)
+  if (failure) assert.fail(report(history, failure))
+})

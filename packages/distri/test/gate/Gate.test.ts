@@ -97,13 +97,9 @@ it.live("[AC7] [AC8] [AC10] only the innermost actor counts, at every door and p
 
 it.live("[AC7] so it is on three nodes", () => onMachine(compare(4, 3)))
 
-withSharedServer()(
-  "[AC7] so it is on PostgreSQL",
-  function* ({ url }) {
-    yield* onMachine(compare(1, 1, { engine: PostgresEngine.layer({ url }) }))
-  },
-  180_000
-)
+withSharedServer()("[AC7] so it is on PostgreSQL", function* ({ url }) {
+  yield* onMachine(compare(1, 1, { engine: PostgresEngine.layer({ url }) }))
+})
 
 it.live("[AC8] a new member of db, a client or a database needs a door here", () =>
   onMachine(

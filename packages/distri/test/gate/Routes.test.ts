@@ -221,10 +221,6 @@ it.live("[AC8] [FI4] routes, pages and files reach what their actor may", () =>
 
 it.live("[AC8] so they do on three nodes", () => onMachine(compare(8, 3)))
 
-withSharedServer()(
-  "[AC8] so they do on PostgreSQL",
-  function* ({ url }) {
-    yield* onMachine(compare(3, 1, { engine: PostgresEngine.layer({ url }) }))
-  },
-  180_000
-)
+withSharedServer()("[AC8] so they do on PostgreSQL", function* ({ url }) {
+  yield* onMachine(compare(3, 1, { engine: PostgresEngine.layer({ url }) }))
+})

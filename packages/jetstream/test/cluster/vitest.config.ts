@@ -12,6 +12,6 @@ export default defineConfig({
     maxConcurrency: 3,
     maxWorkers: 1,
     reporters: "verbose",
-    testTimeout: 180_000
+    provide: { hangMs: 180_000 }
   }
 })

@@ -219,7 +219,7 @@ it.each([
   )
 )
 
-describe("on a thread", { tags: "long", timeout: 300_000 }, () => {
+describe("on a thread", { tags: "long" }, () => {
   it.live("[TH1] [TH3] [TH6] [TH7] all of that holds too, and 16 MB pass both ways", () =>
     Effect.gen(function* () {
       const node = yield* start

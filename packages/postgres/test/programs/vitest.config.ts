@@ -11,7 +11,6 @@ export default defineConfig({
     hideSkippedTests: true,
     maxConcurrency: 3,
     maxWorkers: 1,
-    reporters: "verbose",
-    testTimeout: 240_000
+    reporters: "verbose"
   }
 })

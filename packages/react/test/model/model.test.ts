@@ -7,8 +7,6 @@ import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import type { checks } from "./checks.ts"
 import { run } from "./run.ts"
 
-const timeoutMs = 300_000
-
 const pass = Effect.fnUntraced(function* (seeds: ReadonlyArray<number>) {
   const runs = yield* Effect.forEach(seeds, (seed) => run(seed))
   for (const [index, { violations }] of runs.entries())
@@ -23,15 +21,12 @@ it.effect(
   () => pass([3])
 )
 
-it.effect(
-  "[SIM1] so it does with more seeds, and a seed repeats its run",
-  () =>
-    Effect.gen(function* () {
-      // The first three have stored a write as the wrong user, or (48) answered one that the page did not show. `gateway/test/Session.test.ts` has the causes.
-      const [first] = yield* pass([8, 48, 5, 9, 4, 6])
-      assert.deepEqual(yield* run(8), first)
-    }),
-  timeoutMs
+it.effect("[SIM1] so it does with more seeds, and a seed repeats its run", () =>
+  Effect.gen(function* () {
+    // The first three have stored a write as the wrong user, or (48) answered one that the page did not show. `gateway/test/Session.test.ts` has the causes.
+    const [first] = yield* pass([8, 48, 5, 9, 4, 6])
+    assert.deepEqual(yield* run(8), first)
+  })
 )
 
 /** With the check that finds it, and a seed to try first. A change of the code may move it to another seed. */
@@ -47,17 +42,14 @@ const planted: Record<keyof typeof pageBugs, readonly [keyof typeof checks, numb
 }
 
 for (const [bug, [check, from]] of Object.entries(planted))
-  it.effect(
-    `[SIM8] the check ${check} finds ${bug}`,
-    () =>
-      Effect.gen(function* () {
-        const broken = yield* Effect.promise(() =>
-          withBugs([bug as keyof typeof planted], () => import("./run.ts"))
-        )
-        // Every third seed is a quick one.
-        for (let seed = from; seed < from + 150; seed += 3)
-          if (check in (yield* broken.run(seed)).violations) return
-        assert.fail("no seed shows it")
-      }),
-    timeoutMs
+  it.effect(`[SIM8] the check ${check} finds ${bug}`, () =>
+    Effect.gen(function* () {
+      const broken = yield* Effect.promise(() =>
+        withBugs([bug as keyof typeof planted], () => import("./run.ts"))
+      )
+      // Every third seed is a quick one.
+      for (let seed = from; seed < from + 150; seed += 3)
+        if (check in (yield* broken.run(seed)).violations) return
+      assert.fail("no seed shows it")
+    })
   )

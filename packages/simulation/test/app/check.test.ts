@@ -20,7 +20,6 @@ import { Add, Carts, carts, itemsOf, Missing, Open, Peek, shop, Total, Touch } f
 
 /** Even seeds have one node, and no faults. */
 const seeds = [2, 4, 6, 8]
-const timeout = 120_000
 
 const failureOf = (...[app, options]: Parameters<typeof Sim.check>) =>
   Effect.map(Effect.flip(Sim.check(app, { seeds, ...options })), ({ message }) => message)
@@ -52,7 +51,7 @@ const countVisit = Effect.flatMap(carts, ({ update }) =>
   Effect.orDie(update("visits", { inc: { items: 1 }, set: { owner: "" } }, { upsert: true }))
 )
 
-describe("Sim.check", { timeout }, () => {
+describe("Sim.check", () => {
   long(it.effect)("[RT12] gives each call an address of its own", () =>
     Effect.gen(function* () {
       const Knock = Service.make("Knock", { limit: { calls: 1, per: "1 day", by: "address" } })

@@ -64,33 +64,27 @@ describe("the simulated cloud finds", () => {
     ["joinRunningRound", ["Linearizable", "Fresh"], lagging],
     // A write that takes effect twice shows in the history, or a client hears that what it adds is there.
     ["skipSessions", ["Linearizable", "ClientFailed"], inMemory]
-  ] as const)(
-    "[SIM8] a build that breaks a rule of the log: %s",
-    ([name, rules, world]) =>
-      Effect.gen(function* () {
-        const broken = yield* cloudOptionsWith(name)
-        const search = firstBroken((seed) => Sim.run(broken({ ...world, seed })), 40, rules)
-        const { seed } = yield* search
-        const whole = yield* Sim.run(cloudOptions({ ...world, seed }))
-        assert.deepStrictEqual(whole.violations, [])
-      }),
-    300_000
+  ] as const)("[SIM8] a build that breaks a rule of the log: %s", ([name, rules, world]) =>
+    Effect.gen(function* () {
+      const broken = yield* cloudOptionsWith(name)
+      const search = firstBroken((seed) => Sim.run(broken({ ...world, seed })), 40, rules)
+      const { seed } = yield* search
+      const whole = yield* Sim.run(cloudOptions({ ...world, seed }))
+      assert.deepStrictEqual(whole.violations, [])
+    })
   )
 
-  it.effect(
-    "[SIM8] a build that acknowledges writes before they are durable",
-    () =>
-      Effect.gen(function* () {
-        const run = blackedOut(yield* cloudOptionsWith("acknowledgeBeforeSync"))
-        const { violations, seed } = yield* firstBroken(run, 10)
-        // Either a writer reads a count that differs from the acknowledged one, or a node stops because
-        // committed entries are missing.
-        const { detail, rule } = violations[0]!
-        if (rule === "NodeEnded") assert.include(detail, "RA4")
-        else assert.include(["Verify", "ClientFailed"], rule)
-        assert.deepStrictEqual((yield* blackedOut(cloudOptions)(seed)).violations, [])
-      }),
-    300_000
+  it.effect("[SIM8] a build that acknowledges writes before they are durable", () =>
+    Effect.gen(function* () {
+      const run = blackedOut(yield* cloudOptionsWith("acknowledgeBeforeSync"))
+      const { violations, seed } = yield* firstBroken(run, 10)
+      // Either a writer reads a count that differs from the acknowledged one, or a node stops because
+      // committed entries are missing.
+      const { detail, rule } = violations[0]!
+      if (rule === "NodeEnded") assert.include(detail, "RA4")
+      else assert.include(["Verify", "ClientFailed"], rule)
+      assert.deepStrictEqual((yield* blackedOut(cloudOptions)(seed)).violations, [])
+    })
   )
 })
 

@@ -56,8 +56,7 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
       })
       assert.deepStrictEqual(violations, [])
       assert.isNotEmpty(uploaded)
-    }),
-    300_000
+    })
   )
 
 const round = Effect.fnUntraced(function* (uploaded: Array<StoredFile>) {

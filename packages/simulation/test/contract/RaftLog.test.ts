@@ -8,8 +8,6 @@ import { DiskImage } from "../../src/disk/DiskImage.ts"
 import * as SimDisk from "../../src/disk/SimDisk.ts"
 import { engine } from "./raftEngine.ts"
 
-const timeout = 30_000
-
 /** One disk per node, kept across restarts. */
 const makeDisks = () => {
   const images = new Map<string, DiskImage>()
@@ -35,6 +33,6 @@ const engines: ReadonlyArray<readonly [string, Engine]> = [
 ]
 
 for (const [name, subject] of engines)
-  describe(`contract of RaftLog: ${name}`, { timeout }, () => {
+  describe(`contract of RaftLog: ${name}`, () => {
     for (const { name, run } of tests(subject)) it.effect(name, () => Effect.scoped(run))
   })

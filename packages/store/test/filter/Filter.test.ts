@@ -7,7 +7,7 @@ import { compile } from "../../src/filter/compile.ts"
 import { date } from "../../src/value/Compare.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
 import { reach } from "./interpret.ts"
-import { document, filter, numRuns, path, timeout } from "./random.ts"
+import { document, filter, numRuns, path } from "./random.ts"
 
 const bad: ReadonlyArray<readonly [what: string, filter: unknown, path: string]> = [
   ["no object", 1, ""],
@@ -170,18 +170,14 @@ describe("the limits of a filter", () => {
 })
 
 describe("a parsed filter", () => {
-  it(
-    "has the same canonical JSON and tree for any field order",
-    () => {
-      fc.assert(
-        fc.property(filter, (filter) => {
-          assert.deepStrictEqual(parse(filter), parse(reversed(filter)))
-        }),
-        { numRuns: Math.min(numRuns, 1000) }
-      )
-    },
-    timeout
-  )
+  it("has the same canonical JSON and tree for any field order", () => {
+    fc.assert(
+      fc.property(filter, (filter) => {
+        assert.deepStrictEqual(parse(filter), parse(reversed(filter)))
+      }),
+      { numRuns: Math.min(numRuns, 1000) }
+    )
+  })
 
   it("flattens nested conjunctions", () => {
     const { node } = read({ a: { $gt: 1, $lt: 3 }, $and: [{ b: 1, $and: [{ c: 1 }] }, {}] })
@@ -224,18 +220,14 @@ describe("a parsed filter", () => {
 })
 
 describe("a path", () => {
-  it(
-    "resolves to the same values as in the interpreter",
-    () => {
-      fc.assert(
-        fc.property(document, path, (document, path) => {
-          assert.deepStrictEqual(values(document, parsed(path)), reach(document, path.split(".")))
-        }),
-        { numRuns }
-      )
-    },
-    timeout
-  )
+  it("resolves to the same values as in the interpreter", () => {
+    fc.assert(
+      fc.property(document, path, (document, path) => {
+        assert.deepStrictEqual(values(document, parsed(path)), reach(document, path.split(".")))
+      }),
+      { numRuns }
+    )
+  })
 
   it.each([
     "",

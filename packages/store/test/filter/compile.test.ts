@@ -9,36 +9,29 @@ import { date } from "../../src/value/Compare.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
 import { inSteps } from "../model/steps.ts"
 import { interpret } from "./interpret.ts"
-import { numRuns, someCase, timeout } from "./random.ts"
+import { numRuns, someCase } from "./random.ts"
 
-it(
-  "[ST10][LI10] the compiled, stepwise and interpreted filters agree",
-  { tags: "long", timeout },
-  () => {
-    let trues = 0
-    let all = 0
-    fc.assert(
-      fc.property(someCase, ({ documents, filter }) => {
-        const matches = matcher(filter)
-        const stepped = Matcher.make((parse(filter) as Filter).node).inSteps
-        for (const document of documents) {
-          const verdict = matches(document)
-          assert.strictEqual(verdict, interpret(filter, document))
-          assert.strictEqual(
-            inSteps(() => stepped({ document, bytes: 1 } as Stored)).result,
-            verdict
-          )
-          if (Object.keys(filter).length > 0) all += 1
-          if (Object.keys(filter).length > 0 && verdict) trues += 1
-        }
-      }),
-      { numRuns }
-    )
-    // The test would prove nothing if the random filters never matched.
-    assert.isAbove(trues / all, 0.2)
-    assert.isBelow(trues / all, 0.8)
-  }
-)
+it("[ST10][LI10] the compiled, stepwise and interpreted filters agree", { tags: "long" }, () => {
+  let trues = 0
+  let all = 0
+  fc.assert(
+    fc.property(someCase, ({ documents, filter }) => {
+      const matches = matcher(filter)
+      const stepped = Matcher.make((parse(filter) as Filter).node).inSteps
+      for (const document of documents) {
+        const verdict = matches(document)
+        assert.strictEqual(verdict, interpret(filter, document))
+        assert.strictEqual(inSteps(() => stepped({ document, bytes: 1 } as Stored)).result, verdict)
+        if (Object.keys(filter).length > 0) all += 1
+        if (Object.keys(filter).length > 0 && verdict) trues += 1
+      }
+    }),
+    { numRuns }
+  )
+  // The test would prove nothing if the random filters never matched.
+  assert.isAbove(trues / all, 0.2)
+  assert.isBelow(trues / all, 0.8)
+})
 
 it("[ST10] merged ranges on one path match the same documents as separate ranges", () => {
   const operators = ["$gt", "$gte", "$lt", "$lte"]

@@ -7,33 +7,29 @@ import { parse } from "../../src/filter/Filter.ts"
 import type { Fields, Value } from "../../src/value/Value.ts"
 import { outside, reasons, rows, type Row } from "./disagreements.ts"
 import { filters, isOperators } from "./interpret.ts"
-import { numRuns, someCase, timeout } from "./random.ts"
+import { numRuns, someCase } from "./random.ts"
 
-it(
-  "[ST10] filters agree with mingo, except for the known disagreements",
-  { tags: "long", timeout },
-  () => {
-    let cases = 0
-    let compared = 0
-    let trues = 0
-    fc.assert(
-      fc.property(someCase, ({ documents, filter }) => {
-        for (const document of documents) {
-          cases += 1
-          if (outside(filter, document) !== undefined) continue
-          compared += 1
-          const verdict = ours(filter, document)
-          if (verdict === true) trues += 1
-          assert.strictEqual(verdict, mingo(filter, document))
-        }
-      }),
-      { numRuns }
-    )
-    // Else the comparison would prove little.
-    assert.isAbove(compared / cases, 0.6)
-    assert.isAbove(trues / compared, 0.2)
-  }
-)
+it("[ST10] filters agree with mingo, except for the known disagreements", { tags: "long" }, () => {
+  let cases = 0
+  let compared = 0
+  let trues = 0
+  fc.assert(
+    fc.property(someCase, ({ documents, filter }) => {
+      for (const document of documents) {
+        cases += 1
+        if (outside(filter, document) !== undefined) continue
+        compared += 1
+        const verdict = ours(filter, document)
+        if (verdict === true) trues += 1
+        assert.strictEqual(verdict, mingo(filter, document))
+      }
+    }),
+    { numRuns }
+  )
+  // Else the comparison would prove little.
+  assert.isAbove(compared / cases, 0.6)
+  assert.isAbove(trues / compared, 0.2)
+})
 
 describe("[ST10] the known disagreements with mingo", () => {
   for (const [at, row] of rows.entries())

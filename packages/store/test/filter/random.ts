@@ -8,8 +8,6 @@ import type { Fields, Value } from "../../src/value/Value.ts"
 import { filters, isOperators, typeOf } from "./interpret.ts"
 
 export const numRuns = Number(process.env["RUNS"] ?? 2000)
-/** The timeout in ms, generous for the number of runs. */
-export const timeout = 10_000 + 10 * numRuns
 
 const scalar: fc.Arbitrary<Value> = fc.oneof(
   { weight: 8, arbitrary: fc.constantFrom<Value>(1, 2, "a", "ab") },

@@ -1,11 +1,7 @@
 /** Generates values from a small pool of edge cases, so that they often collide. */
 import * as fc from "fast-check"
-import { vi } from "vitest"
 import { date, isDate } from "../../src/value/Compare.ts"
 import type { Document, Fields, Value } from "../../src/value/Value.ts"
-
-// Many runs are slow on a busy machine, and these tests do not measure speed.
-vi.setConfig({ testTimeout: 120_000 })
 
 export const runs = (few: number) => ({ numRuns: Number(process.env["RUNS"] ?? few) })
 
