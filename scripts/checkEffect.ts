@@ -45,7 +45,11 @@ try {
     spawnSync("npx", ["-y", "pnpm@12", ...args], { cwd: folder, stdio: "inherit" }).status ?? 1
   // `fix` renews the API reports, which quote Effect's types.
   process.exitCode =
-    pnpm("install", "--no-frozen-lockfile") || pnpm("fix") || pnpm("test") || pnpm("test-long")
+    pnpm("install", "--no-frozen-lockfile") ||
+    pnpm("fix") ||
+    pnpm("test") ||
+    pnpm("test-long") ||
+    pnpm("test-e2e")
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }

@@ -39,6 +39,8 @@ jobs:
           - upgrade
           - torture
           - costs
+          - e2e
+          - installing
           - tutorial
           - packages
           - template

@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { assert, it, onTestFinished } from "@effect/vitest"
 import { execFile } from "node:child_process"
 import { once } from "node:events"

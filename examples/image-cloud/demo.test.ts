@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"

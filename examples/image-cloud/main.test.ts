@@ -1,3 +1,4 @@
+// @module-tag e2e
 import * as Program from "distri/cli/Program"
 import { Address, Transport } from "distri"
 import { DistriNode } from "distri/node"

@@ -1,3 +1,4 @@
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { long } from "../../packages/harness/tags.ts"

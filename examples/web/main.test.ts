@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import * as Chromium from "../../packages/harness/chromium.ts"

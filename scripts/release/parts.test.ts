@@ -22,7 +22,10 @@ it.each([
   ["docs/guides/rules.md", []],
   ["README.md", ["commands"]],
   ["docs/start/tutorial.md", ["tutorial"]],
-  ["packages/gateway/src/Gateway.ts", ["long", "releases", "costs", "runtimes", "proxy", "fuzz"]]
+  [
+    "packages/gateway/src/Gateway.ts",
+    ["long", "releases", "costs", "e2e", "runtimes", "proxy", "fuzz"]
+  ]
 ])("a change to %s needs the parts %j", (file, names) => assert.deepEqual(partsFor([file]), names))
 
 const withData = { data: "parts.ts", command: 'test -f "$1"' }

@@ -41,6 +41,7 @@ const database = ["packages/store/src/**", "packages/core/src/{database,function
 const wire = ["packages/core/src/{rpc,transport}/**"]
 const cloud = ["packages/core/src/{client,cloud,nodes}/**", "packages/node/src/**"]
 
+const checkCommands = "node scripts/release/checkCommands.ts"
 const handover = "pnpm check handover --runs 50 --seconds 1"
 
 export const parts: Readonly<Record<string, Part>> = {
@@ -48,7 +49,7 @@ export const parts: Readonly<Record<string, Part>> = {
     summary: "the slow tests; --all adds their repeats on further seeds and engines",
     isDefault: true,
     steps: (withRepeats) => ["pnpm test-long", ...(withRepeats ? ["pnpm test-repeats"] : [])],
-    covers: ["{packages,examples}/**/*.{ts,tsx}", "docs/operating/deploying.md", "vitest.*"]
+    covers: ["{packages,examples}/**/*.{ts,tsx}", "vitest.*"]
   },
   postgres: {
     summary: "the engine contract tests on PostgreSQL; --all adds the examples",
@@ -63,14 +64,13 @@ export const parts: Readonly<Record<string, Part>> = {
     ]
   },
   commands: {
-    summary: "the commands of the READMEs and installing.md, in a fresh clone; --all adds pnpm",
+    summary: "the commands of the README, in a fresh clone",
     isDefault: true,
-    steps: acceptingAll("node scripts/release/checkCommands.ts"),
+    steps: acceptingAll(`${checkCommands} README.md`),
     covers: [
       ...build,
       ...template,
-      "{,examples/}README.md",
-      "docs/start/installing.md",
+      "README.md",
       "examples/{hello,image-cloud}/**",
       "scripts/release/checkCommands.ts"
     ]
@@ -108,6 +108,22 @@ export const parts: Readonly<Record<string, Part>> = {
       "packages/{cluster,core,gateway,raft,store}/src/**",
       "packages/benchmarks/src/costs/**",
       "examples/conduit/*.ts"
+    ]
+  },
+  e2e: {
+    summary: "the slow tests that drive programs or a browser",
+    steps: () => ["pnpm test-e2e"],
+    covers: ["{packages,examples}/**/*.{ts,tsx}", "docs/operating/deploying.md", "vitest.*"]
+  },
+  installing: {
+    summary: "the commands of installing.md and the examples' README; --all adds pnpm",
+    steps: acceptingAll(`${checkCommands} examples/README.md docs/start/installing.md`),
+    covers: [
+      ...build,
+      "examples/README.md",
+      "docs/start/installing.md",
+      "examples/{hello,image-cloud}/**",
+      "scripts/release/checkCommands.ts"
     ]
   },
   tutorial: {
@@ -216,10 +232,10 @@ export const parts: Readonly<Record<string, Part>> = {
 export const rounds: ReadonlyArray<ReadonlyArray<ReadonlyArray<string>>> = [
   // The first lane needs the ports of the README. The second shares the projects of `projects.ts`.
   [
-    ["commands", "tutorial"],
-    ["costs", "postgres", "packages", "runtimes", "template"]
+    ["commands", "costs", "installing", "tutorial"],
+    ["postgres", "packages", "runtimes", "template"]
   ],
-  [["releases", "upgrade", "long", "torture"]],
+  [["releases", "upgrade", "long", "e2e", "torture"]],
   [["handover", "proxy", "limits", "repair", "archive", "benchmarks"]],
   // Each sends one request at a time, and so leaves a core free.
   [["conformance"], ["fuzz"]]

@@ -13,6 +13,7 @@ it.for<readonly [string, Stage, ReadonlyArray<Test>]>([
   ["only a slow test, in the first stage", "first", [aTest("second", "other")]],
   ["a slow test that passed", "second", [aTest("second", "passed")]],
   ["only a quick test, in the second stage", "second", [aTest("first", "other")]],
+  ["only an end-to-end test, in the second stage", "second", [aTest("e2e", "other")]],
   ["a test that lacks its program", "first", [aTest("first", "excused")]]
 ])("accepts a rule with %s", ([, stage, tests]) =>
   assert.isEmpty(ruleCoverage(["AB1"], tests, stage).problems)
@@ -22,6 +23,7 @@ it.for<readonly [string, Stage, ReadonlyArray<Test>]>([
   ["no test", "first", []],
   ["a quick test that did not pass", "first", [aTest("first", "other"), aTest("second", "other")]],
   ["a slow test that did not pass", "second", [aTest("second", "other")]],
+  ["an end-to-end test that did not pass", "e2e", [aTest("e2e", "other")]],
   ["only a repeat, which CI leaves out", "first", [aTest("repeats", "other")]],
   ["only a test of third-party data", "first", [aTest("first", "passed", "[AB1] DISTRI_DATA")]]
 ])("rejects a rule with %s", ([, stage, tests]) =>

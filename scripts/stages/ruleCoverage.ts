@@ -13,9 +13,11 @@ const namedBy = (tests: ReadonlyArray<Test>): ReadonlySet<string> =>
   new Set(tests.flatMap(({ name }) => name.match(/(?<=\[)[A-Z]{2,3}\d+(?=\])/g) ?? []))
 
 /** A tag or an id in a form that has no effect. */
-const mistake = /@(long|repeat)|\[[a-z]{2,3}\d+\]|\[[A-Z]{2,3}\d+,/
+const mistake = /@(long|e2e|repeat)|\[[a-z]{2,3}\d+\]|\[[A-Z]{2,3}\d+,/
 
-/** A rule is due in the second stage if all its tests are slow. Any other is due in the first, even without a test. */
+/** A rule is due in the earliest of these stages that has a test for it, or else in the first. */
+const provingStages = ["first", "second", "e2e"] as const
+
 export const ruleCoverage = (
   rules: ReadonlyArray<string>,
   tests: ReadonlyArray<Test>,
@@ -23,12 +25,12 @@ export const ruleCoverage = (
 ) => {
   // Most machines lack the third-party data, so a rule must not depend on it.
   const usable = tests.filter(({ name }) => !name.includes("DISTRI_DATA"))
-  const quick = namedBy(usable.filter((test) => test.stage === "first"))
-  const slow = namedBy(usable.filter((test) => test.stage === "second"))
+  const named = provingStages.map((one) => namedBy(usable.filter((test) => test.stage === one)))
+  const dueStageOf = (id: string) => provingStages.find((_, at) => named[at]!.has(id)) ?? "first"
   const passed = namedBy(usable.filter(({ outcome }) => outcome === "passed"))
   const excused = namedBy(usable.filter(({ outcome }) => outcome === "excused"))
 
-  const due = rules.filter((id) => stage === (slow.has(id) && !quick.has(id) ? "second" : "first"))
+  const due = rules.filter((id) => dueStageOf(id) === stage)
   const unproven = due.filter((id) => !passed.has(id))
   return {
     proven: due.filter((id) => passed.has(id)),

@@ -23,5 +23,8 @@ it("the first stage runs all tests without a tag, and counts the others", () => 
 it("the second stage runs the slow tests, but no repeat", () =>
   assert.include(runOnSample("test-long", 0), "3 passed, 0 failed, 0 skipped"))
 
+it("the end-to-end stage runs only its own tests", () =>
+  assert.include(runOnSample("test-e2e", 0), "1 passed, 0 failed, 0 skipped"))
+
 it("a test that fails or hangs fails its stage", () =>
   assert.match(runOnSample("test-repeats", 1), /0 passed, 2 failed[^]*FAILED: .*cases\.ts/))

@@ -3,11 +3,13 @@
  *
  *   first     `pnpm test-quick`: every test without a tag
  *   second    `pnpm test-long`: the slow tests, tagged `long`
+ *   e2e       `pnpm test-e2e`: the slow tests of files tagged `e2e`, which drive programs or a browser
  *   repeats   `pnpm test-repeats`: the tests tagged `repeat`, which repeat another on a further seed or engine
  */
 export const stages = {
   first: { title: "the first stage", command: "pnpm test" },
   second: { title: "the second stage", command: "pnpm test-long" },
+  e2e: { title: "the end-to-end stage", command: "pnpm test-e2e" },
   repeats: { title: "the repeats", command: "pnpm test-repeats" }
 } as const
 
@@ -21,5 +23,6 @@ declare module "vitest" {
 
 export const stageOf = (tags: ReadonlyArray<string>): Stage => {
   if (tags.includes("repeat")) return "repeats"
-  return tags.includes("long") ? "second" : "first"
+  if (!tags.includes("long")) return "first"
+  return tags.includes("e2e") ? "e2e" : "second"
 }

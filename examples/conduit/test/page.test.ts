@@ -1,5 +1,6 @@
 /** Two users in Chromium, on what `pnpm conduit --nodes 3` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"

@@ -1,5 +1,6 @@
 /** An operator in Chromium, beside two users of the help desk on three nodes. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import {

@@ -1,5 +1,6 @@
 /** Three users in Chromium, on what `pnpm helpdesk` starts. With `SCREENSHOTS=FOLDER` it saves pictures there. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { createServer } from "node:http"

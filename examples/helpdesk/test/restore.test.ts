@@ -1,5 +1,6 @@
 /** Three nodes and a gateway as processes, on a real bucket. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { DateTime, Effect, Schedule } from "effect"
 import { FetchHttpClient } from "effect/http"

@@ -1,5 +1,6 @@
 /** `distri dev` on the template, with real processes and a real browser. */
 // @module-tag long
+// @module-tag e2e
 import { Client } from "@distri/core"
 import { DistriNode } from "@distri/node"
 import { assert, it } from "@effect/vitest"

@@ -1,5 +1,6 @@
 /** What a real Vite serves behind `distri dev`. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { once } from "node:events"

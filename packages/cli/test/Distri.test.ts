@@ -1,5 +1,6 @@
 /** The command `distri` as a user runs it. What needs a cloud is in `hosts/`. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { execFile, spawnSync } from "node:child_process"

@@ -1,5 +1,6 @@
 /** Runs the commands for peers beside a node of this process. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { eachItem } from "@distri/core"
 import * as Effect from "effect/Effect"

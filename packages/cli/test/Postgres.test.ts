@@ -1,5 +1,6 @@
 /** `distri engine copy` and `distri backup` with PostgreSQL. */
 // @module-tag long
+// @module-tag e2e
 import { PostgresEngine } from "@distri/postgres"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
 import { assert, it } from "@effect/vitest"

@@ -1,5 +1,6 @@
 /** `serve` in a process of its own. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { join } from "node:path"

@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { it } from "@effect/vitest"
 import * as Check from "./poison/check.ts"
 

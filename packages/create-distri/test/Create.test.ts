@@ -1,4 +1,5 @@
 /** `pnpm test-release` also installs and tests the created project, which needs the npm registry. */
+// @module-tag e2e
 import { assert, it, type TestContext } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"

@@ -1,3 +1,4 @@
+// @module-tag e2e
 import { Client, CloudNode, Service, User } from "@distri/core"
 import { ListCascades, ListMigrations } from "@distri/core/cloud/DataServices"
 import { assert, it } from "@effect/vitest"

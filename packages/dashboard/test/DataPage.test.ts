@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { Platform } from "../../gateway/test/support.ts"

@@ -1,3 +1,4 @@
+// @module-tag e2e
 import { Client, CloudNode, Service, User } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"

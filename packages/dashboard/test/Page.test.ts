@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { type Client, release } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"

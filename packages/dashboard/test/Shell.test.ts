@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { openPage, type Page, skipIfMissing } from "../../harness/chromium.ts"

@@ -1,3 +1,4 @@
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { execFile, spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"

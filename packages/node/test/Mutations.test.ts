@@ -1,5 +1,6 @@
 /** Mutations on three processes with a key and data folders, whose leader is killed again and again. */
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"

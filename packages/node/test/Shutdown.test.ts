@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { assert, it } from "@effect/vitest"
 import { on } from "node:events"
 import { setTimeout as sleep } from "node:timers/promises"

@@ -1,4 +1,5 @@
 // @module-tag long
+// @module-tag e2e
 import { CloudNode } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import { DistriNode } from "@distri/node"

@@ -1,5 +1,6 @@
 /** The page of `board/` in Chromium, behind a proxy that cuts and delays. `SCREENSHOTS=FOLDER` saves pictures. */
 // @module-tag long
+// @module-tag e2e
 import { Client, CloudNode, type Service } from "@distri/core"
 import type { Address } from "@distri/core/transport/Address"
 import { Gateway } from "@distri/gateway"

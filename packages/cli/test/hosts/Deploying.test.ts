@@ -1,4 +1,5 @@
 /** Runs the steps of docs/operating/deploying.md, with one network namespace per machine. */
+// @module-tag e2e
 import { assert, beforeEach, describe, it } from "@effect/vitest"
 import * as KeyFile from "@distri/node/KeyFile"
 import * as Effect from "effect/Effect"
