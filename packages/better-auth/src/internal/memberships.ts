@@ -29,7 +29,7 @@ const routes = new AsyncLocalStorage<Route>()
 
 const watched = ["acceptInvitation", "leaveOrganization", "removeMember", "updateMemberRole"]
 
-/** Tells the adapter for which route it works. A program's own writes may leave an organisation without an owner. */
+/** Tells the adapter for which route it works. The data path checks other writes, without the plugin's error codes. */
 export const withKnownRoutes = (plugin: BetterAuthPlugin): BetterAuthPlugin => {
   if (plugin.id !== "organization") return plugin
   const endpoints = Record.map(plugin.endpoints ?? {}, (endpoint, name) => {

@@ -11,7 +11,7 @@ import { type BetterAuthDBSchema, type DBFieldAttribute, getAuthTables } from "b
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import { makeGuard, ownerRoleOf } from "./owners.ts"
+import { ownerRoleOf, requiredOwner } from "./owners.ts"
 
 type Table = BetterAuthDBSchema[string]
 
@@ -63,11 +63,8 @@ export const make = (options: BetterAuthOptions): Models => {
     })
     return { name, fields, definition, accepts }
   })
-  const [{ member, user }, role] = [models, ownerRoleOf(options)]
-  if (member && role) {
-    Object.assign(member.definition, { guardEdit: makeGuard(member.definition, role, "_id") })
-    Object.assign(user!.definition, { guardEdit: makeGuard(member.definition, role, "userId") })
-  }
+  const [{ member }, role] = [models, ownerRoleOf(options)]
+  if (member && role) Object.assign(member.definition, { requiredMember: requiredOwner(role) })
   return models
 }
 

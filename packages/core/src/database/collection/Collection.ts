@@ -161,11 +161,14 @@ export interface Definition<S extends DocumentSchema> {
   readonly declaredReferences?: ReadonlyArray<DeclaredReference>
   /** By field, the spelling in which the collection's owner looks a string up. @internal */
   readonly lookupSpellings?: Readonly<Record<string, (text: string) => unknown>>
-  /** Runs before an operator's update or delete. Its result runs after that, and returns a reason to refuse it. @internal */
-  readonly guardEdit?: (
-    ids: ReadonlyArray<string>,
-    isDelete: boolean
-  ) => Effect.Effect<Effect.Effect<string | undefined>, never, unknown>
+  /** A group of documents keeps one that `matches`, for as long as it has any. @internal */
+  readonly requiredMember?: {
+    readonly groupBy: string
+    readonly matches: (document: Fields) => boolean
+    /** A filter that finds at least those documents. */
+    readonly candidates: Fields
+    readonly explain: (group: string) => string
+  }
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */

@@ -44,6 +44,8 @@ export interface Reader extends Reading {
 export interface Writer extends Reader {
   /** See `perAttempt.ts`. */
   states: Map<unknown, unknown> | undefined
+  /** A stage may set it. It runs once the handler has succeeded. */
+  finalCheck?: Effect.Effect<void>
   /** Absent unless a caller has sent a payload. */
   readonly sent: Sent | undefined
   readonly newId: Effect.Effect<string>

@@ -223,8 +223,11 @@ export class Run {
   #end<A, E>(exit: Exit.Exit<A, E>, fiber: AnyFiber): Effect.Effect<A, E> {
     this.#hasEnded = true
     if (Exit.isFailure(exit) || this.writer === undefined) return exit
-    const checked = () =>
-      this.#unfinishedWrites > 0 || hasChildren(fiber) ? Effect.die(unjoined(this.#owner)) : exit
+    const checked = () => {
+      if (this.#unfinishedWrites > 0 || hasChildren(fiber)) return Effect.die(unjoined(this.#owner))
+      const { finalCheck } = this.writer!
+      return finalCheck ? Effect.andThen(finalCheck, exit) : exit
+    }
     // A child that was never joined has not begun yet. One that only logs ends at once.
     return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
   }

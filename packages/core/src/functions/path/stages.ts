@@ -11,9 +11,17 @@ import { access } from "./access.ts"
 import { corrections } from "./corrections.ts"
 import { files, filesInPayloads } from "./files.ts"
 import { references } from "./references.ts"
+import { requiredMembers } from "./requiredMembers.ts"
 import type { Hook, Hooks, SendRead, SendWrite, Stage, WritingRun } from "./Stage.ts"
 
-const stages: ReadonlyArray<Stage> = [access, corrections, references, files, filesInPayloads]
+const stages: ReadonlyArray<Stage> = [
+  access,
+  corrections,
+  references,
+  requiredMembers,
+  files,
+  filesInPayloads
+]
 
 /** The stages that apply to one collection on one node, joined. */
 export interface Path {

@@ -16,6 +16,7 @@ import { isSystemCollection } from "../../../database/node/internal/systemCollec
 import { DbRead } from "../../../functions/DbRead.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
+import * as RequiredMembers from "../../../functions/path/requiredMembers.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
 import { BulkEdit, EditDocuments, EditRefused, FindMatches } from "../../BulkEditServices.ts"
@@ -110,7 +111,11 @@ const run = Effect.fnUntraced(function* (
       ? { matched: 0, modified: edit.operations.length }
       : yield* writeEach(node.host, definition, edit, isDryRun, trace)
   })
-  const block = asSystem(writing).pipe(
+  const isOfRestore = edit._tag === "Load" ? edit.origin === "backup" : "isOfRestore" in edit
+  const checked = isOfRestore
+    ? RequiredMembers.unchecked(writing)
+    : RequiredMembers.checkedAfter(writing)
+  const block = asSystem(checked).pipe(
     Effect.mapError((reason) =>
       reason instanceof EditRefused ? reason : new EditRefused({ ...trace.place, reason })
     ),

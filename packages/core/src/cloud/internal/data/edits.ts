@@ -14,6 +14,7 @@ import type { Database } from "../../../database/node/Database.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import * as LocalQueries from "../../../functions/node/LocalQueries.ts"
+import * as RequiredMembers from "../../../functions/path/requiredMembers.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { Topics } from "../../../functions/Topics.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
@@ -31,7 +32,7 @@ import {
 } from "../../EditServices.ts"
 import * as BulkEdits from "./bulkEdits.ts"
 import { findIssues } from "./misfits.ts"
-import { editOne, guarded } from "./operatorWrites.ts"
+import { editOne } from "./operatorWrites.ts"
 import { describeProgram } from "./shapes.ts"
 import * as StoredTypes from "./storedTypes.ts"
 import { unpack, unpackAs } from "./unpack.ts"
@@ -164,8 +165,7 @@ const commit = (run: LocalMutations.Run, definition: Collection.Any, edit: Edit)
   )
 
 const apply = Effect.fnUntraced(function* (definition: Collection.Any, edit: Edit) {
-  const ids = edit._tag === "AddDocument" ? [] : [edit.id]
-  const counts = yield* guarded(definition, edit, ids, editOne(definition, edit, "operator"))
+  const counts = yield* RequiredMembers.checkedAfter(editOne(definition, edit, "operator"))
   const result = yield* (yield* DbRead).get(definition, counts.id)
   return { ...counts, ...(result && { hash: hashOf(result.document) }) }
 })

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { UpdateDocument } from "@distri/store/command/Command"
-import { ConditionFailed, InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
+import { InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
@@ -30,24 +30,6 @@ const writer = DbWrite.useSync(
         : error
     )
 )
-
-/** Lets the library that owns the collection refuse an edit (AC45). A load may pass through such a state. */
-export const guarded = Effect.fnUntraced(function* <A, E, R>(
-  { guardEdit }: Collection.Any,
-  { _tag }: Edit | EditByFilter,
-  ids: ReadonlyArray<string>,
-  writing: Effect.Effect<A, E, R>
-) {
-  if (guardEdit === undefined || ids.length === 0) return yield* writing
-  const preparing = guardEdit(ids, _tag.startsWith("Delete"))
-  const findIssue = yield* preparing as Effect.Effect<
-    Effect.Success<typeof preparing>,
-    never,
-    DbRead
-  >
-  const [result, issue] = [yield* writing, yield* findIssue]
-  return issue === undefined ? result : yield* new ConditionFailed({ issue })
-})
 
 export const toAdd = Effect.fnUntraced(function* (
   definition: Collection.Any,
@@ -112,15 +94,10 @@ export const editMatches = Effect.fnUntraced(function* (
   const matches = yield* find(definition, { collection, filter })
   const matched = matches.length
   const $in = matches.map(({ document }) => document._id)
-  if ("isOfRestore" in edit)
-    yield* write(definition, { _tag: "DeleteDocuments", collection, filter })
-  else
-    yield* guarded(
-      definition,
-      edit,
-      $in,
-      Effect.suspend(() => write(definition, edit))
-    )
+  yield* write(
+    definition,
+    "isOfRestore" in edit ? { _tag: "DeleteDocuments", collection, filter } : edit
+  )
   if (edit._tag === "DeleteDocuments" || matched === 0) return { matched, modified: matched }
   const found = yield* find(definition, { collection, filter: { _id: { $in } } })
   const results = new Map(found.map(({ document }) => [document._id, document]))

@@ -1,0 +1,113 @@
+import { asSystem, Client, db } from "@distri/core"
+import { sendBatch } from "@distri/core/unstable/client/bulkEditing"
+import * as LocalMutations from "@distri/core/unstable/functions/node/LocalMutations"
+import { assert } from "@effect/vitest"
+import { organization } from "better-auth/plugins/organization"
+import { Cause, Context, Effect, Fiber, Latch, Layer } from "effect"
+import { CascadedMax } from "../../core/src/functions/references/cascade.ts"
+import { BetterAuth } from "../src/index.ts"
+import { emailAndPassword, Me, start, test } from "./program.ts"
+
+type Write = Effect.Effect<unknown, unknown, unknown>
+
+const refused = `"o" would have members but no owner`
+const createdAt = new Date(0)
+const membership = (_id: string, role: string) => ({
+  _id,
+  organizationId: "o",
+  userId: _id,
+  role,
+  createdAt
+})
+
+/** Ada owns the organisation. With a `cascadedMax` of 0, all cascades run in the background. */
+const tenant = Effect.fnUntraced(function* (roleOfBo: string, cascadedMax = 500) {
+  const auth = BetterAuth.make(Me, { emailAndPassword, plugins: [organization()] })
+  const { address, onNode } = yield* start(auth)
+  const [members, users] = [db(auth.collections.member), db(auth.collections.user)]
+  const organizations = db(auth.collections.organization)
+  const run = yield* onNode(LocalMutations.make)
+  const mutate = (...writes: Array<Write>) =>
+    onNode(run("test", asSystem(Effect.as(Effect.all(writes), "committed")) as never)).pipe(
+      Effect.provideService(CascadedMax, cascadedMax),
+      Effect.catchCause((cause) => Effect.succeed(Cause.pretty(cause)))
+    )
+  yield* mutate(organizations.add({ _id: "o", name: "o", slug: "o", createdAt }))
+  for (const [name, role] of Object.entries({ ada: "owner", bo: roleOfBo, cy: "co-owner" })) {
+    const user = { name, email: `${name}@example.com`, emailVerified: true, updatedAt: createdAt }
+    yield* mutate(users.add({ _id: name, createdAt, ...user }), members.add(membership(name, role)))
+  }
+  /** Runs `slow`, but lets `others` commit first. Returns the outcome of `slow`. */
+  const overtake = Effect.fnUntraced(function* (slow: Write, ...others: Array<Write>) {
+    const [written, overtaken] = [yield* Latch.make(), yield* Latch.make()]
+    const fiber = yield* Effect.forkChild(mutate(slow, written.open, overtaken.await))
+    yield* written.await
+    assert.equal(yield* mutate(...others), "committed")
+    yield* overtaken.open
+    return yield* Fiber.join(fiber)
+  })
+  const setRole = (id: string, role: string) => members.update(id, { set: { role } })
+  return { address, members, mutate, organizations, overtake, setRole, users }
+})
+
+for (const cascadedMax of [500, 0]) {
+  const cascades = cascadedMax === 0 ? "background cascades" : "immediate cascades"
+
+  test(`[AC45] a mutation must leave an owner at its end, with ${cascades}`, function* () {
+    const { members, mutate, organizations, setRole, users } = yield* tenant("admin", cascadedMax)
+    for (const write of [
+      users.delete("ada"),
+      users.deleteAll({ name: { $ne: "cy" } }),
+      members.delete("ada"),
+      members.findOneAndDelete({ role: "owner" }),
+      members.replace(membership("ada", "member")),
+      members.updateAll({}, { set: { role: "admin" } }),
+      members.update("ada", { set: { organizationId: "other" } })
+    ])
+      assert.include(yield* mutate(write), refused)
+    assert.equal(yield* mutate(users.delete("ada"), setRole("bo", "admin,owner")), "committed")
+    assert.equal(yield* mutate(members.delete("bo"), organizations.delete("o")), "committed")
+  })
+
+  for (const name of ["members", "users"] as const) {
+    test(`[AC45] concurrent deletes of ${name} leave an owner, with ${cascades}`, function* () {
+      const { [name]: collection, overtake } = yield* tenant("owner", cascadedMax)
+      assert.include(yield* overtake(collection.delete("ada"), collection.delete("bo")), refused)
+    })
+
+    test(`[AC45] a delete of ${name} notices a concurrent transfer, with ${cascades}`, function* () {
+      const {
+        [name]: collection,
+        mutate,
+        overtake,
+        setRole,
+        users
+      } = yield* tenant("admin", cascadedMax)
+      // Creates the collection of the cascades, which would otherwise make the delete run again.
+      yield* mutate(users.delete("cy"))
+      const transfer = [setRole("ada", "admin"), setRole("bo", "owner")]
+      assert.include(yield* overtake(collection.delete("bo"), ...transfer), refused)
+    })
+  }
+}
+
+test("[AC45] an import and its dry run may transfer the ownership, but not remove it", function* () {
+  const { address } = yield* tenant("admin")
+  const client = Context.get(
+    yield* Layer.build(Client.layer({ seeds: [address], operator: true })),
+    Client
+  )
+  const collection = "auth-member"
+  const load = (roles: Record<string, string>, isDryRun: boolean) => {
+    const operations = Object.entries(roles).map(
+      ([id, role]) =>
+        ({ _tag: "UpdateDocument", collection, id, replace: membership(id, role) }) as const
+    )
+    const how = { origin: "import", onConflict: "replace", awaited: [] } as const
+    return sendBatch(client, { _tag: "Load", collection, operations, ...how }, isDryRun)
+  }
+  for (const isDryRun of [true, false]) {
+    assert.include(String(yield* Effect.flip(load({ ada: "member" }, isDryRun))), refused)
+    yield* load({ ada: "member", bo: "owner" }, isDryRun)
+  }
+})
