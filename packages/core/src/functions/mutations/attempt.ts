@@ -23,7 +23,7 @@ import type * as Exit from "effect/Exit"
 import * as Semaphore from "effect/Semaphore"
 import { applyOperation } from "@distri/store/apply/apply"
 import type * as Draft from "@distri/store/apply/Draft"
-import type { DeleteDocuments } from "@distri/store/command/Command"
+import type { DeleteDocuments, Update, UpdateDocument } from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Refused } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
@@ -35,6 +35,11 @@ import type { Change } from "@distri/store/watch/Change"
 import * as Work from "@distri/store/Work"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { create } from "../../database/collection/internal/createCollection.ts"
+import {
+  completionOf,
+  isDependent,
+  resolveAll
+} from "../../database/collection/internal/defaults/completeUpdate.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
 import { emptyListsNeedLanguage4 } from "../../database/protocol/internal/language.ts"
@@ -183,10 +188,20 @@ export class Attempt extends DraftReader {
     // An update has to read its document, to tell which files are new there.
     const readsMatches =
       "filter" in operation || validatorOf(operation) || (hasFiles && "id" in operation)
-    const trying = readsMatches ? this.tryOnMatches(request, hooks) : this.tryUnread(request)
+    const trying = readsMatches ? this.tryOnMatches(request, hooks) : this.tryById(request)
     return Effect.flatMapEager(trying, (tried) =>
       hooks ? this.publishChecked(request, hooks, tried) : this.publish(tried)
     )
+  }
+
+  /** An update that depends on its document for defaults reads it only if its guard fails (DB82). */
+  private tryById(request: WriteRequest): Effect.Effect<Tried, DbError> {
+    if (!isDependent(request.operation)) return this.tryUnread(request)
+    const { guard } = completionOf(request.operation)!
+    if (guard === undefined) return this.tryOnMatches(request)
+    const { upsert: _, ...update } = request.operation as typeof UpdateDocument.Type
+    const operation = { ...update, if: { $and: [update.if ?? {}, guard] } }
+    return Effect.catch(this.tryUnread({ ...request, operation }), () => this.tryOnMatches(request))
   }
 
   private tryUnread(request: WriteRequest): Effect.Effect<Tried, DbError> {
@@ -208,13 +223,19 @@ export class Attempt extends DraftReader {
       const matches = yield* this.find(selectionOf(operation), Limits.matches)
       if (hooks && "filter" in operation)
         yield* hooks.checkMatches({ ...request, matches }, this.own as WritingRun) ?? Effect.void
-      const plain = yield* this.run(applyToCopy(this.draft, operation))
+      const operations = isDependent(operation)
+        ? yield* resolveAll(operation as Update, matches)
+        : [operation]
+      const resolved = (
+        operations.length > 1 ? { _tag: "Batch", operations } : operations[0]
+      ) as DbOperation
+      const plain = yield* this.run(applyToCopy(this.draft, resolved))
       const isCut =
         plain.result._tag === "Written"
           ? plain.result.matched < matches.length
-          : plain.result._tag === "LimitReached"
+          : errorOf(plain.result)._tag === "LimitReached"
       const { draft, result } = isCut
-        ? yield* this.run(applyToCopy({ ...this.draft, isLarge: true }, operation))
+        ? yield* this.run(applyToCopy({ ...this.draft, isLarge: true }, resolved))
         : plain
       if (result._tag !== "Written") return yield* this.refuse(request, result)
       const validator = validatorOf(operation)
@@ -229,8 +250,10 @@ export class Attempt extends DraftReader {
           : undefined
       const { found, id, matched, modified } = result
       const written = { matched, modified, ...pickDefined({ id, found: copy(found) }) }
-      const { returning: _, ...recorded } = operation as typeof DeleteDocuments.Type
-      const writes = [{ operation: recorded, deleted, isLarge: isCut }]
+      const writes = operations.map((each) => {
+        const { returning: _, ...recorded } = each as typeof DeleteDocuments.Type
+        return { operation: recorded, deleted, isLarge: isCut }
+      })
       return { draft, writes, written }
     })
   }

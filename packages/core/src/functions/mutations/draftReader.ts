@@ -16,9 +16,11 @@ import * as Work from "@distri/store/Work"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { storedDefinition } from "../../database/collection/internal/createCollection.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
+import type { Candidates } from "../corrections/missingDefaults.ts"
 import type { Reading } from "../corrections/reads.ts"
 import type { Source } from "../stored/scan.ts"
 import type { Uncounted } from "../stored/uncounted.ts"
@@ -46,6 +48,8 @@ export class DraftReader extends Journal {
   isUnavailable = false
   /** Set if that was for lack of memory. */
   overloaded: Overloaded | undefined
+  /** The candidates of a read that has ended the run. Storing their defaults may let the next run succeed. */
+  tooMany: Candidates | undefined
   protected readonly host: FunctionHost
   private readonly stop: Stop | undefined
   protected aborted: Exit.Exit<never> | undefined
@@ -74,9 +78,10 @@ export class DraftReader extends Journal {
       // Once it has counted, the census may find that this read needs no correction.
       if (examined > matchesMax && this.host.censuses.running(definition)?.isComplete === false)
         return this.leave(new Error(`it still looks for outdated ${definition.collection}`))
-      return examined > matchesMax
-        ? this.abort(Limits.errorOf(this.meter.name, Limits.corrected))
-        : this.select(candidates, Limits.corrected)
+      if (examined <= matchesMax) return this.select(candidates, Limits.corrected)
+      if (suppliedBy(definition)?.hasDefaults)
+        this.tooMany ??= { definition, filter: candidates.filter }
+      return this.abort(Limits.errorOf(this.meter.name, Limits.corrected))
     },
     readerOf: (state) => correctedIn(this.host, state, this.meter)
   }

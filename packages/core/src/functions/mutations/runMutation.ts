@@ -15,6 +15,7 @@ import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
 import type { Retry, Turn } from "../../database/caller/internal/transaction/turns.ts"
+import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { hasSessionEnded } from "../../rpc/denial.ts"
@@ -31,6 +32,7 @@ import type { Serve } from "../internal/definition.ts"
 import type { Stop } from "./draftReader.ts"
 import * as Fence from "./fence.ts"
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
+import { type Candidates, storeDefaults } from "../corrections/missingDefaults.ts"
 import { keyOfRead } from "./hotKeys.ts"
 import * as Invited from "./invited.ts"
 import * as Legacy from "./legacy/rounds.ts"
@@ -71,6 +73,8 @@ export interface Call {
   mayCommitLate: boolean
   /** Whether the lookup of its user has failed before. */
   wasTurnedAway?: boolean
+  /** Whether a search for missing defaults has found none to store. */
+  hasAllDefaults?: boolean
 }
 
 /** Ends with the reply, or asks for another round. */
@@ -156,6 +160,7 @@ const runAttempt: (call: Call, state: State) => Round = Effect.fnUntraced(functi
   if (redirected instanceof Redirect)
     return redirect(redirected.reason, { started: redirected.started || call.mayCommitLate })
   if (hasSessionEnded(exit)) return yield* turnAway(call, exit)
+  if (attempt.tooMany && !call.hasAllDefaults) return yield* addDefaults(call, attempt.tooMany)
 
   const ending = Outcomes.encode(service, call.id, exit)
   const { largestPageBytes } = attempt.meter
@@ -235,6 +240,19 @@ const prepare = (call: Call, attempt: Attempt): Round =>
     onSuccess: () => Effect.andThen(catchUp(call), retry(call, "created")),
     onFailure: (error) => onFault(call, error) ?? commitDefect(call, error)
   })
+
+/** Runs the handler again even if it finds none, because another node may just have stored them. */
+const addDefaults = (call: Call, candidates: Candidates): Round =>
+  Effect.matchEffect(
+    Effect.andThen(call.turn.release, storeDefaults(call.node.documents, candidates)),
+    {
+      onSuccess: (hasStored) => {
+        call.hasAllDefaults = !hasStored
+        return Effect.andThen(catchUp(call), retry(call, "created"))
+      },
+      onFailure: (error) => onFault(call, error as WriteError) ?? commitDefect(call, error)
+    }
+  )
 
 const alwaysRefused = ({ _tag: name }: Service.Any) =>
   new Error(

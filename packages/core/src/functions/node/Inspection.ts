@@ -11,6 +11,7 @@ import { ownRun } from "../path/ownRun.ts"
 import { readerOf } from "../queries/reader.ts"
 import { asSystem } from "../System.ts"
 
+export { requestHashOf, withRequestHash } from "../../database/protocol/internal/requestHash.ts"
 export { collectionInfos } from "../../database/node/internal/descriptions.ts"
 export {
   type DocumentCodec,

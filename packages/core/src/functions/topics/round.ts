@@ -20,6 +20,7 @@ import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { isFault } from "../internal/isFault.ts"
+import { storeDefaults } from "../corrections/missingDefaults.ts"
 import { Attempt } from "../mutations/attempt.ts"
 import { isLarge, toCommit, writesTime } from "../mutations/journal.ts"
 import * as Limits from "../internal/limits.ts"
@@ -80,6 +81,8 @@ export const run = Effect.fnUntraced(function* (
     if (Exit.isFailure(exit) || !attempt.canCommit) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
       if (before._tag !== "Advanced") return before
+      const storing = attempt.tooMany && storeDefaults(host.documents, attempt.tooMany)
+      if (storing && (yield* Effect.orElseSucceed(storing, () => false))) return advanced
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
         : yield* Effect.match(attempt.prepare(host.documents), {

@@ -5,6 +5,7 @@
 import type { CallOptions, Client } from "@distri/core/client/Client"
 import type * as Collection from "@distri/core/database/collection/Collection"
 import { previewServiceFor } from "@distri/core/database/node/DatabaseServicesV2"
+import { requestHashOf, withRequestHash } from "@distri/core/unstable/functions/node/Inspection"
 import {
   type Batch,
   type Operation,
@@ -12,6 +13,7 @@ import {
   type Operators,
   type Read,
   type SingleOperation,
+  type Update,
   type UserOperation
 } from "@distri/store/command/Command"
 import { InvalidCommand, InvalidDocument } from "@distri/store/command/Refusal"
@@ -81,9 +83,13 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
    * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
    * conflict, so the gateway makes one attempt. It cannot rebuild the batch, because the hashes of the
    * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
-   * commits only if the batch still writes the same documents.
+   * commits only if the batch still writes the same documents. An update with the defaults for its matches (DB82) is
+   * committed in the same way.
    */
-  const commit = Effect.fnUntraced(function* (batch: typeof Batch.Type, options: CallOptions) {
+  const commit = Effect.fnUntraced(function* (
+    batch: typeof Batch.Type | Update,
+    options: CallOptions
+  ) {
     // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
     const request = { write: batch, isReserved: true }
     const preview = yield* Effect.result(client.call(previewServiceFor(request), request))
@@ -94,8 +100,9 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
     )
     // The batch is sent even if the dry run failed or is invalid: a retry of a committed batch must get its
     // stored result. Any other batch is then refused, for its own fault or as a conflict (`InvalidCommand`).
+    const isStale = requestHashOf(batch) !== undefined && (batch.previewed ?? hash) !== hash
     const execution = client.documents.execute(
-      { ...batch, previewed: invalidWrite ? conflictingHash : hash },
+      { ...batch, previewed: invalidWrite || isStale ? conflictingHash : hash },
       options
     )
     if (invalidWrite === undefined) return yield* execution
@@ -108,9 +115,13 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
   const write = Effect.fnUntraced(
     function* (operation: Operation, user: User, options: CallOptions) {
       const rebuilt = yield* check(operation, user)
-      const written = yield* operation._tag === "Batch" && operation.reads !== undefined
-        ? commit(keepHiddenFields(operation), options)
-        : client.documents.execute(keepHiddenFields(rebuilt), options)
+      const requestHash = requestHashOf(operation)
+      const dependsOnReads =
+        (operation._tag === "Batch" && operation.reads !== undefined) ||
+        (requestHash !== undefined && "previewed" in operation)
+      const written = yield* dependsOnReads
+        ? commit(keepHiddenFields(operation as typeof Batch.Type | Update), options)
+        : client.documents.execute(withRequestHash(keepHiddenFields(rebuilt), requestHash), options)
       return yield* VisibleReplies.ofWrite(written, rebuilt, rulesOf)
     },
     (written, _, user) => Effect.mapError(written, Rules.withoutOtherId(auth, user))

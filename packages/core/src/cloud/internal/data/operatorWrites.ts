@@ -3,13 +3,12 @@
  * within the schema, so these check their results instead (DA44).
  */
 import * as Effect from "effect/Effect"
-import type { UpdateDocument } from "@distri/store/command/Command"
 import { InvalidDocument, RevisionMismatch } from "@distri/store/command/Refusal"
 import { equals } from "@distri/store/value/Compare"
 import type { LogIndex } from "@distri/store/value/LogIndex"
 import type { Fields } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
-import { withTags } from "../../../database/collection/internal/typedOperations.ts"
+import { completeUpdate } from "../../../database/collection/internal/defaults/completeUpdate.ts"
 import { migrationAdvice } from "../../../database/node/internal/removedFields.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { type DbOperation, DbWrite } from "../../../functions/DbWrite.ts"
@@ -79,8 +78,7 @@ export const editOne = Effect.fnUntraced(function* (
     yield* write(definition, { ...edit, replace })
     return { matched, modified: Number(!equals(before, replace)), id }
   }
-  const update = edit.upsert ? withTags(edit, definition.document) : edit
-  yield* write(definition, update as typeof UpdateDocument.Type)
+  yield* write(definition, yield* completeUpdate(definition.document.ast, edit))
   const result = yield* get(definition, id)
   return { matched, modified: yield* checkUpdate(definition, before, result?.document), id }
 })
@@ -94,9 +92,11 @@ export const editMatches = Effect.fnUntraced(function* (
   const matches = yield* find(definition, { collection, filter })
   const matched = matches.length
   const $in = matches.map(({ document }) => document._id)
+  const completed =
+    edit._tag === "UpdateDocuments" ? yield* completeUpdate(definition.document.ast, edit) : edit
   yield* write(
     definition,
-    "isOfRestore" in edit ? { _tag: "DeleteDocuments", collection, filter } : edit
+    "isOfRestore" in edit ? { _tag: "DeleteDocuments", collection, filter } : completed
   )
   if (edit._tag === "DeleteDocuments" || matched === 0) return { matched, modified: matched }
   const found = yield* find(definition, { collection, filter: { _id: { $in } } })

@@ -5,12 +5,12 @@
  */
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
-import * as SchemaGetter from "effect/SchemaGetter"
 import { type Constraint, operatorNames, type Operators } from "@distri/store/command/Command"
 import { isDate } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { declarationName, representationOf } from "../../../rpc/codec/Shape.ts"
 import { builtInName } from "../../../effectInternals.ts"
+import { isDecodingDefault } from "./defaults/schemaDefaults.ts"
 
 /** Empty if there is nothing to check. Undefined if filters cannot express a rule, as for a custom check. */
 type Constraints = ReadonlyArray<Constraint> | undefined
@@ -245,10 +245,6 @@ const hasChecksOrTransformation = (ast: SchemaAST.AST) =>
 /** Whether decoding changes the value. A default does not count, since it leaves a stored value as it is. */
 const isTransformed = ({ encoding }: SchemaAST.AST): boolean =>
   encoding !== undefined && (encoding.length > 1 || !isDecodingDefault(encoding[0]))
-
-/** Effect represents a default as a step from an optional stored value, which encoding passes through. */
-export const isDecodingDefault = ({ to, transformation }: SchemaAST.Link): boolean =>
-  SchemaAST.isOptional(to) && transformation.encode === SchemaGetter.passthrough()
 
 /** Whether the schema is an array with one element type, as opposed to a tuple. */
 const isList = (ast: SchemaAST.AST): ast is SchemaAST.Arrays =>

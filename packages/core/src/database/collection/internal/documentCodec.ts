@@ -10,6 +10,7 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { Found } from "../../protocol/Documents.ts"
+import { complete, hasDecodingDefaultInside } from "./defaults/schemaDefaults.ts"
 import { chainOf } from "./upgrades/Step.ts"
 
 /** Begins the `issue` of a document for which an upgrade throws. */
@@ -104,7 +105,11 @@ const makeEncoders = (schema: DocumentSchema) => {
   const encode = (input: object): Effect.Effect<Document, InvalidDocument> =>
     Effect.suspend(() => {
       const encoded = tryEncodeFast(input)
-      return encoded === undefined ? encodeSlowly(input) : Exit.succeed(encoded)
+      const encoding = encoded === undefined ? encodeSlowly(input) : Exit.succeed(encoded)
+      // The constructor omits an optional field that has only a decoding default (DB82).
+      return hasDecodingDefaultInside(schema.ast)
+        ? Effect.flatMapEager(encoding, (document) => complete(schema.ast, document, false))
+        : encoding
     })
   const encodeSlowly = Effect.fnUntraced(function* (input: object) {
     // The constructor applies defaults, and creates the instance if the schema is a class.

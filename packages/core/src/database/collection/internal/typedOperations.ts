@@ -1,6 +1,6 @@
 /**
  * Builds the operations of `@distri/store` for a typed collection's writes. Its schema encodes whole
- * documents. Filters and update operands arrive in encoded form, and the schema only validates the operands.
+ * documents. Filters and update operands arrive in encoded form, and the schema completes and validates the operands.
  * Callers first check the names of operators and options, with `writeOptions.ts`.
  */
 import * as Clock from "effect/Clock"
@@ -8,27 +8,26 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import * as SchemaAST from "effect/SchemaAST"
 import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
-import * as Language from "@distri/store/command/Language"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
 import { checkFields } from "@distri/store/command/validate"
 import { elementsOf } from "@distri/store/update/arrayOperators"
-import { update as applyUpdate } from "@distri/store/update/Update"
 import { isObject } from "@distri/store/value/Compare"
 import type { Value } from "@distri/store/value/Value"
 import { parseDuration } from "../../../millisOf.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionClient.ts"
 import { constraintsOf } from "./constraints.ts"
+import { completeUpdate, completionOf } from "./defaults/completeUpdate.ts"
+import { resolve } from "./defaults/resolve.ts"
+import { hasDefaultInside } from "./defaults/schemaDefaults.ts"
 import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
 import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
 import type { markDefaults } from "./transaction/defaults.ts"
 import { testedFieldsOf, withValidator } from "./transaction/validators.ts"
-import { withDefaults } from "./upgrades/currentForm.ts"
-import { hasDefault } from "./upgrades/supplied.ts"
+import { tryUpdate } from "./upgrades/oldValues.ts"
 
 /** A client passes `markDefaults` as `mark`. `db` stores the defaults itself. */
 export const make = <S extends DocumentSchema>(
@@ -129,32 +128,31 @@ const enforceSchema = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Update, InvalidDocument> {
   // Pass a malformed update on: `Documents.execute` rejects it.
   if (checkFields(given) !== undefined) return given
-  let update = given.upsert === true ? withTags(given, schema) : given
-  for (const path of given.unset ?? []) {
-    const field = fieldWithDefault(schema.ast, path)
-    const value = field && (yield* withDefaults(Schema.Struct({ field }) as never, {}))["field"]
-    if (value === undefined || update.set?.[path] !== undefined) continue
-    // Stores the default, since the operators of a write by filter cannot require the field (DB77).
-    const unset = update.unset!.filter((each) => each !== path)
-    update = { ...update, unset, set: { ...update.set, [path]: value } }
-  }
+  const update =
+    given.upsert === true || hasDefaultInside(schema.ast)
+      ? yield* completeUpdate(schema.ast, given)
+      : given
+  const { guard, isDependent = false } = completionOf(update) ?? {}
+  // Under a union, only the document tells which defaults an operand gets.
+  let needsValidator = codec.hasUpgrades || (isDependent && guard === undefined)
   for (const [path, value] of Object.entries(update.set ?? {}))
-    yield* checkValue(schema, path, value)
+    if (!isDependent || guard || typeof value !== "object") yield* checkValue(schema, path, value)
   if (update._tag === "UpdateDocument" && update.upsert === true) {
     const nowMs = yield* Clock.currentTimeMillis
-    const inserted = applyUpdate({ _id: update.id }, update, {
-      nowMs,
-      isInsert: true,
-      language: Language.latest
-    })
+    const inserted = isDependent
+      ? (yield* resolve(schema.ast, update, undefined)).result
+      : tryUpdate({ _id: update.id }, update, { nowMs, isInsert: true })
     // If the update fails here, leave it to the store to reject it with the full error.
-    if (inserted._tag === "Updated") yield* codec.check(inserted.document)
+    const checking = inserted === undefined ? Effect.void : codec.check(inserted)
+    // An increment that a default cannot take may still suit the stored value.
+    if (isDependent) needsValidator ||= yield* Effect.isFailure(checking)
+    else yield* checking
   }
   const isUpsertByFilter = update._tag === "UpdateDocuments" && update.upsert === true
   // Constraints assume that the stored document fits the current schema. One that still needs an upgrade (a
   // migration on read) does not, and neither does the new document of an upsert by filter.
   const constraints =
-    codec.hasUpgrades || isUpsertByFilter ? undefined : constraintsOf(schema.ast, update)
+    needsValidator || isUpsertByFilter ? undefined : constraintsOf(schema.ast, update)
   if (constraints === undefined) return withValidator(update, codec)
   for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
     const elements = operand === undefined ? [] : elementsOf(operand)
@@ -164,39 +162,6 @@ const enforceSchema = Effect.fnUntraced(function* (
   }
   return constraints.length === 0 ? update : { ...update, constraints }
 })
-
-/** Only inside objects that every document has, because `set` would create a missing one. */
-const fieldWithDefault = (ast: SchemaAST.AST, path: string) => {
-  let field: ReturnType<typeof schemaAt>
-  for (const name of path.split(".")) {
-    const parent = field?.ast ?? ast
-    field = schemaAt(parent, name)
-    if (!field || SchemaAST.isOptional(parent) || SchemaAST.toEncoded(parent)._tag !== "Objects")
-      return undefined
-  }
-  return hasDefault(field!.ast) ? field : undefined
-}
-
-/** Gives the document that an upsert adds the fields that can have only one value, as `version` (DB69). */
-export const withTags = (update: Update, { ast }: DocumentSchema): Update => {
-  const encoded = SchemaAST.toEncoded(ast)
-  if (encoded._tag !== "Objects") return update
-  const named = [
-    ...operatorNames.flatMap((name) =>
-      name === "unset" ? update[name] : Object.keys(update[name] ?? {})
-    ),
-    ...Object.keys("filter" in update ? update.filter : {}),
-    "_id"
-  ]
-  const tags = encoded.propertySignatures.flatMap(({ name, type }) =>
-    type._tag === "Literal" && !SchemaAST.isOptional(type) && !named.includes(name as string)
-      ? [[name, type.literal]]
-      : []
-  )
-  return tags.length === 0
-    ? update
-    : { ...update, setOnInsert: { ...Object.fromEntries(tags), ...update.setOnInsert } }
-}
 
 const checkValue = (
   schema: DocumentSchema,

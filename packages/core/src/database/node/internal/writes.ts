@@ -30,6 +30,7 @@ import * as Checks from "./checks.ts"
 import type { Limits } from "./limits.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import * as Propose from "./propose.ts"
+import { fingerprintOf } from "../../protocol/internal/requestHash.ts"
 import { refuse, reject } from "../../protocol/internal/refusals.ts"
 import type { Replica } from "./replica.ts"
 import type { Caller } from "./retryPolicy.ts"
@@ -187,7 +188,7 @@ const senderOf = (
   owner: string
 ): Sender =>
   typeof keyOrTicket === "string"
-    ? { _tag: "Key", owner, key: keyOrTicket, fingerprint: Validate.fingerprint(operation) }
+    ? { _tag: "Key", owner, key: keyOrTicket, fingerprint: fingerprintOf(operation) }
     : { _tag: "Session", ...keyOrTicket }
 
 /**

@@ -31,6 +31,7 @@ import {
 } from "../../../collection/Transaction.ts"
 import { withoutOptions } from "../../../collection/internal/checkedDocuments.ts"
 import { requireTargets } from "../../../collection/internal/checkedReferences.ts"
+import { isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { findIssue } from "../../../collection/internal/outdatedReads.ts"
 import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
@@ -50,11 +51,8 @@ import {
 } from "../../../collection/internal/writeOptions.ts"
 import * as Attempts from "./attempts.ts"
 import type { Backend } from "../../../protocol/internal/transaction/protocol.ts"
-import {
-  findDefaults,
-  markDefaults,
-  needsDefaults
-} from "../../../collection/internal/transaction/defaults.ts"
+import { findDefaults, markDefaults } from "../../../collection/internal/transaction/defaults.ts"
+import { resolveOne } from "./dependentWrites.ts"
 import * as ValidatedWrites from "./validatedWrites.ts"
 import {
   hasValidator,
@@ -115,7 +113,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const execute: Documents<E>["execute"] = (operation, options) =>
     // It may be encoded much later, or again for a retry.
     guardWrite(() =>
-      (hasValidator(operation) || needsDefaults(operation) ? executeValidated : backend.execute)(
+      (ValidatedWrites.isNeededFor(operation) ? executeValidated : backend.execute)(
         copy(operation),
         options
       )
@@ -215,9 +213,10 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       const [defaults] = yield* findDefaults(write, findStored)
       // The first of the two writes meets the revision that the caller has read.
       const { ifRev, ...rest } = write as NonNullable<typeof defaults>
-      operations.push(
-        ...(defaults ? [pickDefined({ ...defaults, ifRev }) as typeof rest, rest] : [write])
-      )
+      if (defaults) operations.push(pickDefined({ ...defaults, ifRev }) as typeof rest)
+      const own = defaults ? rest : write
+      const [resolved] = isDependent(own) ? (yield* resolveOne(own, runRead)).operations : [own]
+      operations.push(resolved as TransactionWrite)
       return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
     }, orAbort)
   })

@@ -1,5 +1,6 @@
 /**
- * Executes the writes that have a validator (`validators.ts`) or need defaults (`defaults.ts`), outside a transaction.
+ * Executes the writes that have a validator (`validators.ts`) or need defaults (`defaults.ts`, `dependentWrites.ts`),
+ * outside a transaction.
  *
  * A validator is application code that checks the documents that an update produces. The writer gets those
  * documents from a preview (a dry run). The commit carries the preview's hash, and the store refuses it with
@@ -26,8 +27,11 @@ import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
 import { tryReplace } from "../../../collection/internal/migration.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
+import { withRequestHash } from "../../../protocol/internal/requestHash.ts"
+import { completionOf, isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
+import { asGiven, resolveWrite, translator } from "./dependentWrites.ts"
 import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
 import {
   findDefaults,
@@ -68,6 +72,9 @@ interface Clash {
 
 const isRefusal = Schema.is(Refusal)
 
+export const isNeededFor = (write: UserOperation): boolean =>
+  hasValidator(write) || needsDefaults(write) || operationsOf(write).some(completionOf)
+
 /**
  * Makes the function that executes such a write. Each attempt previews the write, validates the outcome, and
  * commits with the preview's hash. Special cases:
@@ -82,48 +89,6 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
   const runAttempts = yield* Attempts.make(backend)
   const locks: Array<Semaphore.Semaphore> = []
 
-  /** Runs an attempt up to its commit, and returns the function that commits. */
-  const prepare = Effect.fnUntraced(function* (
-    write: UserOperation,
-    idempotencyKey: string | undefined,
-    preview: Attempts.Preview<E>
-  ): Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E> {
-    const makeCommit = (previewHash?: number) => (timeout: Duration.Duration) =>
-      backend.execute(
-        { ...write, ...(previewHash !== undefined && { previewed: previewHash }) },
-        { idempotencyKey, timeout }
-      )
-
-    const upgrades = yield* findPendingUpgrades(write, (read) =>
-      write._tag === "DeleteDocuments"
-        ? findToDelete(preview, read)
-        : Effect.map(preview({ read }), ({ found }) => found)
-    )
-    const [clash] = (yield* Effect.forEach(upgrades, (each) => upgradeOrClash(backend, each), {
-      concurrency: 100
-    })).flat()
-    if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
-    if (upgrades.length > 0) return yield* refuse(conflict)
-    // A delete leaves no document to validate.
-    if (write._tag.startsWith("Delete")) return makeCommit()
-
-    const outcome = yield* Effect.result(preview({ write }))
-    if (outcome._tag === "Failure") {
-      if (isLanguageTooOld(outcome.failure)) return makeCommit()
-      // The preview's refusal is not final: the write may be a retry, or a document may have expired.
-      return isRefusal(outcome.failure)
-        ? makeCommit(noMatchHash)
-        : yield* Effect.fail(outcome.failure)
-    }
-    const validation = yield* Effect.result(validate(write, outcome.success))
-    if (validation._tag === "Success") return makeCommit(outcome.success.hash)
-    if (idempotencyKey === undefined) return yield* validation.failure
-    return (timeout) =>
-      Effect.mapError(makeCommit(noMatchHash)(timeout), (error) =>
-        isConflict(error) ? validation.failure : error
-      )
-  })
-
   return (write: UserOperation, { idempotencyKey, timeout }: WriteOptions = {}) =>
     Effect.flatMap(withIds(random, write), (writeWithIds) => {
       const refusal = Validate.check(writeWithIds)
@@ -131,11 +96,16 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       // `keysOf` has a key for each update, and none for a delete.
       const lockKey = keysOf({ write })[0] ?? ""
       const stripe = Math.abs(Hash.string(lockKey)) % lockCount
-      const lock = (locks[stripe] ??= Semaphore.makeUnsafe(1))
+      const lock = hasValidator(write) ? (locks[stripe] ??= Semaphore.makeUnsafe(1)) : undefined
+      const call = {
+        backend,
+        idempotencyKey,
+        execute: executorOf(backend, writeWithIds, idempotencyKey)
+      }
       const send = (sent: UserOperation, left = timeout): Sending<Written, E> =>
-        hasValidator(write)
-          ? runAttempts((preview) => prepare(sent, idempotencyKey, preview), left, lock)
-          : backend.execute(sent, { idempotencyKey, timeout: left })
+        hasValidator(write) || operationsOf(write).some(isDependent)
+          ? runAttempts((preview) => prepare(call, sent, preview), left, lock)
+          : call.execute(sent, left)
       const store = () =>
         runAttempts((preview) => storeDefaults(backend, writeWithIds, preview), timeout)
       return Effect.mapError(
@@ -148,6 +118,123 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
             : error
       )
     })
+})
+
+interface Call<E> {
+  readonly backend: Backend<E>
+  readonly idempotencyKey: string | undefined
+  readonly execute: (
+    sent: UserOperation,
+    timeout: WriteOptions["timeout"]
+  ) => Effect.Effect<Written, WriteError | E>
+}
+
+/** Sends any form of `write`, so that its key counts them all as the same request (DB83). */
+const executorOf = <E>(
+  backend: Backend<E>,
+  write: UserOperation,
+  idempotencyKey: string | undefined
+): Call<E>["execute"] => {
+  const execute: Call<E>["execute"] = (sent, timeout) =>
+    backend.execute(sent, { idempotencyKey, timeout })
+  const singles = operationsOf(write)
+  // A gateway tells by the hash that it must not rebuild a resolved update.
+  if (!singles.some(idempotencyKey === undefined ? isDependent : completionOf)) return execute
+  const given = asGiven(write)
+  const hash = String(Validate.fingerprint(given))
+  // An earlier release has sent the write as given, with or without its guard. A used key applies nothing.
+  return (sent, timeout) =>
+    [given, guarded(given)].reduce(
+      (sending, form) =>
+        Effect.catchIf(sending, isKeyReused, () =>
+          execute({ ...form, previewed: noMatchHash } as UserOperation, timeout)
+        ),
+      execute(withRequestHash(sent, hash), timeout)
+    )
+}
+
+const isKeyReused = (error: unknown): boolean => Predicate.isTagged(error, "IdempotencyKeyReused")
+
+type Prepared<E> = Effect.fn.Return<Attempts.Commit<Written, WriteError | E>, WriteError | E>
+
+const commitOf =
+  <E>({ execute }: Call<E>, write: UserOperation, previewed?: number) =>
+  (timeout: Duration.Duration) =>
+    execute({ ...write, ...(previewed !== undefined && { previewed }) }, timeout)
+
+/** Runs an attempt up to its commit, and returns the function that commits. */
+const prepare = Effect.fnUntraced(function* <E>(
+  call: Call<E>,
+  write: UserOperation,
+  preview: Attempts.Preview<E>
+): Prepared<E> {
+  const { backend, idempotencyKey } = call
+  const upgrades = yield* findPendingUpgrades(write, (read) =>
+    write._tag === "DeleteDocuments"
+      ? findToDelete(preview, read)
+      : Effect.map(preview({ read }), ({ found }) => found)
+  )
+  const [clash] = (yield* Effect.forEach(upgrades, (each) => upgradeOrClash(backend, each), {
+    concurrency: 100
+  })).flat()
+  if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
+  if (upgrades.length > 0) return yield* refuse(conflict)
+  // A delete leaves no document to validate.
+  if (write._tag.startsWith("Delete")) return commitOf(call, write)
+  return yield* (operationsOf(write).some(isDependent) ? prepareDependent : prepareValidated)(
+    call,
+    write,
+    preview
+  )
+})
+
+const prepareDependent = Effect.fnUntraced(function* <E>(
+  call: Call<E>,
+  write: UserOperation,
+  preview: Attempts.Preview<E>
+): Prepared<E> {
+  const outcome = yield* Effect.result(resolveWrite(write, preview))
+  if (outcome._tag === "Success") {
+    const { translate, write: resolved } = outcome.success
+    const commit = hasValidator(write)
+      ? yield* prepareValidated(call, resolved, preview)
+      : commitOf(call, resolved)
+    return (timeout) => translate(commit(timeout))
+  }
+  const { failure } = outcome
+  // Without its defaults, an upsert would store wrong values.
+  if (
+    isLanguageTooOld(failure) &&
+    !operationsOf(write).some((each) => "upsert" in each && each.upsert)
+  )
+    return commitOf(call, write)
+  if (!isRefusal(failure) || call.idempotencyKey === undefined) return yield* Effect.fail(failure)
+  return (timeout) =>
+    Effect.mapError(translator(write)(commitOf(call, write, noMatchHash)(timeout)), (error) =>
+      isConflict(error) ? failure : error
+    )
+})
+
+const prepareValidated = Effect.fnUntraced(function* <E>(
+  call: Call<E>,
+  write: UserOperation,
+  preview: Attempts.Preview<E>
+): Prepared<E> {
+  const outcome = yield* Effect.result(preview({ write }))
+  if (outcome._tag === "Failure") {
+    if (isLanguageTooOld(outcome.failure)) return commitOf(call, write)
+    // The preview's refusal is not final: the write may be a retry, or a document may have expired.
+    return isRefusal(outcome.failure)
+      ? commitOf(call, write, noMatchHash)
+      : yield* Effect.fail(outcome.failure)
+  }
+  const validation = yield* Effect.result(validate(write, outcome.success))
+  if (validation._tag === "Success") return commitOf(call, write, outcome.success.hash)
+  if (call.idempotencyKey === undefined) return yield* validation.failure
+  return (timeout) =>
+    Effect.mapError(commitOf(call, write, noMatchHash)(timeout), (error) =>
+      isConflict(error) ? validation.failure : error
+    )
 })
 
 type Sending<A, E> = Effect.Effect<A, WriteError | TransactionTimedOut | E>
@@ -163,8 +250,7 @@ const sendWithDefaults = <E>(
   const sendGuarded = (left?: Duration.Duration): Sending<Written, E> =>
     Effect.catchIf(
       send(guarded(write), left),
-      (error): boolean =>
-        isLanguageTooOld(error) || Predicate.isTagged(error, "IdempotencyKeyReused"),
+      (error): boolean => isLanguageTooOld(error) || isKeyReused(error),
       () => send(write, left)
     )
   const afterDefaults = () =>

@@ -15,7 +15,7 @@ import { own } from "@distri/store/filter/Path"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
-import { schemaAt } from "../schemaFields.ts"
+import { schemasAt } from "../defaults/schemaDefaults.ts"
 import { currentForm } from "../upgrades/currentForm.ts"
 import { fieldsIn } from "../upgrades/differences.ts"
 import { hasPath, pathsReadBy } from "../upgrades/oldValues.ts"
@@ -36,10 +36,8 @@ const markOf = (operation: object) => (operation as { [key]?: Mark })[key]
 export const markDefaults = <O extends UserOperation>(definition: Any, operation: O): O => {
   if (!suppliedBy(definition)?.hasDefaults) return operation
   const update = operation as Update
-  const has = (test: typeof hasDefault) => (path: string) => {
-    const field = schemaAt(definition.document.ast, path)
-    return field !== undefined && test(field.ast)
-  }
+  const has = (test: typeof hasDefault) => (path: string) =>
+    schemasAt(definition.document.ast, path.split(".")).some((field) => test(field))
   const tested = fieldsIn(update.if)
   const paths = [...tested, ...pathsReadBy(update)]
     .flatMap((path) => path.split(".").map((_, at) => path.split(".", at + 1).join(".")))

@@ -17,6 +17,7 @@ import { update as applyUpdate } from "@distri/store/update/Update"
 import { equals } from "@distri/store/value/Compare"
 import type { Document } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
+import { isDependent } from "../defaults/completeUpdate.ts"
 import type { DocumentCodec } from "../documentCodec.ts"
 import { replacementOf } from "../migration.ts"
 import { fieldsIn } from "../upgrades/differences.ts"
@@ -98,7 +99,8 @@ export const withChangesOf = (
   operation: UserOperation,
   replacement: typeof UpdateDocument.Type
 ): typeof UpdateDocument.Type | undefined => {
-  if (operation._tag !== "UpdateDocument" || operation.if !== undefined) return undefined
+  if (operation._tag !== "UpdateDocument" || operation.if !== undefined || isDependent(operation))
+    return undefined
   const isPlain = operatorNames.every(
     (name) => name === "set" || name === "unset" || operation[name] === undefined
   )

@@ -55,12 +55,13 @@ export const misread = ({ filter, paths }: Tested, differences: Differences): Ar
 }
 
 /**
- * Leaves out the conditions for which it matters whether a document is migrated. So the result matches each stored
- * document that `filter` matches in either form. It is `filter` itself if nothing is left out.
+ * Widens or omits the conditions for which it matters whether a document is migrated. So the result matches each stored
+ * document that `filter` matches in either form. It is `filter` itself if none is affected.
  */
 export const loosen = (filter: Fields, differences: Differences): Fields => {
   if (!isObject(filter)) return filter
   let isLooser = false
+  const widened: Array<Fields> = []
   const kept = Object.entries(filter).flatMap(([key, operand]): Array<[string, Value]> => {
     if ((key === "$and" || key === "$or") && Array.isArray(operand)) {
       const parts = operand.map((part) => loosen(part, differences))
@@ -69,9 +70,14 @@ export const loosen = (filter: Fields, differences: Differences): Fields => {
     }
     if (isUnaffected({ [key]: operand }, differences)) return [[key, operand]]
     isLooser = true
+    // The outdated documents are among those without the field, which an index lists under null.
+    if (!key.startsWith("$") && differences(fieldOf(key)) !== varies)
+      widened.push({ $or: [{ [key]: operand }, { [fieldOf(key)]: null }] })
     return []
   })
-  return isLooser ? Object.fromEntries(kept) : filter
+  if (!isLooser) return filter
+  const loose = Object.fromEntries(kept)
+  return widened.length === 0 ? loose : { ...loose, $and: [loose["$and"] ?? [], widened].flat() }
 }
 
 /** `archived: true` does not care whether the other documents store `false` or nothing. */

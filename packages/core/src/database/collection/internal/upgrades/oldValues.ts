@@ -44,8 +44,12 @@ export const hasPath = (document: Fields, path: string): boolean =>
     ) !== undefined
 
 /** The updated document, or undefined if the store would refuse the update. */
-export const tryUpdate = (document: Document, update: Operators): Document | undefined => {
-  const environment = { nowMs: 0, isInsert: false, language: Language.latest }
+export const tryUpdate = (
+  document: Document,
+  update: Operators,
+  { isInsert = false, nowMs = 0 } = {}
+): Document | undefined => {
+  const environment = { nowMs, isInsert, language: Language.latest }
   const result = Work.finish(updateInSteps(document, update, environment))
   return result._tag === "Updated" ? result.document : undefined
 }

@@ -2,7 +2,7 @@
 import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
 import type { Fields } from "@distri/store/value/Value"
-import { isDecodingDefault } from "../constraints.ts"
+import * as Defaults from "../defaults/schemaDefaults.ts"
 import { type Differences, fieldOf, varies } from "./differences.ts"
 import { type Any, chainOf, stepOf } from "./Step.ts"
 
@@ -26,7 +26,7 @@ export const uniqueOnSupplied = (definition: Any): Any["indexes"] => {
 }
 
 const describe = memoize((definition: Any): { readonly supplied?: Supplied } => {
-  const fields = fieldsOf(definition.document.ast)
+  const fields = Defaults.containersOf(definition.document.ast).flatMap(Defaults.fieldsOf)
   const withDefaults = fields.filter(({ type }) => hasDefault(type))
   if (withDefaults.length === 0 && !definition.upgrades?.length) return {}
   const defaulted = new Set(withDefaults.map(({ name }) => name))
@@ -62,7 +62,7 @@ export const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<Field> => {
 const suspensionsMax = 2
 
 export const hasDefault = (ast: SchemaAST.AST, suspensions = 0): boolean =>
-  (ast.encoding?.some(isDecodingDefault) ?? false) || hasDefaultInside(ast, suspensions)
+  (ast.encoding?.some(Defaults.isDecodingDefault) ?? false) || hasDefaultInside(ast, suspensions)
 
 export const hasDefaultInside = (ast: SchemaAST.AST, suspensions = 0): boolean => {
   const inside = (child: SchemaAST.AST) => hasDefault(child, suspensions)

@@ -1,0 +1,77 @@
+/**
+ * Stores the decoding defaults that a mutation's candidates lack, if there are too many for its commit to validate
+ * (DB84). Reads show those values already. Unlike an upgrade, they do not prevent a rollback, so they need no delay.
+ */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
+import type { SingleOperation } from "@distri/store/command/Command"
+import { batchMax, pageMax } from "@distri/store/command/Limits"
+import { Refusal } from "@distri/store/command/Refusal"
+import type { Fields } from "@distri/store/value/Value"
+import type { Any } from "../../database/collection/Collection.ts"
+import { withDefaults } from "../../database/collection/internal/upgrades/currentForm.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import type { Documents } from "../../database/protocol/Documents.ts"
+
+export interface Candidates {
+  readonly definition: Any
+  readonly filter: Fields
+}
+
+const turnsOf = memoize((_: Documents) =>
+  memoize((__: Any) => ({ lock: Semaphore.makeUnsafe(1), stored: 0 }))
+)
+
+/** Returns whether any default has been stored since the call, so that another attempt may succeed. */
+export const storeDefaults = Effect.fnUntraced(function* (
+  documents: Documents,
+  { definition, filter }: Candidates
+) {
+  const [{ collection }, turns] = [definition, turnsOf(documents)(definition)]
+  const { stored: storedBefore } = turns
+  const $and = [filter, suppliedBy(definition)!.outdated]
+  const storing = Effect.gen(function* () {
+    if (turns.stored > storedBefore) return
+    for (let last: string | undefined = ""; last !== undefined;) {
+      const query: Parameters<Documents["read"]>[0] = {
+        collection,
+        filter: { $and, _id: { $gt: last } }
+      }
+      const { found, next } = yield* documents.read(query, { limit: pageMax })
+      const operations: Array<SingleOperation> = []
+      for (const { document, rev: ifRev } of found) {
+        const [id, replace] = [
+          String(document["_id"]),
+          yield* withDefaults(definition.document, document)
+        ]
+        if (replace !== document)
+          operations.push({ _tag: "UpdateDocument", collection, id, ifRev, replace })
+      }
+      for (const batch of Arr.chunksOf(operations, batchMax))
+        turns.stored += yield* write(documents, batch)
+      last = next && String(found.at(-1)!.document["_id"])
+    }
+  })
+  yield* turns.lock.withPermit(storing)
+  return turns.stored > storedBefore
+})
+
+const isRefusal = Schema.is(Refusal)
+
+/** Returns how many it has written. It skips a document that has changed, or whose default a unique index refuses. */
+const write = (documents: Documents, operations: ReadonlyArray<SingleOperation>) =>
+  Effect.catchIf(
+    Effect.as(documents.execute({ _tag: "Batch", operations }), operations.length),
+    (error): boolean => isRefusal(error) || Predicate.isTagged(error, "TooLarge"),
+    () =>
+      Effect.map(
+        Effect.filter(operations, (each) => Effect.isSuccess(documents.execute(each)), {
+          concurrency: "unbounded"
+        }),
+        Arr.length
+      )
+  )
