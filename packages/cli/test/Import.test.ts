@@ -31,6 +31,7 @@ it.live.each<readonly [name: string, input: Input, document?: object, flags?: st
   ],
   ["the euro sign of Windows", Buffer.from("a\n\x80", "latin1"), { a: "€" }, "--encoding cp1252"],
   ["gzip", gzipSync(csv)],
+  ["a line of spaces in an export", "_id,a\n  \nx, \n\t\n", { _id: "x", a: " " }],
   [
     "semicolons and a title",
     "\uFEFFStock, 2026;;\nAs of:;May;\n;;\nname;price;sold\nLämp;1.234,50;31.01.2026\n;;\n"

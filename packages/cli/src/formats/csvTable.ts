@@ -42,8 +42,11 @@ export const openTable = Effect.fnUntraced(function* (
   if (header === undefined)
     return yield* failCommand("the input has no header; --header-line N says where it is")
   const isExport = header.cells.includes("_id")
-  // In an export, a space is a value.
-  const hasData = (row: Row) => (isExport ? row.cells.some(Boolean) : countFilledCells(row) > 0)
+  // In an export, a space is a value, and every row has all its cells.
+  const hasData = (row: Row) =>
+    isExport && row.cells.length === header.cells.length
+      ? row.cells.some(Boolean)
+      : countFilledCells(row) > 0
   const rows = Stream.filter(allRows, (row) => row.line > header.line && hasData(row))
   const title = sample.find(
     (row) =>
