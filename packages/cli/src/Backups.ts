@@ -13,17 +13,8 @@ import * as path from "node:path"
 import { load, openCollections, verifyWithKeys } from "./backupFile.ts"
 import * as BackupSource from "./backupSource.ts"
 import { atNode, clientLayer, hasClientKey, withClient } from "./Connection.ts"
-import { unchecked } from "./db/checks.ts"
 import * as Files from "./Files.ts"
-import {
-  argument,
-  booleanFlag,
-  force,
-  listFlag,
-  onConflict,
-  repeatableFlag,
-  textFlag
-} from "./Flags.ts"
+import { argument, force, textFlag } from "./Flags.ts"
 import {
   describe,
   JsonFlag,
@@ -41,7 +32,14 @@ import { print, StandardStreams, failCommand, type UserError, warn } from "./Pro
 import * as Progress from "./Progress.ts"
 import * as Archived from "./restore/archived.ts"
 import * as Changes from "./restore/changes.ts"
+import * as Fields from "./restore/fields.ts"
 import * as Filtered from "./restore/filtered.ts"
+import {
+  findConflict,
+  type RestoreFlags,
+  restoreFlags,
+  rewindsCollections
+} from "./restore/flags.ts"
 import * as Whole from "./restore/whole.ts"
 
 const countDocuments = (collections: Backup.Summary["collections"]) =>
@@ -108,69 +106,6 @@ export const backup = Command.make(
   withClient
 )
 
-const restoreFlags = {
-  location: argument(
-    "FILE",
-    "A file from distri backup, - for standard input, or a storage location (a folder, or s3://BUCKET/PREFIX) to restore its latest state"
-  ),
-  ...Archived.flags,
-  changes: booleanFlag(
-    "changes",
-    "Only lists the changes per minute and collection, to find the point in time for --at"
-  ),
-  window: Changes.flags,
-  check: booleanFlag("check", "Only verifies the backup, and lists its collections"),
-  data: repeatableFlag("data", "DIR", "New cloud: prepares this empty data folder of a node"),
-  all: booleanFlag("all", "Running cloud: restores all collections"),
-  names: listFlag("collection", "NAME", "Running cloud: restores these collections"),
-  newName: textFlag("as", "NAME", "Restores one collection under another name"),
-  filter: textFlag(
-    "filter",
-    "FILTER",
-    "Restores only the matching documents, and those deleted with them by cascade. Replaces stored documents, unless --on-conflict is keep"
-  ),
-  yes: booleanFlag(
-    "yes",
-    "Confirms --filter, or --at with --collection. Without it, the command shows what would change"
-  ),
-  onConflict,
-  drop: booleanFlag(
-    "drop",
-    "Also deletes documents that are not in the backup, from each restored collection or among the matches of --filter"
-  ),
-  restoreAccess: booleanFlag(
-    "restore-access",
-    "Lets a partial restore bring back memberships, roles, invitations, sessions, API keys and passwords, even revoked ones"
-  ),
-  unchecked
-}
-
-type RestoreFlags = Command.Command.Config.Infer<typeof restoreFlags>
-
-const findConflict = (flags: RestoreFlags): string | undefined => {
-  const { all, check, data, drop, filter, names, newName, onConflict: conflicts, yes } = flags
-  if ([check, data.length > 0, all, names.length > 0].filter(Boolean).length !== 1)
-    return filter === undefined
-      ? "give exactly one of: --data DIR (new cloud), --all (running cloud), --collection NAME (running cloud), --check"
-      : "--filter needs either --all or --collection NAME"
-  if (newName !== undefined && names.length !== 1) return "--as needs exactly one --collection"
-  if (data.length > 0 && (drop || conflicts))
-    return "--drop and --on-conflict are for a running cloud; leave them out with --data"
-  if (filter !== undefined && (check || data.length > 0 || newName !== undefined))
-    return "--filter is for a running cloud, and goes with neither --check, --data nor --as"
-  if (filter !== undefined && conflicts === "fail")
-    return "with --filter, --on-conflict is keep or replace"
-  if (filter === undefined && yes && !(flags.at !== undefined && rewindsCollections(flags)))
-    return "--yes is for --filter, and for --at with --collection; any other restore does not ask"
-  return drop && conflicts && filter === undefined
-    ? "--drop deletes every stored document, whatever --on-conflict says; give only one of them"
-    : undefined
-}
-
-/** Whether a restore from an archived log has a preview even without `--filter` (CB14). */
-const rewindsCollections = (flags: RestoreFlags) =>
-  flags.names.length > 0 && flags.newName === undefined && flags.onConflict !== "fail"
-
 const everything = { filter: {}, matches: () => true }
 
 const listChanges = Effect.fnUntraced(function* (flags: RestoreFlags) {
@@ -180,7 +115,13 @@ const listChanges = Effect.fnUntraced(function* (flags: RestoreFlags) {
     return yield* failCommand(
       "--since, --until and --per are for --changes; to restore a moment, use --at"
     )
-  if (check || drop || yes || data.length > 0 || (at ?? filter ?? newName) !== undefined)
+  if (
+    check ||
+    drop ||
+    yes ||
+    data.length + flags.fields.length > 0 ||
+    (at ?? filter ?? newName) !== undefined
+  )
     return yield* failCommand(
       "--changes only lists; it takes --since, --until, --per, --collection and --history"
     )
@@ -194,9 +135,12 @@ export const restore = Command.make(
     function* (flags) {
       if (flags.changes || Object.values(flags.window).some((value) => value !== undefined))
         return yield* listChanges(flags)
-      const { all, check, data, filter, location, names, newName, yes, ...options } = flags
+      const { all, check, data, fields, filter, location, names, newName, ...options } = flags
       const hasMode =
-        check || all || data.length + names.length > 0 || (filter ?? flags.at) !== undefined
+        check ||
+        all ||
+        data.length + names.length + fields.length > 0 ||
+        (filter ?? flags.at) !== undefined
       if (!hasMode && location !== "-" && (yield* Files.sizeOf(location)) === undefined)
         return yield* listBackups(location)
       const conflict = findConflict(flags)
@@ -223,6 +167,7 @@ export const restore = Command.make(
       const selected = collections.filter(({ name }) => all || names.includes(name))
       if (
         part !== undefined ||
+        fields.length > 0 ||
         ((replayed ?? flags.at) !== undefined && rewindsCollections(flags))
       ) {
         if (replayed !== undefined && flags.at === undefined)
@@ -233,14 +178,15 @@ export const restore = Command.make(
           ...(part ?? everything),
           ...options,
           replayed,
-          yes,
           keeps: options.onConflict === "keep"
         }
+        if (fields.length > 0)
+          return yield* Effect.provide(Fields.restore(selected[0]!, fields, how), clientLayer)
         return yield* Effect.provide(Filtered.restore(collections, names, how), clientLayer)
       }
       yield* restoreIntoRunningCloud(
         selected.map((collection) => ({ ...collection, name: newName ?? collection.name })),
-        { ...options, all }
+        { ...options, all, location, replayed }
       )
     },
     Effect.scoped,
@@ -252,6 +198,8 @@ export const restore = Command.make(
     "distri restore s3://shop/production",
     "distri restore s3://shop/production --changes",
     'distri restore s3://shop/production --at "10 minutes ago" --collection orders',
+    "distri restore s3://shop/production --at 14:05 --collection products --field price",
+    "distri restore shop.backup --all --drop --dry-run",
     "distri restore shop.backup --data /var/lib/shop",
     "distri restore shop.backup --collection orders --on-conflict keep",
     `distri restore s3://shop/production --all --filter '{"organizationId":"o1"}'`,
@@ -354,12 +302,7 @@ const restoreIntoRunningCloud = Effect.fnUntraced(function* (
               : `${message}\nnodes of release 0.2.0 with rules or accounts admit not even the cloud key; upgrade them, or restore a new cloud with --data`
           )
         ),
-      BackupError: ({ message }) =>
-        failCommand(
-          message.startsWith("the cloud already has")
-            ? `${message} (--on-conflict keep, --on-conflict replace, --drop)`
-            : message
-        ),
+      BackupError: ({ message }) => failCommand(message),
       AddAllFailed: ({ reason }) =>
         failCommand(
           `the restore is incomplete: ${reason.message}\nfix that, then repeat the command${options.drop || options.onConflict === "replace" ? "" : " with --on-conflict keep"}`

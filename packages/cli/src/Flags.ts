@@ -52,11 +52,6 @@ export const splitList = (list: string) => list.split(",").map((item) => item.tr
 
 export const force = booleanFlag("force", "Overwrites the file if it exists")
 
-export const onConflict = optionalFlag(
-  Flag.Literals("on-conflict", ["fail", "keep", "replace"]),
-  "What to do if a document with the same id exists. Default: fail, but replace in a restore that shows a preview"
-)
-
 /** A unit may be abbreviated to any prefix. The first match wins, so `m` means minutes. */
 const units = Object.entries({
   seconds: Duration.seconds,

@@ -18,12 +18,14 @@ import * as Program from "../src/Program.ts"
 interface Options {
   readonly stdin?: string | Uint8Array
   readonly isTTY?: boolean
+  /** What the operator types. All three streams are then a terminal. */
+  readonly typed?: string
 }
 
 /** Runs `distri LINE`. Spaces separate the arguments. */
 export const run = Effect.fnUntraced(function* (
   line: string,
-  { isTTY = false, stdin = "" }: Options = {}
+  { typed, isTTY = typed !== undefined, stdin = typed ?? "" }: Options = {}
 ) {
   const [out, err]: [Array<Buffer>, Array<Buffer>] = [[], []]
   const into = (pieces: Array<Buffer>) =>
@@ -31,7 +33,7 @@ export const run = Effect.fnUntraced(function* (
       isTTY
     })
   const streams = {
-    stdin: Readable.from([Buffer.from(stdin)]),
+    stdin: Object.assign(Readable.from([Buffer.from(stdin)]), { isTTY: typed !== undefined }),
     stdout: into(out),
     stderr: into(err)
   }

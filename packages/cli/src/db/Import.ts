@@ -18,7 +18,7 @@ import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { clientLayer } from "../Connection.ts"
 import * as Files from "../Files.ts"
-import { booleanFlag, onConflict, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
+import { booleanFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
 import { type ColumnSchema, csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { openText, type Text } from "../formats/text.ts"
@@ -26,11 +26,14 @@ import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
+import { listCheckedForUpdate } from "./byFilter.ts"
 import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
 import { columnTypeOf, pathOf, respell } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
 import * as Loading from "./loading.ts"
+import * as PartialRows from "./partialRows.ts"
+import * as Patching from "./patching.ts"
 
 /** The documents of the file, each with its line number. Every run of the stream reads the file again. */
 type Records = Stream.Stream<LocatedDocument, UserError>
@@ -48,7 +51,10 @@ export const importCommand = Command.make(
   {
     collection,
     file: optionalArgument("FILE", "The file, which may be gzipped. Default: standard input"),
-    onConflict,
+    onConflict: optionalFlag(
+      Flag.Literals("on-conflict", ["fail", "keep", "replace", "update"]),
+      "What to do if a document with the same id exists. replace overwrites the whole document, and update only the fields that the file has. Default: fail"
+    ),
     idField: textFlag(
       "id",
       "FIELD",
@@ -91,7 +97,7 @@ export const importCommand = Command.make(
     const types = hasCloud ? yield* fetchTypes(collection) : undefined
     const options = { csv, encoding, format, idField, unchecked }
     const { isCsv, records } = yield* readRecords(file, types, options)
-    const inputCounts = yield* validateAndCount(records, onConflict === "fail")
+    const inputCounts = yield* validateAndCount(records, onConflict)
     const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
     if (mayBeWrapper) yield* rejectWrapper(records)
     const allLackIds = inputCounts.total > 0 && inputCounts.withoutId === inputCounts.total
@@ -100,14 +106,17 @@ export const importCommand = Command.make(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
     if (dryRun && hasCloud)
-      yield* Effect.provide(
-        checkOnNode(collection, records, { onConflict, unchecked }),
-        clientLayer
-      )
-    if (dryRun && types && !unchecked)
+      yield* Effect.gen(function* () {
+        if (onConflict === "update") yield* checkUpdate(collection, records, options)
+        else yield* checkOnNode(collection, records, { onConflict, unchecked })
+      }).pipe(Effect.provide(clientLayer))
+    if (dryRun && types && !unchecked && onConflict !== "update")
       yield* note("the import also applies the schema's defaults and upgrades to these documents")
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
-    const counts = yield* load(collection, records, inputCounts, { onConflict, unchecked })
+    const counts =
+      onConflict === "update"
+        ? yield* update(collection, records, inputCounts.total, options)
+        : yield* load(collection, records, inputCounts, { onConflict, unchecked })
     const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
     yield* report({ collection, ...counts }, `${collection}: ${parts.join(", ")}`)
   }, Effect.scoped)
@@ -116,7 +125,7 @@ export const importCommand = Command.make(
     "Loads JSON Lines, JSON, CSV or the output of mongoexport. The whole file is checked before anything is written. A missing collection is created",
     "distri db import users users.jsonl",
     "distri db import products prices.csv --dry-run | head",
-    "distri db import products prices.csv --id sku --type zip=string --on-conflict replace",
+    "distri db import products prices.csv --id sku --type zip=string --on-conflict update",
     "mongoexport --db shop --collection orders | distri db import orders"
   )
 )
@@ -205,7 +214,12 @@ const withId = (
 }
 
 /** Validates every document as a node would, with placeholders for collection and new id, and counts them. */
-const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUniqueIds: boolean) {
+const validateAndCount = Effect.fnUntraced(function* (
+  records: Records,
+  onConflict: LoadOptions["onConflict"] | "update"
+) {
+  const isUpdate = onConflict === "update"
+  const needsUniqueIds = isUpdate || onConflict === "fail"
   const lineOfId = new Map<unknown, number>()
   const counts = { total: 0, withoutId: 0 }
   const asText = { count: 0, first: "" }
@@ -224,7 +238,11 @@ const validateAndCount = Effect.fnUntraced(function* (records: Records, needsUni
     const { _id } = document
     if (lineOfId.has(_id))
       return failCommand(
-        `line ${line}: the id "${_id}" is also in line ${lineOfId.get(_id)}; --on-conflict keep takes the first, and replace the last`
+        `line ${line}: the id "${_id}" is also in line ${lineOfId.get(_id)}; ${isUpdate ? "merge the two rows" : "--on-conflict keep takes the first, and replace the last"}`
+      )
+    if (isUpdate && _id === undefined)
+      return failCommand(
+        `line ${line} has no _id, which --on-conflict update needs; add it, or name the field that identifies a document with --id FIELD`
       )
     counts.total += 1
     if (_id === undefined) counts.withoutId += 1
@@ -261,13 +279,44 @@ const checkOnNode = Effect.fnUntraced(function* (
 ) {
   const checked = yield* listChecked([collection], unchecked)
   const inputs = [{ name: collection, items: records }]
-  const documents = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
+  const { documents } = yield* Loading.prepare(checked, inputs, { origin: "import", onConflict })
   const isOnDataPath = checked.has(collection)
   // Nodes of an earlier release can check only the schema.
   if (!isOnDataPath && !unchecked && (yield* hasSchema(collection)))
     yield* checkRecords(collection, records)
+  // A client's key may be allowed to write documents that it cannot read.
+  if (onConflict === "replace")
+    yield* Effect.ignore(
+      Effect.flatMap(Patching.open(checked, collection), (it) =>
+        PartialRows.noteResets(it, records)
+      )
+    )
   return { documents, isOnDataPath }
 })
+
+const checkUpdate = Effect.fnUntraced(function* (
+  collection: string,
+  records: Records,
+  { idField, unchecked }: ReadOptions
+) {
+  const checked = yield* listCheckedForUpdate(collection, unchecked)
+  const target = yield* Patching.open(checked, collection)
+  const write = yield* PartialRows.prepareUpdate(target, records, idField)
+  return { isOnDataPath: checked.has(collection), write }
+})
+
+const update = Effect.fnUntraced(function* (
+  collection: string,
+  records: Records,
+  total: number,
+  options: ReadOptions
+) {
+  const { isOnDataPath, write } = yield* checkUpdate(collection, records, options)
+  if (!isOnDataPath) yield* createIfMissing(collection)
+  yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)
+  const { added, updated } = yield* write(total)
+  return { added, updated, unchanged: total - added - updated }
+}, Effect.provide(clientLayer))
 
 const load = Effect.fnUntraced(
   function* (

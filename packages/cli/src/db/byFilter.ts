@@ -49,9 +49,10 @@ export const editAll = Effect.fnUntraced(function* (edit: EditByFilter, flags: F
 const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, yes }: Flags) {
   const { collection, filter } = edit
   const action = edit._tag === "UpdateDocuments" ? "update" : "delete"
-  const checked = yield* listChecked([collection], unchecked)
-  if (action === "update" && !unchecked && !checked.has(collection))
-    yield* refuseUnchecked(collection)
+  const checked =
+    action === "update"
+      ? yield* listCheckedForUpdate(collection, unchecked)
+      : yield* listChecked([collection], unchecked)
   if (checked.has(collection)) yield* checkWriter(collection, filter)
   const ids = checked.has(collection) ? yield* idsOf(checked, collection, filter) : undefined
   const total = ids?.length ?? (yield* (yield* Client).documents.count(collection, filter))
@@ -66,9 +67,14 @@ const preview = Effect.fnUntraced(function* (edit: EditByFilter, { unchecked, ye
 })
 
 /** Nodes of 0.3.0 have the schema, but would apply the update to documents that they have not upgraded. */
-const refuseUnchecked = Effect.fnUntraced(function* (collection: string) {
-  if (collection.startsWith("distri--") || !(yield* hasSchema(collection))) return
-  yield* failCommand(
+export const listCheckedForUpdate = Effect.fnUntraced(function* (
+  collection: string,
+  isUnchecked: boolean
+) {
+  const checked = yield* listChecked([collection], isUnchecked)
+  if (isUnchecked || checked.has(collection) || collection.startsWith("distri--")) return checked
+  if (!(yield* hasSchema(collection))) return checked
+  return yield* failCommand(
     `no node can check this update of "${collection}"; upgrade one node, update by id, or run distri migrate and then add --unchecked`
   )
 })

@@ -22,9 +22,11 @@ import { inRequests } from "../restore/upgrading.ts"
 import { type Checked, explainRefusal } from "./dataPath.ts"
 
 /** A document without a `line` has an id. */
-interface Item {
+export interface Item {
   readonly document: Fields
   readonly line?: number
+  /** By default, `document` is written whole. */
+  readonly operation?: Load["operations"][number]
 }
 
 export interface Input {
@@ -37,7 +39,7 @@ export interface Input {
 }
 
 /** The document `claimant` needs a unique key of the document `id`, which the dry run may have written. */
-interface Clash {
+export interface Clash {
   readonly id: string
   readonly index: string
   readonly isWritten: boolean
@@ -48,7 +50,7 @@ interface Clash {
 type How = Pick<Load, "onConflict" | "origin">
 type Documents = Client["Service"]["documents"]
 
-/** Fails at the first document that `db` would refuse. Returns the target for loading `inputs` in their order. */
+/** Fails at the first document that `db` would refuse. `documents` is the target for loading the inputs in their order. */
 export const prepare = Effect.fnUntraced(function* (
   checked: Checked,
   all: ReadonlyArray<Input>,
@@ -57,7 +59,9 @@ export const prepare = Effect.fnUntraced(function* (
   const inputs = all.filter(({ name }) => checked.has(name))
   /** By collection and id: the first document that refers to a missing one. */
   const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
-  for (const input of inputs) yield* refuseClashes(input, yield* dryRun(input, how, needed))
+  const clashes = yield* Effect.forEach(inputs, (input) =>
+    Effect.tap(dryRun(input, how, needed), (found) => refuseClashes(input, found))
+  )
   for (const { danglingAdvice = "", items, name: collection } of inputs) {
     const missing = needed.get(collection)!
     yield* Stream.runForEachWhile(items, ({ document }) => {
@@ -69,8 +73,13 @@ export const prepare = Effect.fnUntraced(function* (
         explainRefusal(new DocumentNotFound({ collection, id }), subject, "does") + danglingAdvice
       )
   }
-  return targetFor(yield* Client, [...needed.keys()], how)
+  return { clashes: clashes.flat(), documents: targetFor(yield* Client, [...needed.keys()], how) }
 })
+
+export const subjectOf = (collection: string, { document, line, operation }: Item) => {
+  if (line === undefined) return `"${document["_id"]}" of ${collection}`
+  return `line ${line}${operation?._tag === "AddDocument" ? ` (the new document "${document["_id"]}")` : ""}`
+}
 
 const dryRun = Effect.fnUntraced(function* (
   { danglingAdvice = "", items, name: collection }: Input,
@@ -83,16 +92,15 @@ const dryRun = Effect.fnUntraced(function* (
     replaces && typeof document["_id"] === "string"
       ? { _tag: "UpdateDocument", collection, id: document["_id"], replace: document, upsert: true }
       : { _tag: "AddDocument", collection, document }
-  const subjectOf = ({ document, line }: Item) =>
-    line === undefined ? `"${document["_id"]}" of ${collection}` : `line ${line}`
   const load = { _tag: "Load", collection, awaited: [...needed.keys()], ...how } as const
   const found: Array<Clash> = []
   const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
-    const sending = send(client, { ...load, operations: batch.map(operationOf) }, true)
+    const operations = batch.map((item) => item.operation ?? operationOf(item))
+    const sending = send(client, { ...load, operations }, true)
     const replies = yield* Effect.catchTag(sending, "EditRefused", ({ position, reason }) => {
       // A later document may make room.
       if (replaces && reason._tag === "CollectionFull") return Effect.succeed([])
-      const subject = position === undefined ? undefined : subjectOf(batch[position]!)
+      const subject = position === undefined ? undefined : subjectOf(collection, batch[position]!)
       const isTaken = reason._tag === "DuplicateKey" && reason.index === "_id"
       const advice = isTaken
         ? "; choose --on-conflict keep or replace"
@@ -107,13 +115,19 @@ const dryRun = Effect.fnUntraced(function* (
       for (const { id, index, position } of clashes) {
         const at = start + position
         const isWritten = !skipped.has(id) && ids.slice(start, at).includes(id)
-        found.push({ id, index, isWritten, claimant: ids[at], subject: subjectOf(batch[at]!) })
+        found.push({
+          id,
+          index,
+          isWritten,
+          claimant: ids[at],
+          subject: subjectOf(collection, batch[at]!)
+        })
       }
     }
     for (const { absent, start } of replies)
       for (const { collection: target, id, position } of absent)
         if (needed.get(target)?.has(id) === false)
-          needed.get(target)!.set(id, subjectOf(batch[start + position]!))
+          needed.get(target)!.set(id, subjectOf(collection, batch[start + position]!))
   })
   yield* Stream.runForEach(Stream.grouped(Progress.ofItems(items, "checking"), batchMax), (group) =>
     Effect.forEach(

@@ -17,6 +17,8 @@ export interface LocatedDocument {
   readonly line: number
   /** The path of a number that stays text, because a double would lose some of its digits. */
   readonly numberAsText?: string | undefined
+  /** The optional fields that were left out, because the file has null and the schema does not allow it. */
+  readonly nulls?: ReadonlyArray<ReadonlyArray<string>>
   /** The columns of a CSV row that have given no field, and whether its file has the column `_id`. */
   readonly emptyCells?: {
     readonly paths: ReadonlyArray<ReadonlyArray<string>>

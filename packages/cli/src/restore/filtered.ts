@@ -7,7 +7,6 @@ import type { Document, Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Source } from "../backupSource.ts"
 import { readObject } from "../db/Arguments.ts"
 import { awaitCascades, listReferences } from "../db/Cascades.ts"
 import { announce } from "../db/checks.ts"
@@ -19,19 +18,17 @@ import { note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import * as Plan from "./plan.ts"
+import * as Preview from "./preview.ts"
 import * as Upgrading from "./upgrading.ts"
 import * as Whole from "./whole.ts"
 
-export interface Options {
+export interface Options extends Preview.Confirmation {
   readonly filter: Fields
   readonly matches: (document: Document) => boolean
   /** Leaves the documents that have changed. */
   readonly keeps: boolean
   /** Deletes the matches that the backup lacks. */
   readonly drop: boolean
-  readonly yes: boolean
-  /** Set if the backup is a moment of an archived log. */
-  readonly replayed?: Source["replayed"]
   readonly restoreAccess: boolean
   readonly unchecked: boolean
 }
@@ -77,9 +74,8 @@ export const restore = Effect.fnUntraced(function* (
   const concerned = plans
     .map((plan) => changesOf(plan, options))
     .filter((each) => each.count + each.same.size + leftIn(each) > 0)
-  const { replayed, yes } = options
   // A collection may have been empty at that moment.
-  const isWhole = replayed !== undefined && Object.keys(options.filter).length === 0
+  const isWhole = options.replayed !== undefined && Object.keys(options.filter).length === 0
   if (!isWhole && !plans.some(hasMatches))
     return yield* failCommand(
       `no document of ${selected.length === 1 ? selected[0]!.name : "the backup"} matches the filter; check the field's name, or take an earlier backup`
@@ -97,11 +93,7 @@ export const restore = Effect.fnUntraced(function* (
     concerned,
     (name, id) => isDeleted(name, id) && !mustWait(name, id)
   )
-  if (!yes || replayed?.isMoving)
-    return yield* failCommand(
-      `this would change ${plural(total, "document")}; ${howToConfirm(options)}`
-    )
-  yield* note("applying these changes, as --yes confirms them")
+  if (!(yield* Preview.confirmByFlag(total, options))) return
   yield* announce(`restores ${plural(total, "document")}`)
   yield* Effect.gen(function* () {
     const direct = concerned.reduce((sum, { count }) => sum + count, 0)
@@ -114,12 +106,6 @@ export const restore = Effect.fnUntraced(function* (
   }).pipe(Effect.scoped)
   yield* note(`changed ${plural(total, "document")}`)
 })
-
-/** Only the moment that was previewed may be confirmed (CB14). */
-const howToConfirm = ({ replayed }: Options) =>
-  replayed?.isMoving
-    ? `nothing was changed yet. This moment moves with the clock, so confirm it by its version: ${replayed.pinned} --yes`
-    : "confirm with --yes"
 
 const hasMatches = ({ changed, foreign, missing, orphaned, same, withheld }: Plan.Plan) =>
   [changed, foreign, missing, orphaned, same, withheld].some(({ size }) => size > 0)
@@ -179,27 +165,20 @@ const show = Effect.fnUntraced(function* (
       leave: each ? leftIn(each) : 0
     }
   })
-  yield* reportAll(rows, {
-    COLLECTION: (row) => row.collection,
-    ADD: (row) => row.add,
-    REPLACE: (row) => row.replace,
-    DELETE: (row) => row.delete,
-    SAME: (row) => row.same,
-    LEAVE: (row) => row.leave
-  })
+  yield* reportAll(rows, Preview.columns)
   yield* noteHints([
     ...all.flatMap(hintsOf),
     ...all.flatMap(danglingIn),
     ...consequences.map(Deletions.describe)
   ])
-  return rows.reduce((sum, row) => sum + row.add + row.replace + row.delete, 0)
+  return Preview.countChanges(rows)
 })
 
 const hintsOf = ({ foreign, newer, orphaned, remove, replace, source, withheld }: Changes) =>
   [
     {
       ids: replace,
-      what: "replace, which undoes all later changes; --on-conflict keep leaves them"
+      what: "replace, which undoes all later changes; --on-conflict keep leaves them, and --field restores only some fields"
     },
     { ids: remove, what: "delete, since the backup lacks them" },
     {
@@ -215,12 +194,7 @@ const hintsOf = ({ foreign, newer, orphaned, remove, replace, source, withheld }
       ids: orphaned,
       what: "leave out, since what they belong to is deleted"
     }
-  ].flatMap(({ ids, what }) => {
-    const [first] = ids
-    return first === undefined
-      ? []
-      : `${source.name}: ${plural(ids.size, "document")}, such as ${first}, to ${what}`
-  })
+  ].flatMap(({ ids, what }) => Preview.hint(source.name, ids, what))
 
 const danglingIn = ({ dangling }: Changes) =>
   Array.from(dangling, ([{ from, onDelete, path, to }, ids]) => {

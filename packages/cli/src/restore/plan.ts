@@ -107,7 +107,11 @@ const absent = Effect.fnUntraced(function* (collection: string, ids: Iterable<st
 const documentsOf = ({ count, documents, name }: Source) =>
   Progress.ofItems(documents, `reading ${name}`, count)
 
-const getAll = ({ upgrade }: Comparison, collection: string, $in: ReadonlyArray<string>) =>
+export const getAll = (
+  { upgrade }: Pick<Request, "upgrade">,
+  collection: string,
+  $in: ReadonlyArray<string>
+) =>
   Effect.map(
     Stream.runCollect(
       upgrade(

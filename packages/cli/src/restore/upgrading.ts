@@ -15,6 +15,8 @@ export type Upgrade = <E, R>(
   documents: Stream.Stream<Document, E, R>
 ) => Stream.Stream<Document, E | UserError, R>
 
+export const none: Upgrade = (_, documents) => documents
+
 /** With one more document, and what the upgrades add, it still fits into a message. */
 const requestMaxBytes = 256 * 1024
 

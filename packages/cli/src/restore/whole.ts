@@ -1,4 +1,7 @@
-/** Restores whole collections into a running cloud. That has no preview, so it refuses what would need one (BK20, BK21). */
+/**
+ * Restores whole collections into a running cloud. Scripts run this without a confirmation (BK30), so it refuses to
+ * bring back access or to cascade (BK20, BK21).
+ */
 import { Backup, Client } from "@distri/core"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -7,14 +10,18 @@ import { awaitCascades } from "../db/Cascades.ts"
 import { type Checked, idsOf, listChecked } from "../db/dataPath.ts"
 import * as Deletions from "../db/deletions.ts"
 import * as Loading from "../db/loading.ts"
-import { plural } from "../Output.ts"
-import { failCommand } from "../Program.ts"
+import { noteHints } from "../operator/Operator.ts"
+import { plural, report, reportAll, table } from "../Output.ts"
+import { failCommand, warn } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { grantsAccess, users } from "./access.ts"
 import * as Plan from "./plan.ts"
+import * as Preview from "./preview.ts"
 import * as Upgrading from "./upgrading.ts"
 
-export interface Options {
+export interface Options extends Preview.Confirmation {
+  readonly location: string
+  readonly at: string | undefined
   readonly all: boolean
   readonly drop: boolean
   readonly onConflict: Backup.RestoreOptions["onConflict"]
@@ -26,25 +33,27 @@ type Sources = ReadonlyArray<Plan.Source>
 
 const useFilter = `\nto keep references valid, restore the missing document first, or add --filter '{}', which previews and applies their "clear" or "cascade"`
 
+/** Returns no results after a dry run. */
 export const restore = Effect.fnUntraced(function* (sources: Sources, options: Options) {
   const { documents } = yield* Client
   const { all, drop, onConflict = "fail" } = options
   const names = sources.map(({ name }) => name)
   // The nodes refuse the id of a deleted document until its cascade has ended.
   yield* Effect.ignore(awaitCascades)
-  const isEmpty = drop || (yield* Effect.filter(names, hasDocuments)).length === 0
-  const isExact = all && isEmpty
-  // `Backup.restore` reports that.
-  const isRefused = !isEmpty && onConflict === "fail"
-  const total = sources.reduce((sum, { count }) => sum + count, 0)
-  const onProgress = yield* Progress.counter("restoring", total)
-  const loading = { drop, onConflict, onProgress }
-  if (isExact || isRefused) return yield* Backup.restore(documents, sources, loading)
-
-  const checked = yield* listChecked(names, options.unchecked)
-  if (!options.restoreAccess) yield* refuseAccess(checked, sources, onConflict === "keep")
-  if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
-  yield* Backup.checkFiles(documents, sources, onConflict === "keep")
+  const occupied = drop ? [] : yield* Effect.filter(names, hasDocuments)
+  if (occupied.length > 0 && onConflict === "fail")
+    return yield* failCommand(
+      `the cloud already has documents in ${occupied.join(", ")}, so nothing was restored; choose whether to keep or replace documents with the same id, or to drop the collections first (--on-conflict keep, --on-conflict replace, --drop)`
+    )
+  const isExact = all && occupied.length === 0
+  const checked: Checked = isExact ? new Set() : yield* listChecked(names, options.unchecked)
+  const check = Effect.gen(function* () {
+    if (!isExact && !options.restoreAccess)
+      yield* refuseAccess(checked, sources, onConflict === "keep")
+    if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
+    yield* Backup.checkFiles(documents, sources, onConflict === "keep")
+  })
+  yield* check
   const target = yield* prepare(
     checked,
     sources,
@@ -52,8 +61,73 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
     () => drop,
     useFilter
   )
-  return yield* Backup.restore(target, sources.map(withFilesChecked), loading)
+  const outcome = yield* confirm(checked, sources, options)
+  if (outcome === "previewed") return []
+  // The cloud may have changed while the prompt waited.
+  if (outcome === "answered") yield* check
+  const total = sources.reduce((sum, { count }) => sum + count, 0)
+  const onProgress = yield* Progress.counter("restoring", total)
+  return yield* Backup.restore(target, sources.map(withFilesChecked), {
+    drop,
+    onConflict,
+    onProgress
+  })
 }, Effect.scoped)
+
+/** Fails if the operator declines. Compares the documents only if somebody reads the preview. */
+const confirm = Effect.fnUntraced(function* (checked: Checked, sources: Sources, options: Options) {
+  const { at, drop, dryRun, location, onConflict, replayed, yes } = options
+  if (dryRun || (yes && at !== undefined && replayed?.isMoving)) {
+    const { hints, rows } = yield* compare(checked, sources, options)
+    yield* reportAll(rows, Preview.columns)
+    yield* noteHints(hints)
+    yield* Preview.confirmByFlag(Preview.countChanges(rows), options)
+    return "previewed"
+  }
+  const mayAsk = !yes && (drop || onConflict === "replace")
+  const keyboard = mayAsk ? yield* Preview.openKeyboard(location === "-") : undefined
+  if (keyboard === undefined) return "unasked"
+  const { hints, rows } = yield* compare(checked, sources, options)
+  if (rows.every((row) => row.replace + row.delete + row.same === 0)) return "unasked"
+  // Standard output is for the result, and may be redirected.
+  yield* report({ preview: rows }, table(rows, Preview.columns), warn)
+  yield* noteHints(hints)
+  yield* Preview.confirmByPrompt(Preview.countChanges(rows), keyboard)
+  return "answered"
+}, Effect.scoped)
+
+const compare = Effect.fnUntraced(function* (
+  checked: Checked,
+  sources: Sources,
+  { drop, onConflict }: Options
+) {
+  const upgrade = checked.size > 0 ? yield* Upgrading.make : Upgrading.none
+  const [rows, hints]: [Array<Preview.Row>, Array<string>] = [[], []]
+  for (const source of sources) {
+    const { changed, missing, newer, same } = yield* planOf(checked, upgrade, source)
+    const none = new Set<string>()
+    const [replace, remove] = [onConflict === "keep" ? none : changed, drop ? newer : none]
+    rows.push({
+      collection: source.name,
+      add: missing.size,
+      replace: replace.size,
+      delete: remove.size,
+      same: same.size,
+      leave: changed.size - replace.size + newer.size - remove.size
+    })
+    hints.push(
+      ...Preview.hint(source.name, replace, "replace, which undoes all later changes"),
+      ...Preview.hint(source.name, remove, "delete, since the backup lacks them")
+    )
+  }
+  if (drop) hints.push("--drop empties each collection first, and restores its indexes and limits")
+  return { hints, rows }
+})
+
+const planOf = (checked: Checked, upgrade: Upgrading.Upgrade, source: Plan.Source) => {
+  const plan = Plan.emptyPlan({ ...source, documents: upgrade(source.name, source.documents) })
+  return Effect.as(Plan.compare({ checked, upgrade, filter: {}, matches: () => true }, plan), plan)
+}
 
 export const prepare = (
   checked: Checked,
@@ -71,7 +145,7 @@ export const prepare = (
       items: Stream.map(documents, (document) => ({ document }))
     })),
     { origin: "backup", onConflict }
-  )
+  ).pipe(Effect.map(({ documents }) => documents))
 
 export const withFilesChecked = (source: Plan.Source) => Struct.omit(source, ["mayHaveFiles"])
 
@@ -87,8 +161,7 @@ const refuseAccess = Effect.fnUntraced(function* (checked: Checked, all: Sources
   const upgrade = yield* Upgrading.make
   // A copy under another name grants nothing.
   for (const source of granting.filter(({ name }) => checked.size === 0 || checked.has(name))) {
-    const plan = Plan.emptyPlan({ ...source, documents: upgrade(source.name, source.documents) })
-    yield* Plan.compare({ checked, upgrade, filter: {}, matches: () => true }, plan)
+    const plan = yield* planOf(checked, upgrade, source)
     const count = plan.missing.size + (keeps ? 0 : plan.changed.size)
     if (count > 0)
       return yield* failCommand(

@@ -192,7 +192,14 @@ long(it.live)("[CB14] previews a collection's restore, and confirms only a fixed
       yield* node.error(`restore ${folder} --collection items --drop`),
       "--at v7 --yes"
     )
+    for (const scope of ["--all --drop", "--collection items --field price"])
+      assert.include(
+        yield* node.error(`restore ${folder} ${scope} --at now --yes`),
+        "--at v7 --yes"
+      )
     assert.isEmpty(yield* ruined)
+    yield* node.succeed(`${restore} v7 --field price --yes`)
+    assert.lengthOf(yield* ruined, 2)
     assert.match(yield* node.text(`${restore} v3 --as before`), /before +2 /)
     yield* node.succeed(`${restore} v1 --drop --yes`)
     assert.isEmpty(yield* node.json("db find items"))

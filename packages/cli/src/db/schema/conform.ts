@@ -15,9 +15,10 @@ import { isDeclared, isRequired, objectsOf, only, respell, typeAt, typesAt } fro
 
 /** `prefix` is the path of a field's object with a final dot, and without the positions in lists. */
 export interface Observer {
-  readonly declared: (prefix: string, name: string, spelled: string) => void
-  readonly undeclared: (prefix: string, name: string, parent: StoredType) => void
-  readonly invalid: (issue: string) => void
+  readonly declared?: (prefix: string, name: string, spelled: string) => void
+  readonly undeclared?: (prefix: string, name: string, parent: StoredType) => void
+  readonly omittedNull?: (path: string) => void
+  readonly invalid?: (issue: string) => void
 }
 
 export const conform = (
@@ -27,12 +28,12 @@ export const conform = (
 ): Fields => {
   const converted = convert(document, types, "", observer) as Fields
   if (emptyCells === undefined) return converted
-  for (const path of emptyCells.paths) observer?.declared("", path.join("."), path.join("."))
+  for (const path of emptyCells.paths) observer?.declared?.("", path.join("."), path.join("."))
   if (mayBeEarlier(types, converted, emptyCells.isExport)) return converted
   return emptyCells.paths.reduce((fields, path) => {
     const filled = fill(fields, types.current, path)
     if (filled === undefined)
-      observer?.invalid(
+      observer?.invalid?.(
         `the cell for "${path.join(".")}" is empty, but the schema requires a value`
       )
     return filled ?? fields
@@ -55,11 +56,11 @@ const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Ob
   const result = only([...results.values()].filter((each) => each !== undefined))
   // The program would read these in the American order, or as a day of the next month.
   if (result === undefined && has(forms, "dateAsText") && /^\d+([-/.])\d+\1/.test(String(value)))
-    observer?.invalid(
+    observer?.invalid?.(
       `${prefix.slice(0, -1)}: "${String(value).slice(0, 60)}" is an ambiguous or invalid date; write it like 2026-01-31`
     )
   if (result === undefined && has(forms, "numberAsText") && typeof value === "string")
-    observer?.invalid(`${prefix.slice(0, -1)}: "${value.slice(0, 60)}" is not a number`)
+    observer?.invalid?.(`${prefix.slice(0, -1)}: "${value.slice(0, 60)}" is not a number`)
   return result ?? value
 }
 
@@ -71,21 +72,22 @@ const convertFields = (fields: Fields, all: StoredTypes, prefix: string, observe
     const name = meant === undefined || Object.hasOwn(fields, meant) ? spelled : meant
     const inner = typesAt(types, name)
     if (result.has(name)) {
-      observer?.invalid(
+      observer?.invalid?.(
         `"${prefix}${spelled}" and another field both stand for "${name}"; remove one`
       )
       result.set(spelled, value)
       continue
     }
-    if (isDeclared(inner)) observer?.declared(prefix, name, spelled)
-    else observer?.undeclared(prefix, name, types.current)
+    if (isDeclared(inner)) observer?.declared?.(prefix, name, spelled)
+    else observer?.undeclared?.(prefix, name, types.current)
     // SQL and pandas write null for a missing value.
     const isMissing =
       value === null &&
       inner.current.length > 0 &&
       !isRequired(types.current, name) &&
       ![...inner.current, ...inner.earlier].some((form) => accepts(form, null))
-    if (!isMissing) result.set(name, convert(value, inner, `${prefix}${name}.`, observer))
+    if (isMissing) observer?.omittedNull?.(prefix + name)
+    else result.set(name, convert(value, inner, `${prefix}${name}.`, observer))
   }
   return Object.fromEntries(result)
 }

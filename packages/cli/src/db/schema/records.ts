@@ -95,8 +95,9 @@ export const applySchema = Effect.fnUntraced(function* (
   }
   if (undeclared.size > notesMax)
     yield* note(`the same holds for ${plural(undeclared.size - notesMax, "more field")}`)
-  return Stream.map(records, (record): LocatedDocument => ({
-    ...record,
-    document: conform(types, record)
-  }))
+  return Stream.map(records, (record): LocatedDocument => {
+    const nulls: Array<ReadonlyArray<string>> = []
+    const document = conform(types, record, { omittedNull: (path) => nulls.push(path.split(".")) })
+    return { ...record, document, nulls }
+  })
 })
