@@ -74,7 +74,7 @@ export const connect = (servers: string) =>
 /** Changes streams as an operator would. Its calls are not retried, so they wait for a slow disk. */
 export const streamApi = Effect.fnUntraced(function* (servers: string) {
   const { nats } = yield* connect(servers)
-  return (yield* Effect.promise(() => jetstreamManager(nats, { timeout: 60_000 }))).streams
+  return (yield* Effect.promise(() => jetstreamManager(nats as never, { timeout: 60_000 }))).streams
 })
 
 export type NatsCluster = Effect.Success<ReturnType<typeof start>>

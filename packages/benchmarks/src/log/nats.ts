@@ -60,8 +60,8 @@ const writeSyncConfig = (folder: string): ReadonlyArray<string> => {
 
 export const connect: Contender["connect"] = async (port) => {
   const connection = await connectNats({ port })
-  const { streams } = await jetstreamManager(connection)
-  const client = jetstream(connection)
+  const { streams } = await jetstreamManager(connection as never)
+  const client = jetstream(connection as never)
   const nextKey = makeKeyGenerator()
   const bytes = new TextEncoder().encode(value)
   const loop = loopPromise(() => client.publish(`${stream}.${nextKey()}`, bytes))
@@ -75,7 +75,7 @@ export const connect: Contender["connect"] = async (port) => {
 const createStream = async (port: number): Promise<string | undefined> => {
   const connection = await connectNats({ port, reconnect: false })
   try {
-    const { streams } = await jetstreamManager(connection)
+    const { streams } = await jetstreamManager(connection as never)
     const config = { subjects: [`${stream}.>`], storage: storageTypes[storage], num_replicas: 3 }
     await streams.add({ name: stream, ...config })
     return (await streams.info(stream)).cluster?.leader

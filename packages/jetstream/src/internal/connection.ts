@@ -132,11 +132,13 @@ export const open = Effect.fnUntraced(function* (
     )
   // Without `checkAPI`, `jetstreamManager` sends no request, so it needs no retry.
   const options = { timeout: requestTimeoutMs, checkAPI: false }
-  const { streams: api } = yield* Effect.promise(() => jetstreamManager(nats, options))
+  // The two packages may have different versions of this type.
+  const shared = nats as unknown as Parameters<typeof jetstream>[0]
+  const { streams: api } = yield* Effect.promise(() => jetstreamManager(shared, options))
   const connectionState = new ConnectionState()
   void connectionState.follow(nats)
   yield* Permissions.logViolations(nats)
-  return { nats, connectionState, api, client: jetstream(nats, options), settings }
+  return { nats, connectionState, api, client: jetstream(shared, options), settings }
 })
 
 /** Retries a transient `NatsError`, by default for longer than two JetStream elections of up to 9 s each. */
