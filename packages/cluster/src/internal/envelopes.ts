@@ -1,4 +1,5 @@
 /** The hashes, names and texts by which work is stored and shown. */
+import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Sha256 from "@distri/core/sha256"
@@ -9,6 +10,7 @@ import * as Snowflake from "effect/cluster/Snowflake"
 import * as DateTime from "effect/DateTime"
 import * as Hex from "effect/encoding/Hex"
 import * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
 import type { Request } from "./collections.ts"
 import { workflowPrefix } from "./effectInternals.ts"
 
@@ -57,7 +59,9 @@ export const describeRequest = (request: Request): string => {
 export const hashOfWrites = (operations: ReadonlyArray<unknown>): string =>
   hashOf(JSON.stringify(operations, (_, value) => (typeof value === "bigint" ? `${value}` : value)))
 
-export const asText = (value: unknown): string => shorten(JSON.stringify(value) ?? "null")
+/** Stored JSON as an operator sees it (WF93). */
+export const asText = (json: unknown, masker = new Masker(), schema?: Schema.Top): string =>
+  shorten(masker.json(json, schema))
 
 /** Without the secrets of `payload` (WF93). A program may throw anything, also what throws when it is read. */
 export const textOfCause = (cause: Cause.Cause<unknown>, payload: unknown): string =>

@@ -12,6 +12,7 @@ import * as Layer from "effect/Layer"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcSchema from "effect/rpc/RpcSchema"
+import * as Schema from "effect/Schema"
 import { workflowPrefix } from "./effectInternals.ts"
 import { withCurrentJob } from "./jobs/currentJob.ts"
 
@@ -46,7 +47,7 @@ export const entity = memoize((given: Entity.Any): Entity.Any => {
 type Store = PersistedQueue.PersistedQueueStore["Service"]
 
 /** The factory, and its store. A program that takes from the store itself gets JSON without marks. */
-export const layerQueues = (store: Store) =>
+export const layerQueues = (store: Store, schemas: Map<string, Schema.Top>) =>
   Layer.merge(
     Layer.effect(
       PersistedQueue.PersistedQueueFactory,
@@ -54,6 +55,7 @@ export const layerQueues = (store: Store) =>
         Effect.provideService(PersistedQueue.PersistedQueueStore, store),
         Effect.map((factory) => ({
           make: (options) => {
+            schemas.set(options.name, Schema.make(options.schema.ast))
             const schema = exactJson(options.schema) as unknown as typeof options.schema
             return Effect.map(factory.make({ ...options, schema }), withCurrentJob)
           }

@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
+import type * as Schema from "effect/Schema"
 import type { Services } from "../ClusterDistri.ts"
 import type { OperationsOfOffer } from "./jobs/queueStore.ts"
 
@@ -19,6 +20,7 @@ export interface Runner {
   /** All that the runner was built with. */
   readonly context: Context.Context<Services | Database | SecureRandom>
   readonly operationsOfOffer: OperationsOfOffer
+  readonly queueSchemas: Map<string, Schema.Top>
   readonly stopped: Latch.Latch
 }
 
@@ -58,7 +60,9 @@ export const runnerOfMutation = Effect.withFiber(({ context }) =>
   runnerOf(Context.getUnsafe(context, Database))
 )
 
-export const exposeToHandlers = Effect.fnUntraced(function* (operationsOfOffer: OperationsOfOffer) {
+export const exposeToHandlers = Effect.fnUntraced(function* (
+  forOffers: Pick<Runner, "operationsOfOffer" | "queueSchemas">
+) {
   const database = yield* Database
   const context = withoutSpan(yield* Effect.context<Services | Database | SecureRandom>())
   const services = context.pipe(
@@ -71,7 +75,7 @@ export const exposeToHandlers = Effect.fnUntraced(function* (operationsOfOffer: 
     )
   )
   const stopped = Latch.makeUnsafe()
-  const runner = { services, context, operationsOfOffer, stopped }
+  const runner = { services, context, ...forOffers, stopped }
   runners.set(database, runner)
   runners.set(Context.get(context, PersistedQueue.PersistedQueueStore), runner)
   yield* Effect.addFinalizer(() => stopped.open)

@@ -1,4 +1,5 @@
 /** The services with which an operator sees and steers the consumers of topics. Callers need the cloud key. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
@@ -6,11 +7,13 @@ import { toWellFormed } from "@distri/store/value/Text"
 import type { WriteError } from "../database/protocol/DatabaseError.ts"
 import * as Rules from "../functions/pure/Consumer.ts"
 import * as Host from "../functions/Host.ts"
+import { Topics } from "../functions/Topics.ts"
 import { positionOf, updateConsumer } from "../functions/topics/storage.ts"
 import { forget, type Status, statusesOf } from "../functions/topics/upkeep.ts"
 import { redirect } from "../rpc/RequestContext.ts"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
+import { Masker } from "./internal/failures/Masker.ts"
 import { ActionRefused, WorkNotFound } from "./workflows/WorkflowServices.ts"
 
 const { optionalKey: optional, String: Text } = Schema
@@ -25,7 +28,7 @@ export const ConsumerStatus = Schema.Struct({
   node: optional(Text),
   handled: Schema.Int,
   backlog: Schema.Int,
-  /** The next event. `json` has at most 2,000 characters. */
+  /** The next event. `json` has its secrets masked, and at most 2,000 characters. */
   next: optional(Schema.Struct({ id: Text, ageMs: Schema.Finite, json: Text })),
   failure: optional(Schema.Struct({ count: Schema.Int, message: Text }))
 })
@@ -60,7 +63,7 @@ export const layer = (node: string) =>
   ConsumerServices.toLayer(
     Effect.map(Host.make(node), (host) => ({
       "distri/ListConsumers": () =>
-        Effect.map(latestStatuses(host), (all) => all.map((each) => describe(each, host.nowMs()))),
+        Effect.map(latestStatuses(host), (all) => all.map((each) => describe(each, host))),
       "distri/SteerConsumer": (request: Steering) => steer(host, request)
     }))
   )
@@ -73,9 +76,11 @@ const latestStatuses = (host: Host.Host) =>
     Effect.catch(({ message }) => redirect(message))
   )
 
-const describe = (status: Status, nowMs: number): ConsumerStatus => {
+const describe = (status: Status, host: Host.Host): ConsumerStatus => {
   const { backlog, consumer, next } = status
-  const { _id: id, failure, handled, holder } = consumer
+  const { _id: id, failure, handled, holder, topic } = consumer
+  const [nowMs, masker] = [host.nowMs(), new Masker()]
+  const schema = Context.getOrUndefined(host.context, Topics)?.schemas?.get(topic)
   return {
     consumer: id,
     state: Rules.stateOf(status, nowMs),
@@ -86,10 +91,10 @@ const describe = (status: Status, nowMs: number): ConsumerStatus => {
       next: {
         id: next.id,
         ageMs: Math.max(0, nowMs - next.atMs),
-        json: toWellFormed(next.json.slice(0, 2000))
+        json: toWellFormed(masker.json(JSON.parse(next.json), schema).slice(0, 2000))
       }
     }),
-    ...(failure && { failure })
+    ...(failure && { failure: { ...failure, message: masker.text(failure.message) } })
   }
 }
 

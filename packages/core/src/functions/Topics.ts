@@ -39,6 +39,8 @@ export class Topics extends Context.Service<
     /** What code outside a request needs of the node: the handlers that it was given, and its services. */
     readonly context: Context.Context<Database>
     readonly offered: ReadonlyMap<string, Rpc.Any>
+    /** The schemas of the topics that this node has used. */
+    readonly schemas?: ReadonlyMap<string, Schema.Top>
   }
   // Effect prints this key when the service is missing, so the key includes the remedy.
 >()(

@@ -2,10 +2,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
+import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
 import { ListConsumers } from "../../src/cloud/ConsumerServices.ts"
 import * as Rules from "../../src/functions/pure/Consumer.ts"
 import { Events } from "../../src/functions/topics/storage.ts"
-import { appender, type Cloud, range, test } from "./topics.ts"
+import { Topic } from "../../src/index.ts"
+import { appender, type Cloud, range, test, until } from "./topics.ts"
 
 const day = 24 * 60
 
@@ -70,6 +73,18 @@ describe("retention", () => {
     assert.deepEqual([before(9, 9), before(100_001, 9), before(9, 1e8)], [6.4e6, 9.94e6, 9.94e6])
     assert.equal(before(9, 9, { ...time, logMs: 5 }), 5)
   })
+})
+
+test("[WF93] the list of consumers masks the next event and its failure", function* (cloud) {
+  const Cards = Topic.make("Cards", Schema.Redacted(Schema.String))
+  yield* cloud.consume(Cards.consume("a", (card) => Effect.die(`bad ${Redacted.value(card)}`)))
+  yield* cloud.run(function* () {
+    yield* Cards.publish(Redacted.make("hunter2"))
+  })
+  const status = Effect.map(cloud.client.call(ListConsumers, undefined), ([first]) => first)
+  yield* until(Effect.map(status, (first) => first?.failure !== undefined))
+  const { failure, next } = (yield* status)!
+  assert.deepEqual([next!.json, failure!.message], ['"***"', "bad ***"])
 })
 
 test(

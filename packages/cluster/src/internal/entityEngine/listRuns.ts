@@ -1,6 +1,7 @@
 /** Counts and lists runs, and describes one with its steps. */
 import * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListRuns } from "@distri/core/cloud/workflows/WorkflowServices"
+import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import * as Arr from "effect/Array"
 import type { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
@@ -10,7 +11,7 @@ import type { Request } from "../collections.ts"
 import { asText, compareIds, dateOf, envelopeOf, timeOf } from "../envelopes.ts"
 import { checkWorkflow, entitiesOf, noSuchRun, type Reference } from "../journal/operator.ts"
 import type { Outcome } from "../journal/outcomes.ts"
-import { awaitedBy, stepsMax } from "../journal/showRuns.ts"
+import { awaitedBy, masked, stepsMax } from "../journal/showRuns.ts"
 import { defaultLimit, notFound, type Parts as OperatorParts } from "../operator/parts.ts"
 import { parentKey } from "../effectInternals.ts"
 import { hasEnded, outcomeOf } from "./envelopes.ts"
@@ -62,7 +63,13 @@ export const findRun = Effect.fnUntraced(function* (parts: Parts, { id, workflow
   return yield* noSuchRun({ id, workflow }, workflowNames(parts, (yield* parts.runs.current).runs))
 })
 
-const runOf = (entry: WithRun, request: Request, outcome: Outcome): Work.Run => {
+const runOf = (
+  { entities }: Parts,
+  entry: WithRun,
+  request: Request,
+  outcome: Outcome,
+  masker = new Masker()
+): Work.Run => {
   const { [parentKey]: _, ...payload } = envelopeOf(request).payload as Record<string, unknown>
   const isOver = hasEnded(entry.run.state)
   const cause = (isOver ? undefined : heldOf(entry)?.cause) ?? outcome.cause
@@ -70,10 +77,10 @@ const runOf = (entry: WithRun, request: Request, outcome: Outcome): Work.Run => 
     workflow: entry.workflow,
     id: entry.executionId,
     state: stateOf(entry),
-    payload: asText(payload),
+    payload: asText(payload, masker, entities.payloadSchemaOf(request.entityType, "run")),
     startedAt: dateOf(entry.run.startedMs),
     ...(isOver && { endedAt: dateOf(entry.sinceMs) }),
-    ...(cause !== undefined && { cause }),
+    ...(cause !== undefined && { cause: masker.text(cause) }),
     ...(outcome.isDefect === true && { isDefect: true })
   }
 }
@@ -91,11 +98,14 @@ export const matching = (
   )
 
 /** Leaves out those that are gone. */
-export const showRuns = Effect.fnUntraced(function* ({ reads }: Parts, entries: Array<WithRun>) {
+export const showRuns = Effect.fnUntraced(function* (parts: Parts, entries: Array<WithRun>) {
+  const { reads } = parts
   const page = new Map(entries.map((entry) => [entry.run.requestId, { ...entry }]))
   const requests = yield* reads.getRequests([...page.keys()])
   const replies = yield* reads.lastRepliesOf(requests)
-  return requests.map((each) => runOf(page.get(each._id)!, each, outcomeOf(replies.get(each._id))))
+  return requests.map((each) =>
+    runOf(parts, page.get(each._id)!, each, outcomeOf(replies.get(each._id)))
+  )
 })
 
 export const listRuns = Effect.fnUntraced(function* (parts: Parts, query: Query) {
@@ -129,12 +139,14 @@ export const describeRun = Effect.fnUntraced(function* (parts: Parts, entry: Wit
     .flatMap(([, step]) => step ?? [])
     .concat(stateOf(entry) === "suspended" ? awaitedBy(own, own.finishedAt ?? 0) : [])
   const outcome = outcomeOf(replies.get(own._id))
-  return {
-    ...runOf(entry, own, outcome),
+  const masker = new Masker()
+  const detail = {
+    ...runOf(parts, entry, own, outcome, masker),
     ...(outcome.state === "completed" && { result: asText(outcome.value) }),
     steps: steps.slice(-stepsMax),
     stepCount: steps.length
   }
+  return masked(detail, masker)
 })
 
 const stepOfChild = (child: WithRun): Work.Step => ({

@@ -52,6 +52,7 @@ export const offerAnywhere = Effect.fnUntraced(function* (
   const runner = yield* write === undefined
     ? runnerOutsideMutation(context, name)
     : runnerOfMutation
+  runner.queueSchemas.set(name, schema)
   if (hasConsume) warnIfUnconsumed(runner, name)
   const id = givenId ?? (yield* Context.get(runner.context, SecureRandom).uuidV4())
   const delay = Duration.max(Duration.fromInputUnsafe(options.delay ?? 0), Duration.zero)

@@ -24,7 +24,7 @@ import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
 import { graceMs } from "./underWay.ts"
-import { encodeExit, parseExit } from "./values.ts"
+import { encodeExit, parseExit, withSecrets } from "./values.ts"
 import { awaitInMemory } from "./waits.ts"
 
 type AnyActivity = Activity.Activity<Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>>
@@ -195,7 +195,7 @@ const serialize = (
 ) => {
   const toText = (each: typeof exit) =>
     Effect.flatMap(encodeExit(activity, each), (json) =>
-      toJson(`a result of ${activity.name}`, json)
+      toJson(`a result of ${activity.name}`, withSecrets(json, each))
     )
   return Effect.matchCauseEffect(toText(exit), {
     onSuccess: (text) => Effect.succeed({ exit: text, writes }),

@@ -1,6 +1,6 @@
 /** Takes a replay from its claim to its last write: loads the journal, runs the body, and stores the outcome. */
 import { keepDefect } from "@distri/core/rpc/FailureSink"
-import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import { Masker, secretsIn } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -14,7 +14,7 @@ import { outcomeOfResult } from "./outcomes.ts"
 import type { Owner } from "./owner.ts"
 import { describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
-import { codecsOf } from "./values.ts"
+import { codecsOf, secretsOfExit, secretsOfStep } from "./values.ts"
 
 type Result = Workflow.Result<unknown, unknown>
 
@@ -107,12 +107,20 @@ const namesOfFailed = ({ compensations: { failed, failedSteps }, run, steps }: R
     .slice(0, 5)
     .join(" and ")
 
+const maskerOf = ({ payload, steps }: Replay, result: Result) => {
+  const masker = new Masker()
+  masker.add(secretsIn(payload))
+  if (result._tag === "Complete") masker.add(secretsOfExit(result.exit))
+  for (const step of steps.values()) masker.add(secretsOfStep(step))
+  return masker
+}
+
 const settle = Effect.fnUntraced(function* (owner: Owner, replay: Replay, result: Result) {
   const { json, text } = yield* serialize(replay, result)
   const { cause, isDefect, state } = outcomeOfResult(json)
   const { entries, fields } = Store.placeText(replay.run._id, "result", text)
   // The program reads the result. The cause is for the operator, and outlasts the payload.
-  const shown = cause !== undefined && { cause: shorten(maskFor(replay.payload)(cause)) }
+  const shown = cause !== undefined && { cause: shorten(maskerOf(replay, result).text(cause)) }
   const set = { ...fields, state, claim: null, ...shown }
   const texts = entries.map((each) => Store.putStep(each))
 

@@ -1,7 +1,7 @@
 /** Turns a run and its journal into what an operator sees. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
-import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import { retryPrefix, sleepPrefix } from "../effectInternals.ts"
 import { asText, dateOf } from "../envelopes.ts"
@@ -9,7 +9,7 @@ import { endOfTime } from "../sweep.ts"
 import { type Exit, type Outcome, outcomeOfExit } from "./outcomes.ts"
 import type { Definition } from "./replay.ts"
 import type * as Store from "./store.ts"
-import { codecsOf } from "./values.ts"
+import { secretsOfStep } from "./values.ts"
 
 type Run = Store.Run
 
@@ -22,12 +22,12 @@ export const isStep = (step: Store.Step): step is Store.Step & Pick<Work.Step, "
 type Texts = Partial<Pick<Work.RunDetail, "cause" | "payload" | "result" | "steps">>
 
 /** The journal stays exact, since the program reads it back (WF93). */
-const masked = <A extends Texts>(shown: A, mask: (text: string) => string): A => ({
+export const masked = <A extends Texts>(shown: A, masker: Masker): A => ({
   ...shown,
-  ...(shown.cause && { cause: mask(shown.cause) }),
-  ...(shown.payload && { payload: mask(shown.payload) }),
-  ...(shown.result && { result: mask(shown.result) }),
-  ...(shown.steps && { steps: shown.steps.map((step) => masked(step, mask)) })
+  ...(shown.cause && { cause: masker.text(shown.cause) }),
+  ...(shown.payload && { payload: masker.text(shown.payload) }),
+  ...(shown.result && { result: masker.text(shown.result) }),
+  ...(shown.steps && { steps: shown.steps.map((step) => masked(step, masker)) })
 })
 
 /** Only the schema of the workflow tells which values are `Redacted`. */
@@ -37,26 +37,23 @@ const readRun = Effect.fnUntraced(function* (
   definition?: Definition
 ) {
   const payload = run.isShrunk ? undefined : yield* store.textOf(run, "payload")
+  const [masker, schema] = [new Masker(), definition?.workflow.payloadSchema]
   const shown: Work.Run = {
     workflow: run.workflow,
     id: run.id,
     state: run.state as Work.RunState,
-    payload: payload === undefined ? "" : asText(JsonMarks.parse(payload)),
+    payload: payload === undefined ? "" : asText(JsonMarks.parse(payload), masker, schema),
     startedAt: dateOf(run.startedAt),
     ...(run.ended !== undefined && { endedAt: dateOf(run.at) }),
     ...(run.cause !== undefined && { cause: run.cause }),
     ...(run.isDefect === true && { isDefect: true }),
     ...(run.isShrunk && { isShrunk: true })
   }
-  const decoded =
-    definition && payload
-      ? yield* Effect.exit(codecsOf(definition.workflow).payload.parse(payload))
-      : undefined
-  return { shown, mask: maskFor(decoded?._tag === "Success" ? decoded.value : undefined) }
+  return { shown, masker }
 })
 
 export const showRun = (store: Store.Store, run: Run, definition?: Definition) =>
-  Effect.map(readRun(store, run, definition), ({ mask, shown }) => masked(shown, mask))
+  Effect.map(readRun(store, run, definition), ({ masker, shown }) => masked(shown, masker))
 
 /** How a step stands, and when it has ended or will. `child`: the run that it has started. */
 const progressOf = (
@@ -125,12 +122,13 @@ export const describeRun = Effect.fnUntraced(function* (
   const steps = [...stored.flat(), ...awaitedBy(run, run.now)]
   const text = run.state === "completed" ? yield* store.textOf(run, "result") : undefined
   const result = text && outcomeOfExit((JsonMarks.parse(text) as { exit: Exit }).exit)
-  const { mask, shown } = yield* readRun(store, run, definition)
+  const { masker, shown } = yield* readRun(store, run, definition)
   const detail: Work.RunDetail = {
     ...shown,
-    ...(result && { result: asText(result.value) }),
+    ...(result && { result: asText(result.value, masker, definition?.workflow.successSchema) }),
     steps: steps.slice(-stepsMax),
     stepCount: steps.length
   }
-  return masked(detail, mask)
+  for (const { document } of journal.toReversed()) masker.add(secretsOfStep(document))
+  return masked(detail, masker)
 })

@@ -17,7 +17,7 @@ import type { Pass } from "./pass.ts"
 import { CurrentReplay, type Replay, retryMs } from "./replay.ts"
 import { hand, inPlace } from "./steps.ts"
 import * as Store from "./store.ts"
-import { encodeExit } from "./values.ts"
+import { encodeExit, withSecrets } from "./values.ts"
 
 interface Options {
   readonly store: Store.Store
@@ -87,7 +87,10 @@ export const make = ({ checkQuota, store, version, write }: Options) =>
 /** The result of a job that does not fit its schema, or is too large, becomes a defect, as that of an activity does (WF80). */
 const textOf = (deferred: DurableDeferred.AnyWithProps, { deferredName: name, exit }: Signal) => {
   const encode = (each: Signal["exit"]) =>
-    Effect.flatMap(encodeExit(deferred, each), (json) => toJson(`the signal ${name}`, json))
+    Effect.flatMap(encodeExit(deferred, each), (json) =>
+      // A pass compares the JSON of a race with the stored one.
+      toJson(`the signal ${name}`, name.startsWith(racePrefix) ? json : withSecrets(json, each))
+    )
   return name.startsWith(jobPrefix)
     ? Effect.catchCause(encode(exit), (cause) => encode(Exit.die(Cause.squash(cause))))
     : encode(exit)

@@ -1,6 +1,7 @@
 /** The JSON of payloads, results and signals. It carries a value as a call does (FN30), and is a stored format. */
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import { secretsIn } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
@@ -51,6 +52,25 @@ export const encodeExit = ({ errorSchema, successSchema }: ExitSchemas, exit: An
         value: value ?? null
       }))
     : failureCodecOf(errorSchema).encode(exit)
+
+/** Only the workflow's body has the schemas of a step, so its JSON lists the `Redacted` values to mask (WF93). */
+export const withSecrets = (json: unknown, exit: AnyExit): unknown => {
+  const secrets = secretsOfExit(exit)
+  return secrets.length === 0 ? json : { ...(json as object), secrets }
+}
+
+export const secretsOfExit = (exit: AnyExit): ReadonlyArray<string> =>
+  secretsIn(
+    Exit.isSuccess(exit)
+      ? exit.value
+      : exit.cause.reasons.map((each) => each._tag === "Fail" && each.error)
+  )
+
+export const secretsOfStep = ({
+  exit
+}: {
+  readonly exit?: string | undefined
+}): ReadonlyArray<string> => (exit?.includes('"secrets":') && JSON.parse(exit).secrets) || []
 
 export const parseExit = (
   { errorSchema, successSchema }: ExitSchemas,

@@ -59,6 +59,13 @@ export interface Obstacle {
   readonly isGone: () => boolean
 }
 
+interface Registered {
+  readonly entity: AnyEntity
+  /** With the program's own schemas. */
+  readonly given: AnyEntity
+  readonly context: Context.Context<never>
+}
+
 export type Entities = ReturnType<typeof make>
 
 const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
@@ -69,7 +76,7 @@ const decoderOf = memoize((rpc: Rpc.AnyWithProps) =>
 const keepAliveTag = Entity.KeepAliveRpc._tag
 
 export const make = (ownership: Ownership) => {
-  const registered = new Map<string, { entity: AnyEntity; context: Context.Context<never> }>()
+  const registered = new Map<string, Registered>()
   const listeners: Array<(key: string) => void> = []
   const notify = (key: string) => listeners.forEach((listener) => listener(key))
 
@@ -118,7 +125,8 @@ export const make = (ownership: Ownership) => {
         if (isCron) yield* cron.prepare(entity)
         yield* sharding.registerEntity(exact, guarded as unknown as typeof build, options)
         if (registered.has(entity.type)) return
-        registered.set(entity.type, { entity, context: yield* Effect.context<never>() })
+        const given = anyEntity as unknown as AnyEntity
+        registered.set(entity.type, { entity, given, context: yield* Effect.context<never>() })
         notify(entity.type)
       })
     }
@@ -129,6 +137,8 @@ export const make = (ownership: Ownership) => {
     notify,
     onChange: (listener: (key: string) => void): void => void listeners.push(listener),
     get: (type: string): AnyEntity | undefined => registered.get(type)?.entity,
+    payloadSchemaOf: (type: string, tag: string): Schema.Top | undefined =>
+      registered.get(type)?.given.protocol.requests.get(tag)?.payloadSchema,
     types: (): Array<string> => Array.from(registered.keys())
   }
 }

@@ -2,7 +2,7 @@
 import type * as Work from "@distri/core/cloud/workflows/Work"
 import type { ListJobs, SteerJobs } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
-import { maskFor } from "@distri/core/unstable/cloud/internal/failures/output"
+import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
 import type { Fields } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
@@ -10,6 +10,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import type * as Rpc from "effect/rpc/Rpc"
+import type * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import {
   fromLocalReplica,
@@ -44,11 +45,12 @@ const stateOf = ({ state, waits }: Job): Work.JobState => {
   return state === "pending" && waits !== undefined ? "waiting" : state
 }
 
-const jobOf = (queue: string, job: Job): Work.Job => {
+const jobOf = (queue: string, job: Job, schema: Schema.Top | undefined): Work.Job => {
   // An earlier release kept nothing of a completed job.
   const { element, id } = job.item === "" ? { id: "", element: undefined } : itemOf(job)
   const { at, attempts, cause } = job
-  const payload = element === undefined ? "" : asText(element)
+  const masker = new Masker()
+  const payload = element === undefined ? "" : asText(element, masker, schema)
   return {
     queue,
     id,
@@ -57,11 +59,11 @@ const jobOf = (queue: string, job: Job): Work.Job => {
     attempts,
     at,
     // An earlier release has stored it unmasked.
-    ...(cause !== undefined && { cause: maskFor()(cause) })
+    ...(cause !== undefined && { cause: masker.text(cause) })
   }
 }
 
-export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
+export const make = Effect.fnUntraced(function* ({ queueNames, queueSchemas }: Parts) {
   const { documents } = yield* Database
   const first = (filter: Fields) =>
     Effect.map(
@@ -116,7 +118,9 @@ export const make = Effect.fnUntraced(function* ({ queueNames }: Parts) {
         ? readPending(queue, limit, cursor)
         : readPage({ ...filters[state], queue }, limit, cursor)
       return {
-        jobs: found.map(({ document }) => jobOf(name, document)),
+        jobs: found.map(({ document }) =>
+          jobOf(name, document, queueSchemas.get(queueNames.get(queue) ?? name))
+        ),
         ...(next !== undefined && { next })
       }
     }),

@@ -7,6 +7,7 @@ import {
 import { redirect } from "@distri/core/rpc/RequestContext"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
+import type * as Schema from "effect/Schema"
 import { isTransient } from "../collections.ts"
 import type { EntityEngine } from "../entityEngine/seam.ts"
 import type { Deletion } from "../messages/deletion.ts"
@@ -23,6 +24,8 @@ export interface Parts {
   readonly entityEngine: EntityEngine
   /** The queues that this node knows, by the hash of their name. */
   readonly queueNames: ReadonlyMap<string, string>
+  /** The schemas of the queues that this node has used, by name. */
+  readonly queueSchemas: ReadonlyMap<string, Schema.Top>
   readonly bytesMax: number
   readonly keepMs: number
 }

@@ -8,8 +8,10 @@ import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
 import * as Verdict from "@distri/core/Verdict"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { ResultUnreadable } from "../../ClusterError.ts"
+import { withSecrets } from "../journal/values.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -24,7 +26,8 @@ type Stored =
   | { readonly _tag: "Success"; readonly value: unknown }
   | { readonly _tag: "Failure"; readonly cause: readonly [{ _tag: "Fail"; error: unknown }] }
 
-const textOf = (stored: Stored) => JsonMarks.stringify(stored)
+const textOf = (stored: Stored, exit: Exit.Exit<unknown, unknown>) =>
+  JsonMarks.stringify(withSecrets(stored, exit))
 const whoOf = ({ name }: Block) => `the block "${name}"`
 
 /** Runs the body, and gives the text of its result or error. What its schemas do not allow is a defect. */
@@ -49,7 +52,8 @@ const encodeSuccess = (block: Block, value: unknown) => {
   const slip = Verdict.slipOf(value) ?? (isUndeclared ? undeclared : undefined)
   if (slip !== undefined) return Effect.die(Verdict.errorOf(whoOf(block), slip))
   return Effect.matchEffect(Schema.encodeEffect(exactJson(block.success))(value), {
-    onSuccess: (json) => Effect.succeed(textOf({ _tag: "Success", value: json ?? null })),
+    onSuccess: (json) =>
+      Effect.succeed(textOf({ _tag: "Success", value: json ?? null }, Exit.succeed(value))),
     onFailure: ({ message }) =>
       Effect.die(
         new Error(`${whoOf(block)} returned a value that its schema does not allow: ${message}`)
@@ -60,7 +64,12 @@ const encodeSuccess = (block: Block, value: unknown) => {
 const encodeError = (block: Block, error: unknown) =>
   Effect.matchEffect(Schema.encodeEffect(exactJson(block.error))(error), {
     onSuccess: (json) =>
-      Effect.fail(textOf({ _tag: "Failure", cause: [{ _tag: "Fail", error: json ?? null }] })),
+      Effect.fail(
+        textOf(
+          { _tag: "Failure", cause: [{ _tag: "Fail", error: json ?? null }] },
+          Exit.fail(error)
+        )
+      ),
     onFailure: () =>
       Effect.die(
         new Error(

@@ -33,8 +33,10 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
     fork(Effect.andThen(Effect.yieldNow, guard(Effect.scoped(Upkeep.run(host)))))
   })
 
+  const schemas = new Map<string, Definition["schema"]>()
   let waiters: Waiters | undefined
   const consume = Effect.fnUntraced(function* (definition: Definition) {
+    schemas.set(definition.topic, definition.schema)
     const wake = yield* (waiters ??= makeWaiters(host))(definition)
     const own = Tracing.withoutSpan(yield* Effect.context<never>())
     const name = `the consumer ${definition.topic}/${definition.name}`
@@ -48,8 +50,10 @@ const make = Effect.fnUntraced(function* (node: string, offered: Services) {
   return Topics.of({
     context: host.context,
     offered,
+    schemas,
     consume,
     publish: (write, topic, schema, event) => {
+      schemas.set(topic, schema)
       const json = jsonText(schema).encode(event)
       return Result.isSuccess(json)
         ? Effect.orDie(Effect.asVoid(write(Events, addEvent(host.newId(), topic, json.success))))

@@ -7,7 +7,7 @@
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 
-const hidden = "***"
+export const hidden = "***"
 
 /** Shorter values are too likely to be a part of the sentence around them. */
 const valueMinLength = 4
