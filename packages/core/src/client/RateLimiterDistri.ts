@@ -9,7 +9,9 @@
  * **Gotchas**: it is exact, so each admission waits for a write. The option `limit` of a service does not.
  */
 import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
@@ -28,15 +30,28 @@ const checkOptions = Checked.checker<Options>(place, Table.boundsTable)
 
 /**
  * Works in the handler of a service, and wherever `Database` or `Client` is provided to it or to its user.
+ * Callers that wait, and name no `algorithm`, get a sliding window.
  *
  * @category layers
  */
 export const layer = (
   options: Options = {}
 ): Layer.Layer<RateLimiter.RateLimiter | RateLimiter.RateLimiterStore> =>
-  Layer.provideMerge(
-    Layer.fresh(RateLimiter.layer),
-    Layer.effect(RateLimiter.RateLimiterStore, makeStore(options))
+  Layer.effectContext(
+    Effect.gen(function* () {
+      const { run, store } = yield* makeStore(options)
+      const context = Context.make(RateLimiter.RateLimiterStore, store)
+      const plain = yield* Effect.provideContext(RateLimiter.make, context)
+      const consume: typeof plain.consume = (call) => {
+        const { algorithm, key, limit, onExceeded, tokens = 1 } = call
+        if (algorithm !== undefined || onExceeded !== "delay") return plain.consume(call)
+        const windowMs = Math.max(Duration.toMillis(call.window), 1)
+        return [limit, windowMs, tokens].every((each) => each > 0 && each < Infinity)
+          ? run("window", key, RateRules.slidingWindow(limit, windowMs, tokens))
+          : plain.consume(call)
+      }
+      return Context.add(context, RateLimiter.RateLimiter, { ...plain, consume })
+    })
   )
 
 type AnyStep = RateRules.Step<RateRules.Expiring, unknown>
@@ -78,7 +93,7 @@ const makeStore = Effect.fnUntraced(function* (options: Options) {
       join(keyDigest(algorithm, key), step as AnyStep)
     ) as Effect.Effect<A, RateLimiter.RateLimiterError>
 
-  return RateLimiter.RateLimiterStore.of({
+  const store = RateLimiter.RateLimiterStore.of({
     fixedWindow: (call) => run("window", call.key, RateRules.fixedWindow(call)),
     tokenBucket: (call) => run("bucket", call.key, RateRules.tokenBucket(call)),
     adaptiveConsume: (call) => run("adaptive", call.key, RateRules.adaptiveConsume(call)),
@@ -87,6 +102,7 @@ const makeStore = Effect.fnUntraced(function* (options: Options) {
         ? run("adaptive", call.key, RateRules.adaptiveFeedback(call, call.retryAfter))
         : Effect.void
   })
+  return { run, store }
 })
 
 const newGroup = (): Group => ({ steps: [], results: Deferred.makeUnsafe() })
@@ -120,7 +136,7 @@ const attempt = Effect.fnUntraced(function* (
   const found = yield* table.get(id)
   const nowMs = yield* Clock.currentTimeMillis
   const unexpired = (state?: RateRules.Expiring) =>
-    state && state.expiresMs > nowMs ? state : undefined
+    state && RateRules.endOf(state) > nowMs ? state : undefined
   const before = unexpired(found && fromJson(found.document["state"] as string))
   let state = before
   const results = steps.map((step) => {
@@ -131,7 +147,7 @@ const attempt = Effect.fnUntraced(function* (
   // So a refusal costs no write.
   if (JSON.stringify(state) === JSON.stringify(before)) return results
   const after = state ?? { expiresMs: nowMs }
-  const fields = { ...Table.stamp(nowMs, after.expiresMs), state: JSON.stringify(after) }
+  const fields = { ...Table.stamp(nowMs, RateRules.endOf(after)), state: JSON.stringify(after) }
   yield* table.write(
     found === undefined
       ? { _tag: "AddDocument", document: { _id: id, ...fields } }

@@ -111,6 +111,30 @@ long(test)(
   }
 )
 
+test("[RT7] callers that wait stay within the limit in every period, and use it", function* () {
+  const [{ cloud }, { advance, use }] = [yield* onNode(), yield* manualClock]
+  const limiter = yield* use(
+    build(RateLimiter.RateLimiter, Layer.provide(RateLimiterDistri.layer(), cloud))
+  )
+  const turn = limiter.consume({ key: "mail", limit: 10, window: 1000, onExceeded: "delay" })
+  const [startMs, times] = [advance(0), [] as Array<number>]
+  // Effect's counter of the first three has expired before the burst.
+  for (const [pauseMs, count] of [
+    [0, 3],
+    [500, 20],
+    [5000, 10]
+  ] as const) {
+    const nowMs = advance(pauseMs) - startMs
+    for (const { delay } of yield* use(Effect.replicateEffect(turn, count)))
+      times.push(nowMs + Duration.toMillis(delay))
+  }
+  const expected = Object.entries({ 0: 3, 500: 7, 1000: 3, 1500: 7, 2000: 3, 5500: 10 })
+  assert.deepEqual(
+    times,
+    expected.flatMap(([ms, count]) => Array(count).fill(Number(ms)))
+  )
+})
+
 onPostgres(test)(
   "[RT8] the cache answers every sequence of operations as Effect's does in memory, through a client",
   function* () {

@@ -7,7 +7,12 @@ import type * as RateLimiter from "effect/persistence/RateLimiter"
 
 export interface Expiring {
   readonly expiresMs: number
+  /** Keeps the state beyond `expiresMs`. Only `slidingWindow` sets it. */
+  readonly keptUntilMs?: number
 }
+
+export const endOf = ({ expiresMs, keptUntilMs = expiresMs }: Expiring) =>
+  Math.max(expiresMs, keptUntilMs)
 
 /** `state` is undefined if the key has none, or if that has expired. */
 export type Step<State extends Expiring, A> = (
@@ -20,6 +25,8 @@ type Store = RateLimiter.RateLimiterStore["Service"]
 
 interface Window extends Expiring {
   readonly count: number
+  /** The latest admissions of `slidingWindow`, oldest first. */
+  readonly turns?: ReadonlyArray<readonly [atMs: number, tokens: number]>
 }
 
 export const fixedWindow =
@@ -28,14 +35,56 @@ export const fixedWindow =
     refillRate,
     tokens
   }: OptionsOf<"fixedWindow">): Step<Window, readonly [count: number, ttl: number]> =>
-  (state, nowMs) => {
+  (kept, nowMs) => {
+    const state = kept && kept.expiresMs > nowMs ? kept : undefined
     const refillMs = Duration.toMillis(refillRate)
     const count = (state?.count ?? 0) + tokens
     let expiresMs = state?.expiresMs ?? nowMs
-    if (limit !== undefined && count > limit) return [state, [count, expiresMs - nowMs]]
+    if (limit !== undefined && count > limit) return [kept, [count, expiresMs - nowMs]]
     if (limit === undefined) expiresMs += refillMs * tokens
     else if (state === undefined && tokens > 0) expiresMs += refillMs * limit
-    return [{ count, expiresMs }, [count, expiresMs - nowMs]]
+    return [{ ...kept, count, expiresMs }, [count, expiresMs - nowMs]]
+  }
+
+/** The turns within one slice of a window count as if all were the last, which bounds the state. */
+const slicesPerWindow = 32
+
+/**
+ * Delays a caller until no period of `windowMs` has more than `limit` tokens.
+ *
+ * Effect's counter alone admits almost twice as many: it expires after `window / limit` per token, and the next
+ * caller opens a whole new window. It still applies, because other calls with the same key share it.
+ */
+export const slidingWindow =
+  (limit: number, windowMs: number, tokens: number): Step<Window, RateLimiter.ConsumeResult> =>
+  (state, nowMs) => {
+    const refillRate = Duration.millis(windowMs / limit)
+    const [counter, [count, ttlMs]] = fixedWindow({
+      key: "",
+      limit: undefined,
+      refillRate,
+      tokens
+    })(state, nowMs)
+    const openedMs = nowMs + ttlMs - count * Duration.toMillis(refillRate)
+    const fixedMs = Math.round(openedMs + Math.floor((count - 1) / limit) * windowMs)
+
+    const turns = [...(state?.turns ?? [])]
+    let atMs = Math.max(nowMs, fixedMs)
+    let used = turns.reduce((sum, [, taken]) => sum + taken, tokens)
+    while (turns.length > 0 && (used > limit || turns[0]![0] + windowMs <= atMs)) {
+      const [oldestMs, taken] = turns.shift()!
+      atMs = Math.max(atMs, oldestMs + windowMs)
+      used -= taken
+    }
+    const last = turns.at(-1)
+    atMs = Math.max(atMs, last?.[0] ?? atMs)
+    const sliceOf = (ms: number) => Math.floor((ms * slicesPerWindow) / windowMs)
+    const merged = last && sliceOf(last[0]) === sliceOf(atMs) ? turns.pop()![1] : 0
+    turns.push([atMs, merged + tokens])
+
+    const next = { ...counter!, turns, keptUntilMs: atMs + windowMs }
+    const [delay, resetAfter] = [Duration.millis(atMs - nowMs), Duration.millis(ttlMs)]
+    return [next, { delay, limit, remaining: limit - count, resetAfter }]
   }
 
 interface Bucket extends Expiring {
