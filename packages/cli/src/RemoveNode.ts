@@ -5,6 +5,7 @@
  * quorum too (LM5), but it keeps a request that it cannot grant, and gives no reason. So the command checks first.
  */
 import { Client, ListRefused, Refuse, Stats } from "@distri/core"
+import { isComputeOnly } from "@distri/core/unstable/cloud/internal/computeOnly"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -13,7 +14,11 @@ import { describe, note, notFound, report } from "./Output.ts"
 import { failCommand } from "./Program.ts"
 
 /** Why `node` cannot be removed now, judging by the nodes that have replied. */
-export const obstacleTo = (node: string, replied: ReadonlyArray<Stats.Stats>) => {
+export const obstacleTo = (
+  node: string,
+  replied: ReadonlyArray<Stats.Stats>,
+  computeOnly: ReadonlyArray<string> = []
+) => {
   if (replied.some(Stats.usesExternalEngine))
     return `on PostgreSQL or JetStream, nodes have no votes and no data of their own; stop ${node}, and delete its address from DISTRI_NODES`
   const leader = Stats.leaderOf(replied)
@@ -23,10 +28,12 @@ export const obstacleTo = (node: string, replied: ReadonlyArray<Stats.Stats>) =>
   const remaining = leader.voters.filter((voter) => voter !== node)
   const isReady = (name: string) =>
     replied.some((one) => one.node === name && one.state === "ready" && one.leader === leader.node)
-  if (remaining.length === 0)
-    return replied.some((one) => one.node !== node && isReady(one.node))
-      ? undefined
-      : `${node} is the only voter; start another node first, which then takes over`
+  if (remaining.length === 0) {
+    const others = replied.map((one) => one.node).filter((name) => name !== node)
+    if (others.some((name) => isReady(name) && !computeOnly.includes(name))) return undefined
+    const unable = computeOnly.length > 0 ? ", and compute-only nodes cannot vote" : ""
+    return `${node} is the only voter${unable}; start another node first, which then takes over`
+  }
   const absent = remaining.filter((voter) => !isReady(voter))
   return 2 * absent.length < remaining.length
     ? undefined
@@ -44,7 +51,8 @@ const removeNode = Effect.fnUntraced(function* (given: string) {
   const atAddress = all.filter(({ address }) => address === given)
   const node = known.includes(given) || atAddress.length !== 1 ? given : atAddress[0]!.node
   const name = `node/${node}`
-  const obstacle = obstacleTo(node, replied)
+  const computeOnly = all.filter(isComputeOnly).map((one) => one.node)
+  const obstacle = obstacleTo(node, replied, computeOnly)
   if (obstacle !== undefined) return yield* failCommand(obstacle)
   if (!known.includes(node) && !(yield* call(ListRefused, undefined)).includes(name))
     return yield* notFound("node", node, known)

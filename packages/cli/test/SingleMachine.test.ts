@@ -12,7 +12,7 @@ import { long } from "../../harness/tags.ts"
 import { obstacleTo } from "../src/RemoveNode.ts"
 import { commands, run, startNode } from "./inProcess.ts"
 
-// Each letter is a node, and a is the leader.
+// Each letter is a node, a is the leader, and w is compute-only.
 it.each([
   ["a", "abc", "abc", /^none/],
   ["c", "abc", "ab", /^none/],
@@ -22,6 +22,8 @@ it.each([
   ["b", "abcde", "abcd", /^none/],
   ["b", "abc", "ab", /quorum; first start or remove c$/],
   ["a", "abcde", "abc", /quorum; first start or remove d, e$/],
+  ["a", "a", "aw", /only voter, and compute-only nodes cannot vote/],
+  ["a", "a", "awb", /^none/],
   ["a", "a", "a", /only voter/],
   ["a", "abc", "c", /distri recover/],
   ["b", "", "ab", /PostgreSQL.*stop b/]
@@ -32,7 +34,10 @@ it.each([
     const replied = up
       .split("")
       .map((name) => ({ ...shared, node: name, role: name === "a" ? "leader" : "voter" }))
-    assert.match(obstacleTo(node, replied as object as Array<Stats.Stats>) ?? "none", expected)
+    assert.match(
+      obstacleTo(node, replied as object as Array<Stats.Stats>, up.match(/w/) ?? []) ?? "none",
+      expected
+    )
   }
 )
 
