@@ -1,4 +1,5 @@
 # One node on this machine. The line COMPOSE_FILE=compose.single.yaml in .env selects this file; see DEPLOYING.md.
+x-required: ${DISTRI_SECRET:?see DEPLOYING.md}
 services:
   app:
     build: .
@@ -6,14 +7,15 @@ services:
     restart: unless-stopped
     stop_grace_period: 60s # time for the gateway, and then the node, to finish running requests
     mem_limit: 1g # the node scales its limits to this
-    env_file: .env # the secrets, and any other variable
+    # The secrets, and any other variable. "raw" leaves each $ as it is, and requires Compose 2.30.
+    env_file: [{ path: .env, format: raw }]
+    logging: { driver: local } # rotates at 100 MB; the default driver has no limit
     environment:
       DISTRI_SELF: ${DISTRI_SELF:-app:7400}
       DISTRI_KEY: /run/secrets/cloud.key
       DISTRI_DATA: /data
       # A bucket survives this machine. For a trial, /storage uses the volume below.
       DISTRI_STORAGE: ${DISTRI_STORAGE:?name a bucket in .env; see DEPLOYING.md}
-      DISTRI_SECRET: ${DISTRI_SECRET:?see DEPLOYING.md}
     secrets: [cloud.key]
     volumes: ["data:/data", "storage:/storage"]
     ports:

@@ -57,6 +57,7 @@ spec:
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DISTRI_SELF, value: "$(POD).distri:7400" }
+            - { name: DISTRI_NAME, value: "$(POD).distri:7400" } # overrides a name in .env
             - name: DISTRI_NODES
               value: distri-0.distri:7400,distri-1.distri:7400,distri-2.distri:7400
             - { name: DISTRI_KEY, value: /keys/cloud.key }

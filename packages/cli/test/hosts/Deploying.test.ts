@@ -45,6 +45,31 @@ it("[DP7] every deployment runs in production, with a data folder", () => {
     }
 })
 
+it("[DP8] three containers do not inherit the name or the address of a single machine", () => {
+  const single = { DISTRI_NAME: "a", DISTRI_SELF: "10.0.0.9:7400" }
+  for (const deployment of [Deployments.compose, Deployments.kubernetes])
+    for (const { name, variables } of deployment({
+      ...single,
+      DISTRI_SECRET: "s",
+      DISTRI_STORAGE: ""
+    }))
+      for (const key of Object.keys(single)) assert.equal(variables[key], `${name}:7400`)
+})
+
+it.live.each([
+  "docs/operating/deploying.md",
+  "docs/operating/single-machine.md",
+  "packages/create-distri/files/DEPLOYING.md"
+])("[DP8] the shell command of %s reads .env literally", (file) =>
+  Effect.map(newFolder, (cwd) => {
+    const value = `Shop <shop@example.com> pa$word #1 it's a=b`
+    fs.writeFileSync(path.join(cwd, ".env"), `# A=b\n\nMAIL_FROM=${value}`)
+    const [load] = /^.*(< |\. \.\/)\.env\b.*/m.exec(Deployments.read(file))!
+    const printed = execFileSync("sh", ["-ec", `${load}; printenv MAIL_FROM`], { cwd })
+    assert.equal(String(printed), `${value}\n`)
+  })
+)
+
 it.each(["_gitignore", "_dockerignore"])("[DP7] %s has the secrets and backups", (file) => {
   const patterns = Deployments.templateFile(file).match(/^[^#!\n].*/gm)!
   for (const name of [".env", ".env.local", "live.env", "cloud.key", "a.backup", "a.backup.gz"])

@@ -17,7 +17,7 @@ export interface Machine {
 /** Takes the variables of `.env`. */
 export type Deployment = (dotEnv: Variables) => ReadonlyArray<Machine>
 
-const read = (file: string) =>
+export const read = (file: string) =>
   fs.readFileSync(path.join(import.meta.dirname, "../../../..", file), "utf8")
 
 export const page = read("docs/operating/deploying.md")
@@ -40,7 +40,7 @@ const threeOf = (variables: Variables) => [{ variables }, { variables }, { varia
 export const templateFile = (name: string) => read(`packages/create-distri/files/${name}`)
 
 export const threeMachines: Deployment = (dotEnv) => {
-  const [, lines = ""] = /^set -a; \. \.\/\.env; set \+a\n([^`]*) npm start$/m.exec(page) ?? []
+  const [, lines = ""] = / < \.env\n([^`]*) npm start$/m.exec(page) ?? []
   return threeOf({ ...dotEnv, ...variablesIn(lines) })
 }
 
@@ -66,7 +66,6 @@ const ofImage = { NODE_ENV: variablesIn(templateFile("Dockerfile"))["NODE_ENV"]!
 
 interface ComposeService {
   readonly hostname: string
-  readonly env_file?: string
   readonly environment: Variables
   readonly volumes: ReadonlyArray<string>
 }
@@ -83,14 +82,12 @@ const composeFile = (file: string, dotEnv: Variables): ReadonlyArray<Machine> =>
   const { services, volumes: declared } = parse(text, { merge: true })
   return Object.values<ComposeService>(services).map((service) => {
     assert.property(service, "mem_limit")
+    assert.deepPropertyVal(service, "logging", { driver: "local" })
+    assert.deepPropertyVal(service, "env_file", [{ path: ".env", format: "raw" }])
     const mounts = service.volumes.map((mount) => mount.split(":").toReversed())
     const volumes = Object.fromEntries(mounts)
     assert.containsAllKeys(declared, Object.values(volumes))
-    const variables = {
-      ...ofImage,
-      ...(service.env_file === ".env" && dotEnv),
-      ...service.environment
-    }
+    const variables = { ...ofImage, ...dotEnv, ...service.environment }
     return { name: service.hostname, variables, volumes }
   })
 }
