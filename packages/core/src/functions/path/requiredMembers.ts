@@ -46,7 +46,7 @@ const Defer = Context.Reference<(check: Check, writer: Writer) => void>(
   "@distri/core/requiredMembers/Defer",
   {
     defaultValue: () => (check, writer) => {
-      writer.finalCheck = Effect.catch(check, writer.abort)
+      writer.finalCheck = check.pipe(Effect.catch(writer.abort))
     }
   }
 )
