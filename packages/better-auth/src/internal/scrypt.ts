@@ -3,13 +3,14 @@
  *
  * A hash takes a core for about 100 ms. better-auth computes it in the pool of libuv, where the log's disk waits
  * behind it, and at the priority of the thread that serves calls and heartbeats. On Linux, these threads take
- * only what that one leaves.
+ * only what that one leaves, unless a hash would starve.
  */
 import * as Stock from "better-auth/crypto"
 import * as Effect from "effect/Effect"
 import { randomBytes, timingSafeEqual } from "node:crypto"
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
+import { withoutStarvation } from "./starvation.ts"
 
 /**
  * A text, because a bundle has no file to start. Only Linux has a priority for each thread, and only it has that path.
@@ -17,10 +18,10 @@ import { Worker } from "node:worker_threads"
  */
 const program = `
 const load = process.getBuiltinModule
-const { parentPort } = load("node:worker_threads")
+const { parentPort, workerData: niceness } = load("node:worker_threads")
 try {
   const thread = Number(load("node:fs").readlinkSync("/proc/thread-self").split("/").pop())
-  load("node:os").setPriority(thread, Math.min(19, load("node:os").getPriority(thread) + 15))
+  load("node:os").setPriority(thread, Math.min(19, load("node:os").getPriority(thread) + niceness))
 } catch {}
 const cost = { N: 16384, r: 16, p: 1, maxmem: 64 * 1024 * 1024 }
 parentPort.on("message", ([password, salt]) =>
@@ -29,8 +30,7 @@ parentPort.on("message", ([password, salt]) =>
 
 const form = /^([^:]+):([\da-f]{128})$/
 
-/** Starts a thread for each hash that is computed at the same time, so the caller has to limit those. */
-export const make = Effect.gen(function* () {
+const makePool = Effect.fnUntraced(function* (niceness: number) {
   const idle: Array<Worker> = []
   let isClosed = false
   yield* Effect.addFinalizer(() =>
@@ -40,16 +40,25 @@ export const make = Effect.gen(function* () {
     })
   )
 
-  const keyOf = async (password: string, salt: string): Promise<string> => {
-    const worker = idle.pop() ?? new Worker(program, { eval: true, execArgv: [], env: {} })
-    worker.ref()
-    worker.postMessage([password.normalize("NFKC"), salt], [])
-    const [key] = await once(worker, "message")
-    worker.unref()
-    if (isClosed) void worker.terminate()
-    else idle.push(worker)
-    return key
-  }
+  return ([password, salt]: readonly [string, string]) =>
+    Effect.promise(async (): Promise<string> => {
+      const worker =
+        idle.pop() ??
+        new Worker(program, { eval: true, execArgv: [], env: {}, workerData: niceness })
+      worker.ref()
+      worker.postMessage([password.normalize("NFKC"), salt], [])
+      const [key] = await once(worker, "message")
+      worker.unref()
+      if (isClosed) void worker.terminate()
+      else idle.push(worker)
+      return key
+    })
+})
+
+/** Starts a thread for each hash that is computed at the same time, so the caller has to limit those. */
+export const make = Effect.gen(function* () {
+  const compute = withoutStarvation(yield* makePool(15), yield* makePool(0))
+  const keyOf = (password: string, salt: string) => Effect.runPromise(compute([password, salt]))
 
   // Where no thread can start, as under Node's permission model, better-auth does it in its own way.
   return {
