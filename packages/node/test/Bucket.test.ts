@@ -114,6 +114,14 @@ it.live("[SO3] a retention without versions is named as the cause", () =>
   })
 )
 
+it.live("[CB28] an archived object is no passing failure", () =>
+  Effect.gen(function* () {
+    const storage = yield* serve((_, reply) => refuse(reply, 403, "InvalidObjectState"))
+    const { issue, reason } = yield* Effect.flip(Stream.runDrain(storage.get("a")))
+    assert.match(`${reason}: ${issue}`, /^Refused.*is archived/)
+  })
+)
+
 const expiry =
   "<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>"
 const ruleFor = (prefix: string, status = "Enabled") =>
@@ -139,6 +147,25 @@ it.live.each([
       yield* warningsOf(Effect.forEach(["files/a", "files/b"], storage.delete)),
       count
     )
+  })
+)
+
+const markers =
+  "<Rule><Status>Enabled</Status><Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration></Rule>"
+
+it.live.each([
+  ["versions", ruleFor("shop/files/") + ruleFor("shop/backups/") + markers, /stay in shop.log/],
+  ["delete markers", ruleFor("shop/"), /pile up in shop.log.*ExpiredObjectDeleteMarker/],
+  ["nothing", ruleFor("shop/") + markers, /^$/]
+] as const)("[FI12] the warning of a bucket that keeps %s of the log", ([, rules, warning]) =>
+  Effect.gen(function* () {
+    const storage = yield* serve(({ method }, reply) =>
+      method === "DELETE"
+        ? reply.writeHead(204, { "x-amz-delete-marker": "true", "x-amz-version-id": "v1" }).end()
+        : reply.end(`<LifecycleConfiguration>${rules}</LifecycleConfiguration>`)
+    )
+    const deletes = Effect.forEach(["backups/a", "log/a"], storage.delete)
+    assert.match((yield* warningsOf(deletes)).join(), warning)
   })
 )
 

@@ -71,7 +71,8 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
         ] as const
     )
   )
-  const isOurs = (key = "") => ["files/", "backups/"].some((each) => key.startsWith(root + each))
+  const isOurs = (key = "") =>
+    ["files/", "backups/", "log/"].some((each) => key.startsWith(root + each))
   const checkVersions = Versions.makeCheck(requests, Bucket, root)
   return {
     put: (key, bytes) =>
@@ -83,7 +84,7 @@ const make = (requests: Requests.Requests, options: S3Options): Storage["Service
     delete: (key) =>
       targetOf(key).pipe(
         Effect.flatMap((target) => send((abort) => client.deleteObject(target, abort))),
-        Effect.flatMap(checkVersions),
+        Effect.flatMap((reply) => checkVersions(key, reply)),
         // Some servers report a missing object.
         Effect.catchIf(isNotFound, () => Effect.void)
       ),

@@ -80,6 +80,10 @@ const cures: ReadonlyArray<readonly [RegExp, string]> = [
     /^AccessDenied/,
     "allow s3:GetObject, PutObject, DeleteObject, ListBucket, AbortMultipartUpload and ListBucketMultipartUploads"
   ],
+  [
+    /^InvalidObjectState/,
+    "the object is archived; restore it there, and let no lifecycle rule move objects to a storage class that needs a restore, such as Glacier"
+  ],
   [/^RequestTimeTooSkewed/, "set the clock of this machine"],
   [/^PreconditionFailed/, "the object was replaced, so read it again"],
   [/^AuthorizationHeaderMalformed|Region is missing/, "set its region (AWS_REGION)"]
