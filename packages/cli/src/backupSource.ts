@@ -109,6 +109,7 @@ export const open = Effect.fnUntraced(
       target?.range.bases[0]?.name === found[0]!.name
     if (target === undefined || isNewestBackup) {
       if (!isNamed) yield* Effect.forEach(explain(found, archive.ownership), note)
+      yield* Effect.forEach(Archived.historiesBeside(opened, found[0]!.name), note)
       return found[0]!
     }
     const { path, pinned } = yield* Archived.toFile(opened, target)

@@ -63,6 +63,10 @@ it.live("[BK18] restore goes by the history and not by dates, and says which bac
       const { stderr, stdout } = yield* commands().succeed(`restore ${storage} --check --json`)
       assert.include(JSON.parse(stdout).file, `/${year}0101`)
       const [choice, ...others] = stderr.split("\n")
+      assert.match(
+        others.pop()!,
+        year === 2001 ? /another history.*-first/ : /another history.*-restored/
+      )
       assert.include(choice, `taking the newest backup, ${JSON.parse(stdout).file}`)
       assert.lengthOf(others, remarks.length, stderr)
       for (const remark of remarks) assert.include(stderr, remark)

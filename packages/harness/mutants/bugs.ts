@@ -431,6 +431,12 @@ export const archiveBugs = {
     "const waitMs = collectMs",
     "const waitMs = 3 * collectMs"
   ]),
+  /** Takes a stale cloud for current once it has overtaken the stored version. */
+  compareOnlyVersions: bug("CB25", [
+    "core/src/cloud/internal/storage/staleCheck.ts",
+    "!(yield* isMissing(stored, own, starts))",
+    "own.index >= stored.index"
+  ]),
   /** Deletes the hour in which the oldest backup was taken. */
   rotateNeededLog: bug("CB7", [
     "core/src/storage/pure/Retention.ts",

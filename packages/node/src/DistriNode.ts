@@ -78,6 +78,7 @@ const loadTlsAndCloudKeys = (pathOrContents: string, sourceForErrors: string) =>
  * - `DISTRI_DATA`: the folder for its data, or `:memory:`. Default: memory, but in production a node then warns,
  *   or does not start if it has continuous backup.
  * - `DISTRI_RESTORE`: the backup that a new cloud starts from. Default: none.
+ * - `DISTRI_ABANDON`: lets a node start that is behind its own backup. The refusal prints the value.
  * - `DISTRI_VOTER`: `false` for a compute-only node. With `DISTRI_SELF`, it need not be in the list.
  * - `DISTRI_STORAGE`: where files and scheduled backups go: a folder, or `s3://BUCKET/PREFIX`. Default: none.
  *

@@ -62,7 +62,8 @@ const notOfNode = {
   advertise: "set DISTRI_SELF",
   name: "set DISTRI_NAME",
   data: "set DISTRI_DATA",
-  restore: "set DISTRI_RESTORE"
+  restore: "set DISTRI_RESTORE",
+  abandon: "set DISTRI_ABANDON"
 }
 
 const notOfGateway = {

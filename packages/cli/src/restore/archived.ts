@@ -3,6 +3,7 @@ import type { Storage } from "@distri/core"
 import * as Replay from "@distri/core/unstable/database/node/Replay"
 import * as LogArchive from "@distri/core/unstable/storage/pure/LogArchive"
 import * as RestorePoints from "@distri/core/unstable/storage/pure/RestorePoints"
+import { keysOf } from "@distri/core/storage/pure/StoredBackups"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { memoryCheck } from "../backupFile.ts"
@@ -56,6 +57,11 @@ const refuse = (opened: Opened, flag: string, { alternatives, issue }: RestorePo
   failCommand(
     [
       issue,
+      ...opened.archive.backups
+        .flatMap(({ issue: cause, name }) =>
+          cause ? `the backup ${name} cannot be read: ${cause}` : []
+        )
+        .slice(0, 1),
       ...alternatives.map(
         ({ index, label, range, time }) =>
           `${label} is ${Moment.inBothZones(time)}; to use it, repeat the command with ${flagsFor(opened, range, index, flag)}`
@@ -142,41 +148,53 @@ export const toFile = Effect.fnUntraced(function* (opened: Opened, target: Resto
   return { path, pinned }
 })
 
-const caveats = ({ archive }: Opened, { moment, range }: RestorePoints.Target) => {
-  const lines: Array<string> = []
-  const all = RestorePoints.allRanges(archive)
-  const kind = kindOf(archive, range)
-  if (kind !== "current")
-    lines.push(
-      `this is the history of ${kind === "clone" ? "a clone" : "a cloud that a restore has since replaced"}`
-    )
+const notCurrent = {
+  abandoned: "this history was abandoned when the cloud's data folders were set back",
+  clone: "this is the history of a clone",
+  replaced: "this is the history of a cloud that a restore has since replaced"
+}
+
+/** A history that ends earlier counts too: it may have gone on after the state from which this one began (CB27). */
+const otherHistories = ({ archive }: Opened, range: LogArchive.Range) =>
+  RestorePoints.otherHistories(archive, range).map((other) => {
+    const [{ bases, chain, to }, status] = [other, RestorePoints.statusOf(archive, other)]
+    const choice = chain
+      ? `the storage with --history ${RestorePoints.historyOf(archive, other)}`
+      : `STORAGE/${keysOf(bases[0]!.name).bytes}`
+    return `another history (${status}) goes on until ${Moment.iso(to.time)} (v${to.index}), and may have writes that this one lacks; to take it, restore ${choice}`
+  })
+
+const caveats = (opened: Opened, { moment, range }: RestorePoints.Target) => {
+  const { archive } = opened
+  const status = RestorePoints.statusOf(archive, range)
+  const lines = status === "current" ? [] : [notCurrent[status]]
+  lines.push(...otherHistories(opened, range))
   if (RestorePoints.compare(range.to, moment) > 0) return lines
   lines.push(
     `the archived log ends there. Either the cloud made no later writes, or it has not uploaded them; if it still runs, "distri stats" shows its lag`
   )
-  const later = all.find(({ cloud, to }) => cloud !== range.cloud && to.time > range.to.time)
-  if (kind === "current" && later !== undefined)
-    lines.push(
-      `another history goes on until ${Moment.iso(later.to.time)}; to take it, add --history ${later.cloud}`
-    )
-  for (const { atMs, isVerified, name, position } of archive.backups)
+  for (const { atMs, issue, isVerified, name, position } of archive.backups)
     if (isVerified && position === undefined && atMs > range.to.time)
-      lines.push(`the backup ${name} has a later date, but cannot be read`)
+      lines.push(
+        `the backup ${name} has a later date, but cannot be read${issue ? `: ${issue}` : ""}`
+      )
   return lines
 }
 
-const kindOf = (archive: LogArchive.LogArchive, { cloud }: LogArchive.Range) => {
-  const at = LogArchive.lineage(archive).indexOf(cloud)
-  return at === 0 ? "current" : at > 0 ? "replaced" : "clone"
-}
+/** Like `otherHistories`, for a backup that is restored without the log. */
+export const historiesBeside = (opened: Opened, backup: string) =>
+  RestorePoints.allRanges(opened.archive)
+    .filter(({ bases }) => bases.some(({ name }) => name === backup))
+    .flatMap((range) => otherHistories(opened, range))
 
 /** The restorable ranges and the gaps between them, the newest first. */
 export const describeRanges = ({ archive }: Opened) => {
   const rows = RestorePoints.allRanges(archive).flatMap((range, at, all) => {
     const [{ bases, chain, cloud, to, from }, newer] = [range, all[at - 1]]
-    const history = `${RestorePoints.historyOf(archive, range)} (${kindOf(archive, range)})`
+    const status = RestorePoints.statusOf(archive, range)
+    const history = `${RestorePoints.historyOf(archive, range)} (${status})`
     const row = { history, from, to, versions: `v${from.index} to v${to.index}` }
-    const next = newer?.cloud === cloud ? newer.from : undefined
+    const next = newer?.cloud === cloud && status !== "abandoned" ? newer.from : undefined
     const gap = { history, from: to, versions: "none: a gap in the log" }
     if (chain && LogArchive.holeAfter(chain, bases[0]!))
       return [

@@ -56,7 +56,11 @@ const readPosition = (
     Stream.mkUint8Array(storage.get(StoredBackups.keysOf(backup.name).bytes, range)),
     {
       onSuccess: (start) => ({ ...backup, position: Snapshot.headerOf(start) }),
-      onFailure: ({ reason }) => ({ ...backup, isUnavailable: reason === "Unavailable" })
+      onFailure: ({ issue, reason }) =>
+        // A rotation may have deleted it since the listing.
+        reason === "NotFound"
+          ? backup
+          : { ...backup, issue, isUnavailable: reason === "Unavailable" }
     }
   )
 }

@@ -1,42 +1,17 @@
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Tree from "@distri/store/tree/Tree"
-import { address, Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { address } from "../../../harness/cloud.ts"
 import { shiftedClock } from "../../../harness/shiftedClock.ts"
-import { simulated } from "../../../harness/simulated.ts"
 import { long } from "../../../harness/tags.ts"
-import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
-import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
-import { Extension } from "../../src/cloud/Extension.ts"
 import { ArchiveView } from "../../src/cloud/internal/storage/archiveView.ts"
-import { rawOf } from "../../src/database/node/RawDatabase.ts"
-import { replay } from "../../src/database/node/Replay.ts"
-import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
-import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
-import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import type { Storage } from "../../src/index.ts"
 import * as Archive from "../../src/storage/Archive.ts"
-import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import type { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { LogTail } from "../../src/storage/pure/LogTail.ts"
-import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
 import { refused, StorageError } from "../../src/storage/StorageError.ts"
-
-const test = (name: string, body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>) =>
-  simulated(
-    name,
-    () =>
-      Effect.gen(() => body(new MemoryBucket())).pipe(
-        Effect.scoped,
-        Effect.provide(Logger.layer([])),
-        Effect.provide(Base),
-        Effect.provideService(Disk, SimDisk.make(new DiskImage()))
-      ) as never
-  )
+import { backup, launch, lines, restore, restoredIds, smallLog, start, test } from "./backedUp.ts"
 
 test("[CB2] a write is stored within 10 s although an upload hangs, and at a stop", function* (bucket) {
   let hangs = 0
@@ -149,22 +124,35 @@ test("[CB9] a leader that could not read its backup reports the range soon after
   assert.isDefined((yield* node.stats).restorable)
 })
 
-test("[CB5] a disk that was set back begins a new chain, although it has passed the old index", function* (bucket) {
-  const disk = new DiskImage()
-  const startOn = (image: DiskImage) =>
-    Effect.provideService(start(bucket), Disk, SimDisk.make(image))
-  yield* (yield* startOn(disk)).stop
-  const earlier = disk.copy()
-  const abandoned = yield* startOn(disk)
-  yield* abandoned.add("lost")
-  yield* abandoned.stop
+test("[CB2] a node that stops right after its start uploads its writes, or warns", function* (bucket) {
+  yield* (yield* start(bucket)).stop
+  const list = (folder: string) =>
+    Stream.unwrap(Effect.as(Effect.sleep(300), bucket.storage.list(folder)))
+  const brief = yield* launch({ storage: { ...bucket.storage, list } })
+  yield* Effect.andThen(brief.add("a"), brief.stop)
+  assert.deepStrictEqual(yield* restoredIds(bucket), ["a"])
+  assert.notInclude(lines.join(), "were not uploaded")
   bucket.failureRatio = 1
-  const node = yield* startOn(earlier)
-  for (const id of "abcde") yield* node.add(id)
-  bucket.failureRatio = 0
-  yield* Effect.sleep("10 seconds")
-  assert.deepStrictEqual(yield* restoredIds(bucket), [..."abcde"])
+  const cutOff = yield* launch(bucket)
+  yield* Effect.andThen(cutOff.add("b"), cutOff.stop)
+  assert.include(lines.join(), "were not uploaded")
 })
+
+for (const reason of ["Refused", "Unavailable"] as const)
+  test(`[CB28] a backup that stays unreadable is reported, and not polled (${reason})`, function* (bucket) {
+    yield* (yield* start(bucket)).stop
+    let reads = 0
+    const get: Storage["Service"]["get"] = (key, range) =>
+      key.endsWith(".backup")
+        ? (reads++, Stream.fail(new StorageError({ reason, issue: "archived" })))
+        : bucket.storage.get(key, range)
+    const node = yield* start({ storage: { ...bucket.storage, get } })
+    yield* Effect.sleep("35 seconds")
+    reads = 0
+    yield* Effect.sleep("15 seconds")
+    assert.strictEqual(reads, 0)
+    assert.include((yield* node.stats).problem, "cannot be read: archived")
+  })
 
 test("[CB6] a restored cloud ships at once, and so does the next one", function* (bucket) {
   let node = yield* start(bucket)
@@ -289,69 +277,4 @@ const makeHole = Effect.fnUntraced(function* (bucket: MemoryBucket, node: Node) 
   const [, lost] = yield* Effect.forEach([..."abc"], (id) => shipOne(bucket, node, id))
   bucket.objects.delete(lost!.key)
   return lost!.from.time
-})
-
-const backup = { cron: "0 3 1 6 *", zone: "UTC", continuous: true }
-const smallLog = { log: { segmentBytes: 65_536, retainedMaxBytes: 256 * 1024 } }
-
-/** Returns once the node has had the time for its first backup. */
-const start = Effect.fnUntraced(function* (
-  bucket: Pick<MemoryBucket, "storage">,
-  options: Partial<CloudNodeOptions> = {},
-  port = 7401
-) {
-  let parts!: readonly [Database["Service"], ReplicatedLog["Service"]]
-  const expose = Effect.gen(function* () {
-    parts = [rawOf(yield* Database), yield* ReplicatedLog]
-  })
-  const scope = yield* Scope.fork(yield* Effect.scope)
-  const storage = Layer.succeed(Storage, bucket.storage)
-  const given = { storage, backup, data: `/${port}`, log: { segmentBytes: 65_536 }, ...options }
-  const client = yield* startNode(port, [], given).pipe(
-    Effect.provideService(Extension, Layer.effectDiscard(expose) as never),
-    Effect.andThen(startClient([port])),
-    Scope.provide(scope)
-  )
-  const [database, log] = parts
-  const { execute } = database.documents
-  yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
-  yield* Effect.sleep("2 seconds")
-  return {
-    log,
-    add: (id: string, size = 0, collection = "notes") =>
-      execute({
-        _tag: "UpdateDocument",
-        collection,
-        id,
-        upsert: true,
-        set: { text: "x".repeat(size) }
-      }),
-    snapshot: Effect.fnUntraced(function* (trims: boolean) {
-      const { index } = yield* log.snapshots.write(yield* database.version, database.localBackup!)
-      if (trims) yield* log.trim(index)
-    }),
-    stats: client.call(StorageStats, undefined),
-    stop: Scope.close(scope, Exit.void)
-  }
-})
-
-const restored = Effect.fnUntraced(function* (
-  { storage }: MemoryBucket,
-  at?: RestorePoints.Moment
-) {
-  const target = RestorePoints.find(yield* Archive.read(storage), at)
-  return "issue" in target ? assert.fail(target.issue) : yield* replay(storage, target)
-})
-
-const restoredIds = (bucket: MemoryBucket, at?: RestorePoints.Moment) =>
-  Effect.map(restored(bucket, at), ({ state }) =>
-    Array.from(Tree.entries(Tree.get(state.collections, "notes")!.documents), ([id]) => id)
-  )
-
-const restore = Effect.fnUntraced(function* (bucket: MemoryBucket, port: number) {
-  const disk = yield* Disk
-  const bytes = yield* Stream.mkUint8Array((yield* restored(bucket)).bytes)
-  yield* disk.makeDirectory("/saved")
-  yield* replaceFile({ disk, directory: "/saved" }, "backup", bytes)
-  return yield* start(bucket, { restore: "/saved/backup" }, port)
 })

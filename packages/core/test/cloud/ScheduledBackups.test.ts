@@ -96,7 +96,7 @@ test("[BK14] backups still hold files once the schedule is gone, and the log say
 
 test("[SO8] a node starts and writes while its storage is down", function* (bucket) {
   bucket.failureRatio = 1
-  const node = yield* start(7401, bucket)
+  const node = yield* start(7401, bucket, { backup: { ...backup, cron: "0 3 1 6 *" } })
   yield* node.client.documents.execute({ _tag: "CreateCollection", collection: "a" })
   assert.include((yield* node.stats).problem, "is down")
   bucket.failureRatio = 0

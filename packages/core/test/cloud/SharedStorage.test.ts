@@ -59,7 +59,8 @@ const run = Effect.gen(function* () {
   yield* Effect.forkScoped(cutOff(outageMs))
   const copy = yield* startCloud(7411, storageOf("copy"), {
     cluster: "copy",
-    restore: "/saved/backup"
+    restore: "/saved/backup",
+    abandon: /-(\w+)\.backup$/.exec(saved[0]!.key)![1]
   })
   // To the copy, all files of the original are unused from here on.
   yield* copy.albums.deleteAll({})

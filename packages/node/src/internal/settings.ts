@@ -54,6 +54,8 @@ export interface Settings {
   readonly data: string | undefined
   /** The path of the backup that a new cloud starts from. Absent if `DISTRI_RESTORE` is unset or empty. */
   readonly restore?: string
+  /** The later writes in the storage that the cloud gives up. Absent if `DISTRI_ABANDON` is unset or empty. */
+  readonly abandon?: string
   /** False for a compute-only node. Absent if `DISTRI_VOTER` is unset or empty. */
   readonly voter?: boolean
   /** Absent if `DISTRI_STORAGE` is unset or empty. */
@@ -72,8 +74,15 @@ const readNodes = Effect.gen(function* () {
 
 /** The settings of a node. */
 export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(function* () {
-  yield* warnOfMisspelt("DISTRI_DATA", "DISTRI_NAME", "DISTRI_RESTORE", "DISTRI_SELF")
-  const { DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } = yield* Environment
+  yield* warnOfMisspelt(
+    "DISTRI_ABANDON",
+    "DISTRI_DATA",
+    "DISTRI_NAME",
+    "DISTRI_RESTORE",
+    "DISTRI_SELF"
+  )
+  const { DISTRI_ABANDON, DISTRI_NAME, DISTRI_RESTORE, DISTRI_SELF, DISTRI_UNDER_DEV } =
+    yield* Environment
   yield* warnOfQuotedSecrets
   const { data, ...expectation } = yield* readData
   const nodes = yield* readNodes
@@ -95,6 +104,7 @@ export const readForNode: Effect.Effect<Settings, SettingRefused> = Effect.gen(f
     ...(yield* readVoter),
     ...(yield* DISTRI_UNDER_DEV ? readStorageUnderDev(data) : readStorage(data)),
     ...(DISTRI_UNDER_DEV ? { [dataIsOffered]: true } : {}),
+    ...(DISTRI_ABANDON?.trim() ? { abandon: DISTRI_ABANDON.trim() } : {}),
     ...(DISTRI_RESTORE ? { restore: DISTRI_RESTORE.trim() } : {})
   }
 })

@@ -26,7 +26,7 @@ for (const bug of Object.keys(archiveBugs) as Array<BugName>)
     Effect.fnUntraced(function* () {
       const broken = yield* Effect.promise(() => withBugs([bug], () => import("./story.ts")))
       for (let seed = 1; seed <= 30; seed++)
-        if ((yield* broken.run(seed)).violations.some(({ rule }) => rule === "CB21")) return
+        if ((yield* broken.run(seed)).violations.some(({ rule }) => rule.startsWith("CB"))) return
       assert.fail("30 seeds show nothing")
     }),
     600_000

@@ -5,7 +5,13 @@ import assert from "node:assert/strict"
 import { replay, ReplayError } from "../../../core/src/database/node/Replay.ts"
 import * as Archive from "../../../core/src/storage/Archive.ts"
 import * as LogArchive from "../../../core/src/storage/pure/LogArchive.ts"
-import { compare, find, type Moment } from "../../../core/src/storage/pure/RestorePoints.ts"
+import {
+  compare,
+  find,
+  historyOf,
+  type Moment,
+  otherHistories
+} from "../../../core/src/storage/pure/RestorePoints.ts"
 import type { Random } from "../../src/random/Random.ts"
 import { type Mark, type Timeline, writtenOf } from "./Timeline.ts"
 
@@ -18,7 +24,11 @@ export const makeTally = () => ({
   inGap: 0,
   beforeRetention: 0,
   notShipped: 0,
-  lossChecks: 0
+  lossChecks: 0,
+  staleDisks: 0,
+  staleInOutage: 0,
+  leftoverRestores: 0,
+  abandoned: 0
 })
 export type Tally = ReturnType<typeof makeTally>
 
@@ -137,6 +147,21 @@ export const checkLoss = Effect.fnUntraced(function* (audit: Audit) {
   checkState(timeline, due, { version: latest.version }, latest)
   assert.ok(timeline.marks.has(latest.version), `no node had version ${latest.version}`)
   audit.tally.lossChecks++
+})
+
+/** Until retention deletes it, a restore names the history that was abandoned, and that still gives `digest` (CB27). */
+export const checkAbandoned = Effect.fnUntraced(function* (
+  audit: Audit,
+  chain: string,
+  digest: string
+) {
+  const { archive } = audit
+  const ranges = LogArchive.ranges(archive)
+  if (!ranges.some((range) => range.chain?.name === chain)) return
+  const named = otherHistories(archive, ranges[0]!).find((range) => range.chain?.name === chain)
+  assert.ok(named, "a restore does not mention the abandoned history")
+  assert.equal((yield* restore(audit, undefined, historyOf(archive, named))).digest, digest)
+  audit.tally.abandoned++
 })
 
 /** For a cloud without recent writes. Its leader must report what the storage has. */

@@ -2,7 +2,7 @@
 import { Client, CloudNode, Collection, Database, db, Disk, Mutation, Storage } from "@distri/core"
 import { Extension } from "@distri/core/cloud/Extension"
 import type { State } from "@distri/store/state/State"
-import { DateTime, Effect, Layer, Schema } from "effect"
+import { Cause, Context, DateTime, Effect, Layer, Schema } from "effect"
 import { RpcGroup } from "effect/rpc"
 import { RenewalMs } from "../../../core/src/cloud/internal/storage/claim.ts"
 import { replaceFile } from "../../../core/src/log/storage/internal/dataFolder.ts"
@@ -42,21 +42,26 @@ export interface Setup {
   readonly storage: Storage["Service"]
   /** The cloud begins with this backup. */
   readonly backup: Uint8Array | undefined
+  readonly abandon: string | undefined
+  /** The node has refused to start, or has stopped itself. */
+  readonly onStop: (message: string) => void
   readonly onState: (state: State) => void
 }
 
 export const node = (
   { address, name, others }: Sim.Node,
-  { backup, onState, profile, storage }: Setup
+  { abandon, backup, onState, onStop, profile, storage }: Setup
 ) => {
   const { compacts, cron, keep, renewalMs } = profile
   const observe = Layer.effectDiscard(Database.useSync(({ host }) => host!.onState(onState)))
+  const report = (defect: unknown) => Effect.sync(() => onStop(String(defect)))
   return CloudNode.layer(RpcGroup.make(Save), {
     name,
     listen: address,
     seeds: others,
     data: "/data",
     restore: backup && "/saved/backup",
+    abandon,
     collections: [Notes],
     log: { segmentBytes: 65_536, ...(compacts && { retainedMaxBytes: 6000 }) },
     storage: Layer.succeed(Storage, storage),
@@ -67,7 +72,13 @@ export const node = (
       Layer.succeed(Extension, observe),
       Layer.succeed(RenewalMs, renewalMs),
       Layer.effectDiscard(backup === undefined ? Effect.void : saveBackup(backup))
-    ])
+    ]),
+    Layer.tap((context) =>
+      Effect.forkDetach(Effect.catchDefect(Context.get(context, CloudNode).halted, report))
+    ),
+    Layer.tapCause((cause) =>
+      Cause.hasDies(cause) ? Effect.andThen(report(Cause.squash(cause)), Effect.never) : Effect.void
+    )
   )
 }
 

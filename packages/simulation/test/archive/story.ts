@@ -5,10 +5,14 @@
  * ```
  * start | faults of nodes, network, clocks and storage | recovery | health: at most 10 s may be lost
  * ```
+ *
+ * After its recovery, a cloud starts on stale disks, and must refuse them. At any other time, no node may refuse.
  */
 import { Client, CloudNode, StorageStats } from "@distri/core"
 import { Context, Effect, Schedule, Stream } from "effect"
 import assert from "node:assert/strict"
+import { ranges } from "../../../core/src/storage/pure/LogArchive.ts"
+import { epochMs } from "../../src/kernel/simClock.ts"
 import type { Steps } from "../../src/kernel/SimKernel.ts"
 import { drawFaults } from "../../src/program/FaultPlan.ts"
 import { type AnyOptions, machineNames } from "../../src/program/Options.ts"
@@ -16,6 +20,7 @@ import { simulate } from "../../src/program/Simulation.ts"
 import type { World } from "../../src/program/World.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Audit from "./audit.ts"
+import { Disks, type Images } from "./Disks.ts"
 import * as FaultyBucket from "./FaultyBucket.ts"
 import { drawProfile, housekeeping, node, type Profile, write } from "./program.ts"
 import { Timeline } from "./Timeline.ts"
@@ -35,11 +40,13 @@ const recoveryMs = 25_000
 export const run = (seed: number) => {
   const random = new Random(seed, "archive")
   const profile = drawProfile(random)
+  const disks = new Disks()
   let story: Story
   const options: AnyOptions = {
     seed,
     nodes: profile.nodes,
     clients: 1,
+    hardware: disks.hardware,
     network: { delayMaxMs: 5, lossRatio: 0 },
     node: (self) => node(self, story.setup()),
     client: ({ nodes: seeds }) =>
@@ -50,7 +57,7 @@ export const run = (seed: number) => {
       )
   }
   return simulate(options, function* (world) {
-    story = new Story(world, profile, random)
+    story = new Story(world, disks, profile, random)
     yield* story.play()
     return []
   }).pipe(
@@ -72,9 +79,16 @@ class Story {
   private readonly bucket: ReturnType<typeof FaultyBucket.make>
   private readonly timelines = [new Timeline()]
   private backup: Uint8Array | undefined
+  private readonly disks: Disks
+  /** Of the running cloud. */
+  private snapshots: Array<Images> = []
+  /** Defined while the disks are stale. */
+  private refusals: Array<string> | undefined
+  private abandon: string | undefined
   private operatorCount = 0
 
-  constructor(world: World, profile: Profile, random: Random) {
+  constructor(world: World, disks: Disks, profile: Profile, random: Random) {
+    this.disks = disks
     this.world = world
     this.profile = profile
     this.random = random
@@ -82,12 +96,17 @@ class Story {
   }
 
   setup(): Parameters<typeof node>[1] {
-    const { backup, bucket, profile, timelines, world } = this
+    const { abandon, backup, bucket, profile, refusals, timelines, world } = this
     return {
+      abandon,
       backup,
       profile,
       storage: bucket.storage,
-      onState: (state) => timelines.at(-1)!.record(state, world.kernel.nowMs)
+      onStop: (message) =>
+        refusals && message.includes("DISTRI_ABANDON")
+          ? refusals.push(message)
+          : world.recordViolation("NodeEnded", message),
+      onState: (state) => refusals ?? timelines.at(-1)!.record(state, world.kernel.nowMs)
     }
   }
 
@@ -96,8 +115,12 @@ class Story {
     // The archive has a folder for each hour, so most runs cross one.
     world.shiftWallClocks(3_600_000 - random.below(120_000))
     for (const each of world.nodes) each.shiftWallClock(random.pick([0, 0, -3000, 40_000]))
-    const first = [this.start(), this.suffer(), ...(random.chance(0.3) ? [this.recover()] : [])]
-    const second = [this.start(), this.suffer(), this.recover()]
+    const first = [
+      this.start(),
+      this.suffer(),
+      ...(random.chance(0.3) ? [this.recover(), this.startStale()] : [])
+    ]
+    const second = [this.start(), this.suffer(), this.recover(), this.choose()]
     for (const phase of [...first, this.loseAllDisks(), ...second])
       if (!world.hasFailed) yield* phase
   }
@@ -110,6 +133,7 @@ class Story {
     yield* world.advance(60_000, () => world.nodes.every(({ services }) => services !== undefined))
     yield* world.advance(Audit.lossMaxMs + 1000)
     yield* this.operate(Audit.checkLoss)
+    this.snapshots = [this.disks.snapshot()]
   }
 
   private *suffer(): Steps {
@@ -139,6 +163,7 @@ class Story {
     bucket.become("healthy")
     this.isWriting = random.chance(0.3)
     yield* world.advance(recoveryMs)
+    this.snapshots.push(this.disks.snapshot())
     const beganMs = world.kernel.nowMs
     for (const isWriting of [true, true, false, false, false]) {
       this.isWriting = isWriting
@@ -153,14 +178,87 @@ class Story {
     yield* this.operate(() => this.checkReport())
   }
 
-  /** Restores the latest moment, or an earlier one, whose later versions the new cloud then uses again. */
-  private *loseAllDisks(): Steps {
-    const { random, timelines, world } = this
-    const crash = { afterTasks: 0, downMs: 1e9, isSilent: false, losesDisk: true }
+  private *killAll(): Steps {
+    const { world } = this
+    const crash = { afterTasks: 0, downMs: 1e9, isSilent: false, losesDisk: false }
     yield* world.advance(100)
     world.kernel.enter(() => world.machines.forEach((machine) => machine.crash(crash)))
-    // Until then, puts of the lost cloud may land.
+    // Until then, their puts may land.
     yield* world.advance(10_000)
+  }
+
+  /**
+   * Starts on a snapshot, or on empty disks with the settings of the last restore, as often as a supervisor would
+   * (CB24 to CB26). Leaves the machines down, and `abandon` as the refusal has printed it.
+   */
+  private *startStale(isEmpty = false): Steps {
+    const { bucket, random, tally, world } = this
+    const boot = () => world.kernel.enter(() => world.machines.forEach((machine) => machine.boot()))
+    // Once the log is compacted, only its time shows the loss, so CB25 requires clocks that are not behind.
+    const aheadMs =
+      this.timelines.at(-1)!.until(Infinity).at(-1)!.time - epochMs - world.kernel.nowMs
+    const hasEvidence =
+      !this.profile.compacts || world.nodes.every(({ process }) => process!.wallOffsetMs > aheadMs)
+    yield* this.killAll()
+    const before = new Map(world.bucket.objects)
+    const refusals: Array<string> = (this.refusals = [])
+    this.disks.images = isEmpty ? new Map() : random.pick(this.snapshots)
+    this.isWriting = true
+    const hasOutage = !isEmpty && hasEvidence && random.chance(0.3)
+    tally[isEmpty ? "leftoverRestores" : hasOutage ? "staleInOutage" : "staleDisks"]++
+    if (hasOutage) {
+      bucket.become("down")
+      boot()
+      yield* world.advance(random.between(5000, 30_000))
+      if (random.chance(0.5)) yield* this.killAll()
+      bucket.become("healthy")
+    }
+    for (let starts = random.integer(1, 3); starts > 0; starts--) {
+      const booted = world.nodes.filter(({ process }) => process === undefined)
+      refusals.length = 0
+      boot()
+      yield* world.advance(20_000, () => refusals.length > 0)
+      if (refusals.length === 0 || booted.some(({ services }) => services !== undefined))
+        return world.recordViolation("CB24", "a node has started behind its own backup")
+      yield* this.killAll()
+    }
+    yield* this.operate(() =>
+      Effect.sync(() =>
+        assert.deepEqual(world.bucket.objects, before, "a stale node has changed the storage")
+      )
+    )
+    this.abandon = /DISTRI_ABANDON=(\S+)/.exec(refusals[0]!)![1]
+    this.refusals = undefined
+  }
+
+  /** After the refusal, the operator finds the current disks, or abandons the later writes. */
+  private *choose(): Steps {
+    const { disks, random, timelines, world } = this
+    const current = disks.images
+    yield* this.startStale(random.chance(0.2))
+    if (world.hasFailed) return
+    if (random.chance(0.3)) {
+      disks.images = current
+      this.abandon = undefined
+      return yield* this.start()
+    }
+    let end: readonly [chain: string, digest: string]
+    yield* this.operate((audit) =>
+      Effect.map(Audit.restore(audit), ({ digest }) => {
+        end = [ranges(audit.archive)[0]!.chain!.name, digest]
+      })
+    )
+    timelines.push(new Timeline())
+    yield* this.start()
+    yield* this.operate((audit) => Audit.checkAbandoned(audit, ...end))
+  }
+
+  /** Restores the latest moment, or an earlier one, whose later versions the new cloud then uses again. */
+  private *loseAllDisks(): Steps {
+    const { random, timelines } = this
+    yield* this.killAll()
+    this.disks.images = new Map()
+    this.abandon = timelines[0]!.cloud
     const { index } = random.pick(timelines[0]!.until(Infinity))
     yield* this.operate((audit) =>
       Effect.firstSuccessOf([

@@ -22,6 +22,7 @@ import { NoDisk } from "../NoDisk.ts"
 import * as Production from "../Production.ts"
 import { isComputeOnly } from "./computeOnly.ts"
 import { initialState } from "./restore.ts"
+import { withRestoreCheck } from "./storage/restoreCheck.ts"
 
 /** Each start reads the last segment, writes a copy of it, and fills a spare one (DA24). */
 const segmentBytesFor = (logBytes: number) => (restartsOften() ? 1024 * 1024 : logBytes)
@@ -36,7 +37,15 @@ export const embeddedLog = (
   const beforeEmptyStart = Production.checkStorage(options)
   const { retainedMaxBytes = logBytes, segmentBytes = segmentBytesFor(logBytes) } = log ?? {}
   return Effect.map(initialState(restore), (initial) =>
-    RaftLog.layer({ ...log, retainedMaxBytes, cluster, node, initial, voter, beforeEmptyStart })
+    RaftLog.layer({
+      ...log,
+      retainedMaxBytes,
+      cluster,
+      node,
+      initial: withRestoreCheck(options, initial),
+      voter,
+      beforeEmptyStart
+    })
   ).pipe(
     Layer.unwrap,
     Layer.provide(Layer.effect(RaftTransport, transportFor(seeds))),

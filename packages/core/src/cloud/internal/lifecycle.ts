@@ -17,6 +17,7 @@ import { heard, NodeTable } from "../../nodes/NodeTable.ts"
 import { Server } from "../../rpc/Server.ts"
 import * as ServerConnection from "../../rpc/ServerConnection.ts"
 import type { NodeId, NodeState } from "../../rpc/UpdateInfo.ts"
+import { CurrentStart } from "../../StartProgress.ts"
 import type * as Address from "../../transport/Address.ts"
 import { type Connection, type Listener } from "../../transport/Transport.ts"
 import { ConnectionsMax } from "../../transport/TransportLimits.ts"
@@ -33,6 +34,7 @@ import { makeDiagnose } from "./diagnose.ts"
 import * as Stalls from "./stalls.ts"
 import * as Reporting from "./reporting.ts"
 import * as NodeList from "./nodeList.ts"
+import { BeforeReady } from "./storage/staleCheck.ts"
 
 /** The fields of `CloudNodeOptions` that the lifecycle reads. */
 interface Options extends ComputeOnly.Options {
@@ -77,12 +79,8 @@ export const startNode = Effect.fnUntraced(function* (
   yield* report.setState("catchingUp")
   // Startup aborts on a fatal error, if another process has this node's name, or if this node has a custom
   // name and another node's release does not support names.
-  const prepare = Effect.gen(function* () {
-    const hasCaughtUp = yield* catchUp
-    yield* awaitDenyList
-    yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
-  })
-  yield* Effect.raceAllFirst([prepare, halt.stopped, names.conflict, names.unsupported])
+  const prepared = prepare(options, awaitDenyList)
+  yield* Effect.raceAllFirst([prepared, halt.stopped, names.conflict, names.unsupported])
   // A name conflict that appears later halts the node.
   yield* Effect.forkScoped(halt.guard(Effect.orDie(names.conflict)))
   const unreachableSeeds = member.unreachableSeeds()
@@ -120,6 +118,21 @@ export const startNode = Effect.fnUntraced(function* (
   tellSimulator({ node: started, context: Fiber.getCurrent()!.context })
   return started
 })
+
+const prepare = (options: Options, awaitDenyList: Effect.Effect<unknown>) =>
+  Effect.gen(function* () {
+    const hasCaughtUp = yield* catchUp
+    const checkStorage = Fiber.getCurrent()!.getRef(BeforeReady)
+    if (hasCaughtUp && checkStorage !== undefined) {
+      ;(yield* CurrentStart).stage = Effect.succeed({
+        doing: "waits for its storage",
+        isWork: false
+      })
+      yield* checkStorage
+    }
+    yield* awaitDenyList
+    yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)
+  })
 
 /** Supplies the stats services and the metrics. Returns the watch for stalls, which a start would only trip. */
 const publishStats = Effect.fnUntraced(function* (

@@ -14,6 +14,7 @@ export const findInNodeOptions = Options.issueFinder<CloudNodeOptions>(
     cluster: true,
     data: true,
     restore: true,
+    abandon: Options.text,
     engine: true,
     log: {
       retainedMaxBytes: Options.positive,

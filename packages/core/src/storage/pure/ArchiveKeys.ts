@@ -4,6 +4,7 @@
  * ```
  * log/CHAIN.HOUR.hour            empty; written before the first segment of that hour, and deleted after the last
  * log/CHAIN.BACKUP.KIND          empty; links a backup to the chain during which it was taken
+ * log/CHAIN.end.abandoned        empty; the cloud went on from an earlier state, without the end of this chain
  * log/CHAIN/HOUR/FROM-TO-….log   the entries after FROM, up to TO; or `.idle`, which skips them
  * ```
  *
@@ -53,6 +54,7 @@ export interface Chain {
   /** Ascending. */
   readonly hours: ReadonlyArray<number>
   readonly links: ReadonlyArray<Link>
+  readonly isAbandoned?: boolean
 }
 
 export const hourOf = (timeMs: number) => Math.floor(timeMs / 3_600_000)
@@ -66,6 +68,8 @@ export const hourFolder = (chain: string, hour: number) => `${folder}/${chain}/$
 
 export const linkKey = (chain: string, backup: string, kind: Link["kind"]) =>
   `${folder}/${chain}.${backup}.${kind}`
+
+export const abandonedKey = (chain: string) => `${folder}/${chain}.end.abandoned`
 
 export const idOf = ({ digest, index, time }: Mark) => `${index}-${time}-${digest}`
 
@@ -92,7 +96,8 @@ export const segmentsAmong = (objects: ReadonlyArray<StoredObject>): ReadonlyArr
       (a, b) => a.to.time - b.to.time || a.to.index - b.to.index || a.from.index - b.from.index
     )
 
-const markerPattern = /^log\/((\d+)-(\w+)-(\d+)-([\d.]+))\.([\w-]+)\.(hour|scheduled|extra|heir)$/
+const markerPattern =
+  /^log\/((\d+)-(\w+)-(\d+)-([\d.]+))\.([\w-]+)\.(hour|scheduled|extra|heir|abandoned)$/
 
 /** From a listing of `folder`. */
 export const chainsAmong = (objects: ReadonlyArray<StoredObject>): ReadonlyArray<Chain> => {
@@ -112,6 +117,7 @@ export const chainsAmong = (objects: ReadonlyArray<StoredObject>): ReadonlyArray
     }
     chains.set(name, chain)
     if (kind === "hour") chain.hours.push(Number(subject))
+    else if (kind === "abandoned") chains.set(name, { ...chain, isAbandoned: true })
     else chain.links.push({ key, backup: subject!, kind: kind as Link["kind"] })
   }
   for (const { hours } of chains.values()) hours.sort((a, b) => a - b)

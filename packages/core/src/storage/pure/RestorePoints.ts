@@ -51,7 +51,9 @@ export const allRanges = (archive: LogArchive): ReadonlyArray<Range> =>
 const diverges = (a: Range, b: Range) =>
   a.cloud !== b.cloud ||
   [[a, b] as const, [b, a] as const].some(
-    ([{ to }, { from }]) => to.time < from.time && to.index >= from.index
+    ([{ chain, to }, { chain: next, from }]) =>
+      (to.time < from.time && to.index >= from.index) ||
+      (chain?.isAbandoned === true && chain.number < (next?.number ?? 0))
   )
 
 const branchOf = ({ chain, cloud, from }: Range) => `${cloud}.${chain?.number ?? from.time}`
@@ -61,6 +63,22 @@ export const historyOf = (archive: LogArchive, range: Range): string =>
   rangesOf(archive, range.cloud).some((other) => diverges(range, other))
     ? branchOf(range)
     : range.cloud
+
+/** The last range of each history that may have writes which the history of `range` lacks, the newest first (CB27). */
+export const otherHistories = (archive: LogArchive, range: Range): ReadonlyArray<Range> => {
+  const others = allRanges(archive).filter((other) => diverges(range, other))
+  const names = others.map((other) => historyOf(archive, other))
+  return others.filter((_, at) => names.indexOf(names[at]!) === at)
+}
+
+/** `abandoned`: the current cloud was set back to a state before the end of the range. */
+export const statusOf = (archive: LogArchive, range: Range) => {
+  const rank = lineage(archive).indexOf(range.cloud)
+  if (rank !== 0) return rank > 0 ? "replaced" : "clone"
+  const own = rangesOf(archive, range.cloud)
+  const at = own.findIndex(({ bases }) => bases[0]!.name === range.bases[0]!.name)
+  return own.slice(0, at).some((newer) => diverges(range, newer)) ? "abandoned" : "current"
+}
 
 /** Without a moment, finds the latest one. A time after the end of a history stands for that end. */
 export const find = (archive: LogArchive, moment?: Moment, history?: string): Target | Refusal => {

@@ -22,6 +22,8 @@ export interface StoredBackup {
   readonly position?: Position | undefined
   /** The position is absent because of a failure that may pass. */
   readonly isUnavailable?: boolean
+  /** Why the storage did not return the header. */
+  readonly issue?: string
 }
 
 export interface Position {

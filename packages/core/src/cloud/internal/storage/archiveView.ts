@@ -29,7 +29,6 @@ export class ArchiveView {
   head: Head | undefined
   /** Why the last upload has failed. */
   failure: string | undefined
-  hasListed = false
   archive: LogArchive.LogArchive = { ownership: undefined, backups: [], chains: [] }
   #cloud = ""
   #lastShipped: Head | undefined
@@ -49,9 +48,7 @@ export class ArchiveView {
   readonly list = Effect.suspend(() => {
     const current = LogArchive.currentChain(this.archive, this.#cloud)
     const ended = this.archive.chains.filter(({ number }) => number < (current?.number ?? 0))
-    return Effect.tap(Archive.chains(this.#storage, ended), () =>
-      Effect.sync(() => (this.hasListed = true))
-    )
+    return Archive.chains(this.#storage, ended)
   })
 
   look(cloud: string, history: History) {

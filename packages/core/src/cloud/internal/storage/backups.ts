@@ -29,6 +29,8 @@ import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 const soonMs = 5000
+/** After so many listings, a backup that is unavailable is reported, and read again only once a minute. */
+const quickLooksMax = 6
 
 const overdue = "a backup is overdue by more than an hour; see the log of the leader"
 
@@ -49,7 +51,7 @@ export const make = Effect.fnUntraced(function* (
   /** A backup is due, or another listing: after an incomplete one, the leader reports a wrong range (CB9). */
   const due = { now: false }
   const lookAgain = Effect.sync(() => void (due.now = true))
-  const warn = makeWarn()
+  const [warn, unreadable] = [makeWarn(), makeUnreadable()]
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
@@ -87,7 +89,7 @@ export const make = Effect.fnUntraced(function* (
     if (seen.ownMs !== dates.ownMs || seen.newestMs !== dates.newestMs) failure = undefined
     dates = seen
     const kind = kindDue(isOwner, dueForMs() >= 0, shipper)
-    const isIncomplete = earlier.backups.some((each) => each.cloud === cloud && each.isUnavailable)
+    const isIncomplete = yield* unreadable.look(earlier)
     due.now = kind !== undefined || (shipper !== undefined && isIncomplete)
     return { cloud, earlier, isOwner, kind }
   })
@@ -95,7 +97,7 @@ export const make = Effect.fnUntraced(function* (
     run: run(cron, due, look, attempt, shipper),
     status: () => ({
       backupAgeMs: ageMsOf(dates, clock.currentTimeMillisUnsafe()),
-      problem: failure ?? (dueForMs() > hourMs ? overdue : undefined)
+      problem: failure ?? unreadable.problem() ?? (dueForMs() > hourMs ? overdue : undefined)
     })
   }
 })
@@ -167,6 +169,26 @@ const list = Effect.fnUntraced(function* (
     seen: { ...StoredBackups.datesOf(earlier.backups, cloud, taken, nowMs), ownMs }
   }
 })
+
+/** Reports a backup that the storage lists but does not return, such as an archived one (CB28). */
+const makeUnreadable = () => {
+  let failedLooks = new Map<string, number>()
+  let reported: StoredBackups.StoredBackup | undefined
+  const problem = () => reported && `the backup ${reported.name} cannot be read: ${reported.issue}`
+  /** Returns whether another listing may soon be more complete. */
+  const look = Effect.fnUntraced(function* ({ backups }: History) {
+    const all = backups.filter(({ issue }) => issue !== undefined)
+    failedLooks = new Map(all.map(({ name }) => [name, (failedLooks.get(name) ?? 0) + 1]))
+    const lasting = all.filter(
+      ({ isUnavailable, name }) => !isUnavailable || failedLooks.get(name)! > quickLooksMax
+    )
+    const before = reported
+    reported = lasting[0]
+    if (reported && reported.name !== before?.name) yield* Effect.logWarning(problem())
+    return lasting.length < all.length
+  })
+  return { look, problem }
+}
 
 /** Logs a failed listing at most once a minute. */
 const makeWarn = () => {

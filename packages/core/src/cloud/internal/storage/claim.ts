@@ -34,12 +34,16 @@ const ownerKey = Ownership.key
 /** How often a node repeats its claim. An heir waits ten times as long. Only tests change it. */
 export const RenewalMs = Context.Reference("@distri/core/RenewalMs", { defaultValue: () => 60_000 })
 
+export const cloudId = ReplicatedLog.use(({ identity }) =>
+  Effect.map(identity, (id) => hex(Sha256.of(id)).slice(0, 12))
+)
+
 /** `seen` is the node's own, and lasts from one claim to the next. */
 export const claim = Effect.fnUntraced(
   function* (seen: { silence?: Ownership.Silence }) {
     const [storage, renewalMs] = [yield* Storage, yield* RenewalMs]
     yield* requireMark((yield* readMark) ?? (yield* makeMark))
-    const cloud = hex(Sha256.of(yield* (yield* ReplicatedLog).identity)).slice(0, 12)
+    const cloud = yield* cloudId
     const record = yield* readOwner
     const [atMs, nowMs] = [yield* monotonicMs, yield* Clock.currentTimeMillis]
     const silence = Ownership.look(seen.silence, record, atMs, renewalMs)

@@ -1,10 +1,9 @@
-/** Gives a node its storage, and runs what belongs to that in the background, so that no start waits for it (SO8). */
+/** Gives a node its storage, and runs what belongs to that in the background (SO8). */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { Database } from "../../../database/node/Database.ts"
 import { Halt } from "../../../Halt.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
@@ -18,13 +17,13 @@ import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
 import { isNotFound, refused } from "../../../storage/StorageError.ts"
 import { storageUnderDev, type UnderDev } from "../../../storage/underDev.ts"
-import type { BackupSchedule } from "../../BackupService.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
 import { type Claim, claim, RenewalMs } from "./claim.ts"
 import { isSchedule } from "./options.ts"
 import * as Shipper from "./shipper.ts"
+import * as StaleCheck from "./staleCheck.ts"
 
 const dayMs = 24 * 3_600_000
 
@@ -35,13 +34,14 @@ export const tailFor = ({ backup }: CloudNodeOptions, maxBytes: number, clock: C
     : undefined
 
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, options: CloudNodeOptions & UnderDev, tail?: LogTail) => {
-  const { backup, data, engine } = options
+export const layer = (node: NodeId, options: CloudNodeOptions, tail?: LogTail) =>
+  Layer.provide(Layer.unwrap(start(node, options, tail)), storageOf(options))
+
+export const storageOf = (options: CloudNodeOptions & UnderDev): Layer.Layer<Storage> => {
   const storage = options[storageUnderDev]?.(options.storage) ?? options.storage
-  return Layer.provide(
-    Layer.unwrap(start(node, isSchedule(backup) ? backup : undefined, !data && !engine, tail)),
-    Layer.isLayer(storage) ? Layer.orDie(storage) : Layer.effect(Storage, unlessSimulated(missing))
-  )
+  return Layer.isLayer(storage)
+    ? Layer.orDie(storage as Layer.Layer<Storage, unknown>)
+    : Layer.effect(Storage, unlessSimulated(missing))
 }
 
 const missing = Effect.suspend(() =>
@@ -66,17 +66,24 @@ const unreadable = (name: string) =>
 
 const start = Effect.fnUntraced(function* (
   node: NodeId,
-  schedule: BackupSchedule | undefined,
-  isInMemory: boolean,
+  options: CloudNodeOptions,
   tail: LogTail | undefined
 ) {
+  const schedule = isSchedule(options.backup) ? options.backup : undefined
+  const keepsLog = !options.engine && options.voter !== false
   const warnOnce = makeWarnOnce()
-  if (isInMemory && (yield* StandIn) === undefined) yield* Effect.logWarning(inMemory)
+  if (keepsLog && !options.data && (yield* StandIn) === undefined)
+    yield* Effect.logWarning(inMemory)
   const raw = yield* Storage
   const history = History.reader(raw)
   const { claimed, problem, renew } = yield* keepClaim
+  const stale = schedule && keepsLog ? yield* StaleCheck.make(options, history) : StaleCheck.none
+  const current = Effect.suspend(() => {
+    const issue = stale.problem()
+    return issue === undefined ? claimed : Effect.fail(refused(issue))
+  })
   const owned = Effect.filterOrFail(
-    claimed,
+    current,
     ({ isOwner }) => isOwner,
     () => refused("nothing is deleted from the storage for ten minutes after a restore")
   )
@@ -96,8 +103,11 @@ const start = Effect.fnUntraced(function* (
   })
   const isExternal = (yield* ReplicatedLog).documents !== undefined
   if (tail && isExternal) yield* Effect.logInfo(onPostgres)
-  const shipper = tail && !isExternal ? yield* Shipper.make(storage, claimed, tail) : undefined
-  const backups = schedule && (yield* Backups.make(schedule, storage, claimed, history, shipper))
+  const put: typeof raw.put = (key, bytes) => Effect.andThen(current, raw.put(key, bytes))
+  const archive = { ...storage, put }
+  const shipper =
+    tail && !isExternal ? yield* Shipper.make(archive, current, tail, stale) : undefined
+  const backups = schedule && (yield* Backups.make(schedule, archive, current, history, shipper))
   const tidy = Effect.flatMap(owned, () =>
     Effect.catchTag(removeAbandoned(raw), "StorageError", ({ issue }) =>
       Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
@@ -109,15 +119,17 @@ const start = Effect.fnUntraced(function* (
     backups?.run ?? Effect.void,
     ...(shipper ? [shipper.run] : [])
   ]
-  yield* Effect.retry((yield* Database).barrier, Schedule.spaced("100 millis")).pipe(
+  // Before the claim, with which a stale owner would turn a restored cloud away.
+  yield* stale.run.pipe(
     Effect.andThen(Effect.ignore(claimed)),
     Effect.andThen(Effect.all(loops, { concurrency: "unbounded" })),
     (yield* Halt).guard,
     Effect.forkScoped
   )
 
-  const stats = yield* report(node, problem, backups, shipper)
-  return Layer.merge(Layer.succeed(NodeStorage, storage), stats)
+  const stats = yield* report(node, () => stale.problem() ?? problem(), backups, shipper)
+  const beforeReady = Layer.succeed(StaleCheck.BeforeReady, stale.beforeReady)
+  return Layer.mergeAll(Layer.succeed(NodeStorage, storage), stats, beforeReady)
 })
 
 /** Registers the gauges, and returns the handler of `StorageStats`. */

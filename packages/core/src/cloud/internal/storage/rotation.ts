@@ -42,5 +42,7 @@ export const rotate = Effect.fnUntraced(function* (
       yield* remove({ key: ArchiveKeys.hourKey(chain.name, hour) })
     }
     yield* Effect.forEach(links, remove, { discard: true })
+    if (chain.isAbandoned && hours.length === chain.hours.length)
+      yield* remove({ key: ArchiveKeys.abandonedKey(chain.name) })
   }
 })

@@ -14,11 +14,12 @@ import { monotonicMs } from "../../../monotonicMs.ts"
 import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
 import * as LogArchive from "../../../storage/pure/LogArchive.ts"
 import type { LogTail } from "../../../storage/pure/LogTail.ts"
-import type { Storage } from "../../../storage/Storage.ts"
+import { StandIn, type Storage } from "../../../storage/Storage.ts"
 import { StorageError } from "../../../storage/StorageError.ts"
 import { ArchiveView } from "./archiveView.ts"
 import * as ChainWriter from "./chainWriter.ts"
 import type { Claim } from "./claim.ts"
+import type { StaleCheck } from "./staleCheck.ts"
 
 const collectMs = 4000
 const timeoutMs = { min: 3000, max: 30_000 }
@@ -31,17 +32,20 @@ const headMaxAgeMs = 60_000
 const failuresBeforeWarning = 6
 
 const gap =
-  "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded, or the data folders were set back"
+  "continuous backup has a gap, and starts again with a new backup: the log was compacted before it was uploaded"
 
 const lost = (what: string, isRepaired: boolean) =>
   `continuous backup ${isRepaired ? "has uploaded a part of the log again" : "has a gap, and starts again with a new backup"}: ${what} is missing from the storage; check that no lifecycle rule or other program deletes from its folder log`
+
+const notUploaded = "the last writes were not uploaded; the next leader uploads them"
 
 export type Shipper = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (
   storage: Storage["Service"],
   claimed: Effect.Effect<Claim, StorageError>,
-  tail: LogTail
+  tail: LogTail,
+  staleCheck: StaleCheck
 ) {
   const { barrier } = yield* RawDatabase
   const writer = yield* ChainWriter.make(storage, tail)
@@ -54,19 +58,21 @@ export const make = Effect.fnUntraced(function* (
     const [{ cloud }, chains] = [yield* claimed, yield* view.list]
     const chain = LogArchive.currentChain({ chains }, cloud)
     const head = chain?.last && { chain: chain.name, end: chain.last.to }
-    if (head !== undefined && tail.continues(head.end)) tail.shipped(head.end)
-    return { cloud, head, next: (chains[0]?.number ?? 0) + 1 }
+    if (head && !chain.isAbandoned && tail.continues(head.end)) tail.shipped(head.end)
+    return { cloud, head, isAbandoned: chain?.isAbandoned, next: (chains[0]?.number ?? 0) + 1 }
   })
   const resume = Effect.gen(function* () {
-    const { cloud, head, next } = yield* inTime(find)
+    const { cloud, head, isAbandoned, next } = yield* inTime(find)
     // After the listing, so that a chain is ahead of this node only if it is of another history.
     yield* barrier
     const [hole, isLost] = [view.holeIn(head?.chain), view.found(head)]
-    const continued = head && !hole ? yield* appendInTime(writer.append(head)) : undefined
+    const continued =
+      head && !hole && !isAbandoned ? yield* appendInTime(writer.append(head)) : undefined
+    if (head && !continued) yield* inTime(staleCheck.repeat)
     const reached = continued ?? (yield* inTime(writer.begin(next, cloud)))
     if (hole) yield* Effect.logWarning(lost(`the segment after version ${hole.index}`, false))
     else if (isLost) yield* Effect.logWarning(lost("the last segment", continued !== undefined))
-    else if (head && !continued) yield* Effect.logWarning(gap)
+    else if (head && !continued && !isAbandoned) yield* Effect.logWarning(gap)
     return reached
   })
   const ship = Effect.gen(function* () {
@@ -81,17 +87,12 @@ export const make = Effect.fnUntraced(function* (
 
   // Followers too: a leader that stops hands over to a node that may be stopping as well.
   const flush = Effect.gen(function* () {
-    if (tail.lagMs === undefined || !view.hasListed) return
-    const head = view.head ?? (yield* find).head
-    if (head !== undefined) yield* writer.append(head)
-  }).pipe(
-    Effect.interruptible,
-    Effect.timeout(stopTimeoutMs),
-    Effect.catch(() =>
-      Effect.logWarning("the last writes were not uploaded; the next leader uploads them")
-    )
-  )
-  yield* Effect.addFinalizer(() => flush)
+    if (tail.lagMs === undefined || !staleCheck.mayHaveServed()) return true
+    const { head, isAbandoned } = view.head ? { head: view.head, isAbandoned: false } : yield* find
+    if (head === undefined || isAbandoned) return false
+    return head.end.index >= tail.state.index || (yield* writer.append(head)) !== undefined
+  })
+  yield* Effect.addFinalizer(() => atStop(flush))
 
   return {
     view,
@@ -104,6 +105,15 @@ export const make = Effect.fnUntraced(function* (
         inTime(storage.put(ArchiveKeys.linkKey(chain, backup, kind), Stream.empty))
       )
   }
+})
+
+/** `flush` returns whether the storage has all writes. That of a test ends with its nodes, so it needs no warning. */
+const atStop = Effect.fnUntraced(function* <E>(flush: Effect.Effect<boolean, E>) {
+  const isStored = yield* Effect.interruptible(flush).pipe(
+    Effect.timeout(stopTimeoutMs),
+    Effect.orElseSucceed(() => false)
+  )
+  if (!isStored && (yield* StandIn) === undefined) yield* Effect.logWarning(notUploaded)
 })
 
 /** Handles its own failures, because a step that fails would rest from the budget of the other tasks. */

@@ -1,0 +1,37 @@
+import { assert, it } from "@effect/vitest"
+import { empty } from "@distri/store/state/State"
+import * as Effect from "effect/Effect"
+import { rmSync } from "node:fs"
+import { newFolder } from "../../../harness/newFolder.ts"
+import { commands } from "../inProcess.ts"
+import { archiveWriter } from "./archiveWriter.ts"
+
+const { succeed } = commands()
+
+it.live.each([
+  ["a disk snapshot", "old", "abandoned", "old.1"],
+  ["a restore", "new", "replaced", "old"]
+] as const)(
+  "[CB27] a restore names the history that %s has left behind",
+  ([, cloud, status, history]) =>
+    Effect.gen(function* () {
+      const folder = yield* newFolder
+      const first = archiveWriter(folder, "old", 1, empty)
+      for (const clock of ["10:00", "10:01", "10:02"]) first.write(clock)
+      first.ship()
+      const backup = first.backUp().slice(folder.length)
+      const second = archiveWriter(folder, cloud, 2, first.states.get(1)!)
+      second.write("12:00")
+      second.backUp()
+      second.write("12:01")
+      second.ship()
+      const notes = (flags: string) =>
+        Effect.map(succeed(`restore ${folder} --check${flags}`), ({ stderr }) => stderr)
+      for (const flags of ["", " --at 2020-01-01T12:00Z"])
+        assert.include(yield* notes(flags), `restore the storage with --history ${history}`)
+      assert.include(yield* notes(` --history ${history}`), "another history (current)")
+      assert.include((yield* succeed(`restore ${folder}`)).stdout, `${history} (${status})`)
+      rmSync(`${folder}/log`, { recursive: true })
+      assert.include(yield* notes(""), `restore STORAGE${backup}`)
+    })
+)

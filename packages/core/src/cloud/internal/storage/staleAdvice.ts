@@ -1,0 +1,48 @@
+/** Tells the operator of a node that is behind its backup both states, and the command for each choice (CB24, CB26). */
+import * as DateTime from "effect/DateTime"
+import type { Latest } from "../../../storage/pure/Staleness.ts"
+import type { Position } from "../../../storage/pure/StoredBackups.ts"
+
+interface Conflict {
+  /** The value of the option `abandon` that chooses `own`. */
+  readonly id: string
+  readonly own: Position
+  readonly stored: Latest
+}
+
+const describe = ({ index, time }: Position) =>
+  `version ${index}, written at ${DateTime.formatIso(DateTime.makeUnsafe(time))}`
+
+const restore = (data: string) =>
+  `run "distri restore STORAGE --data ${data}" for each node, with STORAGE as in DISTRI_STORAGE`
+
+const abandon = (id: string) =>
+  `and give up the storage's later writes, start the nodes with DISTRI_ABANDON=${id} (the option abandon)`
+
+export const staleFolder = ({ id, own, stored }: Conflict, data = "FOLDER") =>
+  [
+    `this cloud is behind its own backup: the storage has writes that the data folder lacks. The folder may be an old disk snapshot or copy, or a copy of it may have used the same storage.`,
+    `The data folder has ${describe(own)}.`,
+    `The storage has ${describe(stored)}${id === stored.cloud ? ", of a restored cloud that has replaced this one" : ""}.`,
+    `If the current data folder still exists, start the node with that folder.`,
+    `To continue from the storage, stop all nodes, move their data folders away, and ${restore(data)}.`,
+    `To continue from the data folder, ${abandon(id)}.`
+  ].join("\n")
+
+export const staleRestore = ({ id, own, stored }: Conflict, file: string, data = "FOLDER") =>
+  [
+    `the backup in restore (DISTRI_RESTORE) is behind the storage, so this node does not start a cloud from it. The setting may be left over from an earlier restore.`,
+    `${file} has ${describe(own)}.`,
+    `The storage has ${describe(stored)}.`,
+    `To continue from the storage, unset DISTRI_RESTORE, and ${restore(data)}.`,
+    `To continue from the file, ${abandon(id)}.`
+  ].join("\n")
+
+export const abandoned = (stored: Latest) =>
+  `this cloud continues without the later writes in its storage, up to ${describe(stored)}; "distri restore STORAGE" lists that history until retention deletes it`
+
+export const unchecked = (cause: string) =>
+  `backups wait until this node has compared its data with the storage, and it stops if the storage is newer: ${cause}`
+
+export const uncheckedRestore = (file: string, cause: string, data = "FOLDER") =>
+  `${file} may be behind the storage, which cannot be read: ${cause}. To restore the file regardless, unset DISTRI_RESTORE, and run "distri restore ${file} --data ${data}"`

@@ -1,0 +1,108 @@
+/** Runs simulated nodes with continuous backup. */
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as Tree from "@distri/store/tree/Tree"
+import { Base, startClient, startNode } from "../../../harness/cloud.ts"
+import { simulated } from "../../../harness/simulated.ts"
+import { DiskImage } from "../../../simulation/src/disk/DiskImage.ts"
+import * as SimDisk from "../../../simulation/src/disk/SimDisk.ts"
+import { Extension } from "../../src/cloud/Extension.ts"
+import { rawOf } from "../../src/database/node/RawDatabase.ts"
+import { replay } from "../../src/database/node/Replay.ts"
+import { type CloudNodeOptions, Database, Disk, Storage, StorageStats } from "../../src/index.ts"
+import { ReplicatedLog } from "../../src/log/ReplicatedLog.ts"
+import { replaceFile } from "../../src/log/storage/internal/dataFolder.ts"
+import * as Archive from "../../src/storage/Archive.ts"
+import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
+import * as RestorePoints from "../../src/storage/pure/RestorePoints.ts"
+
+/** The log of the running test. */
+export const lines: Array<unknown> = []
+
+export const test = (
+  name: string,
+  body: (bucket: MemoryBucket) => Effect.fn.Return<void, unknown, any>
+) =>
+  simulated(
+    name,
+    () =>
+      Effect.gen(() => (lines.splice(0), body(new MemoryBucket()))).pipe(
+        Effect.scoped,
+        Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])),
+        Effect.provide(Base),
+        Effect.provideService(Disk, SimDisk.make(new DiskImage()))
+      ) as never
+  )
+
+export const backup = { cron: "0 3 1 6 *", zone: "UTC", continuous: true }
+export const smallLog = { log: { segmentBytes: 65_536, retainedMaxBytes: 256 * 1024 } }
+
+/** Returns once the node has had the time for its first backup. */
+export const start = (...args: Parameters<typeof launch>) =>
+  Effect.tap(launch(...args), Effect.sleep("2 seconds"))
+
+export const launch = Effect.fnUntraced(function* (
+  bucket: Pick<MemoryBucket, "storage">,
+  options: Partial<CloudNodeOptions> = {},
+  port = 7401
+) {
+  let parts!: readonly [Database["Service"], ReplicatedLog["Service"]]
+  const expose = Effect.gen(function* () {
+    parts = [rawOf(yield* Database), yield* ReplicatedLog]
+  })
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const storage = Layer.succeed(Storage, bucket.storage)
+  const given = { storage, backup, data: `/${port}`, log: { segmentBytes: 65_536 }, ...options }
+  const client = yield* startNode(port, [], given).pipe(
+    Effect.provideService(Extension, Layer.effectDiscard(expose) as never),
+    Effect.andThen(startClient([port])),
+    Scope.provide(scope),
+    Effect.onError(() => Scope.close(scope, Exit.void))
+  )
+  const [database, log] = parts
+  const { execute } = database.documents
+  yield* Effect.ignore(execute({ _tag: "CreateCollection", collection: "notes" }))
+  return {
+    log,
+    add: (id: string, size = 0, collection = "notes") =>
+      execute({
+        _tag: "UpdateDocument",
+        collection,
+        id,
+        upsert: true,
+        set: { text: "x".repeat(size) }
+      }),
+    snapshot: Effect.fnUntraced(function* (trims: boolean) {
+      const { index } = yield* log.snapshots.write(yield* database.version, database.localBackup!)
+      if (trims) yield* log.trim(index)
+    }),
+    stats: client.call(StorageStats, undefined),
+    stop: Scope.close(scope, Exit.void)
+  }
+})
+
+const restored = Effect.fnUntraced(function* (
+  { storage }: MemoryBucket,
+  at?: RestorePoints.Moment
+) {
+  const target = RestorePoints.find(yield* Archive.read(storage), at)
+  return "issue" in target ? assert.fail(target.issue) : yield* replay(storage, target)
+})
+
+export const restoredIds = (bucket: MemoryBucket, at?: RestorePoints.Moment) =>
+  Effect.map(restored(bucket, at), ({ state }) =>
+    Array.from(Tree.entries(Tree.get(state.collections, "notes")!.documents), ([id]) => id)
+  )
+
+export const restore = Effect.fnUntraced(function* (bucket: MemoryBucket, port: number) {
+  const disk = yield* Disk
+  const bytes = yield* Stream.mkUint8Array((yield* restored(bucket)).bytes)
+  yield* disk.makeDirectory("/saved")
+  yield* replaceFile({ disk, directory: "/saved" }, "backup", bytes)
+  return yield* start(bucket, { restore: "/saved/backup" }, port)
+})
