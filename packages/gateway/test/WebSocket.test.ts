@@ -59,6 +59,29 @@ test("[DB77] operators see a default through the WebSocket", function* () {
   }
 })
 
+test("[DB82] [DB83] concurrent and repeated upserts start from the defaults through the WebSocket", function* () {
+  let drawn = 0
+  const n = Schema.Int.pipe(Schema.withConstructorDefault(Effect.succeed(10)))
+  const serial = Schema.Int.pipe(Schema.withConstructorDefault(Effect.sync(() => (drawn += 1))))
+  const Counts = Collection.make("notes", {
+    document: Schema.Struct({ _id: Schema.String, n, serial })
+  })
+  const { connect } = yield* start({ collections: [Counts] })
+  const all = [yield* connect(), yield* connect()].map((client) => client.collection(Counts))
+  const [counts, raise, upsert] = [all[0]!, { inc: { n: 1 } }, { upsert: true }]
+  const together = { concurrency: 2 }
+  yield* Effect.forEach(all, (each) => each.update("a", raise, upsert), together)
+  yield* Effect.forEach(all, (each) => each.updateOne({ _id: "b" }, raise, upsert), together)
+  for (const [id, changes] of Object.entries({ c: raise, d: { set: { n: 1 } } })) {
+    const write = () => counts.update(id, changes, { ...upsert, idempotencyKey: id })
+    assert.deepEqual(yield* write(), yield* write())
+  }
+  assert.deepEqual(
+    (yield* counts.read()).found.map(({ document }) => document.n),
+    [12, 12, 11, 1]
+  )
+})
+
 test("a text search is paged and followed through the WebSocket", function* () {
   const client = yield* (yield* start()).connect()
   const notes = client.collection(Notes)

@@ -31,11 +31,11 @@ export interface Changes<Encoded> {
   readonly set?: SetOf<Encoded>
   /** Like `set`, but only if an upsert adds the document. */
   readonly setOnInsert?: SetOf<Encoded>
-  /** Removes optional fields. */
+  /** Removes optional fields. A field with a decoding default gets that value instead. */
   readonly unset?: ReadonlyArray<OptionalPath<Encoded>>
-  /** Adds to a number. A missing number counts as 0. */
+  /** Adds to a number. A missing number counts as its default, or 0. */
   readonly inc?: IncOf<Encoded>
-  /** Multiplies a number. A missing number counts as 0. */
+  /** Multiplies a number. A missing number counts as its default, or 0. */
   readonly mul?: IncOf<Encoded>
   /** Sets the field if it is missing or greater than the given value. */
   readonly min?: SetOf<Encoded>

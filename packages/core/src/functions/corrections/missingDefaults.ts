@@ -1,5 +1,5 @@
 /**
- * Stores the decoding defaults that a mutation's candidates lack, if there are too many for its commit to validate
+ * Stores the decoding defaults that a mutation's documents lack, if there are too many of those for one commit
  * (DB84). Reads show those values already. Unlike an upgrade, they do not prevent a rollback, so they need no delay.
  */
 import * as Arr from "effect/Array"
@@ -9,8 +9,9 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Semaphore from "effect/Semaphore"
 import type { SingleOperation } from "@distri/store/command/Command"
-import { batchMax, pageMax } from "@distri/store/command/Limits"
+import { batchMax, commandMaxBytes, pageMax } from "@distri/store/command/Limits"
 import { Refusal } from "@distri/store/command/Refusal"
+import type { Stored } from "@distri/store/state/State"
 import type { Fields } from "@distri/store/value/Value"
 import type { Any } from "../../database/collection/Collection.ts"
 import { withDefaults } from "../../database/collection/internal/upgrades/currentForm.ts"
@@ -22,8 +23,33 @@ export interface Candidates {
   readonly filter: Fields
 }
 
-const turnsOf = memoize((_: Documents) =>
-  memoize((__: Any) => ({ lock: Semaphore.makeUnsafe(1), stored: 0 }))
+/** The outdated documents that an attempt has had to store whole. */
+export class Corrected {
+  readonly #ids = new Map<Any, Array<string>>()
+  #bytes = 0
+
+  add(definition: Any, { bytes, document }: Stored): void {
+    if (!suppliedBy(definition)?.hasDefaults) return
+    if (!this.#ids.has(definition)) this.#ids.set(definition, [])
+    this.#ids.get(definition)!.push(document._id)
+    this.#bytes += bytes + overheadBytes
+  }
+
+  /** If they take much of a commit, those of the collection that has the most. */
+  get excess(): Candidates | undefined {
+    if (this.#bytes < commandMaxBytes / 4) return undefined
+    const [definition, ids] = [...this.#ids].toSorted((a, b) => b[1].length - a[1].length)[0]!
+    return { definition, filter: { _id: { $in: ids.slice(0, idsMax) } } }
+  }
+}
+
+/** An estimate for the operation and the defaults. */
+const overheadBytes = 200
+/** A filter has room for so many ids of the greatest length. */
+const idsMax = 3500
+
+const turnsOf = memoize((_documents: Documents) =>
+  memoize((_definition: Any) => ({ lock: Semaphore.makeUnsafe(1), stored: 0 }))
 )
 
 /** Returns whether any default has been stored since the call, so that another attempt may succeed. */

@@ -29,6 +29,7 @@ import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 export interface Steps extends Reading {
   /** Reads the documents as they are stored. */
   readonly findStored: (read: Read) => Effect.Effect<ReadonlyArray<Stored>>
+  readonly onCorrection: (definition: Any, stored: Stored) => void
   /** Without rules and checks, but with its cascade. */
   readonly store: (operation: SingleOperation) => Effect.Effect<unknown, DbError>
 }
@@ -117,6 +118,7 @@ const storeCorrections = Effect.fnUntraced(function* (steps: Steps, write: Write
     const needed = stored && (yield* correctionOf(write, stored, orphans))
     if (needed === undefined) continue
     if (count++ === 0) yield* steps.findStored(read)
+    steps.onCorrection(definition, stored!)
     yield* steps.store(needed)
   }
   // Whether a cascade will reach the document depends on its contents.

@@ -7,6 +7,7 @@ import type { DocumentDecodeError } from "../../database/collection/CollectionEr
 import type { DocumentCodec } from "../../database/collection/internal/documentCodec.ts"
 import type { Found } from "../../database/protocol/Documents.ts"
 import { plainCopier } from "../../rpc/codec/plainCopier.ts"
+import { forSchema } from "./forSchema.ts"
 
 type Decoded = DocumentSchema["Type"]
 
@@ -17,7 +18,10 @@ export const ownDecoder = (definition: Any, codec: DocumentCodec<Decoded>): Deco
   return ({ document, rev }) => {
     const plain = copyPlain(document) as Decoded | undefined
     return plain === undefined
-      ? Effect.mapEager(codec.decode({ document: copy(document), rev }), (own) => own.document)
+      ? Effect.mapEager(
+          forSchema(codec.decode({ document: copy(document), rev })),
+          (own) => own.document
+        )
       : Effect.succeed(plain)
   }
 }

@@ -51,6 +51,7 @@ import {
 import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
 import { withIds } from "../../database/caller/internal/withIds.ts"
 import { explainDuplicate } from "../../database/node/internal/removedFields.ts"
+import { type Candidates, Corrected } from "../corrections/missingDefaults.ts"
 import { DbRead } from "../DbRead.ts"
 import { type DbError, type DbOperation, DbWrite } from "../DbWrite.ts"
 import type { Returned } from "../dbWrites.ts"
@@ -80,6 +81,7 @@ export class Attempt extends DraftReader {
   private readonly lock = Semaphore.makeUnsafe(1)
   private readonly initial: State
   private readonly own: Run
+  private corrected: Corrected | undefined
 
   constructor(host: FunctionHost, random: Random, draft: Draft.Draft, own: Run, stop?: Stop) {
     super(host, draft, own.meter, stop)
@@ -122,6 +124,14 @@ export class Attempt extends DraftReader {
     return creating as Effect.Effect<unknown, WriteError>
   }
 
+  /** The documents whose missing defaults should be stored before another attempt (DB84). */
+  incompleteAt(exit: Exit.Exit<unknown, unknown>): Candidates | undefined {
+    // A failure of the handler itself, such as the end of a dry run, commits no corrections.
+    return (
+      this.tooMany ?? (this.aborted || exit._tag === "Success" ? this.corrected?.excess : undefined)
+    )
+  }
+
   /** Takes the exit of the handler, and returns that of the attempt. */
   end<A, E>(exit: Exit.Exit<A, E>): Exit.Exit<A, E> {
     this.hasEnded = true
@@ -151,6 +161,8 @@ export class Attempt extends DraftReader {
         if (!uncounted.has(collection)) uncounted.set(collection, new Uncounted())
         return uncounted.get(collection)!
       },
+      onCorrection: (definition, stored) =>
+        (this.corrected ??= new Corrected()).add(definition, stored),
       get: (collection, id) => this.get(collection, id),
       hasRead: (collection, id) => this.hasRead(collection, id),
       select: (definition, read) => this.open(definition) ?? this.find(read, Limits.matches),
@@ -201,7 +213,9 @@ export class Attempt extends DraftReader {
     if (guard === undefined) return this.tryOnMatches(request)
     const { upsert: _, ...update } = request.operation as typeof UpdateDocument.Type
     const operation = { ...update, if: { $and: [update.if ?? {}, guard] } }
-    return Effect.catch(this.tryUnread({ ...request, operation }), () => this.tryOnMatches(request))
+    return Effect.catchEager(this.tryUnread({ ...request, operation }), () =>
+      this.tryOnMatches(request)
+    )
   }
 
   private tryUnread(request: WriteRequest): Effect.Effect<Tried, DbError> {

@@ -48,8 +48,8 @@ export class DraftReader extends Journal {
   isUnavailable = false
   /** Set if that was for lack of memory. */
   overloaded: Overloaded | undefined
-  /** The candidates of a read that has ended the run. Storing their defaults may let the next run succeed. */
-  tooMany: Candidates | undefined
+  /** The candidates of a read that has ended the run. */
+  protected tooMany: Candidates | undefined
   protected readonly host: FunctionHost
   private readonly stop: Stop | undefined
   protected aborted: Exit.Exit<never> | undefined

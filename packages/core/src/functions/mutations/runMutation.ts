@@ -160,7 +160,8 @@ const runAttempt: (call: Call, state: State) => Round = Effect.fnUntraced(functi
   if (redirected instanceof Redirect)
     return redirect(redirected.reason, { started: redirected.started || call.mayCommitLate })
   if (hasSessionEnded(exit)) return yield* turnAway(call, exit)
-  if (attempt.tooMany && !call.hasAllDefaults) return yield* addDefaults(call, attempt.tooMany)
+  const incomplete = attempt.incompleteAt(exit)
+  if (incomplete && !call.hasAllDefaults) return yield* addDefaults(call, incomplete)
 
   const ending = Outcomes.encode(service, call.id, exit)
   const { largestPageBytes } = attempt.meter

@@ -50,6 +50,8 @@ export interface Writer extends Reader {
   readonly sent: Sent | undefined
   readonly newId: Effect.Effect<string>
   readonly uncounted: (collection: string) => Uncounted
+  /** Notes that the commit will contain this document whole, to bring it up to date. */
+  readonly onCorrection: (definition: Any, stored: Stored) => void
   readonly get: (collection: string, id: string) => Effect.Effect<Stored | undefined>
   /** If true, the commit already depends on that document. */
   readonly hasRead: (collection: string, id: string) => boolean

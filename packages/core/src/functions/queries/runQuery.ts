@@ -22,6 +22,7 @@ import { admits } from "../access/yes.ts"
 import { DbRead } from "../DbRead.ts"
 import { type Definition, definitionKey, Runner, type Serve } from "../internal/definition.ts"
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
+import { Withheld } from "../internal/forSchema.ts"
 import * as Limits from "../internal/limits.ts"
 import { type Owner, ownRun } from "../path/ownRun.ts"
 import { type Reader, readerOf } from "./reader.ts"
@@ -31,6 +32,14 @@ import { withoutRandom, withoutTime } from "./timeless.ts"
 const timeless = (context: Context.Context<never>) =>
   withoutActor(Tracing.withoutSpan(context)).pipe(
     Context.add(Isolation, inQuery),
+    Context.add(
+      Withheld,
+      Context.add(
+        Context.make(Clock.Clock, Context.get(context, Clock.Clock)),
+        Random.Random,
+        Context.get(context, Random.Random)
+      )
+    ),
     Context.add(Clock.Clock, withoutTime(Context.get(context, Clock.Clock))),
     Context.add(Random.Random, withoutRandom)
   )

@@ -11,6 +11,7 @@ import {
   type Tested
 } from "../../database/collection/internal/upgrades/differences.ts"
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import { forSchema } from "../internal/forSchema.ts"
 import type { Correction, Source } from "./scan.ts"
 
 /** An upgrade takes many times as long as a read. So its result is kept, for a bounded number of documents. */
@@ -26,7 +27,7 @@ export const upgraded = (definition: Any, stored: Stored): Effect.Effect<Stored>
   const cache = cacheOf(definition)
   const known = cache.forms.get(stored)
   if (known !== undefined) return Effect.succeed(known)
-  return Effect.map(currentForm(definition, stored), (document) => {
+  return Effect.map(forSchema(currentForm(definition, stored)), (document) => {
     const form =
       document === stored.document ? stored : { ...stored, document: document as Document }
     if (form !== stored && ++cache.upgraded % keptMax === 0) cache.forms = new WeakMap()

@@ -77,12 +77,14 @@ export const run = Effect.fnUntraced(function* (
     if (Exit.isSuccess(exit)) attempt.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
     if (attempt.isUnavailable)
       return { _tag: "Interrupted", reason: "the engine cannot load its documents" }
+    const incomplete = attempt.incompleteAt(exit)
+    if (incomplete && done.length > 0) break
+    const storing = incomplete && storeDefaults(host.documents, incomplete)
+    if (storing && (yield* Effect.orElseSucceed(storing, () => false))) return advanced
     const handled = consumer.handled + done.length
     if (Exit.isFailure(exit) || !attempt.canCommit) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
       if (before._tag !== "Advanced") return before
-      const storing = attempt.tooMany && storeDefaults(host.documents, attempt.tooMany)
-      if (storing && (yield* Effect.orElseSucceed(storing, () => false))) return advanced
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
         : yield* Effect.match(attempt.prepare(host.documents), {

@@ -79,17 +79,35 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
       : operation
   }
 
-  /**
-   * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
-   * conflict, so the gateway makes one attempt. It cannot rebuild the batch, because the hashes of the
-   * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
-   * commits only if the batch still writes the same documents. An update with the defaults for its matches (DB82) is
-   * committed in the same way.
-   */
-  const commit = Effect.fnUntraced(function* (
-    batch: typeof Batch.Type | Update,
-    options: CallOptions
-  ) {
+  const commit = committer(client, rulesOf)
+
+  const write = Effect.fnUntraced(
+    function* (operation: Operation, user: User, options: CallOptions) {
+      const rebuilt = yield* check(operation, user)
+      const requestHash = requestHashOf(operation)
+      const dependsOnReads =
+        (operation._tag === "Batch" && operation.reads !== undefined) ||
+        (requestHash !== undefined && "previewed" in operation)
+      const written = yield* dependsOnReads
+        ? commit(keepHiddenFields(operation as typeof Batch.Type | Update), options)
+        : client.documents.execute(withRequestHash(keepHiddenFields(rebuilt), requestHash), options)
+      return yield* VisibleReplies.ofWrite(written, rebuilt, rulesOf)
+    },
+    (written, _, user) => Effect.mapError(written, Rules.withoutOtherId(auth, user))
+  )
+
+  return { denialReason, check, checkRead, keepHiddenFields, rulesOf, write }
+}
+
+/**
+ * Commits a transaction, which arrives as a `Batch` with `reads`. Only the client can run it again after a
+ * conflict, so the gateway makes one attempt. It cannot rebuild the batch, because the hashes of the
+ * reads depend on the writes before them. So it checks the documents of a dry run against the schema, and
+ * commits only if the batch still writes the same documents. An update with the defaults for its matches (DB82) is
+ * committed in the same way.
+ */
+const committer = (client: Client["Service"], rulesOf: (name: string) => Rules.Rules) =>
+  Effect.fnUntraced(function* (batch: typeof Batch.Type | Update, options: CallOptions) {
     // The client may hold advisory locks for this transaction. `isReserved` skips the wait for such locks.
     const request = { write: batch, isReserved: true }
     const preview = yield* Effect.result(client.call(previewServiceFor(request), request))
@@ -111,24 +129,6 @@ export const make = (client: Client["Service"], { auth, collections }: Settings)
       Effect.fail(new InvalidDocument({ path: "", issue }))
     )
   })
-
-  const write = Effect.fnUntraced(
-    function* (operation: Operation, user: User, options: CallOptions) {
-      const rebuilt = yield* check(operation, user)
-      const requestHash = requestHashOf(operation)
-      const dependsOnReads =
-        (operation._tag === "Batch" && operation.reads !== undefined) ||
-        (requestHash !== undefined && "previewed" in operation)
-      const written = yield* dependsOnReads
-        ? commit(keepHiddenFields(operation as typeof Batch.Type | Update), options)
-        : client.documents.execute(withRequestHash(keepHiddenFields(rebuilt), requestHash), options)
-      return yield* VisibleReplies.ofWrite(written, rebuilt, rulesOf)
-    },
-    (written, _, user) => Effect.mapError(written, Rules.withoutOtherId(auth, user))
-  )
-
-  return { denialReason, check, checkRead, keepHiddenFields, rulesOf, write }
-}
 
 /** As `previewed`, makes a batch conflict, because its real writes have another hash. */
 const conflictingHash = 0

@@ -24,6 +24,7 @@ export const withRequestHash = <O extends UserOperation>(write: O, hash: string 
   if (hash === undefined || requestHashOf(write) !== undefined) return write
   const singles = singlesOf(write)
   const at = singles.findIndex(({ _tag }) => _tag.startsWith("Update"))
+  if (at < 0) return write
   const constraints = [...(singles[at]!.constraints ?? []), { filter: {}, path, issue: hash }]
   return write._tag === "Batch"
     ? { ...write, operations: singles.with(at, { ...singles[at]!, constraints }) }

@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import type { Read, SingleOperation, Update, UserOperation } from "@distri/store/command/Command"
-import { BatchRefused } from "@distri/store/command/Refusal"
+import { batchMax } from "@distri/store/command/Limits"
+import { BatchRefused, LimitReached } from "@distri/store/command/Refusal"
 import type { Preview, Written } from "@distri/store/command/Result"
 import {
   completionOf,
@@ -54,6 +55,11 @@ export const resolveWrite = Effect.fnUntraced(function* <E>(
 ): Effect.fn.Return<ResolvedWrite, WriteError | E> {
   const parts = yield* resolveParts(write, preview)
   const operations = parts.flatMap((part) => part.operations)
+  if (operations.length > batchMax) {
+    const what =
+      "different defaults in an update by filter; give it a limit, and continue with `next`"
+    return yield* new LimitReached({ what, max: batchMax })
+  }
   const origins = parts.flatMap((part, at) => part.operations.map(() => at))
   const translate = translator(write, origins, operations.length > 1 ? parts[0]!.matches : [])
   if ("filter" in write && operations.length === 1) return { write: operations[0]!, translate }

@@ -13,9 +13,10 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Semaphore from "effect/Semaphore"
 import { type Batch, Read } from "@distri/store/command/Command"
 import { BatchRefused, InvalidCommand, type Refused } from "@distri/store/command/Refusal"
-import type { Found } from "@distri/store/command/Result"
+import type { Found, Preview } from "@distri/store/command/Result"
 import * as Validate from "@distri/store/command/validate"
 import { copy } from "@distri/store/value/Copy"
 import * as Options from "../../../../Options.ts"
@@ -31,7 +32,6 @@ import {
 } from "../../../collection/Transaction.ts"
 import { withoutOptions } from "../../../collection/internal/checkedDocuments.ts"
 import { requireTargets } from "../../../collection/internal/checkedReferences.ts"
-import { isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
 import * as DocumentCodec from "../../../collection/internal/documentCodec.ts"
 import { findIssue } from "../../../collection/internal/outdatedReads.ts"
 import { suppliedBy } from "../../../collection/internal/upgrades/supplied.ts"
@@ -185,6 +185,7 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
     return reply
   }, orAbort)
   const findStored = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
+  const append = appender(operations, runRead)
 
   const tx: Transaction = guardExecute<Transaction>({
     collection: (collection) =>
@@ -206,18 +207,9 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
       const isSingleDocument = write._tag === "AddDocument" || "id" in write
       const refused = isSingleDocument ? Validate.check(write) : notByIdRefusal
       if (refused !== undefined) return yield* refuse(refused)
-      // If the document has an older schema, first replace it with its upgraded form. The replacement needs
-      // no `ifRev`, because the commit validates the read that found the document.
-      for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, findStored))
-        operations.push(withChangesOf(write, replacement) ?? replacement)
-      const [defaults] = yield* findDefaults(write, findStored)
-      // The first of the two writes meets the revision that the caller has read.
-      const { ifRev, ...rest } = write as NonNullable<typeof defaults>
-      if (defaults) operations.push(pickDefined({ ...defaults, ifRev }) as typeof rest)
-      const own = defaults ? rest : write
-      const [resolved] = isDependent(own) ? (yield* resolveOne(own, runRead)).operations : [own]
-      operations.push(resolved as TransactionWrite)
-      return write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
+      const id = write._tag === "AddDocument" ? String(Validate.documentOf(write)["_id"]) : write.id
+      yield* append(id, write)
+      return id
     }, orAbort)
   })
   const end = () => {
@@ -225,6 +217,32 @@ const begin = <E>(random: Random, preview: Attempts.Preview<E>) => {
   }
   const toBatch = (): typeof Batch.Type => ({ _tag: "Batch", operations, reads })
   return { tx, end, toBatch, aborted: Deferred.await(failure) }
+}
+
+/** Adds a write to `operations`, with the upgrade and the defaults that it needs. */
+const appender = (
+  operations: Array<TransactionWrite>,
+  runRead: (read: Read) => Effect.Effect<Preview>
+) => {
+  const findStored = (read: Read) => Effect.map(runRead(read), ({ found }) => found)
+  const append = Effect.fnUntraced(function* (write: TransactionWrite) {
+    // If the document has an older schema, first replace it with its upgraded form. The replacement needs
+    // no `ifRev`, because the commit validates the read that found the document.
+    for (const { ifRev: _, ...replacement } of yield* findPendingUpgrades(write, findStored))
+      operations.push(withChangesOf(write, replacement) ?? replacement)
+    const [defaults] = yield* findDefaults(write, findStored)
+    // The first of the two writes meets the revision that the caller has read.
+    const { ifRev, ...rest } = write as NonNullable<typeof defaults>
+    if (defaults) operations.push(pickDefined({ ...defaults, ifRev }) as typeof rest)
+    const resolved = yield* resolveOne(defaults ? rest : write, runRead)
+    operations.push(resolved.operations[0] as TransactionWrite)
+  })
+  // A concurrent write of the same document must not come between such a read and its write.
+  const locks = new Map<string, Semaphore.Semaphore>()
+  return (id: string, write: TransactionWrite): Effect.Effect<unknown> => {
+    if (!locks.has(id) && ValidatedWrites.isNeededFor(write)) locks.set(id, Semaphore.makeUnsafe(1))
+    return locks.get(id)?.withPermit(append(write)) ?? Effect.sync(() => operations.push(write))
+  }
 }
 
 const notByIdRefusal: Refused = {

@@ -110,8 +110,12 @@ const withDefaultsAlong = Effect.fnUntraced(function* (
   isInsert: boolean
 ) {
   let document = before
-  const parents = paths.flatMap((path) => path.split(".").map((_, depth) => path.split(".", depth)))
-  for (const path of new Map(parents.map((each) => [each.join("."), each])).values()) {
+  const parents = paths.flatMap((path) =>
+    path.split(".").map((_, depth) => path.split(".", depth).join("."))
+  )
+  // Outer objects come first, and elements in the order of their indexes.
+  for (const parent of new Set(parents.toSorted().toSorted((a, b) => a.length - b.length))) {
+    const path = parent === "" ? [] : parent.split(".")
     const present = valueAt(document, path)
     if (!isObject(valueAt(plain, path)) || !isObject(present ?? {})) continue
     const shown = withMissing(plain, document)

@@ -133,8 +133,10 @@ export const valueAt = (root: Value | undefined, path: Path): Value | undefined 
     root
   )
 
+/** Leaves no gap in an array. */
 export const withValueAt = <V extends Value>(root: V, [name, ...rest]: Path, value: Value): V => {
   if (name === undefined) return value as V
+  if (Array.isArray(root) && !(Number(name) <= root.length)) return root
   const changed = { [name]: withValueAt(valueAt(root, [name]) ?? {}, rest, value) }
   return (
     Array.isArray(root) ? Object.assign([...root], changed) : { ...(root as Fields), ...changed }

@@ -15,6 +15,7 @@ import { own } from "@distri/store/filter/Path"
 import { equals } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
+import { isDependent } from "../defaults/completeUpdate.ts"
 import { schemasAt } from "../defaults/schemaDefaults.ts"
 import { currentForm } from "../upgrades/currentForm.ts"
 import { fieldsIn } from "../upgrades/differences.ts"
@@ -58,11 +59,19 @@ export const markDefaults = <O extends UserOperation>(definition: Any, operation
 export const isGuardable = (operation: SingleOperation): boolean =>
   !markOf(operation) || ("id" in operation && !markOf(operation)![2])
 
-/** Fails with `ConditionFailed` where it would miss a default. */
+/** Where it would miss a default, a write by id fails with `ConditionFailed`, and a filter does not match. */
 export const guarded = <O extends UserOperation>(write: O): O => {
   if (write._tag === "Batch") return { ...write, operations: write.operations.map(guarded) }
-  const $nor = "id" in write && markOf(write)?.[1].map(missing)
-  return $nor ? { ...write, if: { $and: [(write as Update).if ?? {}, { $nor }] } } : write
+  const $nor = markOf(write)?.[1].map(missing)
+  if ($nor === undefined) return write
+  if (write._tag !== "UpdateDocuments")
+    return { ...write, if: { $and: [(write as Update).if ?? {}, { $nor }] } }
+  // A dependent update sees the defaults anyway, and an upsert is dependent if they matter.
+  if (write.upsert === true || isDependent(write)) return write
+  return {
+    ...write,
+    filter: { ...write.filter, $and: [write.filter["$and"] ?? [], { $nor }].flat() }
+  }
 }
 
 export const needsDefaults = (write: UserOperation): boolean => operationsOf(write).some(markOf)
@@ -81,8 +90,7 @@ export const findDefaults = Effect.fnUntraced(function* <E>(
     const { document, rev: ifRev } = found
     const replace = yield* currentForm(definition, found)
     // Reads show no default there either, as in an invalid document, so the condition could never hold.
-    if ("id" in operation && !paths!.every((path) => hasPath(replace, path)))
-      Reflect.deleteProperty(operation, key)
+    if (!paths!.every((path) => hasPath(replace, path))) Reflect.deleteProperty(operation, key)
     if (replace === document) continue
     // A gateway hides fields, which a replacement would remove.
     const changes = equals(withMissing(document, replace), replace)

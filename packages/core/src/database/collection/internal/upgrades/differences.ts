@@ -58,20 +58,21 @@ export const misread = ({ filter, paths }: Tested, differences: Differences): Ar
  * Widens or omits the conditions for which it matters whether a document is migrated. So the result matches each stored
  * document that `filter` matches in either form. It is `filter` itself if none is affected.
  */
-export const loosen = (filter: Fields, differences: Differences): Fields => {
+export const loosen = (filter: Fields, differences: Differences, mayWiden = true): Fields => {
   if (!isObject(filter)) return filter
   let isLooser = false
   const widened: Array<Fields> = []
   const kept = Object.entries(filter).flatMap(([key, operand]): Array<[string, Value]> => {
     if ((key === "$and" || key === "$or") && Array.isArray(operand)) {
-      const parts = operand.map((part) => loosen(part, differences))
+      // The number of conditions in a filter is limited, and an `$or` may have many.
+      const parts = operand.map((part) => loosen(part, differences, mayWiden && key === "$and"))
       isLooser ||= parts.some((part, at) => part !== operand[at])
       return [[key, parts]]
     }
     if (isUnaffected({ [key]: operand }, differences)) return [[key, operand]]
     isLooser = true
     // The outdated documents are among those without the field, which an index lists under null.
-    if (!key.startsWith("$") && differences(fieldOf(key)) !== varies)
+    if (mayWiden && !key.startsWith("$") && differences(fieldOf(key)) !== varies)
       widened.push({ $or: [{ [key]: operand }, { [fieldOf(key)]: null }] })
     return []
   })
