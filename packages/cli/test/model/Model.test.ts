@@ -3,6 +3,7 @@
 import { assert, it } from "@effect/vitest"
 import { withSharedServer } from "../../../harness/postgres/sharedServer.ts"
 import type { Tally } from "./compare.ts"
+import { withDefaultSteps } from "./defaults.ts"
 import { generate, methods } from "./history.ts"
 import { check, checkOnPostgres, report } from "./search.ts"
 import { operatorNames } from "@distri/store/command/Command"
@@ -16,16 +17,22 @@ const entryPoints = [
   "db by filter",
   "import",
   "restore",
+  "direct",
+  "transaction",
   "client",
   "expiry"
 ]
 
 /** Each has found a bug, except 96, whose three nodes lose their leader during cascades. */
 const seeds = [20, 33, 34, 42, 96, 206, 326, 1479]
+const seedsOfDefaults = [1, 3, 4]
 
-it("[DB81] [RF5] [RF6] [AC4] every entry point agrees with the model", async () => {
+it("[DB81] [DB82] [RF5] [RF6] [AC4] every entry point agrees with the model", async () => {
   const tally: Tally = {}
-  for (const history of seeds.map((seed) => generate(seed))) {
+  for (const history of [
+    ...seeds.map(generate),
+    ...seedsOfDefaults.map(generate).map(withDefaultSteps)
+  ]) {
     const failure = await check(history, tally)
     if (failure) assert.fail(report(history, failure))
   }
@@ -36,7 +43,7 @@ it("[DB81] [RF5] [RF6] [AC4] every entry point agrees with the model", async () 
 })
 
 withSharedServer()("[DB81] they agree with it on PostgreSQL too", function* ({ url }) {
-  const history = generate(46)
+  const history = withDefaultSteps(generate(46))
   const failure = yield* checkOnPostgres(url, history)
   if (failure) assert.fail(report(history, failure))
 })

@@ -12,9 +12,10 @@ import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import { ListCascades } from "../../../core/src/cloud/DataServices.ts"
 import { type Action, type Cloud, type Engine, platform, startCloud } from "./cloud.ts"
+import { checkComplete } from "./defaults.ts"
 import { type Fields, select } from "./documents.ts"
 import { perform, previewOf, read, readAll, succeed } from "./entries.ts"
-import { deletes, type Edit, type History, type Step, unlinked } from "./history.ts"
+import { deletes, type Edit, type History, idsOf, type Step, unlinked } from "./history.ts"
 import * as Model from "./model.ts"
 import { fromStored } from "./release.ts"
 
@@ -33,6 +34,8 @@ interface Run {
   hasDeleted: boolean
   /** Whether reads may not show it yet, as after an expiry (RF7). */
   mayLag: boolean
+  /** The ids of the documents that a deploy has left without a default. */
+  incomplete: ReadonlySet<string>
 }
 
 const messages: Record<Model.Reason, RegExp> = {
@@ -98,9 +101,11 @@ const predict = ({ backup, cloud, data, history }: Run, step: Edit): Model.Verdi
   const { index, release } = cloud.program()
   if (step.kind === "restore") return Model.restore(release, data, backup, step)
   if (step.kind !== "import") return Model.transaction(release, data, step.writes)
-  const documents = history.releases
-    .slice(step.release + 1, index + 1)
+  const later = history.releases.slice(step.release + 1, index + 1)
+  const isOld = later.some((each) => each[step.side].upgrade)
+  const documents = later
     .reduce(Model.migrated, step.documents)
+    .map((each) => (isOld ? each : Model.created(release, each)))
   return Model.load(release, data, documents, step.onConflict)
 }
 
@@ -152,6 +157,8 @@ const edit = Effect.fnUntraced(function* (
   mayDefer = true
 ): Effect.fn.Return<void, unknown, any> {
   const { cloud, data: before, folder, history, log } = run
+  // A client sees the documents that a cascade has yet to delete.
+  if (step.kind === "direct" || step.kind === "transaction") yield* awaitCascades(run)
   const verdict = predict(run, step)
   const line = previewOf(cloud, step, folder)
   const preview = line === undefined ? undefined : yield* cloud.command(line)
@@ -165,6 +172,8 @@ const edit = Effect.fnUntraced(function* (
     run.data = verdict.data
     run.hasDeleted ||= before.some(({ _id }) => !Model.find(run.data, _id))
     yield* observe(run, "the documents differ")
+    if (!deletes(step) || ("writes" in step && step.writes.length > 1))
+      run.incomplete = yield* checkComplete(cloud, run.incomplete)
     if (inside && !run.mayLag)
       yield* expectData("the mutation sees other documents", inside, run.data)
     if (results) yield* expectEqual("the results differ", results, verdict.result)
@@ -222,9 +231,13 @@ const vanish = Effect.fnUntraced(function* (run: Run, step: Extract<Step, { id: 
 
 const deploy = (run: Run) =>
   Effect.map(run.cloud.deploy, () => {
-    const { release } = run.cloud.program()
+    const { index, release } = run.cloud.program()
     run.data = Model.migrated(run.data, release)
     run.backup = Model.migrated(run.backup, release)
+    const earlier = run.history.releases[index - 1]!
+    const gainsField = (side: Model.Side) =>
+      earlier[side].lacks.some((field) => !release[side].lacks.includes(field))
+    run.incomplete = new Set([...run.incomplete, ...Model.sides.filter(gainsField).flatMap(idsOf)])
   })
 
 const checkRead = ({ cloud, data }: Run, { query, side, user }: Step & { kind: "read" }) => {
@@ -340,7 +353,8 @@ export const compare = (history: History, tally: Tally, engine?: Engine) => {
       data,
       backup: [],
       hasDeleted: false,
-      mayLag: false
+      mayLag: false,
+      incomplete: new Set()
     }
     yield* bySystem(run, [...fill("add", data.map(unlinked)), ...fill("replace", data)])
     for (const step of history.steps) {

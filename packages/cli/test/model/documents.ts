@@ -1,4 +1,6 @@
 /** Filters, sorts and update operators, as the reference describes them. Shares no code with the store. */
+import { isDeepStrictEqual } from "node:util"
+
 export type Fields = Readonly<Record<string, any>>
 export type Doc = Fields & { readonly _id: string }
 
@@ -17,8 +19,11 @@ export const valueAt = (document: Fields, path: string): any =>
 
 /** `undefined` removes the field. */
 const withValue = (document: Fields, path: string, value: unknown): Fields => {
-  const [key, inner] = path.split(".") as [string, string?]
+  const [key, inner] = path.split(/\.(.*)/) as [string, string?]
+  if (Array.isArray(document))
+    return document.map((each, at) => (`${at}` === key ? withValue(each, inner!, value) : each))
   const { [key]: old, ...rest } = document
+  if (old === undefined && value === undefined) return document
   if (inner !== undefined) return { ...rest, [key]: withValue(old ?? {}, inner, value) }
   return value === undefined ? rest : { ...rest, [key]: value }
 }
@@ -63,7 +68,8 @@ const operators: Record<string, (value: any, operand: any) => unknown> = {
   max: (value = -Infinity, operand) => Math.max(value, operand),
   currentDate: () => now,
   push: (list = [], operand) => [...list, operand],
-  addToSet: (list = [], operand) => (list.includes(operand) ? list : [...list, operand]),
+  addToSet: (list = [], operand) =>
+    list.some((each: unknown) => isDeepStrictEqual(each, operand)) ? list : [...list, operand],
   pull: (list, operand) => list?.filter((each: unknown) => each !== operand),
   pop: (list, end) => (end === 1 ? list?.slice(0, -1) : list?.slice(1))
 }

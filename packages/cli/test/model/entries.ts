@@ -48,8 +48,10 @@ export const read = Effect.fnUntraced(function* (cloud: Cloud, side: Side, given
   }
 })
 
-const throughDb = Effect.fnUntraced(function* (cloud: Cloud, write: Write) {
-  const { it, shape, toModel, toValue } = open(cloud, write.side)
+/** `collection` takes the place of `db`. */
+const throughDb = Effect.fnUntraced(function* (cloud: Cloud, write: Write, collection?: any) {
+  const { it: ofDb, shape, toModel, toValue } = open(cloud, write.side)
+  const it = collection ?? ofDb
   const { changes, filter, method, options, sort } = translate(shape, write)
   const values = write.documents?.map(toValue)
   const target =
@@ -149,6 +151,15 @@ export const perform = (
     case "console": {
       const [write] = step.writes
       return Effect.as(editDocument(cloud.operator, toOperation(release[write.side], write)), {})
+    }
+    case "direct":
+    case "transaction": {
+      const [write] = step.writes
+      const through = (owner: any) =>
+        throughDb(cloud, write, owner.collection(cloud.program().collections[write.side]))
+      const writing: Action =
+        step.kind === "direct" ? through(cloud.operator) : cloud.operator.transaction(through)
+      return Effect.map(writing, (result) => ({ results: [result] }))
     }
     case "db by id":
       return run(toLine(release[step.writes[0].side], step.writes[0]))

@@ -7,7 +7,7 @@ import type { Data, Release, Shape, Side, Write } from "./model.ts"
 
 export type Edit =
   | { kind: "user" | "system" | "job"; writes: Array<Write>; cascadedMax: number }
-  | { kind: "console" | "db by id" | "db by filter"; writes: [Write] }
+  | { kind: "console" | "db by id" | "db by filter" | "direct" | "transaction"; writes: [Write] }
   | {
       kind: "import"
       side: Side
@@ -54,7 +54,7 @@ export const methods = [
 export const deletes = (step: Step) =>
   "writes" in step && step.writes.some(({ method }) => /delete/i.test(method))
 
-const idsOf = (side: Side) => [..."0123456789"].map((digit) => side + digit)
+export const idsOf = (side: Side) => [..."0123456789"].map((digit) => side + digit)
 export const unlinked = (document: Doc): Doc => ({
   ...(Struct.omit(document, ["soft"]) as Doc),
   up: null,
@@ -101,7 +101,7 @@ const nextShape = (random: Random, shape: Shape): Shape => {
 }
 
 /** Draws for one collection. `data` is a guess of what exists by then, so that most writes are valid. */
-class Draw {
+export class Draw {
   readonly random: Random
   readonly side: Side
   readonly shape: Shape
@@ -372,7 +372,7 @@ const drawInitial = (random: Random, release: Release): Data => {
         code: `${at}`
       }
       if (!Model.load(release, ids, [document], "replace").reasons.includes("dangling"))
-        return Model.withDefaults(release, document)
+        return Model.created(release, document)
     }
   })
 }

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import { parsed, wholeOf } from "../../../harness/commandLine.ts"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import type { Tally } from "./compare.ts"
+import { withDefaultSteps } from "./defaults.ts"
 import { generate } from "./history.ts"
 import { check, checkOnPostgres, report, shrink } from "./search.ts"
 
@@ -13,7 +14,7 @@ const help = `Sends generated writes through every entry point, and compares the
 
   --seeds N   how many histories (200)
   --from N    the first seed (1)
-  --steps N   ends each history after that many of its about 25 steps
+  --steps N   ends each history after that many of its about 32 steps
   --all       lists every failure, instead of shrinking the first
   --postgres  runs on a PostgreSQL server that it starts, in real time and without shrinking`
 
@@ -34,7 +35,7 @@ const search = Effect.fnUntraced(function* (from: number, seeds: number, steps: 
   const tally: Tally = {}
   let passed = 0
   for (let seed = from; seed < from + seeds; seed += 1) {
-    const whole = generate(seed)
+    const whole = withDefaultSteps(generate(seed))
     const history = { ...whole, steps: whole.steps.slice(0, steps) }
     const failure = yield* server
       ? checkOnPostgres(server.url, history, tally)

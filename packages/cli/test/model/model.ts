@@ -5,7 +5,7 @@
  * The model knows each field by its first name. `release.ts` translates.
  */
 import { isDeepStrictEqual } from "node:util"
-import { type Doc, type Fields, matches, type Query, select, updated } from "./documents.ts"
+import { type Doc, type Fields, matches, now, type Query, select, updated } from "./documents.ts"
 
 export const sides = ["l", "r"] as const
 export type Side = (typeof sides)[number]
@@ -28,6 +28,16 @@ export type Release = Readonly<Record<Side, Shape>>
 export type Data = ReadonlyArray<Doc>
 
 export const defaults = { credits: 10, tags: ["new"], stats: { rank: 3 } }
+
+/** The defaults inside objects and list elements. */
+export const nested = {
+  stats: { level: 1 },
+  web: { path: "home", hits: 5 },
+  members: { role: "reader" }
+}
+
+/** A constructor default, which only a new document gets. */
+export const plan = "free"
 
 export const references = {
   up: { isOwn: true, onDelete: "cascade" },
@@ -85,8 +95,34 @@ const those = (facts: Partial<Record<Reason, unknown>>) =>
 export const inShape = <A extends Fields>({ lacks }: Shape, fields: A) =>
   Object.fromEntries(Object.entries(fields).filter(([field]) => !lacks.includes(field))) as A
 
+const withNested = <A extends Fields>(fields: A): A => ({
+  ...fields,
+  ...Object.fromEntries(
+    Object.entries(nested).flatMap(([name, inner]) => {
+      const [value, fill] = [fields[name], (each: Fields) => ({ ...inner, ...each })]
+      return value ? [[name, Array.isArray(value) ? value.map(fill) : fill(value)]] : []
+    })
+  )
+})
+
 export const withDefaults = (release: Release, document: Doc): Doc =>
-  inShape(release[sideOf(document._id)], { ...defaults, ...document })
+  inShape(
+    release[sideOf(document._id)],
+    withNested({ ...defaults, members: [], made: now, ...document })
+  )
+
+export const created = (release: Release, document: Doc): Doc =>
+  withDefaults(release, { plan, ...document })
+
+/** The operators see the defaults of an object that they create, and those of their operands. */
+const changed = (document: Doc, changes: Fields) => {
+  const paths = Object.keys({ ...changes["set"], ...changes["inc"] })
+  const web = paths.some((path) => path.startsWith("web.")) && { web: nested.web }
+  return updated(
+    { ...web, ...document },
+    { ...changes, addToSet: withNested(changes["addToSet"] ?? {}) }
+  )
+}
 
 export const migrated = (data: Data, release: Release): Data =>
   data.map((each) =>
@@ -148,8 +184,11 @@ export const write = (release: Release, data: Data, call: Write): Verdict => {
   const isAdd = method.startsWith("add")
   const found = isAdd ? [] : select(visible(release, data, side, user), call)
   const adds = isAdd || (options.upsert && found.length === 0)
-  const targets = adds ? [{ ...filter, ...changes?.["setOnInsert"] }] : found
-  const written = documents ?? (changes ? targets.map((each) => updated(each, changes)) : [])
+  const whole = documents?.map((each) => created(release, each))
+  const targets = adds
+    ? (whole ?? [created(release, { ...filter, ...changes?.["setOnInsert"] })])
+    : found
+  const written = whole ?? (changes ? targets.map((each) => changed(each, changes)) : [])
   const verdict =
     written.length > 0
       ? put(release, data, written, user)

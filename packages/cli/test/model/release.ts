@@ -1,8 +1,17 @@
 /** Turns the shapes of the model into collections, and translates between the field names of the two. */
 import { Collection } from "@distri/core"
-import { Effect, Record, Schema, Struct } from "effect"
+import { DateTime, Effect, Record, Schema, Struct } from "effect"
 import { type Doc, type Fields, now } from "./documents.ts"
-import { defaults, inShape, references, type Shape, type Side, targetOf } from "./model.ts"
+import {
+  defaults,
+  inShape,
+  nested,
+  plan,
+  references,
+  type Shape,
+  type Side,
+  targetOf
+} from "./model.ts"
 
 const { Array: List, Natural, NullOr, optionalKey, String: Text } = Schema
 
@@ -17,7 +26,19 @@ const fields = {
   weight: Schema.FiniteFromString,
   credits: orElse(Natural, defaults.credits),
   tags: orElse(List(Text), defaults.tags),
-  stats: orElse(Schema.Struct({ rank: Schema.Int }), defaults.stats),
+  stats: orElse(
+    Schema.Struct({ rank: Schema.Int, level: orElse(Schema.Int, nested.stats.level) }),
+    defaults.stats
+  ),
+  web: optionalKey(
+    Schema.Struct({
+      path: orElse(Text, nested.web.path),
+      hits: orElse(Schema.Int, nested.web.hits)
+    })
+  ),
+  members: orElse(List(Schema.Struct({ id: Text, role: orElse(Text, nested.members.role) })), []),
+  made: Schema.Date.pipe(Schema.withDecodingDefaultKey(DateTime.nowAsDate)),
+  plan: optionalKey(Text).pipe(Schema.withConstructorDefault(Effect.succeed(plan))),
   note: optionalKey(Text),
   memo: optionalKey(Text),
   seen: optionalKey(Schema.Date),
@@ -55,6 +76,7 @@ export const fromStored = (shape: Shape, { version = 1, ...stored }: Fields) =>
       shape.renamed.includes(key) ? `old ${key}` : key.replace(/2$/, "")
     ),
     ...(stored["seen"] instanceof Date && { seen: now }),
+    ...(stored["made"] instanceof Date && { made: now }),
     ...(version !== shape.version && { version })
   }) as Doc
 
@@ -66,13 +88,16 @@ const schemaOf = (shape: Shape, only: ReadonlyArray<string> = Object.keys(fields
     ...(shape.version > 1 && { version: Schema.tag(shape.version) })
   })
 
+/** An upgrade must not read the clock. */
+const constant = Object.keys(fields).filter((field) => field !== "made")
+
 const upgradeOf = (from: Shape, to: Shape) => {
   const renamed = to.renamed.filter((field) => !from.renamed.includes(field))
   const retired = [...renamed, ...to.lacks.filter((field) => !from.lacks.includes(field))]
   const weight = nameIn(from, "weight")
   const schema = schemaOf(
     from,
-    to.upgrade === "partial" ? ["_id", "price", ...to.renamed, ...retired] : undefined
+    to.upgrade === "partial" ? ["_id", "price", ...to.renamed, ...retired] : constant
   )
 
   return Collection.upgrade(schema, (old: any) => ({
