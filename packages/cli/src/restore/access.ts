@@ -8,12 +8,14 @@ import type { Document } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { streamDocuments } from "../db/Arguments.ts"
 import { type Checked, idsOf } from "../db/dataPath.ts"
 import { note } from "../Output.ts"
 import { failCommand, type UserError } from "../Program.ts"
 
 export const users = "auth-user"
-const [organizations, members] = ["auth-organization", "auth-member"]
+export const members = "auth-member"
+const organizations = "auth-organization"
 
 export const grantsAccess = (collection: string) =>
   collection.startsWith("auth-") && collection !== organizations && collection !== "auth-team"
@@ -76,6 +78,41 @@ const findOwners = Effect.fnUntraced(function* (
       )
   }
   return found
+})
+
+/** What a restore does to the memberships. */
+interface MemberChanges {
+  readonly restored: Stream.Stream<Document, UserError>
+  readonly isDeleted: (id: string) => boolean
+  /** Whether a stored membership wins over a restored one. */
+  readonly keeps: boolean
+}
+
+/** Checks the final state of a restore, because the nodes must accept its intermediate states (AC45). */
+export const refuseOwnerless = Effect.fnUntraced(function* ({
+  isDeleted,
+  keeps,
+  restored
+}: MemberChanges) {
+  const before = (yield* streamDocuments({ collection: members, filter: {} }, Infinity, {}).pipe(
+    Stream.catchTag("CollectionNotFound", () => Stream.empty),
+    Stream.runCollect
+  )) as Array<Document>
+  if (before.length === 0) return
+  const after = new Map(before.filter(({ _id }) => !isDeleted(_id)).map((it) => [it._id, it]))
+  for (const member of yield* Stream.runCollect(restored))
+    if (!keeps || !after.has(member._id)) after.set(member._id, member)
+  const ownerRole = ownerRoleIn(before)
+  const ownedIn = (all: Iterable<Document>) =>
+    new Set(
+      [...all].filter((it) => rolesOf(it).includes(ownerRole)).map((it) => it["organizationId"])
+    )
+  const [wasOwned, isOwned] = [ownedIn(before), ownedIn(after.values())]
+  for (const { organizationId: id } of after.values())
+    if (wasOwned.has(id) && !isOwned.has(id))
+      return yield* failCommand(
+        `the organisation "${String(id)}" would have members but no owner, so nothing was restored; also restore its owner's document of ${members}, or skip this check with --unchecked`
+      )
 })
 
 /** The option `creatorRole` is not in a backup. Unless it is the default, it is a role that most organisations begin with. */

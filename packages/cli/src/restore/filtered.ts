@@ -17,6 +17,7 @@ import { noteHints } from "../operator/Operator.ts"
 import { note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
+import { members, refuseOwnerless } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
 import * as Upgrading from "./upgrading.ts"
@@ -88,6 +89,7 @@ export const restore = Effect.fnUntraced(function* (
   const total = yield* show(concerned, consequences)
   if (total === 0) return yield* note("there is nothing to change")
   yield* Effect.forEach(consequences, (each) => refuseLoss(stored, checked, each))
+  if (options.restoreAccess && checked.has(members)) yield* checkOwners(concerned, isDeleted)
   const load = yield* prepareLoad(
     checked,
     concerned,
@@ -118,6 +120,17 @@ const leftIn = ({ changed, foreign, newer, orphaned, remove, replace, withheld }
   foreign.size +
   orphaned.size +
   withheld.size
+
+const checkOwners = (
+  all: ReadonlyArray<Changes>,
+  isDeleted: (name: string, id: string) => boolean
+) => {
+  const own = all.find(({ source }) => source.name === members)
+  const restored = own
+    ? Stream.filter(own.source.documents, ({ _id }) => own.missing.has(_id) || own.replace.has(_id))
+    : Stream.empty
+  return refuseOwnerless({ restored, isDeleted: (id) => isDeleted(members, id), keeps: false })
+}
 
 /** A restore deletes no document that the backup has, and none that a reference protects. */
 const refuseLoss = Effect.fnUntraced(function* (

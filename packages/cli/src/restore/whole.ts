@@ -14,7 +14,7 @@ import { noteHints } from "../operator/Operator.ts"
 import { plural, report, reportAll, table } from "../Output.ts"
 import { failCommand, warn } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { grantsAccess, users } from "./access.ts"
+import { grantsAccess, members, refuseOwnerless, users } from "./access.ts"
 import * as Plan from "./plan.ts"
 import * as Preview from "./preview.ts"
 import * as Upgrading from "./upgrading.ts"
@@ -51,6 +51,9 @@ export const restore = Effect.fnUntraced(function* (sources: Sources, options: O
     if (!isExact && !options.restoreAccess)
       yield* refuseAccess(checked, sources, onConflict === "keep")
     if (drop && checked.size > 0) yield* refuseCascades(checked, sources)
+    const restored = sources.find(({ name }) => name === members)?.documents
+    if (restored && checked.has(members))
+      yield* refuseOwnerless({ restored, isDeleted: () => drop, keeps: onConflict === "keep" })
     yield* Backup.checkFiles(documents, sources, onConflict === "keep")
   })
   yield* check
