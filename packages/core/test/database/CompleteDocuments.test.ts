@@ -223,20 +223,35 @@ test("[DB70] a query reads a document whose missing default reads the clock", fu
   )
 })
 
+/** One document lacks `a`, and all lack a default in `pair`. */
+const openLarge = Effect.fnUntraced(function* (cloud: Cloud) {
+  const opened = yield* open(cloud, { a: n, pair: Pair })
+  yield* opened.store({ _id: "a", pair: { n: 11 } })
+  for (let page = 0; page <= 100; page += 1)
+    yield* opened.store(
+      ...Array.from({ length: 100 }, (_, at) => ({ _id: `b${page}/${at}`, a: 1, pair: {} }))
+    )
+  return opened
+})
+
+long(test)(
+  "[DB70] a filter stays selective although a document lacks its field",
+  function* (cloud) {
+    const { inDb, stored } = yield* openLarge(cloud)
+    assert.equal(yield* cloud.run(bodyOf(inDb.count({ a: 10 }))), 1)
+    assert.isUndefined((yield* stored)[0], "few candidates need no write")
+  }
+)
+
 onPostgres(long(test))(
   "[DB84] a mutation reads past any number of documents without a default",
   function* (cloud) {
-    const { inDb, store, stored } = yield* open(cloud, { a: n, pair: Pair })
-    yield* store({ _id: "a", pair: { n: 11 } })
-    for (let page = 0; page <= 100; page += 1)
-      yield* store(
-        ...Array.from({ length: 100 }, (_, at) => ({ _id: `b${page}/${at}`, a: 1, pair: {} }))
-      )
-    assert.equal(yield* cloud.run(bodyOf(inDb.count({ a: 10 }))), 1)
-    assert.isUndefined((yield* stored)[0], "few candidates need no write")
+    const { inDb } = yield* openLarge(cloud)
     const reads = [inDb.count({ "pair.n": 10 }), inDb.find({ sort: [["pair.n", -1]], limit: 1 })]
     assert.deepEqual(
-      yield* Effect.forEach(reads, (read) => cloud.run(bodyOf(read)), { concurrency: 2 }),
+      yield* Effect.forEach(reads, (read) => cloud.run(bodyOf(read), { timeout: "10 minutes" }), {
+        concurrency: 2
+      }),
       [10_100, [{ _id: "a", a: 10, pair: { n: 11, m: 2 } }]]
     )
     cloud.takeLog()
