@@ -2,4 +2,5 @@
 import * as Effect from "effect/Effect"
 
 export const dieWithAdvice = (message: string): Effect.Effect<never> =>
-  Effect.die(Object.assign(new Error(message), { stack: message }))
+  // Without the prefix, Effect prints the further lines of a message twice.
+  Effect.die(Object.assign(new Error(message), { stack: `Error: ${message}` }))
