@@ -17,7 +17,7 @@ test("[CB24] an old disk is refused at every restart, and the current one still 
   const { current, old } = yield* makeDisks(bucket)
   const before = [...bucket.objects]
   const message = yield* refusal(startOn(old, bucket))
-  assert.match(message, /folder has version \d+, written at.*\nThe storage has version \d+/)
+  assert.match(message, /folder has version \d+\.\nThe storage has version \d+/)
   assert.include(message, "distri restore STORAGE --data /7401")
   for (let restart = 0; restart < 4; restart++)
     assert.strictEqual(yield* refusal(startOn(old, bucket, { abandon: "true" })), message)

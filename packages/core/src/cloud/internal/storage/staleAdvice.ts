@@ -22,7 +22,8 @@ const abandon = (id: string) =>
 export const staleFolder = ({ id, own, stored }: Conflict, data = "FOLDER") =>
   [
     `this cloud is behind its own backup: the storage has writes that the data folder lacks. The folder may be an old disk snapshot or copy, or a copy of it may have used the same storage.`,
-    `The data folder has ${describe(own)}.`,
+    // Its log time is that of this start, and would make the folder look newer than the storage.
+    `The data folder has version ${own.index}.`,
     `The storage has ${describe(stored)}${id === stored.cloud ? ", of a restored cloud that has replaced this one" : ""}.`,
     `If the current data folder still exists, start the node with that folder.`,
     `To continue from the storage, stop all nodes, move their data folders away, and ${restore(data)}.`,
