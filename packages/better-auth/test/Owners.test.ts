@@ -47,7 +47,7 @@ const tenant = Effect.fnUntraced(function* (roleOfBo: string, cascadedMax = 500)
     return yield* Fiber.join(fiber)
   })
   const setRole = (id: string, role: string) => members.update(id, { set: { role } })
-  return { address, members, mutate, organizations, overtake, setRole, users }
+  return { address, auth, members, mutate, organizations, overtake, setRole, users }
 })
 
 for (const cascadedMax of [500, 0]) {
@@ -110,4 +110,45 @@ test("[AC45] an import and its dry run may transfer the ownership, but not remov
     assert.include(String(yield* Effect.flip(load({ ada: "member" }, isDryRun))), refused)
     yield* load({ ada: "member", bo: "owner" }, isDryRun)
   }
+})
+
+const withClient = Effect.fnUntraced(function* (roleOfBo: string) {
+  const { address, auth } = yield* tenant(roleOfBo)
+  const client = Context.get(
+    yield* Layer.build(Client.layer({ seeds: [address], operator: true })),
+    Client
+  )
+  return { client, ...auth.collections }
+})
+
+test("[AC45] a typed client may transfer or delete an organisation, but not remove its owner", function* () {
+  const { client, member, organization: organizations, user } = yield* withClient("admin")
+  const [members, users] = [client.collection(member), client.collection(user)]
+  const demote = yield* members.operations.update("ada", { set: { role: "admin" } })
+  for (const write of [
+    users.delete("ada"),
+    users.deleteAll({ name: { $ne: "cy" } }),
+    members.delete("ada"),
+    members.findOneAndDelete({ role: "owner" }),
+    members.replace(membership("ada", "member")),
+    members.updateAll({}, { set: { role: "admin" } }),
+    client.documents.execute({ _tag: "Batch", operations: [demote] }),
+    client.transaction((tx) => tx.collection(user).delete("ada"))
+  ] as Array<Effect.Effect<unknown, unknown>>)
+    assert.include(String(yield* Effect.flip(write)), refused)
+
+  const promote = yield* members.operations.update("bo", { set: { role: "owner" } })
+  yield* client.documents.execute({ _tag: "Batch", operations: [demote, promote] })
+  yield* users.delete("ada")
+  yield* client.transaction((tx) =>
+    Effect.all([tx.collection(member).delete("bo"), tx.collection(organizations).delete("o")])
+  )
+  assert.equal(yield* members.count({ role: "owner" }), 0)
+})
+
+test("[AC45] concurrent transactions of a client leave an owner", function* () {
+  const { client, member } = yield* withClient("owner")
+  const leave = (id: string) =>
+    Effect.isSuccess(client.transaction((tx) => tx.collection(member).delete(id)))
+  assert.sameMembers(yield* Effect.forEach(["ada", "bo"], leave, { concurrency: 2 }), [true, false])
 })

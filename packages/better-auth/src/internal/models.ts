@@ -11,6 +11,7 @@ import { type BetterAuthDBSchema, type DBFieldAttribute, getAuthTables } from "b
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
+import { ownerCheck } from "./ownerCheck.ts"
 import { ownerRoleOf, requiredOwner } from "./owners.ts"
 
 type Table = BetterAuthDBSchema[string]
@@ -64,7 +65,14 @@ export const make = (options: BetterAuthOptions): Models => {
     return { name, fields, definition, accepts }
   })
   const [{ member }, role] = [models, ownerRoleOf(options)]
-  if (member && role) Object.assign(member.definition, { requiredMember: requiredOwner(role) })
+  if (member && role) {
+    const members = member.definition
+    Object.assign(members, {
+      requiredMember: requiredOwner(role),
+      writeCheck: ownerCheck(members, "_id")
+    })
+    Object.assign(models["user"]!.definition, { writeCheck: ownerCheck(members, "userId") })
+  }
   return models
 }
 

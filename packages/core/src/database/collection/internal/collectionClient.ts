@@ -35,6 +35,7 @@ import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { warnOfTextOrder } from "./textOrder.ts"
+import * as WriteChecks from "./transaction/writeChecks.ts"
 import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
@@ -143,7 +144,7 @@ const makeWrites = <S extends DocumentSchema, E>(
   codec: DocumentCodec.DocumentCodec<S["Type"]>
 ): CollectionWrites<S, E> => {
   const operations = TypedOperations.make(definition, codec, markDefaults)
-  const replace = ReplaceDocument.make(documents, definition)
+  const replace = ReplaceDocument.make(WriteChecks.marking(documents, definition), definition)
 
   const execute = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,

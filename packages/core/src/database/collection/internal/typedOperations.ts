@@ -26,6 +26,7 @@ import { pickDefined } from "../../protocol/internal/pickDefined.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { toFieldUpdate, schemaAt } from "./schemaFields.ts"
 import type { markDefaults } from "./transaction/defaults.ts"
+import * as WriteChecks from "./transaction/writeChecks.ts"
 import { testedFieldsOf, withValidator } from "./transaction/validators.ts"
 import { tryUpdate } from "./upgrades/oldValues.ts"
 
@@ -42,7 +43,7 @@ export const make = <S extends DocumentSchema>(
     mark(
       definition,
       Object.assign(
-        { _tag, collection },
+        WriteChecks.mark(definition, { _tag, collection } as Update),
         fields,
         options && pickDefined(options, operationOptions)
       ) as never
@@ -79,7 +80,7 @@ export const make = <S extends DocumentSchema>(
         const changes =
           declaredFields === undefined ? undefined : toFieldUpdate(declaredFields, encoded)
         const update = ReplaceDocument.buildOperation(collection, encoded, changes, options)
-        return update.if ? mark(definition, update) : update
+        return WriteChecks.mark(definition, update.if ? mark(definition, update) : update)
       }),
     delete: (id, options) =>
       deleting(build("DeleteDocument", { id }, pickDefined(options, ["if", "ifRev", "returning"]))),

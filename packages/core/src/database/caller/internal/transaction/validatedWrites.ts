@@ -29,6 +29,7 @@ import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
 import { withRequestHash } from "../../../protocol/internal/requestHash.ts"
 import { completionOf, isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
+import * as WriteChecks from "../../../collection/internal/transaction/writeChecks.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
 import { asGiven, resolveWrite, translator } from "./dependentWrites.ts"
@@ -73,7 +74,10 @@ interface Clash {
 const isRefusal = Schema.is(Refusal)
 
 export const isNeededFor = (write: UserOperation): boolean =>
-  hasValidator(write) || needsDefaults(write) || operationsOf(write).some(completionOf)
+  hasValidator(write) ||
+  needsDefaults(write) ||
+  WriteChecks.isMarked(write) ||
+  operationsOf(write).some(completionOf)
 
 /**
  * Makes the function that executes such a write. Each attempt previews the write, validates the outcome, and
@@ -103,7 +107,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
         execute: executorOf(backend, writeWithIds, idempotencyKey)
       }
       const send = (sent: UserOperation, left = timeout): Sending<Written, E> =>
-        hasValidator(write) || operationsOf(write).some(isDependent)
+        hasValidator(write) || WriteChecks.isMarked(write) || operationsOf(write).some(isDependent)
           ? runAttempts((preview) => prepare(call, sent, preview), left, lock)
           : call.execute(sent, left)
       const store = () =>
@@ -180,13 +184,23 @@ const prepare = Effect.fnUntraced(function* <E>(
   if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
   if (upgrades.length > 0) return yield* refuse(conflict)
   // A delete leaves no document to validate.
-  if (write._tag.startsWith("Delete")) return commitOf(call, write)
+  if (write._tag.startsWith("Delete")) {
+    yield* Effect.catchIf(runChecks(write, preview), isLanguageTooOld, () => Effect.void)
+    return commitOf(call, write)
+  }
   return yield* (operationsOf(write).some(isDependent) ? prepareDependent : prepareValidated)(
     call,
     write,
     preview
   )
 })
+
+const runChecks = <E>(write: UserOperation, preview: Attempts.Preview<E>) =>
+  WriteChecks.check(
+    write,
+    (read) => findToDelete(preview, read),
+    (read) => Effect.map(preview({ write, read }), ({ found }) => found)
+  )
 
 const prepareDependent = Effect.fnUntraced(function* <E>(
   call: Call<E>,
@@ -196,9 +210,10 @@ const prepareDependent = Effect.fnUntraced(function* <E>(
   const outcome = yield* Effect.result(resolveWrite(write, preview))
   if (outcome._tag === "Success") {
     const { translate, write: resolved } = outcome.success
-    const commit = hasValidator(write)
-      ? yield* prepareValidated(call, resolved, preview)
-      : commitOf(call, resolved)
+    const commit =
+      hasValidator(write) || WriteChecks.isMarked(write)
+        ? yield* prepareValidated(call, resolved, preview)
+        : commitOf(call, resolved)
     return (timeout) => translate(commit(timeout))
   }
   const { failure } = outcome
@@ -228,9 +243,11 @@ const prepareValidated = Effect.fnUntraced(function* <E>(
       ? commitOf(call, write, noMatchHash)
       : yield* Effect.fail(outcome.failure)
   }
-  const validation = yield* Effect.result(validate(write, outcome.success))
+  const validation = yield* Effect.result(
+    Effect.andThen(validate(write, outcome.success), runChecks(write, preview))
+  )
   if (validation._tag === "Success") return commitOf(call, write, outcome.success.hash)
-  if (call.idempotencyKey === undefined) return yield* validation.failure
+  if (call.idempotencyKey === undefined) return yield* Effect.fail(validation.failure)
   return (timeout) =>
     Effect.mapError(commitOf(call, write, noMatchHash)(timeout), (error) =>
       isConflict(error) ? validation.failure : error
