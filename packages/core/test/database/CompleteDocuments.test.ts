@@ -164,6 +164,15 @@ test("[DB82] an unset by filter computes a random default for each match", funct
   assert.lengthOf(new Set([0, ...(yield* stored)]), 3)
 })
 
+test("[DB82] a push by filter computes a random default for each match", function* (cloud) {
+  const id = Int.pipe(Schema.withConstructorDefault(Effect.sync(() => (drawn += 1))))
+  const { inDb, store, stored, typed } = yield* open(cloud, { a: List(Struct({ id })) })
+  yield* store({ _id: "x", a: [] }, { _id: "y", a: [] })
+  yield* typed.updateAll({}, { push: { a: {} } }) as Any
+  yield* cloud.run(bodyOf(inDb.updateAll({}, { push: { a: {} } })))
+  assert.lengthOf(new Set((yield* stored).flat().map((element) => element.id)), 4)
+})
+
 const raise = (it: any, id = "x"): Any => it.update(id, { inc: { a: 1 } }, upsert)
 
 test("[DB82] concurrent upserts all count, and do not conflict once the document exists", function* (cloud) {

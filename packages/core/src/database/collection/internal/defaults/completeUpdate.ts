@@ -10,7 +10,7 @@ import { operatorNames, type Update } from "@distri/store/command/Command"
 import { pathsOf } from "@distri/store/update/Changes"
 import { ofFilter } from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
-import type { Document, Fields } from "@distri/store/value/Value"
+import type { Document, Fields, Value } from "@distri/store/value/Value"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { resolve, withCompleteOperands } from "./resolve.ts"
 import {
@@ -55,10 +55,12 @@ export const completeUpdate = (ast: AST, update: Update): Effect.Effect<Update> 
 const guardedMax = 32
 
 const withDefaults = Effect.fnUntraced(function* (ast: AST, given: Update) {
-  let update = yield* withCompleteOperands(ast, given)
+  const completing = withCompleteOperands(ast, given)
+  let update = yield* completing
+  let needsDocument = update !== given && "filter" in given && (yield* isRandom(completing))
+  if (needsDocument) update = given
   const renamed = Object.entries(given.rename ?? {}).flat()
   const parents = new Set<string>()
-  let needsDocument = false
   for (const path of pathsOf(given)) {
     const names = path.split(".")
     const { isAmbiguous, mayCreate } = describePath(ast, names)
@@ -70,7 +72,11 @@ const withDefaults = Effect.fnUntraced(function* (ast: AST, given: Update) {
       if (mayCreate) parents.add(names.slice(0, -1).join("."))
     } else if (field && hasDecodingDefault(field) && given.set?.[path] === undefined) {
       const value = yield* defaultOf(field, false)
-      if (isAmbiguous || mayCreate || ("filter" in given && (yield* isRandom(field))))
+      if (
+        isAmbiguous ||
+        mayCreate ||
+        ("filter" in given && (yield* isRandom(defaultOf(field, false))))
+      )
         needsDocument = true
       else if (value !== undefined) {
         const unset = update.unset!.filter((each) => each !== path)
@@ -93,9 +99,9 @@ const withDefaults = Effect.fnUntraced(function* (ast: AST, given: Update) {
 })
 
 /** Each document needs its own value of such a default. A clock may differ between two of the samples. */
-const isRandom = (field: AST) =>
+const isRandom = (sample: Effect.Effect<unknown>) =>
   Effect.map(
-    Effect.replicateEffect(defaultOf(field, false), 3),
+    Effect.replicateEffect(sample as Effect.Effect<Value>, 3),
     ([first, second, third]) => !equals(first, second) && !equals(second, third)
   )
 
