@@ -25,8 +25,9 @@ for (const bug of Object.keys(archiveBugs) as Array<BugName>)
     `[SIM8] the archive simulation finds the bug ${bug}`,
     Effect.fnUntraced(function* () {
       const broken = yield* Effect.promise(() => withBugs([bug], () => import("./story.ts")))
+      const expected = bug === "compareOnlyVersions" ? "CB24" : "CB21"
       for (let seed = 1; seed <= 30; seed++)
-        if ((yield* broken.run(seed)).violations.some(({ rule }) => rule.startsWith("CB"))) return
+        if ((yield* broken.run(seed)).violations.some(({ rule }) => rule === expected)) return
       assert.fail("30 seeds show nothing")
     }),
     600_000
