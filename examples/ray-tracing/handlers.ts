@@ -19,5 +19,7 @@ const renderTile = RenderTile.toLayer(({ picture, rows, top }) =>
 )
 
 export const handlers = Threads.layer(import.meta.url, [RenderTile], renderTile, {
-  threads: Number(THREADS)
+  threads: Number(THREADS),
+  // The tracer is plain JavaScript, so its threads need no processes of their own.
+  isolation: "thread"
 })

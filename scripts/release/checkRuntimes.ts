@@ -96,7 +96,8 @@ check(
 )
 writeFileSync(join(deployed, "package.json"), '{ "type": "module" }')
 for (const minify of withRepeats ? [["--minify"], []] : [["--minify"]]) {
-  const flags = ["--splitting", "--format=esm", ...minify]
+  // A worker process receives functions as text, which must not contain the helper of --keep-names.
+  const flags = ["--splitting", "--format=esm", "--keep-names", ...minify]
   bundle([handlers, ...flags, withRequire, `--outdir=${join(deployed, "dist")}`])
   check(`threads, esbuild ${flags.join(" ")}`, deployed, process.execPath, [
     "dist/main.js",

@@ -219,13 +219,14 @@ const threadedProgram = {
     import { Effect, Schema } from "effect"
     import { word } from "./word.ts"
     export class Say extends Service.make("Say", { success: Schema.String }) {}
-    const handler = () => Effect.succeed(word + " from " + process.pid)
+    const handler = () => Effect.succeed(word + " from " + process.ppid)
     export const say = Threads.layer(import.meta.url, [Say], Say.toLayer(Effect.as(Effect.void, handler)), { threads: 1 })`,
   "main.ts": `
     import { App } from "distri/app"
     import { serve } from "distri/serve"
     import { Say, say } from "./say.ts"
-    process.on("worker", (worker) => worker.on("exit", () => console.log("a thread has ended")))
+    import { subscribe } from "node:diagnostics_channel"
+    subscribe("child_process", ({ process: worker }) => worker.on("exit", () => console.log("a thread has ended")))
     serve(App.make({ name: "threaded", api: [Say], handlers: [say] }))`
 }
 

@@ -5,6 +5,7 @@ services:
     build: .
     hostname: app
     restart: unless-stopped
+    init: true # reaps the child processes of a stopped worker
     stop_grace_period: 60s # time for the gateway, and then the node, to finish running requests
     mem_limit: 1g # the node scales its limits to this
     # The secrets, and any other variable. "raw" leaves each $ as it is, and requires Compose 2.30.

@@ -32,6 +32,7 @@ spec:
     metadata: { labels: { app: distri } }
     spec:
       terminationGracePeriodSeconds: 60 # the gateway drains, and then the node
+      shareProcessNamespace: true # the pod then reaps the child processes of a stopped worker
       affinity:
         podAntiAffinity: # one pod to a machine; remove it to try the cloud on fewer than three
           requiredDuringSchedulingIgnoredDuringExecution:

@@ -1,5 +1,6 @@
 /**
- * Runs CPU-heavy handlers on worker threads, so that the node keeps serving requests and replicating its log.
+ * Runs CPU-heavy handlers on worker threads, so that the node keeps serving requests and replicating its log. By
+ * default each thread has a child process of its own, so even native code cannot crash or delay the node.
  *
  * ```ts
  * // parse.ts
@@ -24,21 +25,29 @@ import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import { coresOfProcess, memoryLimitBytes } from "./internal/processLimits.ts"
 import { offerToThread } from "./internal/threads/inThread.ts"
-import { makeSpawn } from "./internal/threads/spawn.ts"
+import * as MemoryBudget from "./internal/threads/pure/MemoryBudget.ts"
+import { makeSpawn, whyNoProcesses } from "./internal/threads/spawn.ts"
 
 /** @category models */
 export interface ThreadsOptions {
-  /** The maximum number of threads. Default: the cores that the process may use, within its container's CPU limit. */
+  /**
+   * `"process"`, the default, runs each thread in a child process. `"thread"` runs it in the node's process, where a
+   * call costs less. It suits short tasks in JavaScript or WebAssembly, and rejects addons and child processes.
+   */
+  readonly isolation?: "process" | "thread" | undefined
+  /** The maximum number of threads. Default: one per usable core, but only as many as fit into half of the memory. */
   readonly threads?: number | undefined
   /** The threads that start with the node, and stay while idle. The others start on demand. Default 1. */
   readonly threadsMin?: number | undefined
   /** How long the other threads stay while idle. Default 1 minute. */
   readonly idleTimeout?: Duration.Input | undefined
   /**
-   * The heap and buffers that one thread may hold, such as `"512 MiB"`; at least 64 MiB. Default: half of the
-   * container's or machine's memory, divided by `threads`, but from 256 MiB to 2 GiB.
+   * The memory that one thread may hold, such as `"512 MiB"`; at least 64 MiB. In a process, native memory counts
+   * too, and the default is half of the container's or machine's memory.
    */
   readonly memoryLimit?: ByteSize.Input | undefined
+  /** The maximum size of an encoded result. Default: a sixteenth of the memory, but from 16 MiB to 256 MiB. */
+  readonly resultLimit?: ByteSize.Input | undefined
 }
 
 /**
@@ -56,31 +65,44 @@ export const layer = <S extends Service.Any, E>(
   options: ThreadsOptions = {}
 ): Layer.Layer<Rpc.ToHandler<S>> => {
   Options.throwIfIssue(argumentsIssue(module, services, handlers) ?? optionsIssue(options))
-  const program: Program = { services, handlers }
+  const resultBytesMax =
+    bytesOf(options.resultLimit) ?? MemoryBudget.defaultResultBytes(memoryLimitBytes())
+  const program: Program = { services, handlers, resultBytesMax }
   offerToThread(program)
-  return Effect.gen(function* () {
-    const isTest = (yield* StandIn) !== undefined
-    const load = Option.getOrUndefined(yield* Effect.serviceOption(Load))
-    const threads = options.threads ?? load?.cores ?? (isTest ? 1 : coresOfProcess())
-    const spawn = isTest
-      ? ThreadPool.spawnInProcess(program)
-      : yield* makeSpawn(
-          module,
-          program,
-          bytesOf(options.memoryLimit) ?? defaultLimitBytes(threads)
-        )
-    return ThreadPool.layer(program, spawn, {
-      threads,
-      threadsMin: Math.min(options.threadsMin ?? 1, threads),
-      idleTimeout: options.idleTimeout ?? "1 minute"
-    })
-  }).pipe(Layer.unwrap) as never
+  return Layer.unwrap(makePool(module, program, options)) as never
 }
 
-const mebibyte = 2 ** 20
+const makePool = Effect.fnUntraced(function* (
+  module: string | URL,
+  program: Program,
+  options: ThreadsOptions
+) {
+  const isTest = (yield* StandIn) !== undefined
+  const load = Option.getOrUndefined(yield* Effect.serviceOption(Load))
+  const threads = options.threads ?? load?.cores ?? (isTest ? 1 : coresOfProcess())
+  const threadsMin = Math.min(options.threadsMin ?? 1, threads)
+  const pool = { threads, threadsMin, idleTimeout: options.idleTimeout ?? "1 minute" }
+  if (isTest) return ThreadPool.layer(program, ThreadPool.spawnInProcess(program), pool)
 
-const defaultLimitBytes = (threads: number) =>
-  Math.min(Math.max(memoryLimitBytes() / 2 / threads, 256 * mebibyte), 2048 * mebibyte)
+  const memoryBytes = memoryLimitBytes()
+  const isolation = options.isolation ?? (whyNoProcesses() === undefined ? "process" : "thread")
+  const limitBytes = bytesOf(options.memoryLimit)
+  const { measureWorker, spawn } = yield* makeSpawn(
+    module,
+    program,
+    isolation,
+    limitBytes ?? MemoryBudget.defaultLimitBytes(memoryBytes, isolation, threads)
+  )
+  const countFitting =
+    options.threads === undefined
+      ? Effect.map(measureWorker, (bytes) =>
+          MemoryBudget.workersFitting(memoryBytes, limitBytes ?? bytes)
+        )
+      : undefined
+  return ThreadPool.layer(program, spawn, { ...pool, countFitting })
+})
+
+const mebibyte = 2 ** 20
 
 const bytesOf = (size: unknown) =>
   typeof size === "string" || typeof size === "number" || typeof size === "bigint"
@@ -95,6 +117,12 @@ const wholeNumberFrom =
 const optionsIssue = Options.issueFinder<ThreadsOptions>(
   "Threads.layer",
   {
+    isolation: (value) => {
+      const why = value === "process" && whyNoProcesses()
+      return why ? `"thread" ${why}` : Options.oneOf("process", "thread")(value)
+    },
+    resultLimit: (value) =>
+      (bytesOf(value) ?? 0) >= mebibyte || `a size of at least 1 MiB, such as "64 MiB"`,
     threads: wholeNumberFrom(1),
     threadsMin: wholeNumberFrom(0),
     idleTimeout: Options.duration,
@@ -106,6 +134,10 @@ const optionsIssue = Options.issueFinder<ThreadsOptions>(
   {
     synonyms: {
       size: "threads",
+      workers: "threads",
+      processes: "threads",
+      runtime: "isolation",
+      useWorkerThreads: "isolation",
       concurrency: "threads",
       maxThreads: "threads",
       minThreads: "threadsMin",

@@ -13,7 +13,6 @@ import { isMainThread } from "node:worker_threads"
 import { Host } from "./host.ts"
 import type { Command, Message } from "./messages.ts"
 import { OwnModules } from "./ownModules.ts"
-import { useSharedSources } from "./threadSources.ts"
 
 const send = (message: Message) => void process.send!(message)
 
@@ -78,4 +77,4 @@ if (isMainThread) {
   if (isHost) await obeyCommands(modules)
   // The channel to the supervisor must not keep a finished program alive.
   else process.channel!.unref()
-} else useSharedSources()
+}

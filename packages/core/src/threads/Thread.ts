@@ -22,7 +22,7 @@ export type Spawn = (
   listener: Listener
 ) => Effect.Effect<(message: ToThread) => void, never, Scope.Scope>
 
-/** A handler that ends this soon after its interruption keeps its thread, and so whatever that has loaded. */
+/** If all work of a call ends this soon after its interruption, the thread stays, with whatever that has loaded. */
 const interruptTimeout = "250 millis"
 /** For the finalizers of the handlers' layer. */
 const closeTimeout = "2 seconds"
@@ -78,7 +78,7 @@ export class Thread implements Listener {
   /** The reply that follows `Items`. */
   readonly continue: Effect.Effect<Reply> = Effect.suspend(() => this.#ask({ _tag: "Continue" }))
 
-  /** Interrupts the handler if it still runs. If it does not react, as in a loop, the thread `hasEnded` (TH4). */
+  /** Interrupts the handler if it still runs. If its work goes on, as in a loop or a promise, the thread `hasEnded` (TH4). */
   readonly endCall: Effect.Effect<void> = Effect.suspend(() => {
     if (!this.isBusy || this.hasEnded) return Effect.succeed(this.#forgetCall())
     this.#post({ _tag: "Interrupt" })
@@ -89,7 +89,7 @@ export class Thread implements Listener {
       Effect.flatMap(() =>
         this.isBusy
           ? Effect.logWarning(
-              `a thread for ${this.#names} is replaced, because it was still computing after its call had timed out or was interrupted`
+              `a thread for ${this.#names} is replaced, because it was still computing or waiting after a timeout or an interruption`
             )
           : Effect.void
       )
@@ -125,7 +125,7 @@ export class Thread implements Listener {
   }
 
   #deliver(reply: Reply) {
-    this.isBusy = reply._tag === "Items"
+    this.isBusy = reply._tag === "Items" || "isSettling" in reply
     const resume = this.#resume
     this.#resume = undefined
     if (resume === undefined) this.#unread.push(reply)

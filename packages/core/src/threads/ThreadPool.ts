@@ -15,7 +15,7 @@ import * as Tracer from "effect/Tracer"
 import * as Tracing from "../rpc/Tracing.ts"
 import { keepBody } from "./callInput.ts"
 import { makeForwardingHandler } from "./forwardingHandler.ts"
-import { InProcessThread } from "./InProcessThread.ts"
+import { InProcessThread, startInProcessThread } from "./InProcessThread.ts"
 import type { PoolInfo } from "./NodeThreads.ts"
 import * as Runner from "./runner.ts"
 import { type Spawn, Thread } from "./Thread.ts"
@@ -24,24 +24,31 @@ export interface PoolOptions {
   readonly threads: number
   readonly threadsMin: number
   readonly idleTimeout: Duration.Input
+  /** How many threads fit into the memory. It runs once the first thread has loaded its data (TH17). */
+  readonly countFitting?: Effect.Effect<number> | undefined
 }
 
-/** Is built once `threadsMin` threads are ready, so a module that cannot run there fails at startup (TH6). */
+/** Is built once one thread is ready, so a module that cannot run there fails at startup (TH6). */
 export const layer = (
   program: Runner.Program,
   spawn: Spawn,
-  { idleTimeout, threads, threadsMin }: PoolOptions
+  { countFitting, idleTimeout, threads, threadsMin }: PoolOptions
 ): Layer.Layer<never> =>
   Effect.gen(function* () {
     const context = yield* Effect.context<never>()
-    const info: PoolInfo = { threads, replaced: 0 }
     const pool = yield* Pool.makeWithTTL({
       acquire: Thread.start(program, spawn),
       min: threadsMin,
       max: threads,
       timeToLive: idleTimeout
     })
-    yield* Effect.scoped(Effect.replicateEffect(Pool.get(pool), Math.max(1, threadsMin)))
+    yield* Effect.scoped(Pool.get(pool))
+    const fitting = countFitting === undefined ? threads : Math.max(threadsMin, yield* countFitting)
+    const info: PoolInfo = { threads: Math.min(threads, fitting), replaced: 0 }
+    if (fitting < threads)
+      yield* Effect.logInfo(
+        `the pool for ${Runner.namesOf(program)} uses ${fitting} of ${threads} cores, because more threads would not fit into half of the memory; add memory, or set the option threads`
+      )
 
     const replaceIfEnded = (thread: Thread) => {
       if (!thread.hasEnded) return Effect.void
@@ -76,7 +83,7 @@ export const spawnInProcess =
     Effect.acquireRelease(
       Effect.map(Effect.context<never>(), ({ mapUnsafe }) => {
         const inherited = new Map(Array.from(mapUnsafe).filter(([key]) => isInherited(key)))
-        inherited.set(InProcessThread.key, { clockMs: -Infinity })
+        inherited.set(InProcessThread.key, startInProcessThread(Runner.namesOf(program)))
         return Runner.start(program, Context.makeUnsafe(inherited), (message) =>
           listener.onMessage(message)
         )

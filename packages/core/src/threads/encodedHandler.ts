@@ -10,17 +10,20 @@ import { makeInvoke } from "../rpc/internal/invoke.ts"
 import { withoutSlip } from "../rpc/internal/results.ts"
 import { makeLossWarning, toSchemaViolation } from "../rpc/internal/schemaViolations.ts"
 import { streamOf } from "../rpc/internal/streamHandler.ts"
-import { CurrentRequest } from "../rpc/RequestContext.ts"
+import { CurrentRequest, shownToCaller } from "../rpc/RequestContext.ts"
 import type * as Service from "../rpc/Service.ts"
 import { makePayloadDecoder } from "./callInput.ts"
 import { checkedCodecsOf } from "./checkedCodecs.ts"
 import type { Body, Outcome } from "./messages.ts"
 
+const mebibyte = 2 ** 20
+
 /** `sendItems` sends a part of a streamed result, and waits until the node asks for more. */
 export const makeEncodedHandler = (
   service: Service.Any,
   registration: Rpc.Handler<string>,
-  sendItems: (bytes: Uint8Array) => Effect.Effect<void>
+  sendItems: (bytes: Uint8Array) => Effect.Effect<void>,
+  bytesMax = Infinity
 ): ((body: Body) => Effect.Effect<Outcome>) => {
   const { failure, output, success } = checkedCodecsOf(service)
   const decodePayload = makePayloadDecoder(service)
@@ -31,15 +34,25 @@ export const makeEncodedHandler = (
   const orViolation = (schema: "success" | "error", value: unknown) =>
     Effect.catch((issue: unknown) => Effect.die(toSchemaViolation(service, schema, value)(issue)))
 
-  const sendAll = (result: unknown, { encode, itemsMax }: NonNullable<typeof output>) =>
-    Stream.runForEachArray(streamOf(service, result), (chunk) =>
-      Effect.forEach(Arr.chunksOf(chunk, itemsMax), (items) =>
-        Effect.andThen(warnOfItemLoss(items), encode(items)).pipe(
-          orViolation("success", items[0]),
-          Effect.flatMap(sendItems)
+  const withinLimit = (bytes: Uint8Array) => {
+    if (bytes.length <= bytesMax) return bytes
+    const reason = `its result has ${Math.ceil(bytes.length / mebibyte)} MiB, and the resultLimit of its threads is ${Math.floor(bytesMax / mebibyte)} MiB; stream the result in small parts, or raise that option`
+    throw Object.defineProperty(new RangeError(reason), shownToCaller, { value: reason })
+  }
+
+  const sendParts = (items: ReadonlyArray<unknown>, itemsMax: number): Effect.Effect<unknown> =>
+    Effect.forEach(Arr.chunksOf(items, itemsMax), (part) =>
+      Effect.andThen(warnOfItemLoss(part), output!.encode(part)).pipe(
+        orViolation("success", part[0]),
+        Effect.flatMap((bytes) =>
+          bytes.length > bytesMax && part.length > 1
+            ? sendParts(part, 1)
+            : sendItems(withinLimit(bytes))
         )
       )
     )
+  const sendAll = (result: unknown, { itemsMax }: NonNullable<typeof output>) =>
+    Stream.runForEachArray(streamOf(service, result), (chunk) => sendParts(chunk, itemsMax))
 
   const run = Effect.fnUntraced(function* (body: Body) {
     const result = yield* invoke(yield* decodePayload(body), yield* CurrentRequest)
@@ -52,12 +65,12 @@ export const makeEncodedHandler = (
       onSuccess: (value) =>
         Effect.andThen(warnOfLoss(value), success.encode(value)).pipe(
           orViolation("success", value),
-          Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes }))
+          Effect.map((bytes): Outcome => ({ _tag: "Succeeded", bytes: withinLimit(bytes) }))
         ),
       onFailure: (error) =>
         failure.encode(error).pipe(
           orViolation("error", error),
-          Effect.map((bytes): Outcome => ({ _tag: "Failed", bytes }))
+          Effect.map((bytes): Outcome => ({ _tag: "Failed", bytes: withinLimit(bytes) }))
         )
     })
 }

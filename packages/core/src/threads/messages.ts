@@ -48,11 +48,12 @@ export type Outcome =
   | { readonly _tag: "Redirected"; readonly reason: string; readonly started: boolean }
   | { readonly _tag: "Interrupted" }
 
+/** With `isSettling`, work of the call may still run. The thread is busy until it sends `Settled`. */
 export type Reply =
-  | Outcome
+  | (Outcome & { readonly isSettling?: true })
   | { readonly _tag: "Ready"; readonly schemas: string }
   | { readonly _tag: "Items"; readonly bytes: Uint8Array }
-  | { readonly _tag: "Closed" }
+  | { readonly _tag: "Settled" | "Closed" }
 
 type Attributes = Readonly<Record<string, unknown>>
 

@@ -32,6 +32,7 @@ import { makeLogger, makeTracer } from "./telemetry.ts"
 export interface Program {
   readonly services: ReadonlyArray<Service.Any>
   readonly handlers: Layer.Layer<never, unknown>
+  readonly resultBytesMax?: number | undefined
 }
 
 export const namesOf = ({ services }: Program): string =>
@@ -45,7 +46,8 @@ export const schemasOf = ({ services }: Program): string =>
 export const start = (
   program: Program,
   platform: Context.Context<never>,
-  post: (message: FromThread) => void
+  post: (message: FromThread) => void,
+  endCall: (outcome: Outcome) => void = post
 ): ((message: ToThread) => void) => {
   const context = Context.add(platform, Logger.CurrentLoggers, new Set([makeLogger(post)]))
   const tracer = makeTracer(post)
@@ -62,7 +64,7 @@ export const start = (
     const built = yield* Layer.build(Layer.fresh(program.handlers))
     for (const service of program.services) {
       const registration = registrationOf(service, built)
-      const handler = makeEncodedHandler(service, registration, sendItems)
+      const handler = makeEncodedHandler(service, registration, sendItems, program.resultBytesMax)
       const base = Context.merge(context, registration.context)
       startByService.set(service._tag, (call) =>
         Effect.runForkWith(contextOf(base, service, call, tracer))(handler(call))
@@ -85,7 +87,7 @@ export const start = (
         running = startByService.get(message.service)!(message)
         return void running.addObserver((exit) => {
           running = undefined
-          post(Exit.isSuccess(exit) ? exit.value : outcomeOf(exit.cause))
+          endCall(Exit.isSuccess(exit) ? exit.value : outcomeOf(exit.cause))
         })
       case "Continue":
         return void mayContinue.openUnsafe()

@@ -77,7 +77,8 @@ export const make = Effect.fnUntraced(function* (
 })
 
 /** Returns 0 on failure: `rss` reads a file, which fails when the process is out of descriptors. */
-const residentBytes = () => Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
+export const residentBytes = (): number =>
+  Result.getOrElse(Result.try(process.memoryUsage.rss), () => 0)
 
 interface Heap {
   readonly limitBytes: () => number

@@ -34,7 +34,7 @@ import { Act, Count, Describe, Halve, Me, Odd, Reverse, Tenant, WithTenant } fro
 const listen = "127.0.0.1:7400"
 
 /** A node with one thread. On a busy machine that thread is slow, since it has a low priority. */
-const start = Effect.gen(function* () {
+const startWith = Effect.fnUntraced(function* (isolation: keyof typeof Handlers.pools) {
   const lines: Array<string> = []
   const spans: Array<Tracer.Span> = []
   const platform = yield* Layer.build(
@@ -55,7 +55,7 @@ const start = Effect.gen(function* () {
   const nodeScope = yield* Scope.fork(yield* Effect.scope)
   const node = CloudNode.layer(RpcGroup.make(...Handlers.services), { listen, leaveOnStop: false })
   yield* Effect.provide(
-    Layer.buildWithScope(Layer.provide(node, Handlers.threaded), nodeScope),
+    Layer.buildWithScope(Layer.provide(node, Handlers.pools[isolation]), nodeScope),
     platform
   )
   const client = Context.get(
@@ -81,7 +81,7 @@ const start = Effect.gen(function* () {
   }
 })
 
-type Check = (node: Effect.Success<typeof start>) => Effect.Effect<unknown, unknown>
+type Check = (node: Effect.Success<ReturnType<typeof startWith>>) => Effect.Effect<unknown, unknown>
 
 /** These hold on a thread and in process alike. */
 const checks: Record<string, Check> = {
@@ -109,6 +109,13 @@ const checks: Record<string, Check> = {
     assert.deepEqual(yield* Stream.runCollect(withError), [1, 2, 3, new Odd({ number: 3 })])
     assert.deepEqual(yield* Stream.runCollect(Stream.take(client.stream(Count, 1e12), 2)), [1, 2])
     assert.equal(yield* client.call(Halve, 2), 1)
+  }),
+  "[TH17] a result has a size limit, and a stream has none": Effect.fnUntraced(function* ({
+    client
+  }) {
+    const { message } = yield* Effect.flip(client.call(Handlers.Zeros, 17e6))
+    assert.include(message, "its result has 17 MiB, and the resultLimit of its threads is 16 MiB")
+    assert.equal(yield* Stream.runCount(client.stream(Handlers.Parts, 17)), 17)
   }),
   "[TH1] a redirect": Effect.fnUntraced(function* ({ client }) {
     const error = yield* Effect.flip(client.call(Act, "redirect", { node: listen as never }))
@@ -166,6 +173,7 @@ const startupError = (layer: Layer.Layer<never>) =>
   )
 
 describe("in process", () => {
+  const start = startWith("process")
   for (const [name, check] of Object.entries(checks))
     simulated(name, () => inProcess(Effect.flatMap(start, check)))
 
@@ -210,6 +218,8 @@ it.each([
   ],
   [Halve, {}, /a list of services/],
   [[Halve], { threads: 1.5 }, /a whole number from 1/],
+  [[Halve], { isolation: "processes" }, /"process"/],
+  [[Halve], { resultLimit: 64 }, /at least 1 MiB/],
   [[Halve], { maxThreads: 2 }, /did you mean "threads"/],
   [[Halve], { memoryLimit: 512 }, /at least 64 MiB, such as "512 MiB"/]
 ])("[TH6] rejects arguments that cannot work (%#)", (services, options, expected) =>
@@ -219,7 +229,9 @@ it.each([
   )
 )
 
-describe("on a thread", { tags: "long" }, () => {
+describe.each(["process", "thread"] as const)("in a real %s", { tags: "long" }, (isolation) => {
+  const start = startWith(isolation)
+
   it.live("[TH1] [TH3] [TH6] [TH7] all of that holds too, and 16 MB pass both ways", () =>
     Effect.gen(function* () {
       const node = yield* start
@@ -271,7 +283,9 @@ describe("on a thread", { tags: "long" }, () => {
         })
       })
   )
+})
 
+describe("at startup", { tags: "long" }, () => {
   it.live("[TH6] a module that cannot serve is an error at startup", () =>
     Effect.gen(function* () {
       assert.match(

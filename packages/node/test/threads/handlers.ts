@@ -24,6 +24,10 @@ export class Reverse extends Service.make("Reverse", {
   payload: Schema.Uint8Array,
   success: Schema.Uint8Array
 }) {}
+const sized = { payload: Schema.Int, success: Schema.Uint8Array }
+export class Zeros extends Service.make("Zeros", sized) {}
+/** One chunk with as many items of 1 MB as its payload says. */
+export class Parts extends Service.make("Parts", { ...sized, stream: true }) {}
 /** Counts up to its payload, and then fails if that is odd. */
 export class Count extends Service.make("Count", {
   payload: Schema.Int,
@@ -116,6 +120,8 @@ const halve = (number: number) =>
 const handlers = Layer.mergeAll(
   act,
   Halve.toLayer(halve),
+  Zeros.toLayer((length) => Effect.succeed(new Uint8Array(length))),
+  Parts.toLayer((length) => Stream.fromArray(Array.from({ length }, () => new Uint8Array(1e6)))),
   Reverse.toLayer((bytes) => Effect.succeed(bytes.toReversed())),
   Count.toLayer((to) =>
     Stream.concat(Stream.range(1, to, 100), Stream.drain(Stream.fromEffect(halve(to))))
@@ -133,11 +139,16 @@ const handlers = Layer.mergeAll(
   )
 )
 
-export const services = [Act, Count, Describe, Halve, Reverse]
-export const threaded = Threads.layer(import.meta.url, services, handlers, {
-  threads: 1,
-  memoryLimit: "128 MiB"
-})
+export const services = [Act, Count, Describe, Halve, Parts, Reverse, Zeros]
+const options = { threads: 1, memoryLimit: "128 MiB", resultLimit: "16 MiB" } as const
+export const pools = {
+  process: Threads.layer(import.meta.url, services, handlers, options),
+  // A module's pools must differ in their lists.
+  thread: Threads.layer(import.meta.url, services.toReversed(), handlers, {
+    ...options,
+    isolation: "thread"
+  })
+}
 
 export const withoutHandler = Threads.layer(import.meta.url, [Act, Halve], act as never)
 export const withoutModel = Threads.layer(

@@ -1,5 +1,5 @@
-/** Starts the worker threads of a pool, reports how they fail, and ends them. */
-import type { FromThread } from "@distri/core/unstable/threads/messages"
+/** Starts the workers of a pool, as processes or as threads, and watches their memory. */
+import type { ToThread } from "@distri/core/unstable/threads/messages"
 import { namesOf, type Program } from "@distri/core/unstable/threads/runner"
 import type { Spawn } from "@distri/core/unstable/threads/Thread"
 import * as Effect from "effect/Effect"
@@ -7,80 +7,75 @@ import * as Latch from "effect/Latch"
 import * as References from "effect/References"
 import { realpath } from "node:fs/promises"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads"
-import { bootstrap, post, type ThreadData, threadData } from "./inThread.ts"
+import { getEnvironmentData } from "node:worker_threads"
+import { bootstrap, threadData, type ThreadSettings } from "./inThread.ts"
 import { awaitExcess, resourceLimitsFor } from "./memoryLimit.ts"
+import type { Isolation } from "./pure/MemoryBudget.ts"
+import type { ThreadPlan } from "./startThread.ts"
+import { startProcess } from "./workerProcess.ts"
+import { startInNode } from "./workerThread.ts"
 
-/** V8 cannot stop a thread while it is in native code. */
-const terminateTimeout = "5 seconds"
+/** Completes "processes are not available", if they are not. */
+export const whyNoProcesses = (): string | undefined => {
+  if (["bun", "deno", "electron"].some((name) => name in process.versions))
+    return "under Bun, Deno and Electron"
+  if (process.permission?.has("child") === false) return "without --allow-child-process"
+  return process.getBuiltinModule("node:sea").isSea() ? "in a single executable" : undefined
+}
 
+/** An idle worker can still grow, through the timers of its layer. */
+const idleCheckInterval = "1 second"
+
+/** `measureWorker` returns the memory of the worker that has started last. */
 export const makeSpawn = Effect.fnUntraced(function* (
   module: string | URL,
   program: Program,
+  isolation: Isolation,
   limitBytes: number
-): Effect.fn.Return<Spawn> {
+) {
   const names = namesOf(program)
-  const url = yield* checkedUrl(String(module), names)
-  const logLevel = yield* References.MinimumLogLevel
-
-  return Effect.fnUntraced(function* (listener) {
-    const { port1: port, port2 } = new MessageChannel()
-    const unread = new Int32Array(new SharedArrayBuffer(4))
-    const data: ThreadData = { url, names, logLevel, port: port2, unread, offers: [] }
-    const worker = yield* Effect.acquireRelease(
-      Effect.sync(() => startWorker(data, limitBytes)),
-      (started) => terminate(started, names)
-    )
-    const receive = (message: FromThread) => {
-      Atomics.sub(unread, 0, 1)
-      listener.onMessage(message)
+  const plan: ThreadPlan = {
+    bootstrap,
+    argv: process.argv.slice(1),
+    resourceLimits: resourceLimitsFor(limitBytes),
+    settings: {
+      url: yield* checkedUrl(String(module), names),
+      names,
+      logLevel: yield* References.MinimumLogLevel,
+      isolation,
+      isJavaScriptOnly: isolation === "thread" && whyNoProcesses() === undefined,
+      sources: getEnvironmentData("@distri/cli/dev/threadSources") as ThreadSettings["sources"]
     }
-    const fail = (what: string, cause?: unknown) => {
-      // Its last log lines may explain the failure.
-      for (let next; (next = receiveMessageOnPort(port));) receive(next.message)
-      listener.onFailure(what, cause)
-    }
-    port.on("message", receive)
-    worker.on("exit", (status) => fail(`exited with status ${status}`))
-    worker.on("error", (error) =>
-      Object(error).code === "ERR_WORKER_OUT_OF_MEMORY"
-        ? fail("ran out of memory")
-        : fail("crashed with an uncaught exception or an unhandled rejection", error)
-    )
+  }
+  const start = isolation === "process" ? startProcess : startInNode
+  let measureLatest = Effect.succeed(0)
 
+  const spawn: Spawn = Effect.fnUntraced(function* (listener) {
+    const { gauge, kill, post } = yield* start(plan, listener)
+    measureLatest = gauge.measure
+    const usage = { isolation, limitBytes, bytes: 0, isBusy: true }
     const hasWorked = Latch.makeUnsafe(true)
-    const awaitWork = Effect.map(hasWorked.await, () => listener.isBusy || hasWorked.closeUnsafe())
-    yield* awaitExcess(worker, limitBytes, awaitWork).pipe(
-      Effect.map((what) => {
-        void worker.terminate()
-        listener.onFailure(what)
+    const pauseWhileIdle = Effect.map(
+      Effect.timeoutOption(hasWorked.await, idleCheckInterval),
+      () => {
+        usage.isBusy = listener.isBusy
+        if (!listener.isBusy) hasWorked.closeUnsafe()
+      }
+    )
+    yield* awaitExcess(gauge, usage, pauseWhileIdle).pipe(
+      Effect.map((reason) => {
+        kill()
+        listener.onFailure(`ran out of memory: ${reason}`)
       }),
       Effect.forkScoped
     )
-    return (message) => {
+    return (message: ToThread) => {
       hasWorked.openUnsafe()
-      post(port, message)
+      post(message)
     }
   })
+  return { spawn, measureWorker: Effect.suspend(() => measureLatest) }
 })
-
-const startWorker = (data: ThreadData, limitBytes: number) =>
-  new Worker(new URL(`data:text/javascript,${encodeURIComponent(bootstrap)}`), {
-    name: data.names,
-    argv: process.argv.slice(1),
-    workerData: { distriThread: data },
-    transferList: [data.port],
-    resourceLimits: resourceLimitsFor(limitBytes)
-  })
-
-const terminate = (worker: Worker, names: string) =>
-  Effect.timeoutOrElse(Effect.interruptible(Effect.promise(async () => worker.terminate())), {
-    duration: terminateTimeout,
-    orElse: () =>
-      Effect.logWarning(
-        `a stopped thread for ${names} is still in native code, and ends when that returns`
-      )
-  })
 
 /** The asynchronous read also starts libuv's threads, which must not inherit the low priority of a worker. */
 const pathOf = (file: string) =>
@@ -93,7 +88,7 @@ const checkedUrl = Effect.fnUntraced(function* (module: string, names: string) {
     Effect.die(new TypeError(`Threads.layer for ${names}: ${issue}`))
   if (threadData !== undefined)
     return yield* refuse(
-      `${threadData.url} starts a node when a thread imports it; move the handlers to a module that does not import the main program`
+      `${threadData.settings.url} starts a node when a thread imports it; move the handlers to a module that does not import the main program`
     )
   const path = yield* pathOf(module)
   if (path === undefined)
