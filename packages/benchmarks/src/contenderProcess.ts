@@ -28,7 +28,7 @@ const sendError = (error: unknown) =>
 const readUsage = (): Usage => {
   const { system, user } = process.cpuUsage()
   return {
-    cpuUs: system + user,
+    cpuUs: system + user + Programs.ownWorkersCpuUs(),
     programsCpuUs: Programs.cpuUs(),
     cpuUsByProgram: Programs.cpuUsByProgram(),
     pidByProgram: Programs.pidByProgram(),

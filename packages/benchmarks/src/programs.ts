@@ -84,12 +84,10 @@ export interface Script extends Launched {
 export const startScript = async (
   name: string,
   args: ReadonlyArray<string>,
-  output: "pipe" | "inherit" = "pipe",
-  detached = true
+  output: "pipe" | "inherit" = "pipe"
 ): Promise<Script> => {
   const script = await start(process.execPath, [...process.execArgv, ...args], {
     name,
-    detached,
     stdio: ["ignore", output, "inherit", "ipc"]
   })
   return { ...script, greeting: await script.nextMessage() }
@@ -159,6 +157,16 @@ export const makeTempFolder = (name: string, storage: Storage): string => {
 export const cpuUs = (): number =>
   [...runningPrograms].reduce((sum, { child }) => sum + cpuUsOf(child.pid!), stoppedCpuUs)
 
+/** The child processes that `Threads.layer` has started in a process. */
+export const workersOf = (pid: number): ReadonlyArray<number> =>
+  childrenOf(pid).filter((child) => readOrEmpty(`/proc/${child}/comm`).startsWith("distri worker"))
+
+export const ownWorkersCpuUs = (): number =>
+  workersOf(process.pid).reduce((sum, pid) => sum + cpuUsOf(pid), 0)
+
+const childrenOf = (pid: number) =>
+  readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean).map(Number)
+
 type ByProgram = Readonly<Record<string, number>>
 
 /** The processor time of each running program, by name. */
@@ -180,8 +188,7 @@ const cpuUsOf = (pid: number): number => {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
   const usOf = (at: number) => (Number(fields[at] ?? 0) + Number(fields[at + 1] ?? 0)) * tickUs
   const us = (threadsCpuUs(pid) || usOf(11)) + usOf(13)
-  const children = readOrEmpty(`/proc/${pid}/task/${pid}/children`).split(" ").filter(Boolean)
-  return children.reduce((sum, child) => sum + cpuUsOf(Number(child)), us)
+  return childrenOf(pid).reduce((sum, child) => sum + cpuUsOf(child), us)
 }
 
 /** By process and thread. It keeps the threads that have ended, so that a sum never falls. */

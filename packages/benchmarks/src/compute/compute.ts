@@ -15,9 +15,10 @@ const tasks: Benchmark = {
   warmUpRounds: 4,
   metrics: [perSecond("tasks/s"), cpu],
   contenders: [
-    ["distri, from a handler", url("distri")],
+    ["distri, threads", url("distri", { isolation: "thread" })],
     ["piscina", url("piscina")],
-    ["distri, over TCP", url("overTcp")]
+    ["distri, processes", url("distri")],
+    ["distri, processes, over TCP", url("overTcp")]
   ]
 }
 
@@ -40,6 +41,7 @@ const latency: Benchmark = {
   title: "Write latency of three nodes on disk, quiet and with all threads busy",
   loadLabel: "writes per second",
   loads: [200],
+  tasks: ["JavaScript", "pbkdf2", "sharp"],
   metrics: [
     // First, so that the table shows its maximum, which is the total.
     extraMetric("elections", "elections so far"),
@@ -51,10 +53,7 @@ const latency: Benchmark = {
     extraMetric("busyThreads", "busy threads of 6"),
     extraMetric("taskRate", "tasks/s")
   ],
-  contenders: [
-    ["distri, one scheduling group", url("latency")],
-    ["distri, a group per node", url("latency", { groups: "separate" })]
-  ]
+  contenders: [["distri", url("latency")]]
 }
 
 const mixed: Benchmark = {
@@ -81,7 +80,8 @@ const memory: Benchmark = {
   warmUpRounds: 0,
   metrics: [extraMetric("megabytes", "MB per thread", "less")],
   contenders: [
-    ["distri", url("memory", { main: "distri.mjs" })],
+    ["distri, processes", url("memory", { main: "distri.mjs" })],
+    ["distri, threads", url("memory", { main: "distri.mjs", isolation: "thread" })],
     ["worker with effect", url("memory", { main: "plain.mjs" })]
   ]
 }

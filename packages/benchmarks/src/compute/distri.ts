@@ -1,4 +1,4 @@
-/** A handler runs the batch, so the caller shares a process with the threads, as Piscina's does. */
+/** A handler runs the batch, so the caller is in the process of the pool, as Piscina's is. */
 import { CloudNode, Service } from "@distri/core"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
@@ -8,7 +8,15 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import type { Contender } from "../Benchmark.ts"
 import * as CloudOfOne from "../cloudOfOne.ts"
-import { oneThread, runBatch, twoThreads, Work, WorkAlone } from "./handlers.ts"
+import {
+  oneThread,
+  runBatch,
+  twoInNode,
+  twoThreads,
+  Work,
+  WorkAlone,
+  WorkInNode
+} from "./handlers.ts"
 import { timeTasks } from "./tasks.ts"
 
 export { version } from "./tasks.ts"
@@ -19,11 +27,14 @@ class RunBatch extends Service.make("RunBatch", {
 }) {}
 
 export const serve = async () => {
-  const caller = RunBatch.toLayer((tasks) => Effect.orDie(runBatch(tasks)))
-  const node = CloudNode.layer(RpcGroup.make(RunBatch, Work, WorkAlone), {
+  const onTwo = new URL(import.meta.url).searchParams.has("isolation") ? WorkInNode : Work
+  const caller = RunBatch.toLayer((tasks) =>
+    Effect.orDie(runBatch(tasks.threads === 1 ? WorkAlone : onTwo, tasks))
+  )
+  const node = CloudNode.layer(RpcGroup.make(RunBatch, Work, WorkAlone, WorkInNode), {
     listen: "127.0.0.1:0"
   }).pipe(
-    Layer.provide(Layer.mergeAll(caller, twoThreads, oneThread)),
+    Layer.provide(Layer.mergeAll(caller, twoThreads, twoInNode, oneThread)),
     Layer.provide(DistriNode.layer)
   )
   const { address } = await ManagedRuntime.make(node).runPromise(CloudNode)

@@ -8,19 +8,11 @@ import type { Contender, Load, Run } from "../Benchmark.ts"
 import { loopPromise, summarize } from "../closedLoop.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { makeKeyGenerator, value } from "../log/writes.ts"
-import { Work } from "./handlers.ts"
+import { type Kind, Occupy } from "./native.ts"
 import { stepsPerMs } from "./tasks.ts"
 
-/**
- * Linux applies priorities only within a scheduling group, and may make one for each session. The threads of a
- * detached node then compete with the other nodes' main threads, as those of containers on shared cores do.
- */
 export const serve = async () => {
-  const detached = new URL(import.meta.url).searchParams.get("groups") === "separate"
-  const [first] = await Cloud.start(3, "disk", {
-    program: Cloud.programOf(import.meta.url),
-    detached
-  })
+  const [first] = await Cloud.start(3, "disk", { program: Cloud.programOf(import.meta.url) })
   return Number(first!.address.split(":")[1])
 }
 
@@ -36,7 +28,9 @@ export const connect: Contender["connect"] = async (port) => {
 
   return async (load) => {
     const quiet = await openLoop(write, load)
-    const { busy, ...work } = await whileBusy(computer, () => openLoop(write, load))
+    const { busy, ...work } = await whileBusy(computer, load.task as typeof Kind.Type, () =>
+      openLoop(write, load)
+    )
     const extraMetrics = {
       ...work,
       elections: (await termOf(writer)) - firstTerm,
@@ -51,10 +45,14 @@ export const connect: Contender["connect"] = async (port) => {
 }
 
 /** Lets the last tasks finish. An interruption would restart their threads during the next quiet phase. */
-const whileBusy = async (client: Client["Service"], measure: () => Promise<Run>) => {
+const whileBusy = async (
+  client: Client["Service"],
+  kind: typeof Kind.Type,
+  measure: () => Promise<Run>
+) => {
   const tasks = { started: 0, isOver: false }
   const payloads = function* () {
-    for (; !tasks.isOver; tasks.started++) yield 100 * stepsPerMs
+    for (; !tasks.isOver; tasks.started++) yield { kind, steps: 100 * stepsPerMs }
   }
   const observe = async () => {
     await sleep(500)
@@ -65,7 +63,7 @@ const whileBusy = async (client: Client["Service"], measure: () => Promise<Run>)
   }
   const [observed] = await Promise.all([
     observe().finally(() => (tasks.isOver = true)),
-    Effect.runPromise(Effect.provideService(Batch.all(Work, payloads()), Client, client))
+    Effect.runPromise(Effect.provideService(Batch.all(Occupy, payloads()), Client, client))
   ])
   return observed
 }

@@ -4,7 +4,7 @@
  * They are JavaScript and import the built package, because type stripping would load a compiler into each thread.
  */
 import { execFileSync } from "node:child_process"
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Contender } from "../Benchmark.ts"
@@ -22,7 +22,7 @@ const files = {
     import { Effect, Schema } from "effect"
     const Echo = Service.make("Echo", { payload: Schema.Number, success: Schema.Number })
     const threads = Number(process.argv.at(-1))
-    export const pool = Threads.layer(import.meta.url, [Echo], Echo.toLayer(Effect.succeed), { threads, threadsMin: threads })`,
+    export const pool = Threads.layer(import.meta.url, [Echo], Echo.toLayer(Effect.succeed), { threads, threadsMin: threads, isolation: process.argv.at(-2) })`,
   "distri.mjs": `
     import { Effect, ManagedRuntime } from "effect"
     import { pool } from "./handlers.mjs"
@@ -53,16 +53,24 @@ const makeProject = () => {
   return folder
 }
 
+/** Without the code of Node.js, which all processes share. */
+const privateBytesOf = (pid: number) =>
+  1024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1])
+
 export const connect: Contender["connect"] = async () => {
   const main = join(makeProject(), new URL(import.meta.url).searchParams.get("main")!)
   return async ({ durationMs, inFlight: more }) => {
     const bytesWith = async (threads: number) => {
       const { ask, child } = await Programs.startScript(`${threads} threads`, [
         main,
+        new URL(import.meta.url).searchParams.get("isolation") ?? "process",
         String(threads)
       ])
       await sleep(durationMs)
-      const bytes = Number(await ask("memory"))
+      const bytes = Programs.workersOf(child.pid!).reduce(
+        (sum, pid) => sum + privateBytesOf(pid),
+        Number(await ask("memory"))
+      )
       await Programs.kill(child, "SIGTERM")
       return bytes
     }

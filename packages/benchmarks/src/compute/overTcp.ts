@@ -11,6 +11,6 @@ export const serve = () => CloudOfOne.serve(Work, twoThreads)
 export const connect: Contender["connect"] = async (port) => {
   const client = await CloudOfOne.connect(port)
   return timeTasks((tasks) =>
-    Effect.runPromise(Effect.provideService(runBatch(tasks), Client, client))
+    Effect.runPromise(Effect.provideService(runBatch(Work, tasks), Client, client))
   )
 }

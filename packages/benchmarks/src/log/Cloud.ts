@@ -39,17 +39,13 @@ export interface Node extends Programs.Script {
 export const start = async (
   count: number,
   storage: Programs.Storage,
-  {
-    program = programOf(import.meta.url),
-    running = [] as ReadonlyArray<Node>,
-    detached = true
-  } = {}
+  { program = programOf(import.meta.url), running = [] as ReadonlyArray<Node> } = {}
 ): Promise<Array<Node>> => {
   const addresses = (await freePorts(count)).map(addressOf)
   const seeds = [...running.map(({ address }) => address), ...addresses]
   return Promise.all(
     addresses.map((address) =>
-      startNode(address, detached, [
+      startNode(address, [
         ...program,
         `--listen=${address}`,
         ...seeds.filter((seed) => seed !== address).map((seed) => `--seeds=${seed}`),
@@ -59,14 +55,10 @@ export const start = async (
   )
 }
 
-const startNode = async (
-  address: Address,
-  detached: boolean,
-  args: ReadonlyArray<string>
-): Promise<Node> => ({
-  ...(await Programs.startScript(address, args, "pipe", detached)),
+const startNode = async (address: Address, args: ReadonlyArray<string>): Promise<Node> => ({
+  ...(await Programs.startScript(address, args)),
   address,
-  restart: () => startNode(address, detached, args)
+  restart: () => startNode(address, args)
 })
 
 /** Starts the nodes of the contender at `moduleUrl`, and resolves with the port of the first. */
