@@ -186,6 +186,67 @@ it.live("[CM30] an update merges objects, and says which fields its empty values
   })
 )
 
+const planRows = (...all: Array<string>) => ({
+  stdin: ["_id,name,price,seats,trial.seats", ...all].join("\n")
+})
+const seats = Schema.Int.pipe(Schema.withConstructorDefault(Effect.succeed(3)))
+class Plans extends Collection.make("plans", {
+  document: Schema.Struct({
+    _id,
+    name: Schema.String,
+    price: Schema.Int,
+    seats,
+    trial: Schema.Struct({ seats })
+  })
+}) {}
+
+it.live(
+  "[CM30] an empty cell resets a constructor default, as the dry run shows, unless blanks are ignored",
+  () =>
+    Effect.gen(function* () {
+      const { error, json, succeed } = yield* start
+      const command = "db import plans --on-conflict update"
+      const plans = Effect.map(json("db find plans"), (all) =>
+        all.map((it) => [it.name, it.price, it.seats, it.trial.seats].join())
+      )
+      yield* succeed(command, planRows("a,A,1,9,9"))
+      yield* succeed(`${command} --ignore-blanks`, planRows("a,,,8,", "b,,2,,"))
+      yield* succeed(`${command} --ignore-blanks`, { stdin: '{"_id":"a","name":"","price":null}' })
+      assert.include(yield* error(`${command} --ignore-blanks`, planRows("c,C,,,")), "price")
+      assert.include(
+        yield* error("db import plans --ignore-blanks", planRows()),
+        "--on-conflict update"
+      )
+
+      const [blanks, counts] = [
+        planRows("a,A,5,,", "b,,2,,", "c,C,1,,"),
+        "1 added, 1 updated, 1 unchanged"
+      ]
+      const { stderr, stdout } = yield* succeed(`${command} --dry-run`, blanks)
+      assert.deepEqual(JSON.parse(stdout.split("\n")[0]!), {
+        _id: "a",
+        $set: { price: 5 },
+        $reset: ["seats", "trial.seats"]
+      })
+      assert.include(stderr, counts)
+      assert.deepEqual(yield* plans, ["A,1,8,9", ",2,3,3"])
+      assert.include((yield* succeed(command, blanks)).stdout, counts)
+      assert.deepEqual(yield* plans, ["A,5,3,3", ",2,3,3", "C,1,3,3"])
+    })
+)
+
+it.live("[CM30] --id ignores case, unless that is ambiguous", () =>
+  Effect.gen(function* () {
+    const { error, products, store, succeed } = yield* start
+    yield* store(product("1.50"))
+    const command = `${update} --id sku`
+    yield* succeed(command, { stdin: "SKU,price\n1.50,2" })
+    yield* succeed(command, { stdin: '{"Sku":"1.50","stock":2}' })
+    assert.deepEqual(yield* products, [product("1.50", { price: 2, stock: 2 })])
+    assert.include(yield* error(command, { stdin: "SKU,Sku\na,b" }), "one of SKU, Sku")
+  })
+)
+
 it.live("[CM30] an update loses no concurrent write to another field", () =>
   Effect.gen(function* () {
     const { products, store, succeed } = yield* start
@@ -242,7 +303,7 @@ it.live("[CM31] a replacing import names the stored fields that its file lacks",
 )
 
 const start = Effect.gen(function* () {
-  const node = yield* startNode({ collections: [Members, Products, Seats] })
+  const node = yield* startNode({ collections: [Members, Plans, Products, Seats] })
   const store = (...all: ReadonlyArray<Fields>) =>
     node.succeed("db import products --unchecked --on-conflict replace", {
       stdin: JSON.stringify(all)

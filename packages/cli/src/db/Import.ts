@@ -21,6 +21,7 @@ import * as Files from "../Files.ts"
 import { booleanFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
 import { type ColumnSchema, csvFlags, type CsvOptions, fromCsv } from "../formats/csvReader.ts"
 import { fromJson, type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
+import { idFieldAmong } from "../formats/names.ts"
 import { openText, type Text } from "../formats/text.ts"
 import { describe, note, formatNumber, plural, report } from "../Output.ts"
 import { StandardStreams, type UserError, failCommand } from "../Program.ts"
@@ -28,7 +29,7 @@ import * as Progress from "../Progress.ts"
 import { collection, createIfMissing } from "./Arguments.ts"
 import { listCheckedForUpdate } from "./byFilter.ts"
 import { announce, checkRecords, hasSchema, unchecked } from "./checks.ts"
-import { columnTypeOf, pathOf, respell } from "./schema/fields.ts"
+import { columnTypeOf, pathOf } from "./schema/fields.ts"
 import { applySchema, canPreview, fetchTypes } from "./schema/records.ts"
 import { listChecked } from "./dataPath.ts"
 import * as Loading from "./loading.ts"
@@ -43,6 +44,7 @@ interface ReadOptions {
   readonly encoding: string | undefined
   readonly format: string | undefined
   readonly idField: string | undefined
+  readonly ignoreBlanks: boolean
   readonly unchecked: boolean
 }
 
@@ -60,9 +62,13 @@ export const importCommand = Command.make(
       "FIELD",
       "Copies this field to _id. A document without an _id gets a new one"
     ),
+    ignoreBlanks: booleanFlag(
+      "ignore-blanks",
+      "With --on-conflict update, an empty cell, an empty string or null keeps the stored value"
+    ),
     dryRun: booleanFlag(
       "dry-run",
-      "Prints the documents instead of writing them. Works without a cloud, but uses the cloud's schema if --address or DISTRI_NODES is set"
+      "Prints the documents, or the changes of an update, instead of writing them. Works without a cloud, but uses the cloud's schema if --address or DISTRI_NODES is set"
     ),
     format: optionalFlag(
       Flag.Literals("format", ["jsonl", "json", "csv"]),
@@ -84,6 +90,7 @@ export const importCommand = Command.make(
     file = "-",
     format,
     idField,
+    ignoreBlanks,
     onConflict = "fail",
     unchecked
   }) {
@@ -93,9 +100,11 @@ export const importCommand = Command.make(
       )
     if (file === "-" && (yield* StandardStreams).stdin.isTTY)
       return yield* failCommand("name a file, or pipe the documents in")
+    if (ignoreBlanks && onConflict !== "update")
+      return yield* failCommand("--ignore-blanks needs --on-conflict update")
     const hasCloud = !dryRun || (yield* canPreview)
     const types = hasCloud ? yield* fetchTypes(collection) : undefined
-    const options = { csv, encoding, format, idField, unchecked }
+    const options = { csv, encoding, format, idField, ignoreBlanks, unchecked }
     const { isCsv, records } = yield* readRecords(file, types, options)
     const inputCounts = yield* validateAndCount(records, onConflict)
     const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
@@ -105,20 +114,16 @@ export const importCommand = Command.make(
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
+    if (hasCloud && onConflict === "update")
+      return yield* update(collection, records, inputCounts.total, { ...options, dryRun })
+    const how = { onConflict, unchecked } as WriteOptions
     if (dryRun && hasCloud)
-      yield* Effect.gen(function* () {
-        if (onConflict === "update") yield* checkUpdate(collection, records, options)
-        else yield* checkOnNode(collection, records, { onConflict, unchecked })
-      }).pipe(Effect.provide(clientLayer))
-    if (dryRun && types && !unchecked && onConflict !== "update")
+      yield* Effect.provide(checkOnNode(collection, records, how), clientLayer)
+    if (dryRun && types && !unchecked)
       yield* note("the import also applies the schema's defaults and upgrades to these documents")
     if (dryRun) return yield* Stream.runForEach(toLines(documentsOf(records)), Files.toStdout)
-    const counts =
-      onConflict === "update"
-        ? yield* update(collection, records, inputCounts.total, options)
-        : yield* load(collection, records, inputCounts, { onConflict, unchecked })
-    const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
-    yield* report({ collection, ...counts }, `${collection}: ${parts.join(", ")}`)
+    const counts = yield* load(collection, records, inputCounts, how)
+    yield* report({ collection, ...counts }, summaryOf(collection, counts))
   }, Effect.scoped)
 ).pipe(
   describe(
@@ -129,6 +134,11 @@ export const importCommand = Command.make(
     "mongoexport --db shop --collection orders | distri db import orders"
   )
 )
+
+const summaryOf = (collection: string, counts: object) => {
+  const parts = Object.entries(counts).map(([what, count]) => `${formatNumber(count)} ${what}`)
+  return `${collection}: ${parts.join(", ")}`
+}
 
 /** The documents as they will be written. */
 const readRecords = Effect.fnUntraced(function* (
@@ -143,11 +153,9 @@ const readRecords = Effect.fnUntraced(function* (
     isLenient: unchecked
   }
   const { isCsv, parsed } = yield* openRecords(file, schema, options)
-  // A column already has the name of its field.
-  const renamedId = types && idField && respell(types.current, idField)
   const identified: Records = Stream.mapArrayEffect(parsed, (batch) =>
     Effect.forEach(batch, (record) =>
-      withId(record, renamedId && !Object.hasOwn(record.document, idField!) ? renamedId : idField)
+      withId(record, idField && idFieldAmong(Object.keys(record.document), idField))
     )
   )
   return { isCsv, records: types ? yield* applySchema(identified, types, options) : identified }
@@ -205,7 +213,11 @@ const withId = (
   const { document, line } = record
   const id = document[field ?? "_id"]
   if (typeof id === "string" || typeof id === "number")
-    return Effect.succeed({ ...record, document: { ...document, _id: String(id) } })
+    return Effect.succeed({
+      ...record,
+      ...(field && { idField: field }),
+      document: { ...document, _id: String(id) }
+    })
   return id === undefined && field === undefined
     ? Effect.succeed(record)
     : failCommand(
@@ -294,28 +306,23 @@ const checkOnNode = Effect.fnUntraced(function* (
   return { documents, isOnDataPath }
 })
 
-const checkUpdate = Effect.fnUntraced(function* (
-  collection: string,
-  records: Records,
-  { idField, unchecked }: ReadOptions
-) {
-  const checked = yield* listCheckedForUpdate(collection, unchecked)
-  const target = yield* Patching.open(checked, collection)
-  const write = yield* PartialRows.prepareUpdate(target, records, idField)
-  return { isOnDataPath: checked.has(collection), write }
-})
-
 const update = Effect.fnUntraced(function* (
   collection: string,
   records: Records,
   total: number,
-  options: ReadOptions
+  { dryRun, ignoreBlanks, unchecked }: ReadOptions & { readonly dryRun: boolean }
 ) {
-  const { isOnDataPath, write } = yield* checkUpdate(collection, records, options)
-  if (!isOnDataPath) yield* createIfMissing(collection)
-  yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)
-  const { added, updated } = yield* write(total)
-  return { added, updated, unchanged: total - added - updated }
+  const checked = yield* listCheckedForUpdate(collection, unchecked)
+  const target = yield* Patching.open(checked, collection)
+  const prepared = yield* PartialRows.prepareUpdate(target, records, ignoreBlanks)
+  if (!dryRun) {
+    if (!checked.has(collection)) yield* createIfMissing(collection)
+    yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)
+  }
+  const { added, updated } = yield* dryRun ? PartialRows.preview(prepared) : prepared.write(total)
+  const counts = { added, updated, unchanged: total - added - updated }
+  const summary = summaryOf(collection, counts)
+  yield* dryRun ? note(`dry run for ${summary}`) : report({ collection, ...counts }, summary)
 }, Effect.provide(clientLayer))
 
 const load = Effect.fnUntraced(

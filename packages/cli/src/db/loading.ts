@@ -47,7 +47,7 @@ export interface Clash {
   readonly subject: string
 }
 
-type How = Pick<Load, "onConflict" | "origin">
+type How = Pick<Load, "onConflict" | "origin" | "resets">
 type Documents = Client["Service"]["documents"]
 
 /** Fails at the first document that `db` would refuse. `documents` is the target for loading the inputs in their order. */
@@ -59,8 +59,8 @@ export const prepare = Effect.fnUntraced(function* (
   const inputs = all.filter(({ name }) => checked.has(name))
   /** By collection and id: the first document that refers to a missing one. */
   const needed = new Map(inputs.map(({ name }) => [name, new Map<string, string>()]))
-  const clashes = yield* Effect.forEach(inputs, (input) =>
-    Effect.tap(dryRun(input, how, needed), (found) => refuseClashes(input, found))
+  const runs = yield* Effect.forEach(inputs, (input) =>
+    Effect.tap(dryRun(input, how, needed), ({ found }) => refuseClashes(input, found))
   )
   for (const { danglingAdvice = "", items, name: collection } of inputs) {
     const missing = needed.get(collection)!
@@ -73,7 +73,12 @@ export const prepare = Effect.fnUntraced(function* (
         explainRefusal(new DocumentNotFound({ collection, id }), subject, "does") + danglingAdvice
       )
   }
-  return { clashes: clashes.flat(), documents: targetFor(yield* Client, [...needed.keys()], how) }
+  return {
+    clashes: runs.flatMap(({ found }) => found),
+    /** How many operations would leave their document as it is. */
+    unchanged: runs.reduce((sum, { unchanged }) => sum + unchanged, 0),
+    documents: targetFor(yield* Client, [...needed.keys()], how)
+  }
 })
 
 export const subjectOf = (collection: string, { document, line, operation }: Item) => {
@@ -94,6 +99,7 @@ const dryRun = Effect.fnUntraced(function* (
       : { _tag: "AddDocument", collection, document }
   const load = { _tag: "Load", collection, awaited: [...needed.keys()], ...how } as const
   const found: Array<Clash> = []
+  let unchanged = 0
   const check = Effect.fnUntraced(function* (batch: ReadonlyArray<Item>) {
     const operations = batch.map((item) => item.operation ?? operationOf(item))
     const sending = send(client, { ...load, operations }, true)
@@ -109,6 +115,11 @@ const dryRun = Effect.fnUntraced(function* (
           : ""
       return failCommand(explainRefusal(reason, subject, "does") + advice)
     })
+    if (replies.length > 0)
+      unchanged += replies.reduce(
+        (rest, it) => rest - it.modified - it.clashes.length,
+        batch.length
+      )
     const ids = batch.map(({ document }) => document["_id"])
     for (const { clashes, start } of replies) {
       const skipped = new Set<unknown>(clashes.map(({ position }) => ids[start + position]))
@@ -135,7 +146,7 @@ const dryRun = Effect.fnUntraced(function* (
       check
     )
   )
-  return found
+  return { found, unchanged }
 })
 
 /** A key becomes free only if the command deletes its holder, or has another version of either document. */

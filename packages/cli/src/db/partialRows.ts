@@ -3,7 +3,8 @@ import { equals, isObject } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { LocatedDocument } from "../formats/jsonRecords.ts"
+import { toStdout } from "../Files.ts"
+import { type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { note, plural } from "../Output.ts"
 import type { UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
@@ -12,21 +13,24 @@ import * as Patching from "./patching.ts"
 
 type Records = Stream.Stream<LocatedDocument, UserError>
 
-/** Returns the function that writes. `idField` only identifies a stored document, so it is not updated. */
 export const prepareUpdate = Effect.fnUntraced(function* (
   target: Patching.Target,
   records: Records,
-  idField: string | undefined
+  ignoresBlanks: boolean
 ) {
   const { collection } = target
   const changesOf = (record: LocatedDocument, current: Fields) =>
     changesAt(
       current,
       record.document,
-      pathsOf(record, current).filter(([name]) => name !== idField)
+      // The field that identifies a stored document is not updated.
+      pathsOf(record, current).filter(
+        (path) => path[0] !== record.idField && !(ignoresBlanks && isBlank(record, path))
+      )
     )
-  const write = yield* Patching.prepare(target, {
+  const prepared = yield* Patching.prepare(target, {
     items: records,
+    resets: true,
     toEdit: (record, current) => {
       if (current === undefined)
         return { _tag: "AddDocument", collection, document: record.document }
@@ -34,14 +38,34 @@ export const prepareUpdate = Effect.fnUntraced(function* (
       return changes.length === 0 ? undefined : toUpdate(collection, current._id, changes)
     }
   })
-  const withBlanks = Stream.filter(records, (record) => blanksOf(record).length > 0)
+  const withBlanks = Stream.filter(
+    records,
+    (record) => !ignoresBlanks && blanksOf(record).length > 0
+  )
   const cleared = yield* summarize(target, withBlanks, (record, current) =>
     changesOf(record, current)
       .map(({ path }) => path)
       .filter((path) => blanksOf(record).some((blank) => startsWith(blank, path)))
   )
-  if (cleared !== undefined) yield* note(`empty values clear or reset ${cleared}`)
-  return write
+  if (cleared !== undefined)
+    yield* note(`empty values clear or reset ${cleared}; --ignore-blanks keeps the stored values`)
+  return prepared
+})
+
+/** Prints each new document, and the changes of the others. Returns the counts that the import would have. */
+export const preview = Effect.fnUntraced(function* ({
+  edits,
+  unchanged
+}: Effect.Success<ReturnType<typeof prepareUpdate>>) {
+  const counts = { added: 0, updated: 0 - unchanged }
+  const shown = Stream.map(edits, ({ document, operation }): Fields => {
+    counts[operation._tag === "UpdateDocument" ? "updated" : "added"] += 1
+    if (operation._tag !== "UpdateDocument") return document
+    const { id, set, unset } = operation
+    return { _id: id, ...(set && { $set: set }), ...(unset && { $reset: unset }) }
+  })
+  yield* Stream.runForEach(toLines(shown), toStdout)
+  return counts
 })
 
 export const noteResets = Effect.fnUntraced(function* (target: Patching.Target, records: Records) {
@@ -73,6 +97,11 @@ const blanksOf = ({ emptyCells, nulls = [] }: LocatedDocument) => [
   ...(emptyCells?.paths ?? []),
   ...nulls
 ]
+
+/** The schema may have given an empty cell, or the object around it, a value such as `[]`. */
+const isBlank = (record: LocatedDocument, path: Path) =>
+  (valueAt(record.document, path) ?? "") === "" ||
+  blanksOf(record).some((blank) => startsWith(blank, path))
 
 /** The fields that a row sets or clears. Objects are merged, so a row never clears a nested field that it does not name. */
 const pathsOf = (record: LocatedDocument, current: Fields): ReadonlyArray<Path> => {

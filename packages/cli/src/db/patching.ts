@@ -45,12 +45,14 @@ export interface Input<A> {
   /** Undefined if there is nothing to write. */
   readonly toEdit: (item: A, current: Document | undefined) => Edit | undefined
   readonly danglingAdvice?: string
+  /** Whether a removed field that is required gets its constructor default. */
+  readonly resets?: boolean
 }
 
-/** Fails at the first write that `db` would refuse. Returns the function that writes the `total` items. */
+/** Fails at the first write that `db` would refuse. Of the `edits`, `unchanged` would have no effect. */
 export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
   { checked, collection, lookUp }: Target,
-  { danglingAdvice = "", items, toEdit }: Input<A>
+  { danglingAdvice = "", items, resets = false, toEdit }: Input<A>
 ) {
   const editsOf = (batch: ReadonlyArray<A>) =>
     Effect.map(lookUp(batch), (pairs) =>
@@ -62,8 +64,8 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
   const edits = inBatches(items).pipe(Stream.mapEffect(editsOf), Stream.flattenIterable)
   const inputs = [{ name: collection, items: edits, danglingAdvice }]
   // The result mixes two states, so even a restore needs the checks of an import, such as for the last owner (AC45).
-  const how = { origin: "import", onConflict: "replace" } as const
-  const { clashes, documents } = yield* Loading.prepare(checked, inputs, how)
+  const how = { origin: "import", onConflict: "replace", resets } as const
+  const { clashes, documents, unchanged } = yield* Loading.prepare(checked, inputs, how)
   const ordered = yield* holdersFirst(collection, items, clashes)
 
   const counts = { added: 0, updated: 0 }
@@ -89,7 +91,7 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
       return yield* failCommand(`${subject}: ${failure.reason.message}`)
     }
   })
-  return (total: number) =>
+  const writeAll = (total: number) =>
     Stream.runForEach(inBatches(Progress.ofItems(ordered, "updating", total)), write).pipe(
       Effect.catch(({ message }) =>
         failCommand(
@@ -98,6 +100,7 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
       ),
       Effect.as(counts)
     )
+  return { edits, unchanged, write: writeAll }
 })
 
 const idOf = ({ document }: Loading.Item) => document["_id"] as string | undefined

@@ -17,6 +17,7 @@ import { makeShapeCheck, openTable, type Row, type Table } from "./csvTable.ts"
 import { decimals, type Type, types, unescapeFormula } from "./csvTypes.ts"
 import { dateOrders } from "./dates.ts"
 import type { LocatedDocument } from "./jsonRecords.ts"
+import { idFieldAmong } from "./names.ts"
 import type { Text } from "./text.ts"
 
 export const csvFlags = {
@@ -218,13 +219,16 @@ const readHeader = Effect.fnUntraced(function* (
     )
   }
   const written = new Set(headings.map(({ path }) => path.join(".")))
+  const idColumn = idFieldAmong([...written], idField)
   return headings.map((heading) => {
     const { name, type } = heading
     const locale = { ...options, ...heading.locale }
     const meant = schema?.pathOf(heading.path) ?? heading.path
     const isRenamed = !written.has(meant.join("."))
     const path = isRenamed ? meant : heading.path
-    const isId = [path, heading.path].some((each) => ["_id", idField].includes(each.join(".")))
+    const isId = [path, heading.path].some((each) =>
+      ["_id", idField, idColumn].includes(each.join("."))
+    )
     const declared = declaredTypes.get(name) ?? (isId ? "string" : (type ?? declaredTypes.get("*")))
     const ofSchema = declared === undefined ? schema?.typeOf(path, isExport) : undefined
     const isOfSchema = ofSchema !== undefined

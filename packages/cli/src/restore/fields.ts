@@ -59,7 +59,7 @@ export const restore = Effect.fnUntraced(function* (
     false
   ).pipe(Effect.catchTag("BackupError", ({ issue }) => failCommand(issue)))
   const items = Stream.map(documents, (document) => ({ document }))
-  const write = yield* Patching.prepare(target, {
+  const { write } = yield* Patching.prepare(target, {
     items,
     danglingAdvice:
       "\nrestore the missing document first, or exclude those that refer to it with --filter",

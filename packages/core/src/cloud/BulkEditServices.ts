@@ -42,6 +42,8 @@ export const Load = Schema.TaggedStruct("Load", {
   operations: Schema.Array(Edit),
   origin: Schema.Literals(["import", "backup"]),
   onConflict: Schema.Literals(["fail", "keep", "replace"]),
+  /** Whether `unset` gives a required field its constructor default. */
+  resets: Schema.optionalKey(Schema.Boolean),
   /** The collections that are still being loaded. A reference to them may come before its target. */
   awaited: Schema.Array(Schema.String)
 })

@@ -19,6 +19,7 @@ export interface Observer {
   readonly undeclared?: (prefix: string, name: string, parent: StoredType) => void
   readonly omittedNull?: (path: string) => void
   readonly invalid?: (issue: string) => void
+  readonly emptyRequired?: (issue: string) => void
 }
 
 export const conform = (
@@ -33,7 +34,7 @@ export const conform = (
   return emptyCells.paths.reduce((fields, path) => {
     const filled = fill(fields, types.current, path)
     if (filled === undefined)
-      observer?.invalid?.(
+      observer?.emptyRequired?.(
         `the cell for "${path.join(".")}" is empty, but the schema requires a value`
       )
     return filled ?? fields

@@ -2,6 +2,7 @@
 import type { Form, StoredType, StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import { memoize } from "effect/Function"
 import type { Type } from "../../formats/csvTypes.ts"
+import { lettersOf } from "../../formats/names.ts"
 
 const fieldsOf = memoize(
   ({ fields = [] }: Form) => new Map(fields.map((each) => [each.name, each]))
@@ -30,13 +31,6 @@ export const namesOf = (type: StoredType): ReadonlyArray<string> =>
   [...new Set(objectsOf(type).flatMap((form) => [...fieldsOf(form).keys()]))].filter(
     (name) => name !== "_id"
   )
-
-/** Signs such as `%` stay, since `Discount %` may be another quantity than `discount`. */
-const lettersOf = (name: string) =>
-  name
-    .normalize()
-    .toLowerCase()
-    .replaceAll(/[\s_./:-]/g, "")
 
 /** The one declared name that differs from `name` only in case and separators. */
 export const respell = (type: StoredType, name: string): string | undefined => {

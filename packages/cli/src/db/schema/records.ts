@@ -54,7 +54,7 @@ interface Undeclared {
 export const applySchema = Effect.fnUntraced(function* (
   records: Stream.Stream<LocatedDocument, UserError>,
   types: StoredTypes,
-  { idField, unchecked }: { readonly idField: string | undefined; readonly unchecked: boolean }
+  { ignoreBlanks, unchecked }: { readonly ignoreBlanks: boolean; readonly unchecked: boolean }
 ) {
   if (types.earlier.some(({ kind }) => kind === "any"))
     yield* note("an upgrade declares no schema, so field names are neither corrected nor checked")
@@ -70,10 +70,11 @@ export const applySchema = Effect.fnUntraced(function* (
       },
       undeclared: (prefix, name, parent) => {
         const path = prefix + name
-        if (path !== idField && undeclared.size < pathsMax && !undeclared.has(path))
+        if (path !== record.idField && undeclared.size < pathsMax && !undeclared.has(path))
           undeclared.set(path, { prefix, name, parent, record })
       },
-      invalid: (issue) => void (firstIssue ??= issue)
+      invalid: (issue) => void (firstIssue ??= issue),
+      emptyRequired: (issue) => void (firstIssue ??= ignoreBlanks ? undefined : issue)
     }
     conform(types, record, observer)
     return firstIssue === undefined || unchecked

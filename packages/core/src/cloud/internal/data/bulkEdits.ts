@@ -19,7 +19,13 @@ import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
 import * as RequiredMembers from "../../../functions/path/requiredMembers.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
-import { BulkEdit, EditDocuments, EditRefused, FindMatches } from "../../BulkEditServices.ts"
+import {
+  BulkEdit,
+  EditDocuments,
+  EditRefused,
+  FindMatches,
+  type Load
+} from "../../BulkEditServices.ts"
 import { addTogether, type Trace, writeEach } from "./loads.ts"
 import { editMatches } from "./operatorWrites.ts"
 import { unpackAs } from "./unpack.ts"
@@ -95,6 +101,14 @@ const editDocuments = (node: Node, edit: BulkEdit, isDryRun: boolean) =>
       : Effect.void
   )
 
+/** Direct writes do not wait for a mutation's turn. The sender halves a refused batch, which isolates their document. */
+const runsMaxOf = ({ operations }: Load) => (operations.length > 1 ? 10 : 200)
+
+const starved = ({ collection, operations: [first] }: Load) =>
+  invalid(
+    `other writes keep changing ${first && "id" in first ? `"${first.id}"` : "a document"} of "${collection}", or a document that it refers to; pause the program that makes them`
+  )
+
 const run = Effect.fnUntraced(function* (
   node: Node,
   edit: BulkEdit,
@@ -103,10 +117,12 @@ const run = Effect.fnUntraced(function* (
   const isDryRun = mode !== "real"
   const definition = yield* definitionOf(node, edit.collection)
   const trace: Trace = { place: {}, absent: [], clashes: [] }
+  let runs = 0
   const writing = Effect.gen(function* () {
     trace.place = {}
     trace.clashes = []
     if (edit._tag !== "Load") return yield* editMatches(definition, edit)
+    if (++runs > runsMaxOf(edit)) return yield* starved(edit)
     return mode !== "locate" && (yield* addTogether(node.host, definition, edit, trace))
       ? { matched: 0, modified: edit.operations.length }
       : yield* writeEach(node.host, definition, edit, isDryRun, trace)

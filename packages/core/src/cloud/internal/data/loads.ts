@@ -1,14 +1,20 @@
 /** One batch of an import or a restore, as a block of a mutation. */
 import * as Effect from "effect/Effect"
+import * as SchemaAST from "effect/SchemaAST"
 import * as Tree from "@distri/store/tree/Tree"
 import type { Value } from "@distri/store/value/Value"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { idsAt } from "../../../database/collection/internal/checkedReferences.ts"
+import {
+  defaultOf,
+  schemasAt
+} from "../../../database/collection/internal/defaults/schemaDefaults.ts"
 import type { FunctionHost } from "../../../database/node/FunctionHost.ts"
 import { DbRead } from "../../../functions/DbRead.ts"
 import { DbWrite } from "../../../functions/DbWrite.ts"
 import { IsAwaited } from "../../../functions/references/awaited.ts"
 import type { Absent, Clash, Load } from "../../BulkEditServices.ts"
+import type { Edit } from "../../EditServices.ts"
 import { editOne, toAdd } from "./operatorWrites.ts"
 
 /** What the last run of a block has met. The stored outcome has no room for it. */
@@ -53,7 +59,7 @@ export const addTogether = Effect.fnUntraced(
 export const writeEach = Effect.fnUntraced(function* (
   host: FunctionHost,
   definition: Collection.Any,
-  { awaited, onConflict, operations, origin }: Load,
+  { awaited, onConflict, operations, origin, resets }: Load,
   isDryRun: boolean,
   trace: Trace
 ) {
@@ -65,7 +71,8 @@ export const writeEach = Effect.fnUntraced(function* (
       yield* giveWay(host, definition, operation.id)
       continue
     }
-    const { matched, modified } = yield* editOne(definition, operation, origin).pipe(
+    const edit = resets ? yield* withResets(definition, operation) : operation
+    const { matched, modified } = yield* editOne(definition, edit, origin).pipe(
       Effect.provideService(IsAwaited, (collection, id) => {
         trace.absent.push({ collection, id, position })
         return awaited.includes(collection)
@@ -84,6 +91,20 @@ export const writeEach = Effect.fnUntraced(function* (
   }
   trace.place = {}
   return counts
+})
+
+/** A required field cannot be removed, so an empty cell gives it the value that a new row would get (CM30). */
+const withResets = Effect.fnUntraced(function* (definition: Collection.Any, edit: Edit) {
+  if (edit._tag !== "UpdateDocument" || edit.unset === undefined) return edit
+  const stored = yield* (yield* DbRead).get(definition, edit.id)
+  const set = { ...edit.set }
+  for (const path of edit.unset) {
+    const [field] = schemasAt(definition.document.ast, path.split("."), stored?.document)
+    if (field === undefined || SchemaAST.isOptional(SchemaAST.toEncoded(field))) continue
+    const value = yield* defaultOf(field, true)
+    if (value !== undefined) set[path] = value
+  }
+  return { ...edit, set, unset: edit.unset.filter((path) => !Object.hasOwn(set, path)) }
 })
 
 /**
