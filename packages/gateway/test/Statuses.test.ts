@@ -23,6 +23,8 @@ const start = Effect.gen(function* () {
     [
       Put.toLayer(function* (note) {
         if (note.text === "bug") throw new Error("a secret")
+        if (note.text === "partial")
+          yield* db(Notes).update("a", { set: { tag: "" } }, { upsert: true })
         yield* db(Notes).replace(note, { upsert: true })
         return note.text
       }),
@@ -48,6 +50,7 @@ long(test)(
       [400, "InvalidCommand", { _id: "x".repeat(200) }],
       [400, "InvalidCommand", { _id: "" }],
       [400, "InvalidDocument", { tag: "x".repeat(5000) }],
+      [400, "a field is missing", { text: "partial" }],
       [413, "DocumentTooLarge", { text: "x".repeat(600_000) }],
       [413, "TooLarge", { text: "\u0001".repeat(20_000) }],
       [500, "its log has the cause", { text: "bug" }]

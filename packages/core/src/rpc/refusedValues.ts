@@ -16,7 +16,7 @@ const textByCode = new Map([
   ["DocumentTooLarge", "a document would be too large; send less"],
   ["FilterError", "a value is too long or malformed for a search"],
   ["InvalidCommand", "an id or a value is empty, too long or malformed"],
-  ["InvalidDocument", "an id or a value is too long, or does not fit its collection"],
+  ["InvalidDocument", "a field is missing, invalid or too large for its collection"],
   ["InvalidQuery", "a limit, an offset or a value is out of range"],
   ["SortTooLarge", "too many documents would be sorted; use a lower offset"],
   ["TooLarge", "the call would read, write or return too much; send or ask for less"]

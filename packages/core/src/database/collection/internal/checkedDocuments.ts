@@ -49,7 +49,8 @@ const following: Options.Table<LiveOptions & DecodeOptions> = {
 }
 
 const sort: Options.Rule = (value) =>
-  (Array.isArray(value) && value.every((key) => key?.[1] === 1 || key?.[1] === -1)) ||
+  (Array.isArray(value) &&
+    value.every((key) => typeof key?.[0] === "string" && (key[1] === 1 || key[1] === -1))) ||
   `a list, as in [["age", -1], ["name", 1]]`
 const isProjection = Schema.is(Query.fields.projection.schema)
 const projection: Options.Rule = (value) =>
