@@ -12,7 +12,7 @@ import { ofFilter } from "@distri/store/value/Canonical"
 import { equals } from "@distri/store/value/Compare"
 import type { Document, Fields, Value } from "@distri/store/value/Value"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
-import { resolve, withCompleteOperands } from "./resolve.ts"
+import { computedIn, resolve, withCompleteOperands } from "./resolve.ts"
 import {
   childOf,
   containersOf,
@@ -58,6 +58,9 @@ const withDefaults = Effect.fnUntraced(function* (ast: AST, given: Update) {
   const completing = withCompleteOperands(ast, given)
   let update = yield* completing
   let needsDocument = update !== given && "filter" in given && (yield* isRandom(completing))
+  needsDocument ||= Object.entries(given.addToSet ?? {}).some(([path, operand]) =>
+    schemasAt(ast, path.split(".")).some((list) => computedIn(list, operand).length > 0)
+  )
   if (needsDocument) update = given
   const renamed = Object.entries(given.rename ?? {}).flat()
   const parents = new Set<string>()

@@ -20,16 +20,23 @@ import {
   containerFor,
   defaultOf,
   fieldsOf,
+  gapsOf,
+  isComputed,
+  type Path,
   schemasAt,
   valueAt,
   withValueAt
 } from "./schemaDefaults.ts"
 
-/** Completes the values that `update` stores. Without a `document`, it skips those whose schema depends on one. */
+/**
+ * Completes the values that `update` stores in `before`. Without a `document` that shows the members of unions, it
+ * skips the values whose schema depends on those.
+ */
 export const withCompleteOperands = Effect.fnUntraced(function* (
   ast: AST,
   update: Update,
-  document?: Fields
+  document?: Fields,
+  before?: Fields
 ) {
   let result = update
   for (const name of ["set", "setOnInsert", "min", "max", "push", "addToSet"] as const)
@@ -39,14 +46,38 @@ export const withCompleteOperands = Effect.fnUntraced(function* (
       if (field === undefined || other !== undefined) continue
       const adds = name === "push" || name === "addToSet"
       const given = adds ? elementsOf(operand) : operand
-      const value = yield* complete(field, given, true)
+      let value = yield* complete(field, given, true)
       if (value === given) continue
+      if (name === "addToSet" && Array.isArray(value))
+        value = withoutPresent(value, computedIn(field, operand), valueAt(before, path.split(".")))
       const modifiers = isObject(operand) && "$each" in operand ? operand : {}
       const completed = adds ? { ...modifiers, $each: value } : value
       result = { ...result, [name]: { ...result[name], [path]: completed } }
     }
   return result
 })
+
+/** The computed defaults that the elements of `operand` omit. Each path begins with its element's index. */
+export const computedIn = (list: AST, operand: Value): ReadonlyArray<Path> =>
+  gapsOf(list, elementsOf(operand), true).flatMap(([path, field]) =>
+    isComputed(field) ? [path] : []
+  )
+
+/** A new time or random value must not make an element differ from those that the set has. */
+const withoutPresent = (
+  added: ReadonlyArray<Value>,
+  computed: ReadonlyArray<Path>,
+  stored: Value = []
+) =>
+  added.filter((element, at) => {
+    const paths = computed.filter(([index]) => index === String(at))
+    const isSame = (other: Value) =>
+      equals(
+        element,
+        paths.reduce((each, [, ...path]) => withValueAt(each, path, valueAt(element, path)!), other)
+      )
+    return paths.length === 0 || ![stored, added.slice(0, at)].flat().some(isSame)
+  })
 
 export interface Resolved {
   readonly update: Update
@@ -74,7 +105,10 @@ export const resolve = Effect.fnUntraced(function* (
   if (plain === undefined) return { update: given, result: undefined, isGeneral: true }
   const paths = ["_id", ...Object.keys(set), ...pathsOf(given)]
   const start = yield* withDefaultsAlong(ast, before, plain, paths, isInsert)
-  const updated = run(start, yield* withCompleteOperands(ast, given, withMissing(plain, start)))
+  const updated = run(
+    start,
+    yield* withCompleteOperands(ast, given, withMissing(plain, start), start)
+  )
   const result = yield* complete(ast, updated ?? plain, isInsert && updated === undefined)
 
   let [update, isGeneral] = [given, isInsert]
@@ -88,6 +122,9 @@ export const resolve = Effect.fnUntraced(function* (
   }
   return { update, result, isGeneral }
 })
+
+export const insertedIdOf = (upsert: Update & { readonly newId?: string }) =>
+  (initialFieldsOf(upsert)["_id"] ?? upsert.newId) as string
 
 /** The id of an upsert, or the equality conditions of its filter. */
 const initialFieldsOf = (update: Update): Fields => {

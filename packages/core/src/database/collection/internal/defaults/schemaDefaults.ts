@@ -4,6 +4,7 @@
  * A decoding default applies to every value. A constructor default applies only to a new value, and wins there.
  */
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -161,15 +162,19 @@ export const defaultOf = (field: AST, isNew: boolean): Effect.Effect<Value | und
   )
 }
 
+/** Only `Effect.succeed` is known to give each new value the same default. Decoding evaluates it eagerly. */
+export const isComputed = memoize(
+  (field: AST): boolean =>
+    !Exit.isExit(
+      field.context?.constructorDefault ?? Schema.decodeUnknownEffect(aloneOf(field))({})
+    )
+)
+
 /** Deeper than any document. It ends the search in a value with a cycle. */
 const depthMax = 128
 
-/** Adds the missing defaults at every depth. Returns `value` itself if it has them all. */
-export const complete = <V extends Value | undefined>(
-  ast: AST,
-  value: V,
-  isNew: boolean
-): Effect.Effect<V> => {
+/** The fields with a default that `value` lacks. */
+export const gapsOf = (ast: AST, value: Value | undefined, isNew: boolean) => {
   const gaps: Array<readonly [Path, AST]> = []
   const visit = (schema: AST | undefined, part: Value | undefined, path: Path) => {
     if (!schema || path.length > depthMax || !(isNew || hasDecodingDefaultInside(schema))) return
@@ -182,6 +187,16 @@ export const complete = <V extends Value | undefined>(
       if (isContainer(child)) visit(childOf(container, name), child, [...path, name])
   }
   if (isContainer(value)) visit(ast, value, [])
+  return gaps
+}
+
+/** Adds the missing defaults at every depth. Returns `value` itself if it has them all. */
+export const complete = <V extends Value | undefined>(
+  ast: AST,
+  value: V,
+  isNew: boolean
+): Effect.Effect<V> => {
+  const gaps = gapsOf(ast, value, isNew)
   if (gaps.length === 0) return Effect.succeed(value)
   return Effect.map(
     Effect.forEach(gaps, ([, field]) => defaultOf(field, isNew)),
