@@ -152,3 +152,53 @@ test("[AC45] concurrent transactions of a client leave an owner", function* () {
     Effect.isSuccess(client.transaction((tx) => tx.collection(member).delete(id)))
   assert.sameMembers(yield* Effect.forEach(["ada", "bo"], leave, { concurrency: 2 }), [true, false])
 })
+
+test("[AC45] concurrent writes of a typed client leave an owner, and their retries get the first result", function* () {
+  const { client, member, user } = yield* withClient("owner")
+  const [members, demote] = [client.collection(member), { set: { role: "admin" } }]
+  const ways: Array<(_id: string, options: {}) => Effect.Effect<unknown, unknown>> = [
+    (_id, options) => members.update(_id, demote, options),
+    (_id, options) => members.updateOne({ _id, role: "owner" }, demote, options),
+    (_id, options) => members.findOneAndUpdate({ _id }, demote, options),
+    (_id, options) => members.updateAll({ _id }, demote, options),
+    (_id, options) => members.replace(membership(_id, "admin"), options),
+    (_id, options) => members.delete(_id, options),
+    (_id, options) => members.deleteOne({ _id }, options),
+    (_id, options) => client.collection(user).delete(_id, options)
+  ]
+  const ids = ["ada", "bo"]
+  for (const [at, write] of ways.entries()) {
+    for (const id of ids) yield* members.replace(membership(id, "owner"), { upsert: true })
+    const both = Effect.forEach(
+      ids,
+      (id) => Effect.result(Effect.mapError(write(id, { idempotencyKey: id + at }), String)),
+      { concurrency: 2 }
+    )
+    const results = yield* both
+    const failures = results.flatMap((each) => (each._tag === "Failure" ? each.failure : []))
+    assert.lengthOf(failures, 1, `way ${at}`)
+    assert.include(failures[0], refused)
+    assert.deepEqual(yield* both, results, `way ${at}`)
+  }
+})
+
+test("[AC45] a checked write has the result of an unchecked one", function* () {
+  const { client, member } = yield* withClient("owner")
+  const [members, { collection }] = [client.collection(member), member]
+  const [set, sort] = [{ createdAt }, [["userId", -1]] as const]
+  for (const limit of [1, 2, 4]) {
+    const untyped = { _tag: "UpdateDocuments", collection, filter: {}, set, sort, limit } as const
+    assert.deepEqual<unknown>(
+      { ...(yield* members.updateAll({}, { set }, { sort, limit })), version: 0 },
+      { ...(yield* client.documents.execute(untyped)), version: 0 }
+    )
+  }
+  const { _id, ...fields } = membership("di", "member")
+  assert.equal((yield* members.updateOne({ _id }, { set: fields }, { upsert: true })).id, _id)
+  const key = { idempotencyKey: "earlier" }
+  assert.deepEqual<unknown>(
+    yield* client.documents.execute({ _tag: "DeleteDocument", collection, id: _id }, key),
+    yield* members.delete(_id, key)
+  )
+  assert.include(yield* Effect.flip(members.delete(_id)), { _tag: "DocumentNotFound" })
+})

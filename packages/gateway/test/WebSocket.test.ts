@@ -57,6 +57,9 @@ test("[DB77] operators see a default through the WebSocket", function* () {
     yield* counts.update(_id, { inc: { n: 1 } })
     assert.equal(Option.getOrThrow(yield* counts.get(_id)).document.n, 12)
   }
+  const raiseAll = () => counts.updateAll({}, { inc: { n: 1 } }, { idempotencyKey: "all" })
+  assert.deepEqual(yield* raiseAll(), yield* raiseAll())
+  assert.equal(yield* counts.count({ n: 13 }), 3)
 })
 
 test("[DB82] [DB83] concurrent and repeated upserts start from the defaults through the WebSocket", function* () {
@@ -80,6 +83,8 @@ test("[DB82] [DB83] concurrent and repeated upserts start from the defaults thro
     (yield* counts.read()).found.map(({ document }) => document.n),
     [12, 12, 11, 1]
   )
+  const keyed = () => counts.updateOne({ _id: "e" }, raise, { ...upsert, idempotencyKey: "e" })
+  assert.deepEqual(yield* keyed(), yield* keyed())
 })
 
 test("a text search is paged and followed through the WebSocket", function* () {

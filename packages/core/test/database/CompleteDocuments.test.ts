@@ -173,6 +173,31 @@ test("[DB82] a push by filter computes a random default for each match", functio
   assert.lengthOf(new Set((yield* stored).flat().map((element) => element.id)), 4)
 })
 
+test("[DB82] addToSet ignores the computed defaults that its operand omits", function* (cloud) {
+  const time = Schema.Date.pipe(Schema.withConstructorDefault(DateTime.nowAsDate))
+  for (const [at, stamp] of [random, time].entries()) {
+    const a = List(Struct({ id: Int, n, m: made(Int, 2), inner: Struct({ stamp }) }))
+    const { definition, inDb, store, stored, typed } = yield* open(cloud, { a }, `c${at}`)
+    const element = { id: 1, inner: {} }
+    const changes = { addToSet: { a: { $each: [element, element] } } }
+    yield* store({ _id: "x", a: [] })
+    for (const other of [{ id: 2 }, { n: 1 }, { m: 1 }])
+      yield* typed.update("x", { addToSet: { a: { ...element, ...other } } }) as Any
+    yield* many(2, typed.update("x", changes) as Any)
+    const first = yield* stored
+    assert.lengthOf(first[0], 4)
+    for (const write of [
+      typed.update("x", changes, upsert),
+      typed.updateAll({}, changes),
+      cloud.client.transaction((tx) => tx.collection(definition).update("x", changes as {})),
+      cloud.run(bodyOf(inDb.update("x", changes)))
+    ]) {
+      assert.notEqual(yield* Effect.delay(write as Any, "1 second"), "ServiceFailed")
+      assert.deepEqual(yield* stored, first)
+    }
+  }
+})
+
 const raise = (it: any, id = "x"): Any => it.update(id, { inc: { a: 1 } }, upsert)
 
 test("[DB82] concurrent upserts all count, and do not conflict once the document exists", function* (cloud) {
@@ -212,12 +237,13 @@ test("[DB83] a retry gets the first result, although its defaults differ", funct
   assert.deepEqual(yield* typed.update("z", changes, { ...upsert, ...key }) as Any, first)
 })
 
-test("[DB77] an update by filter does not count from 0 in a document that arrives without the field", function* (cloud) {
+test("[DB77] an update by filter is refused if its own batch adds a match without the field", function* (cloud) {
   const { batch, store, stored, typed } = yield* open(cloud, { a: n })
   yield* store({ _id: "x" })
   const arriving = { _tag: "AddDocument", collection: "things", document: { _id: "y" } }
-  yield* batch([arriving, yield* typed.operations.updateAll({}, { inc: { a: 1 } }) as Any])
-  assert.deepEqual(yield* stored, [11, undefined])
+  const write = batch([arriving, yield* typed.operations.updateAll({}, { inc: { a: 1 } }) as Any])
+  assert.include(yield* Effect.flip(write), { _tag: "ConditionFailed" })
+  assert.deepEqual(yield* stored, [10])
 })
 
 test("[DB70] a query reads a document whose missing default reads the clock", function* (cloud) {

@@ -41,7 +41,6 @@ import { chainOf } from "./internal/upgrades/Step.ts"
 import { indexFields } from "./internal/writeOptions.ts"
 import { withReferences } from "./internal/referenceIndexes.ts"
 import type { PathTo } from "./TypedPath.ts"
-import type { WriteCheck } from "./internal/transaction/writeChecks.ts"
 
 /**
  * The types that a field may be encoded as. Other Effect types need a schema that encodes to one of these:
@@ -170,8 +169,6 @@ export interface Definition<S extends DocumentSchema> {
     readonly candidates: Fields
     readonly explain: (group: string) => string
   }
-  /** What a typed client checks before it writes. @internal */
-  readonly writeCheck?: WriteCheck
 }
 
 /** The class that `make` returns. It is never instantiated. @category models @since 0.1.0 */

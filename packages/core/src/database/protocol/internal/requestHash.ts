@@ -19,12 +19,23 @@ export const requestHashOf = (write: Operation): string | undefined => {
   return undefined
 }
 
+/** An update that matches nothing. */
+export const noUpdate = (collection: string) =>
+  ({ _tag: "UpdateDocuments", collection, filter: { _id: { $in: [] } }, set: {} }) as const
+
 /** Keeps a hash that `write` already has. */
 export const withRequestHash = <O extends UserOperation>(write: O, hash: string | undefined): O => {
   if (hash === undefined || requestHashOf(write) !== undefined) return write
   const singles = singlesOf(write)
   const at = singles.findIndex(({ _tag }) => _tag.startsWith("Update"))
-  if (at < 0) return write
+  // A delete has no constraints.
+  if (at < 0)
+    return write._tag === "Batch"
+      ? withRequestHash(
+          { ...write, operations: [...singles, noUpdate(singles[0]!.collection)] },
+          hash
+        )
+      : write
   const constraints = [...(singles[at]!.constraints ?? []), { filter: {}, path, issue: hash }]
   return write._tag === "Batch"
     ? { ...write, operations: singles.with(at, { ...singles[at]!, constraints }) }

@@ -10,9 +10,12 @@ import {
   isDependent,
   resolveAll
 } from "../../../collection/internal/defaults/completeUpdate.ts"
+import { insertedIdOf } from "../../../collection/internal/defaults/resolve.ts"
 import { operationsOf, selectionOf } from "../../../collection/internal/transaction/validators.ts"
+import { checkOf } from "../../../collection/internal/transaction/writeChecks.ts"
 import type { WriteError } from "../../../protocol/DatabaseError.ts"
 import type * as Attempts from "./attempts.ts"
+import { withChecks } from "./checkedBatch.ts"
 
 interface Part {
   readonly operations: ReadonlyArray<SingleOperation>
@@ -47,11 +50,13 @@ export interface ResolvedWrite {
 
 /**
  * Returns a batch with the reads to validate. An update by filter that needs only one operation stays single, because
- * a batch returns no `id` and no `next`. The caller must commit it with the hash of its preview.
+ * a batch returns no `id` and no `next`. The caller must commit it with the hash of its preview. An insertion has no
+ * `next`, and a known id unless the write `mayBeRetry`.
  */
 export const resolveWrite = Effect.fnUntraced(function* <E>(
   write: UserOperation,
-  preview: Attempts.Preview<E>
+  preview: Attempts.Preview<E>,
+  mayBeRetry: boolean
 ): Effect.fn.Return<ResolvedWrite, WriteError | E> {
   const parts = yield* resolveParts(write, preview)
   const operations = parts.flatMap((part) => part.operations)
@@ -61,13 +66,21 @@ export const resolveWrite = Effect.fnUntraced(function* <E>(
     return yield* new LimitReached({ what, max: batchMax })
   }
   const origins = parts.flatMap((part, at) => part.operations.map(() => at))
-  const translate = translator(write, origins, operations.length > 1 ? parts[0]!.matches : [])
-  if ("filter" in write && operations.length === 1) return { write: operations[0]!, translate }
+  const { matches } = parts[0]!
+  const inserts = !mayBeRetry && "newId" in write && matches?.length === 0
+  const translate = translator(
+    inserts ? ({ ...write, id: insertedIdOf(write as Update) } as never) : write,
+    origins,
+    operations.length > 1 ? matches : []
+  )
+  if ("filter" in write && operations.length === 1 && !inserts)
+    return { write: operations[0]!, translate }
   const reads = [
     ...((write._tag === "Batch" && write.reads) || []),
     ...parts.flatMap(({ read }, position) => (read ? { ...read, position } : []))
   ].map((read) => ({ ...read, position: origins.filter((at) => at < read.position).length }))
-  return { write: { _tag: "Batch", operations, reads }, translate }
+  const batch = { _tag: "Batch", operations, ...(reads.length > 0 && { reads }) } as const
+  return { write: yield* withChecks(batch, preview), translate }
 })
 
 const resolveParts = Effect.fnUntraced(function* <E>(
@@ -121,6 +134,18 @@ export const translator =
         return { ...written, found: written.found.toSorted((a, b) => rankOf(a) - rankOf(b)) }
       }
     })
+
+/** Sends `write` as a batch, because only a batch can have reads. */
+export const inBatch = <E>(
+  write: SingleOperation,
+  send: (batch: UserOperation) => Effect.Effect<Written, E>
+) => {
+  const member = checkOf(write)?.batchMember(write)
+  const sending = translator(write)(
+    send({ _tag: "Batch", operations: [member?.operation ?? write] })
+  )
+  return member ? Effect.map(sending, member.toResult) : sending
+}
 
 /** `write` as the application has requested it, without defaults. */
 export const asGiven = <O extends UserOperation>(write: O): O =>

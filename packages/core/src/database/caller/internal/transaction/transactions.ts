@@ -53,7 +53,7 @@ import * as Attempts from "./attempts.ts"
 import type { Backend } from "../../../protocol/internal/transaction/protocol.ts"
 import { findDefaults, markDefaults } from "../../../collection/internal/transaction/defaults.ts"
 import { resolveOne } from "./dependentWrites.ts"
-import * as WriteChecks from "../../../collection/internal/transaction/writeChecks.ts"
+import { hasChecks, withChecks } from "./checkedBatch.ts"
 import * as ValidatedWrites from "./validatedWrites.ts"
 import {
   hasValidator,
@@ -101,7 +101,7 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     let batch = toBatch()
     // A read-only transaction needs no commit, because all its reads saw one snapshot.
     if (batch.operations.length === 0) return () => Effect.succeed(value)
-    if (WriteChecks.isMarked(batch)) batch = yield* unwrapBatchError(withChecks(batch, preview))
+    if (hasChecks(batch)) batch = yield* unwrapBatchError(withChecks(batch, preview))
     if (hasValidator(batch)) {
       const outcome = yield* unwrapBatchError(preview({ write: batch }))
       yield* validate(batch, outcome)
@@ -133,20 +133,6 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
     ) as never
   return { execute, transaction }
 })
-
-/** Adds the reads of the check to those that the commit validates. */
-const withChecks = <E>(batch: typeof Batch.Type, preview: Attempts.Preview<E>) => {
-  const reads = [...(batch.reads ?? [])]
-  const findAfter = (operations: typeof batch.operations) => (read: Read) =>
-    Effect.map(preview({ write: { _tag: "Batch", operations }, read }), ({ found, hash }) => {
-      reads.push({ ...read, position: operations.length, hash })
-      return found
-    })
-  return Effect.map(WriteChecks.check(batch, findAfter([]), findAfter(batch.operations)), () => ({
-    ...batch,
-    reads: reads.toSorted((a, b) => a.position - b.position)
-  }))
-}
 
 /** `result` is what the body returned: an Effect or a generator. */
 const bodyToEffect = (result: unknown): Effect.Effect<unknown> => {

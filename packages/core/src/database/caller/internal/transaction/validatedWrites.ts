@@ -27,17 +27,22 @@ import { isLanguageTooOld } from "../../../protocol/internal/language.ts"
 import { tryReplace } from "../../../collection/internal/migration.ts"
 import { pickDefined } from "../../../protocol/internal/pickDefined.ts"
 import { refuse } from "../../../protocol/internal/refusals.ts"
-import { withRequestHash } from "../../../protocol/internal/requestHash.ts"
+import { noUpdate, withRequestHash } from "../../../protocol/internal/requestHash.ts"
 import { completionOf, isDependent } from "../../../collection/internal/defaults/completeUpdate.ts"
-import * as WriteChecks from "../../../collection/internal/transaction/writeChecks.ts"
 import { withIds } from "../withIds.ts"
 import * as Attempts from "./attempts.ts"
-import { asGiven, resolveWrite, translator } from "./dependentWrites.ts"
-import { type Backend, keysOf } from "../../../protocol/internal/transaction/protocol.ts"
+import { hasChecks } from "./checkedBatch.ts"
+import { asGiven, inBatch, resolveWrite, translator } from "./dependentWrites.ts"
+import {
+  type Backend,
+  isFromGateway,
+  keysOf
+} from "../../../protocol/internal/transaction/protocol.ts"
 import {
   findDefaults,
   guarded,
   isGuardable,
+  justRemoved,
   needsDefaults
 } from "../../../collection/internal/transaction/defaults.ts"
 import {
@@ -76,7 +81,7 @@ const isRefusal = Schema.is(Refusal)
 export const isNeededFor = (write: UserOperation): boolean =>
   hasValidator(write) ||
   needsDefaults(write) ||
-  WriteChecks.isMarked(write) ||
+  hasChecks(write) ||
   operationsOf(write).some(completionOf)
 
 /**
@@ -106,10 +111,13 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
         idempotencyKey,
         execute: executorOf(backend, writeWithIds, idempotencyKey)
       }
-      const send = (sent: UserOperation, left = timeout): Sending<Written, E> =>
-        hasValidator(write) || WriteChecks.isMarked(write) || operationsOf(write).some(isDependent)
+      const send = (sent: UserOperation, left = timeout): Sending<Written, E> => {
+        if (sent._tag !== "Batch" && hasChecks(sent))
+          return inBatch(sent, (batch) => send(batch, left))
+        return hasValidator(sent) || needsReads(sent)
           ? runAttempts((preview) => prepare(call, sent, preview), left, lock)
           : call.execute(sent, left)
+      }
       const store = () =>
         runAttempts((preview) => storeDefaults(backend, writeWithIds, preview), timeout)
       return Effect.mapError(
@@ -123,6 +131,9 @@ export const make = Effect.fnUntraced(function* <E>(backend: Backend<E>) {
       )
     })
 })
+
+const needsReads = (write: UserOperation) =>
+  hasChecks(write) || operationsOf(write).some(isDependent)
 
 interface Call<E> {
   readonly backend: Backend<E>
@@ -143,7 +154,11 @@ const executorOf = <E>(
     backend.execute(sent, { idempotencyKey, timeout })
   const singles = operationsOf(write)
   // A gateway tells by the hash that it must not rebuild a resolved update.
-  if (!singles.some(idempotencyKey === undefined ? isDependent : completionOf)) return execute
+  const needsHash =
+    idempotencyKey === undefined
+      ? singles.some(isDependent)
+      : singles.some(completionOf) || hasChecks(write)
+  if (!needsHash) return execute
   const given = asGiven(write)
   const hash = String(Validate.fingerprint(given))
   // An earlier release has sent the write as given, with or without its guard. A used key applies nothing.
@@ -151,11 +166,16 @@ const executorOf = <E>(
     [given, guarded(given)].reduce(
       (sending, form) =>
         Effect.catchIf(sending, isKeyReused, () =>
-          execute({ ...form, previewed: noMatchHash } as UserOperation, timeout)
+          execute(
+            isDelete(form) ? form : ({ ...form, previewed: noMatchHash } as UserOperation),
+            timeout
+          )
         ),
       execute(withRequestHash(sent, hash), timeout)
     )
 }
+
+const isDelete = ({ _tag }: UserOperation) => _tag.startsWith("Delete")
 
 const isKeyReused = (error: unknown): boolean => Predicate.isTagged(error, "IdempotencyKeyReused")
 
@@ -184,36 +204,23 @@ const prepare = Effect.fnUntraced(function* <E>(
   if (clash !== undefined) return yield* prepareCure(backend, write, clash, idempotencyKey)
   if (upgrades.length > 0) return yield* refuse(conflict)
   // A delete leaves no document to validate.
-  if (write._tag.startsWith("Delete")) {
-    yield* Effect.catchIf(runChecks(write, preview), isLanguageTooOld, () => Effect.void)
-    return commitOf(call, write)
-  }
-  return yield* (operationsOf(write).some(isDependent) ? prepareDependent : prepareValidated)(
-    call,
-    write,
-    preview
-  )
+  if (isDelete(write)) return commitOf(call, write)
+  return yield* (needsReads(write) ? prepareWithReads : prepareValidated)(call, write, preview)
 })
 
-const runChecks = <E>(write: UserOperation, preview: Attempts.Preview<E>) =>
-  WriteChecks.check(
-    write,
-    (read) => findToDelete(preview, read),
-    (read) => Effect.map(preview({ write, read }), ({ found }) => found)
-  )
-
-const prepareDependent = Effect.fnUntraced(function* <E>(
+const prepareWithReads = Effect.fnUntraced(function* <E>(
   call: Call<E>,
   write: UserOperation,
   preview: Attempts.Preview<E>
 ): Prepared<E> {
-  const outcome = yield* Effect.result(resolveWrite(write, preview))
+  const outcome = yield* Effect.result(
+    resolveWrite(write, preview, call.idempotencyKey !== undefined)
+  )
   if (outcome._tag === "Success") {
     const { translate, write: resolved } = outcome.success
-    const commit =
-      hasValidator(write) || WriteChecks.isMarked(write)
-        ? yield* prepareValidated(call, resolved, preview)
-        : commitOf(call, resolved)
+    const commit = hasValidator(write)
+      ? yield* prepareValidated(call, resolved, preview, resolved !== write)
+      : commitOf(call, resolved)
     return (timeout) => translate(commit(timeout))
   }
   const { failure } = outcome
@@ -233,7 +240,8 @@ const prepareDependent = Effect.fnUntraced(function* <E>(
 const prepareValidated = Effect.fnUntraced(function* <E>(
   call: Call<E>,
   write: UserOperation,
-  preview: Attempts.Preview<E>
+  preview: Attempts.Preview<E>,
+  isResolved = false
 ): Prepared<E> {
   const outcome = yield* Effect.result(preview({ write }))
   if (outcome._tag === "Failure") {
@@ -243,9 +251,9 @@ const prepareValidated = Effect.fnUntraced(function* <E>(
       ? commitOf(call, write, noMatchHash)
       : yield* Effect.fail(outcome.failure)
   }
-  const validation = yield* Effect.result(
-    Effect.andThen(validate(write, outcome.success), runChecks(write, preview))
-  )
+  if (isResolved && "filter" in write && isFromGateway(outcome.success))
+    yield* refuseOldGateway(call.backend, write.collection)
+  const validation = yield* Effect.result(validate(write, outcome.success))
   if (validation._tag === "Success") return commitOf(call, write, outcome.success.hash)
   if (call.idempotencyKey === undefined) return yield* Effect.fail(validation.failure)
   return (timeout) =>
@@ -253,6 +261,19 @@ const prepareValidated = Effect.fnUntraced(function* <E>(
       isConflict(error) ? validation.failure : error
     )
 })
+
+/** A gateway of 0.4.0 drops `previewed`, so it would store values that were computed for an outdated document. */
+const refuseOldGateway = <E>(backend: Backend<E>, collection: string) =>
+  backend.execute(withRequestHash({ ...noUpdate(collection), previewed: noMatchHash }, "")).pipe(
+    Effect.andThen(
+      refuse({
+        _tag: "InvalidCommand",
+        path: "",
+        issue: "this update by filter needs defaults; upgrade the gateway, or update by id"
+      })
+    ),
+    Effect.catchIf(isConflict, () => Effect.void)
+  )
 
 type Sending<A, E> = Effect.Effect<A, WriteError | TransactionTimedOut | E>
 
@@ -270,12 +291,22 @@ const sendWithDefaults = <E>(
       (error): boolean => isLanguageTooOld(error) || isKeyReused(error),
       () => send(write, left)
     )
-  const afterDefaults = () =>
+  const afterDefaults = (retries = 2): Sending<Written, E> =>
     Effect.flatMap(store(), (left) =>
-      Effect.mapError(sendGuarded(left), (error) => explained(write, error))
+      sendGuarded(left).pipe(
+        Effect.catch((error) =>
+          retries > 0 && Object(error).issue === justRemoved
+            ? afterDefaults(retries - 1)
+            : Effect.fail(explained(write, error))
+        )
+      )
     )
   return idempotencyKey === undefined && operationsOf(write).every(isGuardable)
-    ? Effect.catchIf(sendGuarded(), (error) => !!failedCondition(error), afterDefaults)
+    ? Effect.catchIf(
+        sendGuarded(),
+        (error) => !!failedCondition(error),
+        () => afterDefaults()
+      )
     : afterDefaults()
 }
 
@@ -285,7 +316,7 @@ const failedCondition = (error: unknown) =>
 const explained = <E>(write: UserOperation, error: E): E => {
   const failed = failedCondition(error)
   if (failed && !(operationsOf(write)[(error as BatchRefused).position ?? 0] as Replacement).if)
-    Object.assign(failed, { issue: "a field with a default was just removed; use a transaction" })
+    Object.assign(failed, { issue: justRemoved })
   return error
 }
 

@@ -9,6 +9,7 @@ import {
   type Read,
   type SingleOperation,
   type UpdateDocument,
+  type UpdateDocuments,
   type UserOperation
 } from "@distri/store/command/Command"
 import { own } from "@distri/store/filter/Path"
@@ -59,19 +60,33 @@ export const markDefaults = <O extends UserOperation>(definition: Any, operation
 export const isGuardable = (operation: SingleOperation): boolean =>
   !markOf(operation) || ("id" in operation && !markOf(operation)![2])
 
-/** Where it would miss a default, a write by id fails with `ConditionFailed`, and a filter does not match. */
+/** A dependent update sees the defaults anyway, and an upsert is dependent if they matter. */
+const mayMiss = (operation: SingleOperation): operation is typeof UpdateDocuments.Type =>
+  operation._tag === "UpdateDocuments" && operation.upsert !== true && !isDependent(operation)
+
+const narrowed = <R extends Read>(read: R, condition: Fields): R => ({
+  ...read,
+  filter: { ...read.filter, $and: [read.filter["$and"] ?? [], condition].flat() }
+})
+
+/** For an update of all matches, the read that must find nothing at its commit. */
+export const incompleteMatchesOf = (operation: SingleOperation): Read | undefined => {
+  const $or = markOf(operation)?.[1].map(missing)
+  return $or && mayMiss(operation) && operation.limit === undefined
+    ? narrowed({ ...selectionOf(operation), limit: 1 }, { $or })
+    : undefined
+}
+
+export const justRemoved = "a field with a default was just removed; use a transaction"
+
+/** Where it would miss a default, a write by id fails with `ConditionFailed`, and a filter with a limit does not match. */
 export const guarded = <O extends UserOperation>(write: O): O => {
   if (write._tag === "Batch") return { ...write, operations: write.operations.map(guarded) }
   const $nor = markOf(write)?.[1].map(missing)
   if ($nor === undefined) return write
   if (write._tag !== "UpdateDocuments")
     return { ...write, if: { $and: [(write as Update).if ?? {}, { $nor }] } }
-  // A dependent update sees the defaults anyway, and an upsert is dependent if they matter.
-  if (write.upsert === true || isDependent(write)) return write
-  return {
-    ...write,
-    filter: { ...write.filter, $and: [write.filter["$and"] ?? [], { $nor }].flat() }
-  }
+  return mayMiss(write) && write.limit !== undefined ? narrowed(write, { $nor }) : write
 }
 
 export const needsDefaults = (write: UserOperation): boolean => operationsOf(write).some(markOf)
@@ -85,8 +100,7 @@ export const findDefaults = Effect.fnUntraced(function* <E>(
   const updates: Array<Update> = []
   if (definition === undefined) return updates
   const read = selectionOf(operation)
-  const $and = [read.filter["$and"] ?? [], isDeep ? {} : { $or: paths!.map(missing) }].flat()
-  for (const found of yield* find({ ...read, filter: { ...read.filter, $and } })) {
+  for (const found of yield* find(narrowed(read, isDeep ? {} : { $or: paths!.map(missing) }))) {
     const { document, rev: ifRev } = found
     const replace = yield* currentForm(definition, found)
     // Reads show no default there either, as in an invalid document, so the condition could never hold.

@@ -1,52 +1,48 @@
-/**
- * Runs a collection's check of a typed client's writes, such as that an organisation keeps an owner (AC45). Only a
- * transaction validates the check's reads when it commits.
- */
-import * as Effect from "effect/Effect"
-import type { Read, UserOperation } from "@distri/store/command/Command"
-import { ConditionFailed } from "@distri/store/command/Refusal"
+/** Marks the writes of a typed client that their collection checks, such as that an organisation keeps an owner (AC45). */
+import type * as Effect from "effect/Effect"
+import type { Read, SingleOperation, UserOperation } from "@distri/store/command/Command"
+import type { Written } from "@distri/store/command/Result"
 import type { Documents, Found } from "../../../protocol/Documents.ts"
 import type { Any } from "../upgrades/Step.ts"
-import { operationsOf, selectionOf } from "./validators.ts"
 
-type Find<E> = (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
+export type Find<E> = (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
 
+/** The member `writeCheck` of a definition. */
 export interface WriteCheck {
   /** Matches the tags of the operations to check. */
   readonly tags: RegExp
-  /** `selection` finds the operation's documents. `before` and `after` read without and with the whole write. */
+  /** `selected` are the operation's documents. `before` and `after` read without and with the whole write. */
   readonly findIssue: <E>(
-    selection: Read,
+    selected: ReadonlyArray<Found>,
     before: Find<E>,
     after: Find<E>
   ) => Effect.Effect<string | undefined, E>
+  /** Always `batchMember`. The definition supplies it, so that browsers do not download it. */
+  readonly batchMember: (operation: SingleOperation) => BatchMember
+}
+
+/** The only operation of a batch, and the function that gives the batch's result the form of the operation's own. */
+export interface BatchMember {
+  readonly operation: SingleOperation
+  readonly toResult: (written: Written) => Written
 }
 
 /** A symbol, so that the check is not encoded with the command. */
 const checkKey = Symbol("writeCheck")
 
-const checkOf = (operation: object) => (operation as { [checkKey]?: WriteCheck })[checkKey]
+export const checkOf = (operation: object) => (operation as { [checkKey]?: WriteCheck })[checkKey]
 
-export const mark = <O extends UserOperation>({ writeCheck }: Any, operation: O): O =>
-  writeCheck?.tags.test(operation._tag) ? { ...operation, [checkKey]: writeCheck } : operation
+export const mark = <O extends UserOperation>(definition: Any, operation: O): O => {
+  const { writeCheck } = definition as { writeCheck?: WriteCheck }
+  return writeCheck?.tags.test(operation._tag)
+    ? { ...operation, [checkKey]: writeCheck }
+    : operation
+}
 
 export const marking = <E>(documents: Documents<E>, definition: Any): Documents<E> =>
-  definition.writeCheck
+  "writeCheck" in definition
     ? {
         ...documents,
         execute: (write, options) => documents.execute(mark(definition, write), options)
       }
     : documents
-
-export const isMarked = (write: UserOperation): boolean => operationsOf(write).some(checkOf)
-
-export const check = Effect.fnUntraced(function* <E>(
-  write: UserOperation,
-  before: Find<E>,
-  after: Find<E>
-) {
-  for (const operation of operationsOf(write).filter(checkOf)) {
-    const issue = yield* checkOf(operation)!.findIssue(selectionOf(operation), before, after)
-    if (issue !== undefined) return yield* new ConditionFailed({ issue })
-  }
-})

@@ -12,6 +12,9 @@ import type { Documents } from "../../Documents.ts"
 export const SnapshotRef = Schema.Struct({ home: Schema.String, id: Schema.String })
 export type SnapshotRef = typeof SnapshotRef.Type
 
+/** A gateway names itself as the home of every snapshot. */
+export const isFromGateway = ({ snapshot }: PreviewReply): boolean => snapshot.home === "gateway:0"
+
 /** Asks for a dry run of `write`, followed by `read`. */
 export const PreviewRequest = Schema.Struct({
   write: Schema.optionalKey(UserOperation),
