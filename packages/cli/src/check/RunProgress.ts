@@ -1,11 +1,17 @@
 /** The progress of a simulated run. It is in shared memory, so that the command can read it while the thread is busy. */
+
+const valuesBytes = 3 * Float64Array.BYTES_PER_ELEMENT
+const namesMaxBytes = 256
+
 export class RunProgress {
   readonly memory: SharedArrayBuffer
   private readonly values: Float64Array
+  private readonly names: Buffer
 
-  constructor(memory = new SharedArrayBuffer(2 * Float64Array.BYTES_PER_ELEMENT)) {
+  constructor(memory = new SharedArrayBuffer(valuesBytes + namesMaxBytes)) {
     this.memory = memory
-    this.values = new Float64Array(memory)
+    this.values = new Float64Array(memory, 0, 3)
+    this.names = Buffer.from(memory, valuesBytes)
   }
 
   get simulatedMs(): number {
@@ -15,6 +21,20 @@ export class RunProgress {
   /** The number of events at the time when simulated time last advanced. */
   get eventCount(): number {
     return this.values[1]!
+  }
+
+  /** The threaded services whose native work the run is waiting for, or "". */
+  get awaitedServices(): string {
+    return this.names.toString().replaceAll("\0", "")
+  }
+
+  get hasUsedNativeCode(): boolean {
+    return this.values[2] === 1
+  }
+
+  setAwaitedServices(names: string): void {
+    this.values[2] = 1
+    this.names.fill(0).write(names)
   }
 
   readonly update = (simulatedMs: number, eventCount: number): void => {

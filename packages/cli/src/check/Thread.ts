@@ -37,6 +37,7 @@ const secret = "the secret of a simulated cloud, known to all"
 const importMaxMs = 120_000
 /** A thread inside a native call does not answer the inspector. */
 const inspectionMaxMs = 2000
+const exitMaxMs = 30_000
 
 /** Returns once the program is loaded. The thread ends with the scope. */
 export const start = Effect.fnUntraced(function* (settings: Settings) {
@@ -45,7 +46,7 @@ export const start = Effect.fnUntraced(function* (settings: Settings) {
   const progress = new RunProgress()
   const worker = yield* Effect.acquireRelease(
     Effect.sync(() => new Worker(workerUrl, { env, stdout: true, workerData: progress.memory })),
-    (worker) => Effect.promise(() => worker.terminate())
+    (worker) => endWorker(worker, progress)
   )
   worker.stdout.on("data", (bytes) => settings.showsOutput && stderr.write(bytes))
   const ask = requester(worker)
@@ -56,7 +57,11 @@ export const start = Effect.fnUntraced(function* (settings: Settings) {
     const problem = yield* limit
     const noAnswer = awaitStall({ ...probe, progress: () => 0 }, inspectionMaxMs)
     const stack = yield* Effect.raceFirst(stackOf(worker), Effect.as(noAnswer, ""))
-    const advice = "If it is slow and not in a loop, set a longer --seed-timeout"
+    const names = progress.awaitedServices
+    const advice =
+      names !== ""
+        ? `It waits for native work of the threaded handler of ${names}. Set a longer --seed-timeout, or check an app that has a mock handler for ${names}`
+        : "If it is slow and not in a loop, set a longer --seed-timeout"
     return yield* new ThreadLost({
       rule: "Stuck",
       detail: `${problem}. ${advice}${framesOf(stack)}`
@@ -100,6 +105,16 @@ export const start = Effect.fnUntraced(function* (settings: Settings) {
         onRun(runs)
       }).pipe(Effect.raceFirst(stuck))
   }
+})
+
+/** An addon such as ONNX Runtime aborts the process if its thread is terminated during a call (SIM76). */
+const endWorker = Effect.fnUntraced(function* (worker: Worker, progress: RunProgress) {
+  const isRunning = worker.threadId !== -1
+  if (isRunning && progress.hasUsedNativeCode)
+    yield* Effect.callback<void>((resume) => {
+      worker.once("exit", () => resume(Effect.void)).postMessage(["exit"], [])
+    }).pipe(Effect.interruptible, Effect.timeoutOption(exitMaxMs))
+  yield* Effect.promise(() => worker.terminate())
 })
 
 /** One request at a time. */

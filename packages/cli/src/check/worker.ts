@@ -1,6 +1,6 @@
 /** The entry point of a thread of `distri check`: loads the user's program, and simulates it on request. */
 import { checkSeed, explain, isRehearsal, type SeedResult } from "@distri/simulation/app/check"
-import { OnAdvance } from "@distri/simulation/unstable/kernel/OnAdvance"
+import { OnAdvance, OnNativeWait } from "@distri/simulation/unstable/kernel/OnAdvance"
 import * as Effect from "effect/Effect"
 import { enableCompileCache } from "node:module"
 import { parentPort, workerData } from "node:worker_threads"
@@ -23,8 +23,19 @@ const reply = (message: Reply) => parentPort!.postMessage(message, [])
 
 const progress = new RunProgress(workerData)
 
+let isExiting = false
+
+const onNativeWait = (names: string) => {
+  progress.setAwaitedServices(names)
+  if (isExiting && names === "") process.exit()
+}
+
 const simulate = <A, E>(runs: Effect.Effect<A, E>) =>
-  Effect.runPromise(Effect.provideService(runs, OnAdvance, progress.update))
+  runs.pipe(
+    Effect.provideService(OnAdvance, progress.update),
+    Effect.provideService(OnNativeWait, onNativeWait),
+    Effect.runPromise
+  )
 
 let project: Project
 
@@ -39,6 +50,11 @@ const requests = {
     const coverageMin =
       isRehearsal(project.options) || options.replay ? undefined : options.coverageMin
     return { files, seeds: options.seeds, coverageMin }
+  },
+  /** Exits as soon as no native work is running. */
+  exit: async () => {
+    isExiting = true
+    if (progress.awaitedServices === "") process.exit()
   },
   check: (seed: number) => simulate(checkSeed(project.app, project.options, seed)),
   explain: (finding: Finding) =>

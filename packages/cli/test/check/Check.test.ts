@@ -2,6 +2,7 @@
 // @module-tag long
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { runNode } from "../../../harness/runNode.ts"
 import * as Thread from "../../src/check/Thread.ts"
@@ -101,6 +102,38 @@ it.live.each([
     assert.isAbove(thread.progress.eventCount, 0)
     assert.isAbove(thread.progress.simulatedMs, 0)
   }).pipe(Effect.scoped)
+)
+
+it.live(
+  "[SIM76] endless native work is stuck with its service's name, and its thread exits by itself",
+  () =>
+    Effect.gen(function* () {
+      const work = `
+      import { Threads } from "distri/node"
+      import { access, writeFileSync } from "node:fs"
+      process.on("exit", () => writeFileSync(import.meta.dirname + "/exited", ""))
+      const work = () => access(import.meta.dirname + "/finish", (error) => error && work())`
+      const source = program("work()", work).replace(
+        "provide(add)",
+        "provide(Threads.layer(import.meta.url, [Add], add))"
+      )
+      const path = projectWith({ "app.ts": source })
+      yield* Effect.gen(function* () {
+        const thread = yield* Thread.start({
+          path,
+          from: undefined,
+          previous: undefined,
+          stallMaxMs: 3000,
+          timeoutMs: Infinity,
+          showsOutput: false
+        })
+        const lost = yield* Effect.flip(thread.check(2))
+        assert.instanceOf(lost, Thread.ThreadLost)
+        assert.include(lost.detail, "native work of the threaded handler of Add")
+        writeFileSync(join(path, "finish"), "")
+      }).pipe(Effect.scoped)
+      assert.isTrue(existsSync(join(path, "exited")))
+    })
 )
 
 it("[SIM29] the previous release gets this project's Distri and Effect, and the packages it lacks", async () => {

@@ -3,7 +3,7 @@
  * What happens then is up to the check (`runScript.ts`) or the rehearsal (`rehearsalRun.ts`).
  */
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
-import type { Steps } from "../kernel/SimKernel.ts"
+import type { SimKernel, Steps } from "../kernel/SimKernel.ts"
 import type { AnyOptions } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"
 import { simulate } from "../program/Simulation.ts"
@@ -24,6 +24,11 @@ export abstract class Director {
   protected world!: World
   /** Each of the usual 300 shards costs a write whenever it moves, and a few still reach every node (SIM68). */
   protected readonly shardsPerGroup: number | undefined = 12
+
+  /** Undefined until the run starts. */
+  get kernel(): SimKernel | undefined {
+    return this.world?.kernel
+  }
 
   /** Makes a node, at each of its starts. */
   protected abstract node(options: CloudNodeOptions): ReturnType<AnyOptions["node"]>

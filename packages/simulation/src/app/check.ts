@@ -17,7 +17,7 @@ import { nodesFor } from "./drawSteps.ts"
 import * as Exposure from "./exposures/Exposure.ts"
 import { formatTest } from "./formatTest.ts"
 import { isRehearsal, rehearse } from "./rehearsal.ts"
-import { type Finding, type Outcome, runScript } from "./runScript.ts"
+import { diagnoseStall, type Finding, type Outcome, runScript } from "./runScript.ts"
 import { shrinkScript } from "./shrinkScript.ts"
 
 export { type Application, type CheckOptions, isRehearsal }
@@ -102,10 +102,9 @@ export const checkSeed = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SeedResult, InvalidRun> {
   yield* validate(app, options)
   if (isRehearsal(options)) return { seed, ...(yield* rehearse(app, options, seed)) }
-  return {
-    seed,
-    ...(yield* runScript(nodeOf(app), options, options.replay ?? { seed, nodes: nodesFor(seed) }))
-  }
+  const plan = options.replay ?? { seed, nodes: nodesFor(seed) }
+  const outcome = yield* runScript(nodeOf(app), options, plan)
+  return { seed, ...(yield* diagnoseStall(nodeOf(app), options, plan, outcome)) }
 })
 
 /** Shrinks a finding, and describes it. `onRun` gets the number of runs so far. */

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as References from "effect/References"
 import * as Schema from "effect/Schema"
+import { findUntrackedWork } from "../kernel/native/findUntrackedWork.ts"
 import type { Machine } from "../program/Machine.ts"
 import { InvalidRun } from "../program/Options.ts"
 import type { SimClient } from "../program/Program.ts"
@@ -74,6 +75,22 @@ export const runScript = Effect.fnUntraced(function* (app: App, options: CheckOp
     if (excused.length === 0) return outcome
     for (const name of excused) restless.add(name)
   }
+})
+
+/** Repeats a run that has stalled, and reports native work as the cause if it finds any (SIM75). */
+export const diagnoseStall = Effect.fnUntraced(function* (
+  app: App,
+  options: CheckOptions,
+  plan: Plan,
+  outcome: Outcome
+): Effect.fn.Return<Outcome, InvalidRun> {
+  const { finding } = outcome
+  if (finding?.rule !== "Stalled") return outcome
+  const run = new Run(app, options, plan, new Set())
+  const detail = yield* findUntrackedWork(run.start, () => run.kernel)
+  return detail === undefined
+    ? outcome
+    : { ...outcome, finding: { ...finding, rule: "Stray", detail } }
 })
 
 /** Without the call, the timing of other work differs a little. */

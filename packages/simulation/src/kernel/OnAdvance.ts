@@ -5,3 +5,9 @@ import * as Context from "effect/Context"
 export const OnAdvance = Context.Reference<
   ((nowMs: number, eventCount: number) => void) | undefined
 >("@distri/simulation/OnAdvance", { defaultValue: () => undefined })
+
+/** Called with the names of threaded services when the run begins to wait for their native work, and then with "". */
+export const OnNativeWait = Context.Reference<((names: string) => void) | undefined>(
+  "@distri/simulation/OnNativeWait",
+  { defaultValue: () => undefined }
+)

@@ -12,11 +12,14 @@
  * scheduler (`SimProcess.ts`). The position in the ready queue is a field, so that a nested drain continues
  * from there and runs no task twice.
  */
+import { InProcessThread } from "@distri/core/unstable/threads/InProcessThread"
 import type * as Fiber from "effect/Fiber"
 import type { Random } from "../random/Random.ts"
 import type { Budget } from "./Budget.ts"
 import { EventHash } from "./EventHash.ts"
 import { fiberName } from "./fiberName.ts"
+import { serviceIn } from "./native/advice.ts"
+import type { NativeWork } from "./native/NativeWork.ts"
 import type { Internet } from "./platform/fetch.ts"
 import type { SimProcess } from "./SimProcess.ts"
 import { type Timer, TimerHeap } from "./TimerHeap.ts"
@@ -87,6 +90,14 @@ export class SimKernel {
   readonly computations: Array<Promise<() => void>> = []
   /** The kinds of real I/O that simulated code has started (SIM2). */
   readonly realWork = new Set<string>()
+  /** The services, other than threaded ones, whose handlers were woken from outside the simulation (SIM75). */
+  readonly strayServices = new Set<string>()
+  /** Undefined until the run starts a thread. */
+  nativeWork: NativeWork | undefined = undefined
+  /** If a thread's code is running, returns true, and calls `release` in a later turn. */
+  holdThreadTask: ((release: () => void) => boolean) | undefined = undefined
+  /** See `OnNativeWait`. */
+  onNativeWait: ((names: string) => void) | undefined = undefined
   internet: Internet | undefined = undefined
   /** See `OnAdvance`. */
   onAdvance: ((nowMs: number, eventCount: number) => void) | undefined = undefined
@@ -118,6 +129,10 @@ export class SimKernel {
     return [...this.externalWakeupNames]
   }
 
+  get isOutOfRealTime(): boolean {
+    return this.options.realNowMs() - this.realStartMs > this.options.budget.realMs
+  }
+
   /** Runs `body` as part of the simulation. `externalWakeups` reports any fiber that runs outside it. */
   enter<A>(body: () => A): A {
     const wasInside = this.isInsideSimulation
@@ -132,7 +147,11 @@ export class SimKernel {
   /** Effect calls this before every operation of every fiber, so it also detects external wakeups. */
   shouldYield(fiber: Fiber.Fiber<unknown, unknown>, process: SimProcess): boolean {
     if (!this.isInsideSimulation) {
-      if (!this.isInTurn) this.recordExternalWakeup(`${fiberName(fiber)} of ${process.name}`)
+      if (!this.isInTurn && fiber.getRef(InProcessThread) === undefined) {
+        this.recordExternalWakeup(`${fiberName(fiber)} of ${process.name}`)
+        const service = serviceIn(fiber.context)
+        if (service !== undefined) this.strayServices.add(service)
+      }
       // A promise has resumed the fiber. It goes on as a task, which a paused or ended process does not run.
       return true
     }
@@ -143,8 +162,7 @@ export class SimKernel {
 
   schedule(owner: SimProcess, run: () => void): void {
     if (this.isInsideSimulation || this.isInTurn) this.readyQueue.push({ owner, run })
-    // The task is dropped, because the time of its arrival does not depend on the seed.
-    else this.recordExternalWakeup(`a task of ${owner.name}`)
+    else this.scheduleFromOutside({ owner, run })
   }
 
   /** Counts a microtask. Returns false, and stops the run, if the current task has caused too many. */
@@ -293,8 +311,7 @@ export class SimKernel {
     }
     if (this.eventCount > budget.eventsMax) this.stopOverBudget(`${budget.eventsMax} events`)
     const isCheckDue = this.eventCount % realTimeCheckInterval === 0
-    if (isCheckDue && this.options.realNowMs() - this.realStartMs > budget.realMs)
-      this.stopOverBudget(`${budget.realMs} ms of real time`)
+    if (isCheckDue && this.isOutOfRealTime) this.stopOverBudget(`${budget.realMs} ms of real time`)
   }
 
   private stopOverBudget(limit: string): void {
@@ -302,6 +319,12 @@ export class SimKernel {
       "BudgetExceeded",
       `the run takes more than ${limit}; it reached ${Math.round(this.nowMs)} simulated ms in ${this.eventCount} events`
     )
+  }
+
+  private scheduleFromOutside(task: Task): void {
+    if (this.holdThreadTask?.(() => this.readyQueue.push(task))) return
+    // The task is dropped, because the time of its arrival does not depend on the seed.
+    this.recordExternalWakeup(`a task of ${task.owner.name}`)
   }
 
   private recordExternalWakeup(name: string): void {

@@ -13,7 +13,8 @@
 import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers"
 import * as Effect from "effect/Effect"
-import { OnAdvance } from "./OnAdvance.ts"
+import { forgetThreads, threadReplacements } from "./native/threadCode.ts"
+import { OnAdvance, OnNativeWait } from "./OnAdvance.ts"
 import { clockReplacements } from "./platform/clocks.ts"
 import { cryptographyReplacements } from "./platform/cryptography.ts"
 import { fetchReplacement } from "./platform/fetch.ts"
@@ -32,6 +33,7 @@ const replacements = [
   ...timerReplacements,
   ...clockReplacements,
   ...cryptographyReplacements,
+  ...threadReplacements,
   fetchReplacement
 ]
 
@@ -86,7 +88,7 @@ const turn = <A>(kernel: SimKernel, body: () => A): Promise<A> =>
       const finish = () => {
         active.kernel = undefined
         kernel.isInTurn = false
-        reportRealWork(kernel, before)
+        if (!kernel.nativeWork?.isBusy) reportRealWork(kernel, before)
         settle()
       }
       active.kernel = kernel
@@ -104,6 +106,7 @@ const turn = <A>(kernel: SimKernel, body: () => A): Promise<A> =>
 const runTurns = async <A>(kernel: SimKernel, steps: Steps<A>, signal: AbortSignal): Promise<A> => {
   kernel.seesPromises = seesPromises
   while (true) {
+    if (kernel.nativeWork?.isBusy) await kernel.nativeWork.awaitAll(signal)
     const deliverResult = await kernel.computations.shift()
     const step = await turn(kernel, () => {
       signal.throwIfAborted()
@@ -118,12 +121,13 @@ const runTurns = async <A>(kernel: SimKernel, steps: Steps<A>, signal: AbortSign
 export const drive = <A>(kernel: SimKernel, steps: Steps<A>): Effect.Effect<A> =>
   Effect.withFiber((fiber) => {
     kernel.onAdvance = fiber.getRef(OnAdvance)
+    kernel.onNativeWait = fiber.getRef(OnNativeWait)
     // `Effect.runSync` cannot wait for microtasks, so there a program that awaits a promise stalls.
     return fiber.cache.scheduler.executionMode === "sync"
       ? Effect.sync(() => withSynchronousDigest(() => runWithoutTurns(steps)))
       : Effect.acquireUseRelease(
           replacePlatform,
           () => Effect.promise((signal) => runTurns(kernel, steps, signal)),
-          () => restorePlatform
+          () => Effect.map(restorePlatform, () => forgetThreads(kernel))
         )
   })

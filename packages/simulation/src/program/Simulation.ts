@@ -14,6 +14,7 @@ import { makeWarnOnce } from "@distri/core/Options"
 import * as Verdict from "@distri/core/Verdict"
 import * as Effect from "effect/Effect"
 import { drive } from "../kernel/drive.ts"
+import { threadsAdvice } from "../kernel/native/advice.ts"
 import type { Steps } from "../kernel/SimKernel.ts"
 import { Random } from "../random/Random.ts"
 import { type Check, noStalls, type World as WorldView } from "./Check.ts"
@@ -88,7 +89,9 @@ const makeReport = (
   if (kernel.stopReason !== undefined)
     world.recordViolation(kernel.stopReason.rule, kernel.stopReason.detail)
   const strays = describeStrays(world)
-  if (strays !== "") world.recordViolation("Stray", strays)
+  // A run that has stopped at a stray operation has named it already.
+  if (strays !== "" && kernel.stopReason?.rule !== "Stray")
+    world.recordViolation("Stray", `${strays}. ${threadsAdvice(kernel.strayServices)}`)
   if (!world.hasFailed) checkReplicas(world)
   if (!world.hasFailed) checkPlan(world, options)
   return {

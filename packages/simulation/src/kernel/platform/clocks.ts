@@ -1,6 +1,5 @@
 /** The platform's clocks, as the clocks of the calling process. */
-import { InProcessThread } from "@distri/core/unstable/threads/InProcessThread"
-import * as Fiber from "effect/Fiber"
+import { currentThread } from "../native/threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { active, replace, type Replacement, replaceValue } from "./replace.ts"
 
@@ -9,7 +8,7 @@ import { active, replace, type Replacement, replaceValue } from "./replace.ts"
  * with a time budget ends (TH7).
  */
 const leadMs = ({ kernel: { nowMs } }: SimProcess) => {
-  const thread = Fiber.getCurrent()?.getRef(InProcessThread)
+  const thread = currentThread()
   if (thread === undefined) return 0
   thread.clockMs = Math.max(thread.clockMs + 1, nowMs)
   return Math.round(thread.clockMs - nowMs)

@@ -4,6 +4,7 @@
  * The platform still computes each result. The run stands still meanwhile, so it takes no simulated time.
  */
 import nodeCrypto from "node:crypto"
+import { currentThread, runOnPlatform } from "../native/threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { type AnyFunction, replace, type Replacement } from "./replace.ts"
 
@@ -44,6 +45,7 @@ const compute = (caller: SimProcess, args: Array<any>, original: AnyFunction) =>
   const [algorithm] = args
   if (algorithm?.iterations !== undefined)
     args[0] = { ...algorithm, iterations: capped(algorithm.iterations) }
+  if (currentThread() !== undefined) return runOnPlatform(() => original(...args))
   const result: Promise<unknown> = original(...args)
   return new Promise((resolve, reject) => {
     caller.kernel.computations.push(

@@ -1,6 +1,7 @@
 /** Sends the requests of `fetch` to a function of the test, with delays and failures from the seed (SIM17). */
 import type * as Context from "effect/Context"
 import { Random } from "../../random/Random.ts"
+import { currentThread } from "../native/threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import { callingContext } from "./microtasks.ts"
 import { replace } from "./replace.ts"
@@ -40,7 +41,9 @@ export class Internet {
     const { server, respond, random } = this
     const request = new Request(...args)
     if (respond === undefined) {
-      const problem = `${caller.name} fetches ${request.url}, but a simulation has no internet. Answer it with the option fetch: (request) => new Response(...)`
+      const thread = currentThread()
+      const sender = thread ? `the threaded handler of ${thread.names}` : caller.name
+      const problem = `${sender} fetches ${request.url}, but a simulation has no internet. Answer it with the option fetch: (request) => new Response(...)`
       caller.kernel.stop("Stray", problem)
       throw new TypeError(problem)
     }

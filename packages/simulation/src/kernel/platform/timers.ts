@@ -1,6 +1,7 @@
 /** The platform's timers, as timers of the calling process. */
 import timers from "node:timers"
 import timerPromises from "node:timers/promises"
+import { bindToThread } from "../native/threadCode.ts"
 import type { SimProcess } from "../SimProcess.ts"
 import type { Timer } from "../TimerHeap.ts"
 import { type AnyFunction, replace, type Replacement } from "./replace.ts"
@@ -30,12 +31,13 @@ class Handle {
   ) {
     if (typeof callback !== "function") throw new TypeError("the callback must be a function")
     this.owner = owner
+    const bound = bindToThread(callback)
     this.start = () =>
       owner.kernel.setTimer(owner, ms, () => {
         // A paused process holds timers that were due, and may clear one before it runs.
         if (this.isClosed) return
         if (repeats) this.refresh()
-        callback.apply(this, args)
+        bound.apply(this, args)
       })
     this.timer = this.start()
   }
