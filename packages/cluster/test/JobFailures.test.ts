@@ -34,6 +34,27 @@ simulated("[WF87] an unrecoverable error and an oversized transaction are not re
   })
 )
 
+simulated("[FN27] a huge checkpoint is refused at a write, with advice for a job", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const notes = Array.from({ length: 200 }, () => ({ text: "x".repeat(256 * 1024) }))
+    let added = 0
+    const add = (note: (typeof notes)[0]) => Effect.map(db(Notes).add(note), () => added++)
+    // The store would refuse the last document, if it got that far.
+    const addAll = db(Notes).addAll([...notes, { text: "x".repeat(600_000) }])
+    yield* deploy(
+      Mails.consume(function* (kind) {
+        if (kind === "addAll") yield* checkpoint(addAll)
+        else yield* checkpoint(Effect.forEach(notes, add))
+      })
+    )
+    for (const kind of ["add", "addAll"]) yield* run(Mails.offer(kind))
+    for (const job of yield* run(untilJobs("failed", 2)))
+      assert.match(JSON.stringify(job), /921600 bytes of writes.*another checkpoint/)
+    assert.isBelow(added, 20)
+  })
+)
+
 simulated("[WF87] [WF88] a valid delay replaces the schedule, and uses up an attempt", () =>
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()

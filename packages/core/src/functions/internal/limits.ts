@@ -17,7 +17,8 @@ export interface Limit {
 
 const limit = (max: number, what: string, cure: string): Limit => ({ max, what, cure })
 
-const inParts = "do a part, and publish an event whose consumer does the next part"
+const nextPart = "do the next part in the consumer of an event or, in a job, in another checkpoint"
+const inParts = `do a part, and ${nextPart}`
 const withOneFind = "read many documents with one find and $in, or look for an infinite loop"
 
 export const readsOfQuery = limit(20_000, "reads", withOneFind)
@@ -61,7 +62,7 @@ export const searches = limit(
 export const matches = limit(
   Store.matchesMax,
   "matches in an updateAll or deleteAll",
-  `give it a limit and a filter that leaves out what is done, and publish an event whose consumer does the next part`
+  `give it a limit and a filter that leaves out what is done, and ${nextPart}`
 )
 export const grouped = limit(
   Store.matchesMax,

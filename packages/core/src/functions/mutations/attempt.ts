@@ -184,6 +184,8 @@ export class Attempt extends DraftReader {
   }
 
   private check(operation: DbOperation): Effect.Effect<never> | undefined {
+    const excess = this.checkSize(operation)
+    if (excess !== undefined) return this.abort(excess)
     for (const single of singlesOf(operation)) {
       const invalid = Validate.check(single)
       if (invalid !== undefined)

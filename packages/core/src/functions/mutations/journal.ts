@@ -7,7 +7,7 @@
  */
 import { type Draft, getCollection } from "@distri/store/apply/Draft"
 import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
-import { batchMax, readsMax } from "@distri/store/command/Limits"
+import { batchMax, depthMax, readsMax } from "@distri/store/command/Limits"
 import { isSearch } from "@distri/store/query/Selection"
 import { haveSameKeys, keysOf } from "@distri/store/state/IndexKeys"
 import type { Stored } from "@distri/store/state/State"
@@ -37,6 +37,9 @@ export class Journal {
   readonly #returned = new Map<string, string>()
   #searches = 0
   #changes = 0
+  #bytes = 0
+  /** Of the write under way, which counts only if it succeeds. */
+  #nextBytes = 0
 
   constructor(meter: Meter) {
     this.meter = meter
@@ -56,9 +59,19 @@ export class Journal {
     )
   }
 
+  /** Refuses a write that is far too large before it is validated, applied and encoded. The commit has the exact check. */
+  protected checkSize(operation: { readonly _tag: string }): Error | undefined {
+    this.#nextBytes = bytesAtLeast(operation, 0) || 0
+    if (this.#bytes + this.#nextBytes <= hugeBytes) return undefined
+    const isDocument = operation._tag === "AddDocument" && this.#nextBytes > hugeBytes
+    return Limits.errorOf(this.meter.name, isDocument ? Limits.documentBytes : Limits.commitBytes)
+  }
+
   /** `draft` has the changes of these writes alone. */
   protected addWrites(writes: ReadonlyArray<RecordedWrite>, draft: Draft): Error | undefined {
     for (const write of writes) this.writes.push(write)
+    if (writes.length > 0) this.#bytes += this.#nextBytes
+    this.#nextBytes = 0
     this.#changes += draft.changes.length
     this.#noteLargest(draft)
     return (
@@ -93,6 +106,22 @@ export class Journal {
 
 /** A document up to this size has less than half of the entries that an index takes. */
 const smallBytes = Limits.indexEntries.max / 2
+
+const hugeBytes = 4 * Limits.commitBytes.max
+
+/** Reads only the lengths of strings, and stops beyond `hugeBytes`. NaN for a cycle, which validation then names. */
+const bytesAtLeast = (value: unknown, depth: number): number => {
+  if (typeof value === "string") return value.length + 1
+  if (typeof value !== "object" || value === null) return 1
+  if (ArrayBuffer.isView(value)) return value.byteLength + 1
+  if (depth > depthMax) return NaN
+  let bytes = 1
+  for (const part of Array.isArray(value) ? value : Object.values(value)) {
+    bytes += bytesAtLeast(part, depth + 1)
+    if (!(bytes <= hugeBytes)) break
+  }
+  return bytes
+}
 
 type Recorded = Pick<Journal, "reads" | "writes">
 
