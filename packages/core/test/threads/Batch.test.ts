@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { setFlagsFromString } from "node:v8"
@@ -89,6 +90,18 @@ simulated(
     },
     { limits: { queueMax: 2 } }
   )
+)
+
+simulated(
+  "[TH9] a batch warns of a timeout that it shortens",
+  inCloud([1], function* () {
+    const lines: Array<unknown> = []
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(message))])
+    for (const timeout of ["10 minutes", "60 minutes", "60 minutes"] as const)
+      assert.deepEqual(yield* Effect.provide(outcomes(Work, [1], { timeout }), logger), [1])
+    assert.lengthOf(lines, 1)
+    assert.match(String(lines), /Work has a timeout of 3600 s.*10 minutes/)
+  })
 )
 
 simulated(

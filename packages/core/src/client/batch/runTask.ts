@@ -4,6 +4,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import { millisOf } from "../../millisOf.ts"
+import { makeWarnOnce } from "../../Options.ts"
 import { CurrentHeaders } from "../../rpc/Claims.ts"
 import { RpcError } from "../../rpc/RpcError.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -18,6 +20,8 @@ import type { Slot, Slots } from "./slots.ts"
 
 type TaskResult = Result.Result<unknown, unknown>
 
+const warnOnce = /* @__PURE__ */ makeWarnOnce()
+
 /**
  * The returned function starts in the slot `first`. It keeps its last slot until `deliver` has ended, so a slow consumer
  * stops the batch. It fails only if the whole batch must.
@@ -30,6 +34,10 @@ export const makeRunTask = Effect.fnUntraced(function* (
 ) {
   const { repeat } = Service.optionsOf(service)
   const timeoutMs = timeoutOf(timeout)
+  if (timeout !== undefined && millisOf(timeout) > timeoutMs)
+    warnOnce(
+      `a batch of ${service._tag} has a timeout of ${millisOf(timeout) / 1000} s, but a task fails after at most 10 minutes; split longer work into smaller tasks, or run it in a job`
+    )
   const headers = {
     ...Context.getOrUndefined(yield* Effect.context<never>(), CurrentHeaders),
     [runTimeoutHeader]: String(timeoutMs)
