@@ -33,7 +33,10 @@ export const find = Effect.fnUntraced(function* (location: string) {
   const [, root = "", wanted] = /^(.+?)\/*(?:\/(backups\/[^/]+\.backup))?$/s.exec(location)!
   const layer = yield* StorageLocation.open(root).pipe(Effect.catch(failCommand))
   const storage = Context.get(yield* Layer.build(layer), Storage)
-  const archive = yield* Effect.mapError(Archive.read(storage), toUserError)
+  const archive = yield* Archive.read(storage).pipe(
+    Effect.flatMap((read) => Archive.withStarts(storage, read)),
+    Effect.mapError(toUserError)
+  )
   const found = newestFirst(archive).flatMap((backup) => {
     const key = StoredBackups.keysOf(backup.name).bytes
     const bytes = Stream.mapError(storage.get(key), toUserError)

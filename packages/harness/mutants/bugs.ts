@@ -434,7 +434,7 @@ export const archiveBugs = {
   /** Takes a stale cloud for current once it has overtaken the stored version. */
   compareOnlyVersions: bug("CB25", [
     "core/src/cloud/internal/storage/staleCheck.ts",
-    "!(yield* isMissing(stored, own, starts))",
+    "!(yield* isMissing(stored, own, starts, token))",
     "own.index >= stored.index"
   ]),
   /** Deletes the hour in which the oldest backup was taken. */

@@ -64,7 +64,14 @@ export const startRestorable = Effect.gen(function* () {
       }),
       start
     ])
-  return { address, kill, signal, save: copy("nats", "saved"), rollBack: copy("saved", "nats") }
+  return {
+    address,
+    kill,
+    signal,
+    restart: Effect.andThen(kill, start),
+    save: copy("nats", "saved"),
+    rollBack: copy("saved", "nats")
+  }
 })
 
 /** A connection with the timeouts of a node. */

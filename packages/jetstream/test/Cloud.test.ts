@@ -8,7 +8,9 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import { address, Base, startClient, startNode } from "../../harness/cloud.ts"
 import { damages, Tasks, victim } from "../../harness/damage.ts"
+import { startRestorable } from "../../harness/nats/NatsCluster.ts"
 import { withServer } from "../../harness/nats/withServer.ts"
+import { checkRewoundEngine } from "../../harness/staleStart.ts"
 import { long } from "../../harness/tags.ts"
 import { JetStreamLog, type JetStreamOptions } from "../src/index.ts"
 import { until } from "./support.ts"
@@ -24,6 +26,18 @@ const on = (options: JetStreamOptions) => ({
 
 const refusal = (...args: Parameters<typeof startNode>) =>
   startNode(...args).pipe(Effect.sandbox, Effect.flip, Effect.map(Cause.pretty))
+
+long(withServer)(
+  "[CB24] a stream that is behind the cloud's backup is refused",
+  function* (options) {
+    const { address: servers, restart, rollBack, save } = yield* startRestorable
+    yield* checkRewoundEngine({
+      ...on({ ...options, servers }),
+      restart,
+      save: Effect.as(save, rollBack)
+    })
+  }
+)
 
 long(withServer)(
   "[JS4] nodes need no seeds, compact a full stream, and may all stop",

@@ -8,6 +8,22 @@ import { archiveWriter } from "./archiveWriter.ts"
 
 const { succeed } = commands()
 
+it.live("[CB27] a restore does not name a history that it contains", () =>
+  Effect.gen(function* () {
+    const folder = yield* newFolder
+    let state = empty
+    for (const [at, cloud] of ["old", "new"].entries()) {
+      const chain = archiveWriter(folder, cloud, at + 1, state)
+      chain.ship()
+      chain.write(`1${at}:00`, { _tag: "CreateCollection", collection: cloud })
+      chain.backUp()
+      chain.ship()
+      state = chain.states.get(at + 1)!
+    }
+    assert.notInclude((yield* succeed(`restore ${folder} --check`)).stderr, "another history")
+  })
+)
+
 it.live.each([
   ["a disk snapshot", "old", "abandoned", "old.1"],
   ["a restore", "new", "replaced", "old"]

@@ -62,6 +62,23 @@ export const holes = Effect.fnUntraced(function* (
   return reached.toSorted((a, b) => a.index - b.index)
 })
 
+/** Lists the first hour of each restored cloud, to tell whether the restore has lost anything (CB27). */
+export const withStarts = (
+  storage: Lister,
+  archive: LogArchive.LogArchive
+): Effect.Effect<LogArchive.LogArchive, StorageError> => {
+  const withStart = Effect.fnUntraced(function* (chain: LogArchive.ListedChain, at: number) {
+    if ((archive.chains[at + 1] ?? chain).cloud === chain.cloud) return chain
+    const segments = yield* segmentsIn(storage, chain, ArchiveKeys.hourOf(chain.start.time))
+    const first = segments.find(({ to }) => to.index === chain.start.index)
+    return { ...chain, startContent: first?.to.content }
+  })
+  return Effect.map(Effect.forEach(archive.chains, withStart), (all) => ({
+    ...archive,
+    chains: all
+  }))
+}
+
 /** Lists every hour of the archive, so that its ranges end where a segment is missing. */
 export const withHoles = Effect.fnUntraced(function* (
   storage: Lister,

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Snapshot from "@distri/store/snapshot/Snapshot"
+import { monotonicMs } from "../monotonicMs.ts"
 import * as Ownership from "./pure/Ownership.ts"
 import * as StoredBackups from "./pure/StoredBackups.ts"
 import type { Storage } from "./Storage.ts"
@@ -15,16 +16,27 @@ export interface History {
   readonly backups: ReadonlyArray<StoredBackups.StoredBackup>
 }
 
-/** Returns the effect that reads the history. It reads the header of each backup once. */
+const rereadMs = 3_600_000
+
+/** Returns the effect that reads the history. It reads each backup's header hourly, to notice an archived one (CB28). */
 export const reader = (storage: Storage["Service"]): Effect.Effect<History, StorageError> => {
   let known = new Map<string, StoredBackups.Position | undefined>()
-  const withPosition = (backup: StoredBackups.StoredBackup) => {
-    const position = known.get(backup.name)
-    return position ? Effect.succeed({ ...backup, position }) : readPosition(storage, backup)
+  let readAtMs = -Infinity
+  const withPosition = (backup: StoredBackups.StoredBackup, isDue: boolean) => {
+    const cached = { ...backup, position: known.get(backup.name) }
+    if (cached.position && !isDue) return Effect.succeed(cached)
+    return Effect.map(readPosition(storage, backup), (read) =>
+      cached.position && read.isUnavailable ? cached : read
+    )
   }
   return Effect.gen(function* () {
     const listed = StoredBackups.among(yield* Stream.runCollect(storage.list(StoredBackups.folder)))
-    const all = yield* Effect.forEach(listed, withPosition, { concurrency: 8 })
+    const nowMs = yield* monotonicMs
+    const isDue = nowMs - readAtMs >= rereadMs
+    const all = yield* Effect.forEach(listed, (each) => withPosition(each, isDue), {
+      concurrency: 8
+    })
+    if (isDue) readAtMs = nowMs
     known = new Map(all.map(({ name, position }) => [name, position]))
     const ownership = yield* Effect.catchTag(
       readOwnership(storage),

@@ -2,12 +2,14 @@ import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import * as TestClock from "effect/testing/TestClock"
 import { address } from "../../../harness/cloud.ts"
 import { shiftedClock } from "../../../harness/shiftedClock.ts"
 import { long } from "../../../harness/tags.ts"
 import { ArchiveView } from "../../src/cloud/internal/storage/archiveView.ts"
 import type { Storage } from "../../src/index.ts"
 import * as Archive from "../../src/storage/Archive.ts"
+import * as History from "../../src/storage/History.ts"
 import type { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import { LogTail } from "../../src/storage/pure/LogTail.ts"
 import { refused, StorageError } from "../../src/storage/StorageError.ts"
@@ -153,6 +155,32 @@ for (const reason of ["Refused", "Unavailable"] as const)
     assert.strictEqual(reads, 0)
     assert.include((yield* node.stats).problem, "cannot be read: archived")
   })
+
+test("[CB28] a backup that is archived later is noticed within an hour", function* (bucket) {
+  yield* (yield* start(bucket)).stop
+  let error: StorageError | undefined
+  const get: Storage["Service"]["get"] = (key, range) =>
+    error && key.endsWith(".backup") ? Stream.fail(error) : bucket.storage.get(key, range)
+  const newest = Effect.map(
+    History.reader({ ...bucket.storage, get }),
+    ({ backups }) => backups[0]!
+  )
+  const clock = yield* TestClock.make()
+  const after = (minutes: number) =>
+    Effect.andThen(
+      clock.adjust(minutes * 60_000),
+      Effect.provideService(newest, Clock.Clock, clock)
+    )
+  const readable = yield* after(0)
+  error = new StorageError({ reason: "Unavailable", issue: "down" })
+  assert.deepStrictEqual(yield* after(60), readable)
+  error = refused("archived")
+  assert.deepStrictEqual(yield* after(59), readable)
+  assert.strictEqual((yield* after(1)).issue, "archived")
+  assert.strictEqual((yield* after(1)).issue, "archived")
+  error = undefined
+  assert.deepStrictEqual(yield* after(1), readable)
+})
 
 test("[CB6] a restored cloud ships at once, and so does the next one", function* (bucket) {
   let node = yield* start(bucket)

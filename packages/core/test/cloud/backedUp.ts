@@ -77,6 +77,7 @@ export const launch = Effect.fnUntraced(function* (
         upsert: true,
         set: { text: "x".repeat(size) }
       }),
+    count: database.documents.count("notes"),
     snapshot: Effect.fnUntraced(function* (trims: boolean) {
       const { index } = yield* log.snapshots.write(yield* database.version, database.localBackup!)
       if (trims) yield* log.trim(index)

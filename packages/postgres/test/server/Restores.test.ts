@@ -2,11 +2,14 @@ import type { ResumeToken } from "@distri/core"
 import { serviceFor } from "@distri/core/database/protocol/WatchService"
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Postgres from "../../../harness/postgres/Postgres.ts"
 import * as Proxy from "../../../harness/postgres/Proxy.ts"
+import { checkRewoundEngine } from "../../../harness/staleStart.ts"
 import { long } from "../../../harness/tags.ts"
+import { PostgresEngine } from "../../src/index.ts"
 import * as Server from "../../src/internal/server.ts"
 import * as Blockers from "../../src/internal/server/blockers.ts"
 import { names } from "../../src/internal/sql/tables.ts"
@@ -83,6 +86,17 @@ long(test)("[PG60] [PG61] so is a snapshot of the disk", function* ({ postgres, 
   const lost = yield* onNode(url, (node) => add(node, "lost"))
   yield* assertForked(url.replace(postgres.url, copy.url), kept, lost)
 })
+
+long(test)(
+  "[CB24] a database that is behind the cloud's backup is refused",
+  function* ({ postgres, schema, url }) {
+    yield* checkRewoundEngine({
+      engine: Layer.orDie(PostgresEngine.layer({ url })),
+      restart: Effect.andThen(postgres.crash, postgres.start),
+      save: Effect.map(dump(postgres, schema), (restore) => restore("--clean"))
+    })
+  }
+)
 
 long(test)(
   "[PG60] an open connection commits nothing in an era that has ended",

@@ -12,7 +12,6 @@ import { Client, CloudNode, StorageStats } from "@distri/core"
 import { Context, Effect, Schedule, Stream } from "effect"
 import assert from "node:assert/strict"
 import { ranges } from "../../../core/src/storage/pure/LogArchive.ts"
-import { epochMs } from "../../src/kernel/simClock.ts"
 import type { Steps } from "../../src/kernel/SimKernel.ts"
 import { drawFaults } from "../../src/program/FaultPlan.ts"
 import { type AnyOptions, machineNames } from "../../src/program/Options.ts"
@@ -194,22 +193,18 @@ class Story {
   private *startStale(isEmpty = false): Steps {
     const { bucket, random, tally, world } = this
     const boot = () => world.kernel.enter(() => world.machines.forEach((machine) => machine.boot()))
-    // Once the log is compacted, only its time shows the loss, so CB25 requires clocks that are not behind.
-    const aheadMs =
-      this.timelines.at(-1)!.until(Infinity).at(-1)!.time - epochMs - world.kernel.nowMs
-    const hasEvidence =
-      !this.profile.compacts || world.nodes.every(({ process }) => process!.wallOffsetMs > aheadMs)
     yield* this.killAll()
     const before = new Map(world.bucket.objects)
     const refusals: Array<string> = (this.refusals = [])
     this.disks.images = isEmpty ? new Map() : random.pick(this.snapshots)
     this.isWriting = true
-    const hasOutage = !isEmpty && hasEvidence && random.chance(0.3)
+    const hasOutage = !isEmpty && random.chance(0.6)
     tally[isEmpty ? "leftoverRestores" : hasOutage ? "staleInOutage" : "staleDisks"]++
     if (hasOutage) {
       bucket.become("down")
       boot()
-      yield* world.advance(random.between(5000, 30_000))
+      // Often long enough to overtake the stored version.
+      yield* world.advance(random.between(5000, 45_000))
       if (random.chance(0.5)) yield* this.killAll()
       bucket.become("healthy")
     }

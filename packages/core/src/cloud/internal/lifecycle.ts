@@ -123,12 +123,12 @@ const prepare = (options: Options, awaitDenyList: Effect.Effect<unknown>) =>
   Effect.gen(function* () {
     const hasCaughtUp = yield* catchUp
     const checkStorage = Fiber.getCurrent()!.getRef(BeforeReady)
-    if (hasCaughtUp && checkStorage !== undefined) {
+    if (checkStorage !== undefined) {
       ;(yield* CurrentStart).stage = Effect.succeed({
         doing: "waits for its storage",
         isWork: false
       })
-      yield* checkStorage
+      yield* checkStorage(hasCaughtUp)
     }
     yield* awaitDenyList
     yield* createCollections(options.collections ?? [], hasCaughtUp, options.migrateAfter)

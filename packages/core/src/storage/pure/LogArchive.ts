@@ -13,6 +13,8 @@ export interface ListedChain extends Chain {
   readonly last: Segment | undefined
   /** The positions after which a segment is missing, ascending. Undefined unless `Archive.holes` has searched. */
   readonly holes?: ReadonlyArray<Position> | undefined
+  /** The hash of the content with which it began. Undefined unless `Archive.withStarts` has found it. */
+  readonly startContent?: string | undefined
 }
 
 export interface LogArchive {

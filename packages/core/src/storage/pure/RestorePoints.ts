@@ -68,7 +68,25 @@ export const historyOf = (archive: LogArchive, range: Range): string =>
 export const otherHistories = (archive: LogArchive, range: Range): ReadonlyArray<Range> => {
   const others = allRanges(archive).filter((other) => diverges(range, other))
   const names = others.map((other) => historyOf(archive, other))
-  return others.filter((_, at) => names.indexOf(names[at]!) === at)
+  return others.filter(
+    (other, at) => names.indexOf(names[at]!) === at && !continues(archive, range, other)
+  )
+}
+
+/** Whether only restores without a loss lie between the end of `earlier` and `range`. */
+const continues = (archive: LogArchive, range: Range, earlier: Range): boolean => {
+  const all = allRanges(archive)
+  const first = all.findLast((each) => each.chain?.startContent && !diverges(range, each))?.chain
+  if (first === undefined) return false
+  return all.some((source) => {
+    const { chain, cloud, to } = source
+    const end = chain?.last?.to
+    // A backup after the last segment may have further writes.
+    if (end?.index !== to.index || end.content !== first.startContent) return false
+    if (cloud === range.cloud || chain!.number >= Math.min(first.number, range.chain?.number ?? 0))
+      return false
+    return chain === earlier.chain || continues(archive, source, earlier)
+  })
 }
 
 /** `abandoned`: the current cloud was set back to a state before the end of the range. */

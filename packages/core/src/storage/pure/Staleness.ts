@@ -5,12 +5,14 @@
  * (RL7), so two positions of one history are ordered alike by version and by time.
  */
 import * as LogArchive from "./LogArchive.ts"
-import type { Position } from "./StoredBackups.ts"
+import type { Position, StoredBackup } from "./StoredBackups.ts"
 
 /** The last state of a cloud that the storage has. */
 export interface Latest extends Position {
   readonly cloud: string
   readonly chain: LogArchive.ListedChain | undefined
+  /** The newest backup of that history. */
+  readonly backup: StoredBackup | undefined
 }
 
 /** Ignores the cloud's earlier chains and their backups, which may be of a history that was abandoned. */
@@ -23,22 +25,36 @@ export const latestOf = (archive: LogArchive.LogArchive, cloud: string): Latest 
     (each) => each.cloud === cloud && each.isVerified && each.position && !earlier.includes(each)
   )
   const end = current?.last?.to
+  const isInChain = backup && current && LogArchive.backupsOf(archive, current).includes(backup)
   if (backup === undefined || (end !== undefined && !isLater(backup.position!, end)))
-    return end && { cloud, chain: current, ...positionOf(end) }
-  const isInChain = current && LogArchive.backupsOf(archive, current).includes(backup)
-  return { cloud, chain: isInChain ? current : undefined, ...positionOf(backup.position!) }
+    return (
+      end && { cloud, chain: current, backup: isInChain ? backup : undefined, ...positionOf(end) }
+    )
+  return { cloud, chain: isInChain ? current : undefined, backup, ...positionOf(backup.position!) }
 }
 
 /** The last state of the newest history. */
 export const latest = (archive: LogArchive.LogArchive): Latest | undefined =>
   LogArchive.lineage(archive).flatMap((cloud) => latestOf(archive, cloud) ?? [])[0]
 
-/** The last state of the restored cloud that has taken the storage over from `cloud`, if one has. */
-export const successorOf = (archive: LogArchive.LogArchive, cloud: string): Latest | undefined => {
-  const [owner, clouds] = [archive.ownership?.owner, LogArchive.lineage(archive)]
-  return owner !== undefined && clouds.indexOf(cloud) > clouds.indexOf(owner)
-    ? latestOf(archive, owner)
-    : undefined
+/**
+ * The last state of the restored cloud that has replaced `cloud`, if one has. An heir may be a restore drill. It counts
+ * only if it has uploaded writes, and nothing shows that `cloud` has run beside it.
+ */
+export const successorOf = (
+  archive: LogArchive.LogArchive,
+  cloud: string,
+  runsSinceMs: number
+): Latest | undefined => {
+  if (archive.ownership === undefined) return undefined
+  const [{ heir, owner }, clouds] = [archive.ownership, LogArchive.lineage(archive)]
+  const later = clouds.slice(0, Math.max(0, clouds.indexOf(cloud)))
+  if (later.includes(owner)) return latestOf(archive, owner)
+  if (heir === undefined || runsSinceMs <= heir.sinceMs) return undefined
+  const written = archive.chains.find(
+    (chain) => later.includes(chain.cloud) && (chain.last?.to.index ?? 0) > chain.start.index
+  )
+  return written && latestOf(archive, written.cloud)
 }
 
 /** Whether `stored` cannot be part of the history that has passed through `known`. */

@@ -21,6 +21,7 @@ import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
 import { type Claim, claim, RenewalMs } from "./claim.ts"
+import type { LogHold } from "./logHold.ts"
 import { isSchedule } from "./options.ts"
 import * as Shipper from "./shipper.ts"
 import * as StaleCheck from "./staleCheck.ts"
@@ -33,9 +34,13 @@ export const tailFor = ({ backup }: CloudNodeOptions, maxBytes: number, clock: C
     ? new LogTail(maxBytes, () => monotonicMsOf(clock))
     : undefined
 
+/** Undefined for a node that never takes a backup, and so makes no `StaleCheck`. */
+export const holdFor = ({ backup, voter }: CloudNodeOptions): LogHold | undefined =>
+  isSchedule(backup) && voter !== false ? { isHeld: false } : undefined
+
 /** Provides `NodeStorage`, and the handler of `StorageStats`. */
-export const layer = (node: NodeId, options: CloudNodeOptions, tail?: LogTail) =>
-  Layer.provide(Layer.unwrap(start(node, options, tail)), storageOf(options))
+export const layer = (node: NodeId, options: CloudNodeOptions, tail?: LogTail, hold?: LogHold) =>
+  Layer.provide(Layer.unwrap(start(node, options, tail, hold)), storageOf(options))
 
 export const storageOf = (options: CloudNodeOptions & UnderDev): Layer.Layer<Storage> => {
   const storage = options[storageUnderDev]?.(options.storage) ?? options.storage
@@ -67,7 +72,8 @@ const unreadable = (name: string) =>
 const start = Effect.fnUntraced(function* (
   node: NodeId,
   options: CloudNodeOptions,
-  tail: LogTail | undefined
+  tail: LogTail | undefined,
+  hold: LogHold | undefined
 ) {
   const schedule = isSchedule(options.backup) ? options.backup : undefined
   const keepsLog = !options.engine && options.voter !== false
@@ -77,7 +83,7 @@ const start = Effect.fnUntraced(function* (
   const raw = yield* Storage
   const history = History.reader(raw)
   const { claimed, problem, renew } = yield* keepClaim
-  const stale = schedule && keepsLog ? yield* StaleCheck.make(options, history) : StaleCheck.none
+  const stale = hold ? yield* StaleCheck.make(options, history, hold) : StaleCheck.none
   const current = Effect.suspend(() => {
     const issue = stale.problem()
     return issue === undefined ? claimed : Effect.fail(refused(issue))

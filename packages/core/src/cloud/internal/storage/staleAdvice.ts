@@ -10,6 +10,12 @@ interface Conflict {
   readonly stored: Latest
 }
 
+/** Where the node's data is. */
+export interface Place {
+  readonly data?: string | undefined
+  readonly engine?: unknown
+}
+
 const describe = ({ index, time }: Position) =>
   `version ${index}, written at ${DateTime.formatIso(DateTime.makeUnsafe(time))}`
 
@@ -19,12 +25,27 @@ const restore = (data: string) =>
 const abandon = (id: string) =>
   `and give up the storage's later writes, start the nodes with DISTRI_ABANDON=${id} (the option abandon)`
 
-export const staleFolder = ({ id, own, stored }: Conflict, data = "FOLDER") =>
+const storageHas = ({ id, stored }: Pick<Conflict, "id" | "stored">) =>
+  `The storage has ${describe(stored)}${id === stored.cloud ? ", of a restored cloud that has replaced this one" : ""}.`
+
+export const staleCloud = (conflict: Conflict, { data, engine }: Place) =>
+  engine ? staleEngine(conflict) : staleFolder(conflict, data)
+
+const staleEngine = ({ id, own, stored }: Conflict) =>
+  [
+    `this cloud is behind its own backup: the storage has writes that the engine lacks. The engine may have been restored to an earlier state, or a copy of it may have used the same storage.`,
+    `The engine is at version ${own.index}, without those writes.`,
+    storageHas({ id, stored }),
+    `To continue from the storage, stop all nodes, run "distri engine copy --from STORAGE --to URL" with a new schema or stream in URL, and start the nodes on that.`,
+    `To continue from the engine, ${abandon(id)}.`
+  ].join("\n")
+
+const staleFolder = ({ id, own, stored }: Conflict, data = "FOLDER") =>
   [
     `this cloud is behind its own backup: the storage has writes that the data folder lacks. The folder may be an old disk snapshot or copy, or a copy of it may have used the same storage.`,
     // Its log time is that of this start, and would make the folder look newer than the storage.
     `The data folder has version ${own.index}.`,
-    `The storage has ${describe(stored)}${id === stored.cloud ? ", of a restored cloud that has replaced this one" : ""}.`,
+    storageHas({ id, stored }),
     `If the current data folder still exists, start the node with that folder.`,
     `To continue from the storage, stop all nodes, move their data folders away, and ${restore(data)}.`,
     `To continue from the data folder, ${abandon(id)}.`

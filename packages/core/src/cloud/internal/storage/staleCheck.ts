@@ -3,19 +3,18 @@
  *
  * The node lists the storage, and then passes a read barrier. The storage receives only committed entries, so even a
  * lagging follower then has everything that was listed, unless the whole cloud has lost it.
- *
- * **Gotcha**: a stale cloud overtakes the stored version if it is restarted often, or runs during an outage of the
- * storage. Compaction then removes the entry that differs, so the evidence is kept in the database.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
-import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as SubscriptionRef from "effect/SubscriptionRef"
 import type { Database } from "../../../database/node/Database.ts"
-import { RawDatabase } from "../../../database/node/RawDatabase.ts"
-import { type LogIndex, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { NameRegistry } from "../../../nodes/NameRegistry.ts"
+import { NodeTable } from "../../../nodes/NodeTable.ts"
 import * as Archive from "../../../storage/Archive.ts"
 import type { History } from "../../../storage/History.ts"
 import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
@@ -26,14 +25,19 @@ import type { Position } from "../../../storage/pure/StoredBackups.ts"
 import { Storage } from "../../../storage/Storage.ts"
 import { refused, StorageError } from "../../../storage/StorageError.ts"
 import { dieWithAdvice } from "../dieWithAdvice.ts"
-import { cloudId, collection } from "./claim.ts"
+import { cloudId } from "./claim.ts"
+import type { LogHold } from "./logHold.ts"
 import * as Advice from "./staleAdvice.ts"
+import * as Evidence from "./staleEvidence.ts"
+import { lacksToken } from "./tokenSearch.ts"
 
 export interface StaleCheck {
   /** Ends once the cloud is known to be current. Dies if it is stale. */
-  readonly run: Effect.Effect<void, never, Database | ReplicatedLog>
-  /** Waits for `run`, but only briefly (SO8). */
-  readonly beforeReady: Effect.Effect<void> | undefined
+  readonly run: Effect.Effect<void, never, Database>
+  /** Waits for `run`, but only briefly (SO8). Without a leader it returns, and the database waits instead. */
+  readonly beforeReady:
+    | ((hasCaughtUp: boolean) => Effect.Effect<void, never, Scope.Scope>)
+    | undefined
   /** For a leader that cannot continue the stored log. A clone may be the cause, so this only sets `problem`. */
   readonly repeat: Effect.Effect<void, { readonly message: string }>
   /** False if the node has never caught up, or was refused at its start. */
@@ -48,26 +52,15 @@ export const BeforeReady = Context.Reference<StaleCheck["beforeReady"]>(
   { defaultValue: () => undefined }
 )
 
-interface Options {
+interface Options extends Advice.Place {
   readonly abandon?: string | undefined
-  readonly data?: string | undefined
-}
-
-/** A stored format: the document `history-CLOUD`. An id is a value of the option `abandon`. */
-interface Evidence {
-  /** The entries around each start that had to wait for the storage. */
-  readonly starts?: ReadonlyArray<Position>
-  /** The stored state that the cloud lacks, and the cloud's position when that was found. */
-  readonly lacks?: Position & { readonly id: string }
-  readonly abandoned?: string
 }
 
 const startWait = "5 seconds"
-const startsMax = 64
 
-/** For a node that never leads, or whose log is kept by other servers. */
+/** For a node that never takes a backup. */
 export const none: StaleCheck = {
-  run: Effect.suspend(() => Effect.asVoid(caughtUp)),
+  run: Effect.asVoid(Evidence.caughtUp),
   beforeReady: undefined,
   repeat: Effect.void,
   mayHaveServed: () => true,
@@ -76,22 +69,22 @@ export const none: StaleCheck = {
 
 export const make = Effect.fnUntraced(function* (
   options: Options,
-  history: Effect.Effect<History, StorageError>
+  history: Effect.Effect<History, StorageError>,
+  hold: LogHold
 ) {
   const context = yield* Effect.context<Effect.Services<ReturnType<typeof compare>>>()
-  const storage = yield* Storage
+  const [storage, log] = [yield* Storage, yield* ReplicatedLog]
   const passed = Latch.makeUnsafe()
   let pending: string | undefined = Advice.unchecked("the storage has not answered yet")
   let refusal: string | undefined
   let hasWaitedInVain = false
   const check = Effect.gen(function* () {
     const archive = yield* list(storage, history)
-    yield* caughtUp
-    const conflict = yield* compare(archive, options.abandon)
+    const conflict = yield* compare(archive, options.abandon, pending !== undefined)
     if (conflict === undefined) return
-    refusal = Advice.staleFolder(conflict, options.data)
+    refusal = Advice.staleCloud(conflict, options)
     const lacks = { ...conflict.own, id: conflict.id }
-    if (conflict.isNew) yield* Effect.ignore(Effect.timeout(record({ lacks }), "1 second"))
+    if (conflict.isNew) yield* Effect.ignore(Effect.timeout(Evidence.record({ lacks }), "1 second"))
   }).pipe(Effect.setContext(context))
 
   const run = Effect.gen(function* () {
@@ -99,20 +92,32 @@ export const make = Effect.fnUntraced(function* (
       Effect.tapError(({ message }) => Effect.sync(() => (pending = Advice.unchecked(message)))),
       Effect.retry(Schedule.spaced("2 seconds")),
       Effect.orDie,
-      Effect.raceFirst(Effect.andThen(recordStart, Effect.never))
+      Effect.raceFirst(Effect.andThen(Evidence.recordStart, Effect.never))
     )
     if (refusal !== undefined) return yield* dieWithAdvice(refusal)
     pending = undefined
     yield* passed.open
+    yield* Effect.ignore(Effect.timeout(Evidence.removeToken, "1 second"))
+  }).pipe(Effect.provideContext(context))
+  const giveUp = Effect.gen(function* () {
+    // Other nodes may have stopped because they are stale. Then the check waits for them, and not for the storage.
+    const hasLeader = yield* Effect.isSuccess(Effect.timeout(log.barrier, "1 second"))
+    if (refusal !== undefined) return yield* Effect.never
+    if (hasLeader) yield* Effect.logWarning(pending)
+    return (hasWaitedInVain = hasLeader)
   })
+  const mayServe = Effect.raceFirst(Effect.as(passed.await, true), Effect.delay(giveUp, startWait))
+  const release = Effect.retry(log.barrier, Schedule.spaced("100 millis")).pipe(
+    Effect.andThen(mayServe),
+    Effect.repeat({ until: (may) => may }),
+    Effect.raceFirst(passed.await),
+    Effect.map(() => (hold.isHeld = false))
+  )
   return {
     run,
-    beforeReady: Effect.timeoutOrElse(passed.await, {
-      duration: startWait,
-      orElse: () => {
-        hasWaitedInVain = refusal === undefined
-        return hasWaitedInVain ? Effect.logWarning(pending) : Effect.never
-      }
+    beforeReady: Effect.fnUntraced(function* (hasCaughtUp) {
+      hold.isHeld = !(hasCaughtUp && (yield* mayServe))
+      if (hold.isHeld) yield* Effect.forkScoped(release)
     }),
     repeat: Effect.andThen(check, () => (refusal ? Effect.fail(refused(refusal)) : Effect.void)),
     mayHaveServed: () => pending === undefined || hasWaitedInVain,
@@ -138,29 +143,37 @@ const list = (storage: Storage["Service"], history: Effect.Effect<History, Stora
     })
   )
 
-/** The cloud's position, as soon as it has a leader. */
-const caughtUp = Effect.flatMap(RawDatabase, ({ barrier, host }) =>
-  Effect.map(Effect.orDie(Effect.retry(barrier, Schedule.spaced("100 millis"))), () =>
-    Staleness.positionOf(host!.current())
+/** When the oldest process of this cloud has started. */
+const runsSinceMs = Effect.gen(function* () {
+  const others = Array.from((yield* SubscriptionRef.get((yield* NodeTable).nodes)).values())
+  return Math.min(
+    (yield* NameRegistry).self.incarnation,
+    ...others.map(({ info }) => info.incarnation)
   )
-)
+})
 
 /** Returns the conflict between the cloud and the storage, unless the operator has resolved it. */
-const compare = Effect.fnUntraced(function* (archive: LogArchive, abandon: string | undefined) {
+const compare = Effect.fnUntraced(function* (
+  archive: LogArchive,
+  abandon: string | undefined,
+  isStart: boolean
+) {
+  const position = yield* Evidence.caughtUp
   const cloud = yield* cloudId
-  const successor = Staleness.successorOf(archive, cloud)
+  const successor = Staleness.successorOf(archive, cloud, yield* runsSinceMs)
   const stored = successor ?? Staleness.latestOf(archive, cloud)
   if (stored === undefined) return undefined
   // It names what is given up, so a setting that is left behind accepts no later loss.
   const id = successor?.cloud ?? `${cloud}-${stored.index}-${stored.time}`
-  const { abandoned, lacks, starts = [] } = yield* readEvidence
+  const { abandoned, lacks, starts = [] } = yield* Evidence.read
   const isNew = lacks?.id !== id
-  const own = isNew ? yield* caughtUp : lacks!
+  const own = isNew ? position : lacks!
   const isKnown = !isNew || abandoned === id || successor !== undefined
-  if (!isKnown && !(yield* isMissing(stored, own, starts))) return undefined
+  const token = isStart ? yield* Evidence.readToken : undefined
+  if (!isKnown && !(yield* isMissing(stored, own, starts, token))) return undefined
   if (id !== abandon && id !== abandoned) return { id, isNew, own, stored }
   if (id !== abandoned) {
-    yield* record({ abandoned: id })
+    yield* Evidence.record({ abandoned: id })
     yield* Effect.logWarning(Advice.abandoned(stored))
   }
   if (successor === undefined && stored.chain !== undefined)
@@ -168,52 +181,22 @@ const compare = Effect.fnUntraced(function* (archive: LogArchive, abandon: strin
   return undefined
 })
 
-/** While a wrong clock stops log time, only the checksum of the chain's last entry tells two histories apart. */
+/** While a wrong clock stops log time, only the checksum of the chain's last entry, or else the token, tells two histories apart. */
 const isMissing = Effect.fnUntraced(function* (
   stored: Staleness.Latest,
   own: Position,
-  starts: ReadonlyArray<Position>
+  starts: ReadonlyArray<Position>,
+  token: Evidence.Token | undefined
 ) {
   if (own.index < stored.index) return true
-  if (Staleness.differs(stored, [own, ...starts, ...(yield* entryAt(stored.index))])) return true
+  const { documents } = yield* ReplicatedLog
+  // Such an engine never uses a lost version again (PG60).
+  if (documents !== undefined) return documents.isLost?.(stored.index) === true
+  if (Staleness.differs(stored, [own, ...starts, ...(yield* Evidence.entryAt(stored.index))]))
+    return true
   const end = stored.chain?.last?.to
-  if (end === undefined || end.index > stored.index) return false
-  return (yield* entryAt(end.index)).some((entry) => !isEntryOf(end, entry))
+  const [entry] = end && end.index <= stored.index ? yield* Evidence.entryAt(end.index) : []
+  if (entry !== undefined && !isEntryOf(end!, entry)) return true
+  const isProven = entry?.index === stored.index && end!.checksum !== 0
+  return !isProven && token !== undefined && (yield* lacksToken(stored, token))
 })
-
-/** Log time leaps at the first write after a start. A history that was lost ends within that leap. */
-const recordStart = Effect.gen(function* () {
-  const before = yield* caughtUp
-  yield* Effect.sleep("1 second")
-  yield* addStarts([before]).pipe(
-    Effect.andThen(Effect.flatMap(entryAt(before.index + 1), addStarts)),
-    Effect.retry(Schedule.spaced("1 second")),
-    Effect.orDie
-  )
-})
-
-const addStarts = (positions: ReadonlyArray<Position>) =>
-  Effect.flatMap(readEvidence, ({ starts = [] }) =>
-    record({ starts: [...starts, ...positions.map(Staleness.positionOf)].slice(-startsMax) })
-  )
-
-/** Empty if the entry was compacted. */
-const entryAt = (index: number) =>
-  ReplicatedLog.use((log) => Stream.runHead(log.entries(index as LogIndex))).pipe(
-    Effect.map(Option.toArray),
-    Effect.catchTag("Compacted", () => Effect.succeed([]))
-  )
-
-const readEvidence = Effect.gen(function* () {
-  const found = yield* (yield* RawDatabase).documents.get(collection, `history-${yield* cloudId}`)
-  return (Option.getOrUndefined(found)?.document ?? {}) as Evidence
-}).pipe(Effect.catchTag("CollectionNotFound", () => Effect.succeed<Evidence>({})))
-
-/** Without the collection, the cloud has never claimed a storage, and cannot write to a used one (SO6). */
-const record = Effect.fnUntraced(
-  function* (evidence: Evidence) {
-    const write = { collection, id: `history-${yield* cloudId}`, set: evidence as {}, upsert: true }
-    yield* (yield* RawDatabase).documents.execute({ _tag: "UpdateDocument", ...write })
-  },
-  Effect.catchTag("CollectionNotFound", () => Effect.void)
-)

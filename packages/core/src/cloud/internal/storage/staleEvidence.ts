@@ -1,0 +1,107 @@
+/**
+ * Keeps in the database what `staleCheck.ts` needs after a compaction. A stale cloud overtakes the stored version if it
+ * is restarted often, or runs during an outage of the storage, and compaction then removes the entry that differs.
+ *
+ * All of this works during a `LogHold`: reads are local and follow `caughtUp`, and writes go straight to the log.
+ */
+import * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import type { Operation } from "@distri/store/command/Command"
+import * as CommandCodec from "@distri/store/command/CommandCodec"
+import { RawDatabase } from "../../../database/node/RawDatabase.ts"
+import { type LogIndex, ReplicatedLog } from "../../../log/ReplicatedLog.ts"
+import { positionOf } from "../../../storage/pure/Staleness.ts"
+import type { Position } from "../../../storage/pure/StoredBackups.ts"
+import { cloudId, collection } from "./claim.ts"
+import { IsExempt } from "./logHold.ts"
+
+/** A stored format: the document `history-CLOUD`. An id is a value of the option `abandon`. */
+interface Evidence {
+  /** The entries around each start that had to wait for the storage. */
+  readonly starts?: ReadonlyArray<Position>
+  /** The stored state that the cloud lacks, and the cloud's position when that was found. */
+  readonly lacks?: Position & { readonly id: string }
+  readonly abandoned?: string
+}
+
+/** A random value that every state of this history has had since `index`. It is stored as `token-CLOUD`. */
+export interface Token {
+  readonly index: number
+  readonly value: string
+}
+
+const startsMax = 64
+
+const barrier = Effect.flatMap(RawDatabase, (database) =>
+  Effect.provideService(database.barrier, IsExempt, true)
+)
+
+/** The cloud's position, as soon as it has a leader. */
+export const caughtUp = Effect.retry(barrier, Schedule.spaced("100 millis")).pipe(
+  Effect.orDie,
+  Effect.andThen(RawDatabase),
+  Effect.map(({ host }) => positionOf(host!.current()))
+)
+
+/** Empty if the entry was compacted, or the engine keeps no entries. */
+export const entryAt = Effect.fnUntraced(
+  function* (index: number) {
+    const { documents, entries } = yield* ReplicatedLog
+    return documents ? [] : Option.toArray(yield* Stream.runHead(entries(index as LogIndex)))
+  },
+  Effect.catchTag("Compacted", () => Effect.succeed([]))
+)
+
+const get = Effect.fnUntraced(
+  function* (name: string) {
+    const [{ documents }, id] = [yield* RawDatabase, `${name}-${yield* cloudId}`]
+    return Option.getOrUndefined(yield* documents.get(collection, id, { consistency: "local" }))
+  },
+  Effect.catchTag("CollectionNotFound", () => Effect.undefined)
+)
+
+/** Ignores a refusal. Without the collection, the cloud has never claimed a storage, and cannot write to a used one (SO6). */
+const write = Effect.fnUntraced(function* (operation: Operation) {
+  const data = CommandCodec.encode({ language: 1, sender: { _tag: "System" }, operation })
+  yield* (yield* ReplicatedLog).append(data, { id: yield* newId })
+  yield* barrier
+})
+
+const newId = SecureRandom.SecureRandom.use(({ ulid }) => ulid)
+
+export const read = Effect.map(get("history"), (found) => (found?.document ?? {}) as Evidence)
+
+export const record = Effect.fnUntraced(function* (evidence: Evidence) {
+  const id = `history-${yield* cloudId}`
+  yield* write({ _tag: "UpdateDocument", collection, id, set: evidence as {}, upsert: true })
+})
+
+export const readToken = Effect.map(
+  get("token"),
+  (found): Token | undefined => found && { index: found.rev, value: `${found.document["value"]}` }
+)
+
+/** Call it once the cloud is known to be current: a disk snapshot must not share its token with the storage. */
+export const removeToken = Effect.gen(function* () {
+  if (yield* get("token"))
+    yield* write({ _tag: "DeleteDocument", collection, id: `token-${yield* cloudId}` })
+})
+
+/**
+ * For a start that has to wait for the storage. Log time leaps at the first write after a start, and a history that was
+ * lost ends within that leap. With a late clock it does not, and the token decides. The earliest token stays.
+ */
+export const recordStart = Effect.gen(function* () {
+  const before = yield* caughtUp
+  yield* Effect.sleep("1 second")
+  yield* Effect.gen(function* () {
+    const document = { _id: `token-${yield* cloudId}`, value: yield* newId }
+    yield* write({ _tag: "AddDocument", collection, document })
+    const added = [before, ...(yield* entryAt(before.index + 1))].map(positionOf)
+    const { starts = [] } = yield* read
+    yield* record({ starts: [...starts, ...added].slice(-startsMax) })
+  }).pipe(Effect.retry(Schedule.spaced("1 second")), Effect.orDie)
+})
