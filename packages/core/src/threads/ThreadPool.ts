@@ -8,13 +8,14 @@
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Pool from "effect/Pool"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Tracing from "../rpc/Tracing.ts"
 import { keepBody } from "./callInput.ts"
-import { makeForwardingHandler } from "./forwardingHandler.ts"
+import { type Lender, makeForwardingHandler } from "./forwardingHandler.ts"
 import { InProcessThread, startInProcessThread } from "./InProcessThread.ts"
 import type { PoolInfo } from "./NodeThreads.ts"
 import * as Runner from "./runner.ts"
@@ -50,28 +51,41 @@ export const layer = (
         `the pool for ${Runner.namesOf(program)} uses ${fitting} of ${threads} cores, because more threads would not fit into half of the memory; add memory, or set the option threads`
       )
 
-    const replaceIfEnded = (thread: Thread) => {
-      if (!thread.hasEnded) return Effect.void
-      info.replaced++
-      return Pool.invalidate(pool, thread)
-    }
-    // A thread that fails while idle is replaced only when it is needed, so that it cannot fail in a loop.
-    const borrow: Effect.Effect<Thread, never, Scope.Scope> = Effect.gen(function* () {
-      const thread = yield* Pool.get(pool)
-      if (thread.hasEnded) return yield* Effect.andThen(replaceIfEnded(thread), borrow)
-      // `Effect.addFinalizer` would copy the request's context, a sixth of the main thread's work for a short call.
-      yield* Scope.addFinalizer(
-        yield* Effect.scope,
-        Effect.flatMap(thread.endCall, () => replaceIfEnded(thread))
-      )
-      return thread
-    })
+    const lender = makeLender(pool, info)
     const registrations = program.services.map((service) => {
-      const handler = makeForwardingHandler(service, borrow, context)
+      const handler = makeForwardingHandler(service, lender, context)
       return [service.key, { handler, context, pool: info, onBody: keepBody }] as const
     })
     return Context.makeUnsafe<never>(new Map(registrations))
   }).pipe(Layer.effectContext, Tracing.detach)
+
+/** A thread that fails while idle is replaced only when it is needed, so that it cannot fail in a loop. */
+const makeLender = (pool: Pool.Pool<Thread>, info: PoolInfo): Lender => {
+  const replaceIfEnded = (thread: Thread) => {
+    if (!thread.hasEnded) return Effect.void
+    info.replaced++
+    return Pool.invalidate(pool, thread)
+  }
+  const giveBack = (thread: Thread) => Effect.flatMap(thread.endCall, () => replaceIfEnded(thread))
+
+  const use: Lender["use"] = (call) =>
+    Pool.use(pool, (thread) =>
+      Effect.onExit(thread.hasEnded ? Effect.succeedNone : Effect.asSome(call(thread)), () =>
+        giveBack(thread)
+      )
+    ).pipe(
+      Effect.flatMap((result) =>
+        result._tag === "Some" ? Effect.succeed(result.value) : use(call)
+      )
+    )
+  const borrow: Lender["borrow"] = Effect.gen(function* () {
+    const lease = yield* Scope.fork(yield* Effect.scope)
+    const thread = yield* Scope.provide(Pool.get(pool), lease)
+    yield* Scope.addFinalizer(lease, giveBack(thread))
+    return thread.hasEnded ? yield* Effect.andThen(Scope.close(lease, Exit.void), borrow) : thread
+  })
+  return { borrow, use }
+}
 
 /**
  * For tests and the simulator: runs the program on this thread. It inherits Effect's own services, such as the

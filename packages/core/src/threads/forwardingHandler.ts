@@ -26,10 +26,16 @@ interface HandlerOptions {
   readonly client: Rpc.ServerClient
 }
 
+export interface Lender {
+  readonly borrow: Effect.Effect<Thread, never, Scope.Scope>
+  /** Like `borrow`, but without the cost of a scope. */
+  readonly use: <A, E>(call: (thread: Thread) => Effect.Effect<A, E>) => Effect.Effect<A, E>
+}
+
 /** `layerContext` tells the services of the program from those that a middleware has provided. */
 export const makeForwardingHandler = (
   service: Service.Any,
-  borrow: Effect.Effect<Thread, never, Scope.Scope>,
+  { borrow, use }: Lender,
   layerContext: Context.Context<never>
 ) => {
   const { failure, output, success } = codecsByMode.compact(service)
@@ -72,9 +78,9 @@ export const makeForwardingHandler = (
 
   return (payload: unknown, options: HandlerOptions) => {
     if (output === undefined)
-      return Effect.flatMap(borrow, (thread) => send(thread, payload, options)).pipe(
-        Effect.scoped,
-        Effect.flatMap(resultOf)
+      return Effect.flatMap(
+        use((thread) => send(thread, payload, options)),
+        resultOf
       )
     const itemsFrom = (thread: Thread) =>
       Stream.paginate(
@@ -112,16 +118,19 @@ const providedIn = (context: Context.Context<never>, layerContext: Context.Conte
 
 const callOf = (
   service: Service.Any,
-  body: Body,
+  { bytes, mode, params, snapshot }: Body,
   provided: Call["provided"],
   context: Context.Context<never>
 ): Call => {
-  const { admitted: _, ...request } = Context.get(context, CurrentRequest)
+  const request = { ...Context.get(context, CurrentRequest), admitted: undefined }
   const nowMs = monotonicMsOf(Context.get(context, Clock.Clock))
   return {
     _tag: "Call",
     service: service._tag,
-    ...body,
+    bytes,
+    mode,
+    params,
+    snapshot,
     request,
     identity: Context.get(context, PeerIdentity),
     timeLeftMs: Math.min(request.deadlineMs - nowMs, runTimeoutMsOf(request)),

@@ -20,7 +20,7 @@ export interface Body {
   readonly mode: Target["mode"]
   readonly params: ReadonlyArray<string>
   /** If the service has middleware: the encoding of the payload after that has run. */
-  readonly snapshot?: Uint8Array
+  readonly snapshot?: Uint8Array | undefined
 }
 
 export interface Call extends Body {
