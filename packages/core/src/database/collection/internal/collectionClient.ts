@@ -35,7 +35,6 @@ import { refusingOutdated } from "./outdatedReads.ts"
 import { pinOf } from "./pin.ts"
 import * as ReplaceDocument from "./replaceDocument.ts"
 import { warnOfTextOrder } from "./textOrder.ts"
-import * as WriteChecks from "./transaction/writeChecks.ts"
 import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
@@ -144,7 +143,7 @@ const makeWrites = <S extends DocumentSchema, E>(
   codec: DocumentCodec.DocumentCodec<S["Type"]>
 ): CollectionWrites<S, E> => {
   const operations = TypedOperations.make(definition, codec, markDefaults)
-  const replace = ReplaceDocument.make(WriteChecks.marking(documents, definition), definition)
+  const replace = ReplaceDocument.make(documents, definition)
 
   const execute = (
     operation: Effect.Effect<UserOperation, InvalidDocument>,

@@ -29,6 +29,7 @@ import {
   type DeclaredFields
 } from "./schemaFields.ts"
 import { markDefaults } from "./transaction/defaults.ts"
+import { mark } from "./transaction/writeChecks.ts"
 import { chainOf } from "./upgrades/Step.ts"
 
 type Update = typeof UpdateDocument.Type
@@ -68,7 +69,7 @@ export const make = <E>({ execute, get }: Documents<E>, definition: Definition<D
     { idempotencyKey, timeout, ...options }: Options,
     hints: FieldUpdateOptions = {}
   ): Effect.fn.Return<Written, WriteError | E> {
-    const update = buildOperation(collection, document, changes, options)
+    const update = mark(definition, buildOperation(collection, document, changes, options))
     const result = yield* Effect.result(
       execute(update.if ? markDefaults(definition, update) : update, { idempotencyKey, timeout })
     )

@@ -269,7 +269,7 @@ const refuseOldGateway = <E>(backend: Backend<E>, collection: string) =>
       refuse({
         _tag: "InvalidCommand",
         path: "",
-        issue: "this update by filter needs defaults; upgrade the gateway, or update by id"
+        issue: "upgrade the gateway for defaults in an update by filter"
       })
     ),
     Effect.catchIf(isConflict, () => Effect.void)

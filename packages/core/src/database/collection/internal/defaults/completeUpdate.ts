@@ -35,7 +35,7 @@ export interface Completion {
 }
 
 /** A symbol, like that of a validator. */
-const key = Symbol("completion")
+const key = Symbol()
 
 /** Undefined if the defaults do not concern the operation. */
 export const completionOf = (operation: object) => (operation as { [key]?: Completion })[key]

@@ -2,7 +2,7 @@
 import type * as Effect from "effect/Effect"
 import type { Read, SingleOperation, UserOperation } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
-import type { Documents, Found } from "../../../protocol/Documents.ts"
+import type { Found } from "../../../protocol/Documents.ts"
 import type { Any } from "../upgrades/Step.ts"
 
 export type Find<E> = (read: Read) => Effect.Effect<ReadonlyArray<Found>, E>
@@ -28,7 +28,7 @@ export interface BatchMember {
 }
 
 /** A symbol, so that the check is not encoded with the command. */
-const checkKey = Symbol("writeCheck")
+const checkKey = Symbol()
 
 export const checkOf = (operation: object) => (operation as { [checkKey]?: WriteCheck })[checkKey]
 
@@ -38,11 +38,3 @@ export const mark = <O extends UserOperation>(definition: Any, operation: O): O 
     ? { ...operation, [checkKey]: writeCheck }
     : operation
 }
-
-export const marking = <E>(documents: Documents<E>, definition: Any): Documents<E> =>
-  "writeCheck" in definition
-    ? {
-        ...documents,
-        execute: (write, options) => documents.execute(mark(definition, write), options)
-      }
-    : documents
