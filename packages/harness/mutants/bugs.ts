@@ -295,9 +295,9 @@ export const sharingBugs = {
     ["core/src/functions/internal/ownDecoder.ts", "date(stored.getTime())", "stored"]
   ),
   writeNotCopied: bug("FN20", [
-    "core/src/functions/path/ownRun.ts",
-    "copy(operation)",
-    "operation"
+    "core/src/functions/transaction/Transaction.ts",
+    "copy(given)",
+    "given"
   ]),
   payloadNotCopied: bug("FN20", [
     "core/src/functions/access/fresh.ts",

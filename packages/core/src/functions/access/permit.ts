@@ -7,13 +7,16 @@ import { denialOf } from "../../rpc/denial.ts"
 import type { DbError, DbOperation } from "../DbWrite.ts"
 import type { Restriction } from "./restriction.ts"
 
-/** The steps of an attempt. The commit validates what `get` has read. */
-interface Steps<A> {
+interface Lookup {
+  /** The commit validates this read. */
   readonly get: (id: string) => Effect.Effect<Stored | undefined>
+  readonly deny: (error: Error) => Effect.Effect<never>
+}
+
+interface Steps<A> extends Lookup {
   /** Default: `get`. Also finds a document that a cascade has yet to delete, which still holds its unique keys. */
   readonly getHolder?: (id: string) => Effect.Effect<Stored | undefined>
   readonly apply: (operation: DbOperation) => Effect.Effect<A, DbError>
-  readonly deny: (error: Error) => Effect.Effect<never>
 }
 
 /** What the writer may read of another collection. Undefined if it has no rule there. */
@@ -59,42 +62,46 @@ export class Permit {
     return refusal("write", this.#writable) ?? refusal("read", this.#visible)
   }
 
-  /** Applies `operation` as if only the visible documents existed, apart from their unique keys. */
+  /** @deprecated Use `authorize` and `redact`. */
   apply<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
-    return Effect.catchTag(this.#applyVisible(operation, steps), "DuplicateKey", (error) =>
-      Effect.flatMap((steps.getHolder ?? steps.get)(error.id), (holder) => {
-        const { collection, index } = error
-        return index !== "_id" && this.#hides(holder)
-          ? new DuplicateKey({ collection, index, id: "(hidden)" })
-          : error
-      })
+    const applying = Effect.flatMapEager(this.authorize(operation, steps), (it) => steps.apply(it))
+    return Effect.catchTag(applying, "DuplicateKey", (error) =>
+      Effect.flatMap((steps.getHolder ?? steps.get)(error.id), (it) => this.redact(error, it))
     )
   }
 
-  /** The access decision for each kind of write. A new kind without one does not compile. */
-  #applyVisible<A>(operation: DbOperation, steps: Steps<A>): Effect.Effect<A, DbError> {
+  /** Removes the id from the error if `holder`, which has the unique key, is hidden. */
+  redact(error: DuplicateKey, holder: Stored | undefined): DuplicateKey {
+    const { collection, index } = error
+    return index !== "_id" && this.#hides(holder)
+      ? new DuplicateKey({ collection, index, id: "(hidden)" })
+      : error
+  }
+
+  /** Returns an operation that acts as if only the visible documents existed, apart from their unique keys. */
+  authorize(operation: DbOperation, lookup: Lookup): Effect.Effect<DbOperation, DbError> {
     switch (operation._tag) {
       case "AddDocument":
       case "Batch":
-        return steps.apply(operation)
+        return Effect.succeed(operation)
       case "UpdateDocument":
       case "DeleteDocument":
-        return this.#applyById(operation, steps)
+        return this.#authorizeById(operation, lookup)
       case "UpdateDocuments":
       case "DeleteDocuments":
-        return steps.apply(this.narrow(operation))
+        return Effect.succeed(this.narrow(operation))
     }
   }
 
-  #applyById<A>(operation: DbOperation & { readonly id: string }, { apply, deny, get }: Steps<A>) {
+  #authorizeById(operation: DbOperation & { readonly id: string }, { deny, get }: Lookup) {
     const place = { collection: this.#collection, id: operation.id }
-    return Effect.flatMap(get(operation.id), (stored): Effect.Effect<A, DbError> => {
+    return Effect.flatMap(get(operation.id), (stored): Effect.Effect<DbOperation, DbError> => {
       if (this.#hides(stored))
         return "upsert" in operation && operation.upsert === true
           ? new DuplicateKey({ ...place, index: "_id" })
           : new DocumentNotFound(place)
       const denial = this.check([stored])
-      return denial === undefined ? apply(operation) : deny(denial)
+      return denial === undefined ? Effect.succeed(operation) : deny(denial)
     })
   }
 

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Semaphore from "effect/Semaphore"
 import type { Stored } from "@distri/store/state/State"
+import type { Fields } from "@distri/store/value/Value"
 import { lacksUser } from "../../database/caller/Gate.ts"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
@@ -10,10 +11,9 @@ import { Acting, type Named, type Place, type Resolved } from "../../rpc/Actor.t
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation } from "../DbWrite.ts"
 import type { Meter } from "../internal/meter.ts"
-import { type Answer, type ReadRequest, type Send, toReader } from "../ReadRequest.ts"
 import { asTestedBy } from "../stored/upgraded.ts"
 import { kindOf, restrictionFor } from "./actors.ts"
-import { Permit, type VisibleIn } from "./permit.ts"
+import { Permit } from "./permit.ts"
 import { byGate, type Kind } from "./policies.ts"
 import type { Restriction } from "./restriction.ts"
 
@@ -28,53 +28,53 @@ interface Known {
   readonly restriction: Restriction
 }
 
-export class Rules {
+export interface ReadAccess {
+  /** Undefined if the calling fiber may read all documents of the collection. */
+  readable(definition: Any): Effect.Effect<Restriction> | undefined
+}
+
+type MakeReader = (access: ReadAccess) => DbRead["Service"]
+
+export class Rules implements ReadAccess {
   readonly #host: FunctionHost
   readonly #meter: Meter
-  readonly #send: Send
+  readonly #makeReader: MakeReader
   readonly #place: Place
   #known: Array<Known> = []
   /** The collections that the rules have read. */
   #sources: Set<string> | undefined
   #lock: Semaphore.Semaphore | undefined
 
-  /** `send` answers the reads of the rules themselves. */
-  constructor(host: FunctionHost, meter: Meter, send: Send) {
+  /** `makeReader` serves the reads of the rules themselves. */
+  constructor(host: FunctionHost, meter: Meter, makeReader: MakeReader) {
     this.#host = host
     this.#meter = meter
-    this.#send = send
+    this.#makeReader = makeReader
     this.#place = { name: meter.name, isBackground: false }
   }
 
-  read(request: ReadRequest, next: Send): Effect.Effect<Answer> {
-    const computing = this.#restrictionOf(request.definition, "read")
-    return computing === undefined
-      ? next(request)
-      : Effect.flatMapEager(computing, (visible) => readVisible(visible, request, next))
+  readable(definition: Any): Effect.Effect<Restriction> | undefined {
+    return this.#host.gate.isOpenToAll(definition)
+      ? undefined
+      : this.#restrictionOf(definition, "read")
   }
 
-  /** A rule sees the writes of its run, such as the membership in an organisation that it has just founded. */
-  write<A, E>(
-    definition: Any,
-    operation: DbOperation,
-    next: (permit: Permit | undefined, visibleIn: VisibleIn) => Effect.Effect<A, E>
-  ): Effect.Effect<A, E> {
-    const { collection } = definition
-    const visible = this.#restrictionOf(definition, "read")
+  /** Undefined if the calling fiber may write all documents of the collection. */
+  permitFor(definition: Any): Effect.Effect<Permit | undefined> {
+    const visible = this.readable(definition)
+    if (visible === undefined) return Effect.undefined
     const actor = Fiber.getCurrent()!.getRef(Acting)
     const mayBeRefused = actor?._tag === "Named" && actor.mayBeRefused === true
-    const writing =
-      visible === undefined
-        ? next(undefined, this.#visibleIn)
-        : Effect.flatMap(Effect.all([visible, this.#restrictionOf(definition, "write")!]), (both) =>
-            next(new Permit(collection, ...both, mayBeRefused), this.#visibleIn)
-          )
-    if (this.#host.gate.options.ruled.size === 0) return writing
-    return Effect.map(writing, (written) => {
-      if (this.#sources?.has(collection) || this.#cascadesToSource(collection, operation))
-        this.#known = []
-      return written
-    })
+    return Effect.map(
+      Effect.all([visible, this.#restrictionOf(definition, "write")!]),
+      (both) => new Permit(definition.collection, ...both, mayBeRefused)
+    )
+  }
+
+  /** Follows each write, so that rules see it: for example, the membership in a newly created organisation. */
+  invalidate({ collection }: Any, operation: DbOperation): void {
+    if (this.#sources?.has(collection) || this.#cascadesToSource(collection, operation))
+      this.#known = []
   }
 
   #cascadesToSource(collection: string, { _tag }: DbOperation): boolean {
@@ -85,14 +85,16 @@ export class Rules {
     )
   }
 
-  readonly #visibleIn: VisibleIn = (definition) =>
-    Effect.withFiber((fiber) => {
+  /** What a writer may see of a collection that its document references. Undefined if no rule applies. */
+  visibleIn(definition: Any): Effect.Effect<Restriction | undefined> {
+    return Effect.withFiber((fiber) => {
       const { gate } = this.#host
       const actor = fiber.getRef(Acting)
       const { collection } = definition
       const isRuled = gate.options.ruled.has(collection) && actor !== undefined
       return (isRuled ? this.#restrictionOf(definition, "read") : undefined) ?? Effect.undefined
     })
+  }
 
   /** Undefined if the calling fiber may use all documents. */
   #restrictionOf(definition: Any, kind: Kind): Effect.Effect<Restriction> | undefined {
@@ -124,32 +126,38 @@ export class Rules {
     })
   }
 
+  /** A rule may read all documents. */
   #readerOfRules(): DbRead["Service"] {
-    const send: Send = (request) => {
-      ;(this.#sources ??= new Set()).add(request.definition.collection)
-      return this.#send(request)
-    }
-    return toReader(send, this.#meter, /* skips */ false)
+    const readable = ({ collection }: Any) => void (this.#sources ??= new Set()).add(collection)
+    return { ...this.#makeReader({ readable }), skips: false }
   }
 }
 
-/** The access decision for each kind of read. A new kind without one does not compile. */
-const readVisible = (
-  visible: Restriction,
-  request: ReadRequest,
-  next: Send
-): Effect.Effect<Answer> => {
-  switch (request._tag) {
-    case "get":
-      return Effect.flatMapEager(next(request), (stored) =>
-        Effect.mapEager(
-          asTestedBy(visible, request.definition, stored ? [stored as Stored] : []),
-          ([shown]) => (shown && visible.has(shown) ? shown : undefined)
-        )
+/** Treats a hidden document as missing. */
+export const getVisible = (
+  access: ReadAccess | undefined,
+  definition: Any,
+  get: () => Effect.Effect<Stored | undefined>
+): Effect.Effect<Stored | undefined> => {
+  const readable = access?.readable(definition)
+  if (readable === undefined) return get()
+  return Effect.flatMapEager(readable, (visible) =>
+    Effect.flatMapEager(get(), (stored) =>
+      Effect.mapEager(asTestedBy(visible, definition, stored ? [stored] : []), ([shown]) =>
+        shown && visible.has(shown) ? shown : undefined
       )
-    case "find":
-    case "count":
-    case "group":
-      return next({ ...request, query: visible.narrow(request.query) } as ReadRequest)
-  }
+    )
+  )
+}
+
+/** Adds the read rule to the filter of `query`. */
+export const searchVisible = <Query extends { readonly filter?: Fields | undefined }, A>(
+  access: ReadAccess | undefined,
+  definition: Any,
+  query: Query,
+  search: (narrowed: Query) => Effect.Effect<A>
+): Effect.Effect<A> => {
+  const readable = access?.readable(definition)
+  if (readable === undefined) return search(query)
+  return Effect.flatMapEager(readable, (visible) => search(visible.narrow(query)))
 }

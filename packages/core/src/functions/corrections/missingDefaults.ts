@@ -23,7 +23,7 @@ export interface Candidates {
   readonly filter: Fields
 }
 
-/** The outdated documents that an attempt has had to store whole. */
+/** The outdated documents that a transaction has had to store whole. */
 export class Corrected {
   readonly #ids = new Map<Any, Array<string>>()
   #bytes = 0

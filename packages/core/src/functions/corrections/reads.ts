@@ -6,6 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import type { Read } from "@distri/store/command/Command"
+import type { Grouping } from "@distri/store/query/Aggregation"
+import type { GroupQuery } from "@distri/store/query/group"
 import * as Base from "@distri/store/state/Base"
 import * as Collections from "@distri/store/state/Collections"
 import { byText, type State, type Stored } from "@distri/store/state/State"
@@ -21,12 +23,9 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { DbRead } from "../DbRead.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
-import { type Answer, perform, type ReadRequest } from "../ReadRequest.ts"
 import { type Orphans, orphansAt } from "../references/orphans.ts"
 import { type Correction, pathsOf, scan, type Scanned, type Source } from "../stored/scan.ts"
 import { possibleIn, upgraded, upgradesFor } from "../stored/upgraded.ts"
-
-type Reader = DbRead["Service"]
 
 /** What a query and a mutation do in their own ways. */
 export interface Reading {
@@ -39,61 +38,70 @@ export interface Reading {
   /** Runs a live query again if a document comes to match this. */
   readonly watchFor?: ((read: Read) => void) | undefined
   /** A reader of another state, which records nothing. */
-  readonly readerOf: (state: State) => Reader
+  readonly readerOf: (state: State) => DbRead["Service"]
+}
+
+export interface Reader extends Reading {
+  readonly host: FunctionHost
+  /** Reads the documents as they are stored, and records the reads for a live query or a commit. */
+  readonly stored: DbRead["Service"]
 }
 
 /** Whether a read of this collection may ever need a correction. */
 export const mayNeed = ({ references }: FunctionHost, definition: Any): boolean =>
   suppliedBy(definition) !== undefined || references.from(definition.collection).length > 0
 
-/** `readStored` answers the request from the stored documents. */
-export const readCorrected = (
-  reading: Reading,
-  request: ReadRequest,
-  readStored: () => Effect.Effect<Answer>
-): Effect.Effect<Answer> => {
-  const { definition } = request
-  // Decoding upgrades a single document.
-  if (request._tag === "get")
-    return Effect.flatMapEager(readStored(), (stored) =>
-      Effect.flatMapEager(
-        stored ? orphansOf(reading, definition) : Effect.undefined,
-        (orphans): Effect.Effect<Answer> =>
-          orphans ? orphans.correct(definition, stored as Stored) : Effect.succeed(stored)
-      )
+/** Corrects only for cascades, because decoding upgrades a single document. */
+export const get = (reader: Reader, definition: Any, id: string) => {
+  const getting = reader.stored.get(definition, id)
+  if (reader.host.references.from(definition.collection).length === 0) return getting
+  return Effect.flatMapEager(getting, (stored) =>
+    Effect.flatMapEager(stored ? orphansOf(reader, definition) : Effect.undefined, (orphans) =>
+      orphans ? orphans.correct(definition, stored!) : Effect.succeed(stored)
     )
-  const { paths, read } = searchOf(request)
-  const tested = { filter: read.filter, paths }
-  if (reading.watchFor) watchForOutdated(reading, definition, tested)
-  return Effect.flatMapEager(correctionFor(reading, definition, tested), (correction) =>
-    correction === undefined
-      ? readStored()
-      : Effect.flatMap(
-          reading.meter.track(collect(reading, definition, correction, read, tested)),
-          (state) => (state ? perform(request, reading.readerOf(state)) : readStored())
-        )
   )
 }
 
-/** The read for the documents that a request needs, and the paths that it uses besides its filter. */
-const searchOf = (
-  request: Exclude<ReadRequest, { readonly _tag: "get" }>
-): { readonly read: Read; readonly paths: ReadonlyArray<string> } => {
-  const { collection, filter = {} } = request.query
-  switch (request._tag) {
-    case "find": {
-      const { limit, skip = 0, ...rest } = request.query
-      const read = limit === undefined ? rest : { ...rest, limit: skip + limit }
-      return { read, paths: pathsOf(read) }
-    }
-    case "count":
-      return { read: { collection, filter }, paths: [] }
-    case "group": {
-      const { by, fields } = request.grouping
-      const paths = [by ?? [], fields.flatMap(({ path }) => path ?? [])].flat()
-      return { read: { collection, filter }, paths }
-    }
-  }
+export const find = (reader: Reader, definition: Any, query: Read & { readonly skip?: number }) => {
+  if (!mayNeed(reader.host, definition)) return reader.stored.find(definition, query)
+  const { limit, skip = 0, ...rest } = query
+  const read = limit === undefined ? rest : { ...rest, limit: skip + limit }
+  return search(reader, definition, read, pathsOf(read), (view) => view.find(definition, query))
+}
+
+export const count = (reader: Reader, definition: Any, query: Read) => {
+  const { collection, filter = {} } = query
+  return search(reader, definition, { collection, filter }, [], (view) =>
+    view.count(definition, query)
+  )
+}
+
+export const group = (reader: Reader, definition: Any, query: GroupQuery, grouping: Grouping) => {
+  const { collection, filter = {} } = query
+  const paths = [grouping.by ?? [], grouping.fields.flatMap(({ path }) => path ?? [])].flat()
+  return search(reader, definition, { collection, filter }, paths, (view) =>
+    view.group(definition, query, grouping)
+  )
+}
+
+/** Calls `use` with a view in which the matches of `read` are correct. `paths` are used in addition to the filter. */
+const search = <A>(
+  reader: Reader,
+  definition: Any,
+  read: Read,
+  paths: ReadonlyArray<string>,
+  use: (view: DbRead["Service"]) => Effect.Effect<A>
+): Effect.Effect<A> => {
+  if (!mayNeed(reader.host, definition)) return use(reader.stored)
+  const tested = { filter: read.filter, paths }
+  if (reader.watchFor) watchForOutdated(reader, definition, tested)
+  return Effect.flatMapEager(correctionFor(reader, definition, tested), (correction) => {
+    if (correction === undefined) return use(reader.stored)
+    const collecting = reader.meter.track(collect(reader, definition, correction, read, tested))
+    return Effect.flatMap(collecting, (state) =>
+      use(state ? reader.readerOf(state) : reader.stored)
+    )
+  })
 }
 
 /** Undefined unless a cascade is under way that concerns this collection. */

@@ -17,7 +17,7 @@ import type { Applied } from "../references/checks.ts"
 import { noCorrection, scan } from "../stored/scan.ts"
 import { upgraded, upgradesFor } from "../stored/upgraded.ts"
 
-/** The steps of an attempt. Its commit validates what they read. */
+/** The operations of a transaction. Its commit validates what they read. */
 interface Steps {
   readonly get: (collection: string, id: string) => Effect.Effect<unknown>
   readonly select: (definition: Any, read: Read) => Effect.Effect<unknown>

@@ -25,7 +25,7 @@ import { getStored, pathsOf, type Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import { collect, correctionFor, orphansOf, type Reading } from "./reads.ts"
 
-/** The steps of an attempt. Its commit validates what they read. */
+/** The operations of a transaction. Its commit validates what they read. */
 export interface Steps extends Reading {
   /** Reads the documents as they are stored. */
   readonly findStored: (read: Read) => Effect.Effect<ReadonlyArray<Stored>>

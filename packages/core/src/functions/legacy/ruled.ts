@@ -1,11 +1,11 @@
 /** The released subpath `functions/access/ruled`. No node loads this file. */
+import * as Effect from "effect/Effect"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { Permit, VisibleIn } from "../access/permit.ts"
-import { Rules } from "../access/rules.ts"
+import { getVisible, type ReadAccess, Rules, searchVisible } from "../access/rules.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbOperation, DbWrite } from "../DbWrite.ts"
-import type { Owner } from "../path/ownRun.ts"
-import { perform, type Send, toReader } from "../ReadRequest.ts"
+import type { Owner } from "../run/ownRun.ts"
 
 export type Write = (
   collection: Any,
@@ -20,11 +20,22 @@ export class Ruled {
   readonly writing: (write: Write) => DbWrite["Service"]
 
   constructor({ host }: Owner, reader: DbRead["Service"]) {
-    const send: Send = (request) => perform(request, reader)
-    const rules = new Rules(host, reader.meter!, send)
-    this.reading = () =>
-      toReader((request) => rules.read(request, send), reader.meter!, reader.skips === true)
+    const restricted = (access: ReadAccess): DbRead["Service"] => ({
+      ...reader,
+      get: (from, id) => getVisible(access, from, () => reader.get(from, id)),
+      find: (from, query) => searchVisible(access, from, query, (it) => reader.find(from, it)),
+      count: (from, query) => searchVisible(access, from, query, (it) => reader.count(from, it)),
+      group: (from, query, grouping) =>
+        searchVisible(access, from, query, (it) => reader.group(from, it, grouping))
+    })
+    const rules = new Rules(host, reader.meter!, restricted)
+    this.reading = () => restricted(rules)
     this.writing = (write) => (definition, operation) =>
-      rules.write(definition, operation, (...rest) => write(definition, operation, ...rest))
+      rules.permitFor(definition).pipe(
+        Effect.flatMap((permit) =>
+          write(definition, operation, permit, (it) => rules.visibleIn(it))
+        ),
+        Effect.tap(() => Effect.sync(() => rules.invalidate(definition, operation)))
+      )
   }
 }

@@ -3,10 +3,9 @@ import * as Effect from "effect/Effect"
 import type { Gate } from "../../database/caller/Gate.ts"
 import type { DbRead } from "../DbRead.ts"
 import type { DbWrite } from "../DbWrite.ts"
-import { mayAttachResults } from "../path/files.ts"
-import { perform, toReader } from "../ReadRequest.ts"
+import { mayAttachResults } from "../transaction/files.ts"
 
-export { hasFiles } from "../path/files.ts"
+export { hasFiles } from "../transaction/files.ts"
 
 /** @deprecated `db` notes these results itself. */
 export const noting = (
@@ -17,6 +16,13 @@ export const noting = (
 ): { read: DbRead["Service"]; write: DbWrite["Service"] } => {
   const noted = <A, E>(result: Effect.Effect<A, E>) =>
     mayAttachResults(gate) ? Effect.tap(result, (it) => Effect.succeed(seen.push(it))) : result
-  const reader = toReader((it) => noted(perform(it, read)), read.meter!, read.skips === true)
-  return { read: { ...reader, count: read.count }, write: (...args) => noted(write(...args)) }
+  return {
+    read: {
+      ...read,
+      get: (definition, id) => noted(read.get(definition, id)),
+      find: (definition, query) => noted(read.find(definition, query)),
+      group: (...args) => noted(read.group(...args))
+    },
+    write: (...args) => noted(write(...args))
+  }
 }

@@ -19,7 +19,8 @@ import type * as Service from "../../rpc/Service.ts"
 import { DbRead } from "../DbRead.ts"
 import type { Run } from "../pure/Subscribers.ts"
 import type { Meter } from "../internal/meter.ts"
-import { ownRun } from "../path/ownRun.ts"
+import { ownRun } from "../run/ownRun.ts"
+import { makeDbRead } from "../run/reads.ts"
 import { type Reader, readerOf } from "../queries/reader.ts"
 import { ReadSet } from "../queries/readSet.ts"
 
@@ -208,7 +209,7 @@ const makeStart = (
       return Effect.provideService(
         job.effect,
         DbRead,
-        withSubject(own.reading(reader), job.subject)
+        withSubject(makeDbRead(own, reader), job.subject)
       )
     })
     const begin = () => Effect.runForkWith(job.context)(running)

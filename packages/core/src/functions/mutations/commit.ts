@@ -13,25 +13,21 @@ import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
 import { isFault } from "../internal/isFault.ts"
-import type { Attempt } from "./attempt.ts"
-import { toCommit } from "./journal.ts"
+import type { Transaction } from "../transaction/Transaction.ts"
+import { grows, toCommit } from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
 import type { Call, Round } from "./runMutation.ts"
 
-/** Commits the outcome, with the reads and writes of `attempt`. */
-export const commit = (
-  call: Call,
-  { exit, outcome }: Outcomes.Ending,
-  attempt?: Attempt
-): Round => {
-  const mutations = toMutations(call, outcome, attempt)
-  return Effect.matchEffect(propose(call, attempt, { _tag: "CommitMutations", mutations }), {
+/** Commits the outcome, with the reads and writes of `tx`. */
+export const commit = (call: Call, { exit, outcome }: Outcomes.Ending, tx?: Transaction): Round => {
+  const mutations = toMutations(call, outcome, tx)
+  return Effect.matchEffect(propose(call, tx, { _tag: "CommitMutations", mutations }), {
     // If fewer have committed, that was only the fence.
     onSuccess: ({ matched }) =>
-      matched < mutations.length ? afterConflict(call, attempt) : Effect.succeed(exit),
-    onFailure: (error) => afterFailure(call, error, attempt)
+      matched < mutations.length ? afterConflict(call, tx) : Effect.succeed(exit),
+    onFailure: (error) => afterFailure(call, error, tx)
   })
 }
 
@@ -39,16 +35,16 @@ export const commitDefect = (call: Call, error: unknown): Round =>
   call.commit(call, Outcomes.ofDefect(Exit.die(error)))
 
 /** Its own, after its fence if it has one (`fence.ts`). */
-export const toMutations = (call: Call, outcome: Outcomes.Outcome, attempt?: Attempt) => {
+export const toMutations = (call: Call, outcome: Outcomes.Outcome, tx?: Transaction) => {
   const { fence, id, node, service } = call
-  const { batch, large } = toCommit(attempt)
+  const { batch, large } = toCommit(tx)
   const mutation = Outcomes.toMutation(id, node.formOf(service, id, outcome), batch, outcome)
   return [...fence, large ? { ...mutation, large } : mutation]
 }
 
 export const propose = (
   call: Call,
-  attempt: Attempt | undefined,
+  tx: Transaction | undefined,
   operation: Host.Commit["operation"],
   sender: Host.Commit["sender"] = { _tag: "System" }
 ) => {
@@ -56,9 +52,9 @@ export const propose = (
     operation,
     sender,
     id: call.node.newId(),
-    grows: attempt?.grows ?? false,
+    grows: tx !== undefined && grows(tx),
     timeoutMs: timeoutOf(call),
-    onEncoded: (bytes) => attempt?.meter.note(Limits.commitBytes, bytes)
+    onEncoded: (bytes) => tx?.meter.note(Limits.commitBytes, bytes)
   })
   return traced(committing, "Commit")
 }
@@ -71,36 +67,36 @@ export const timeoutOf = ({ context, node }: Call) =>
     timeoutMaxMs
   )
 
-export const afterFailure = (call: Call, error: WriteError, attempt?: Attempt): Round => {
-  if (isConflict(error)) return afterConflict(call, attempt)
-  if (error._tag !== "BatchRefused") return giveUp(call, error, attempt)
+export const afterFailure = (call: Call, error: WriteError, tx?: Transaction): Round => {
+  if (isConflict(error)) return afterConflict(call, tx)
+  if (error._tag !== "BatchRefused") return giveUp(call, error, tx)
   call.refusals += 1
   call.mayCommitLate = true
   return retry(call, "refused")
 }
 
-export const afterConflict = (call: Call, attempt?: Attempt): Round => {
+export const afterConflict = (call: Call, tx?: Transaction): Round => {
   const { id, node, turn } = call
   call.mayCommitLate = true
   call.isContended = true
   // Another attempt with this key may have won.
-  if (attempt === undefined || Outcomes.statusOf(node.host.current(), id)._tag !== "Open")
+  if (tx === undefined || Outcomes.statusOf(node.host.current(), id)._tag !== "Open")
     return retry(call, "stale")
-  return Effect.flatMap(node.hotKeys.afterConflict(turn, attempt), (keys) => {
+  return Effect.flatMap(node.hotKeys.afterConflict(turn, tx), (keys) => {
     // The store does not say why it has stopped behind a fence. If no read has changed, it has refused a write.
     if (call.fence.length > 0 && keys.length === 0) call.refusals += 1
     // If its next run finds the keys hot, it joins the others, and needs no turn of its own.
-    const findsHot = !turn.isTaken && node.hotKeys.readBy(attempt).length > 0
+    const findsHot = !turn.isTaken && node.hotKeys.readBy(tx).length > 0
     return retry(call, "conflict", findsHot && node.sharing.admits(call) ? undefined : keys)
   })
 }
 
 /** After an error that another round on this node would not cure. */
-export const giveUp = (call: Call, error: WriteError, attempt?: Attempt): Round => {
+export const giveUp = (call: Call, error: WriteError, tx?: Transaction): Round => {
   if (error._tag === "Ambiguous") return redirect(error.message, { started: true })
   return (
     onFault(call, error) ??
-    (attempt === undefined
+    (tx === undefined
       ? Effect.die(error)
       : commitDefect(call, Limits.withCure(call.service._tag, error)))
   )

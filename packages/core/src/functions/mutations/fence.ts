@@ -11,7 +11,7 @@ import * as Mutations from "@distri/store/apply/mutations"
 import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import type { Position } from "../../rpc/Position.ts"
-import { toCommit } from "./journal.ts"
+import { toCommit } from "../transaction/batch.ts"
 
 /** More than fit into a call's timeout. With `keyOf`, it is a stored format. */
 const attemptsMax = 2 ** 23

@@ -13,8 +13,8 @@ import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { capped, Turn } from "../../database/caller/internal/transaction/turns.ts"
 import { collectionKeyOf } from "../../database/protocol/internal/transaction/protocol.ts"
-import type { Attempt } from "./attempt.ts"
-import type { RecordedRead, RecordedWrite } from "./journal.ts"
+import type { Transaction } from "../transaction/Transaction.ts"
+import type { RecordedRead, RecordedWrite } from "../transaction/batch.ts"
 
 const hotMs = 1000
 const hotKeysMax = 10_000
@@ -68,7 +68,7 @@ export const make = Effect.fnUntraced(function* (
             onFailure: () => true
           }
         )
-  const changedReads = ({ reads, writes }: Attempt) => {
+  const changedReads = ({ reads, writes }: Transaction) => {
     const positions = writes.map(({ operation }, at) => [operation.collection, at] as const)
     const firstWrites = new Map(positions.toReversed())
     return Effect.filter(reads, (read) => hasChanged(read, firstWrites))
@@ -80,16 +80,16 @@ export const make = Effect.fnUntraced(function* (
     concern: (turn: Turn) => !turn.isTaken && nowMs() < allColdAtMs,
     isHot,
     markHot,
-    readBy: ({ reads }: Attempt) => reads.map(keyOfRead).filter(isHot),
-    writtenBy: ({ writes }: Attempt) => writes.map(keyOfWrite).filter(isHot),
+    readBy: ({ reads }: Transaction) => reads.map(keyOfRead).filter(isHot),
+    writtenBy: ({ writes }: Transaction) => writes.map(keyOfWrite).filter(isHot),
     /** Writes wait without a place of their own, or a stream of them would starve their readers (FN4). */
-    beforeWrites: (turn: Turn, { writes }: Attempt) =>
+    beforeWrites: (turn: Turn, { writes }: Transaction) =>
       turn.awaitOthers(
         writes.map(keyOfWrite).filter((key) => isHot(key) || isHot(collectionKeyOf(key)))
       ),
     /** Returns the keys of the reads that have changed, which are hot from now on. */
-    afterConflict: (turn: Turn, attempt: Attempt) =>
-      Effect.map(changedReads(attempt), (changed) => {
+    afterConflict: (turn: Turn, tx: Transaction) =>
+      Effect.map(changedReads(tx), (changed) => {
         const exact = changed.map(keyOfRead)
         turn.conflicts += 1
         const keys = turn.conflicts > conflictsBeforeEscalation ? exact.map(collectionKeyOf) : exact

@@ -1,6 +1,6 @@
 /**
  * Serves a mutation in *rounds*, until its idempotency key has an outcome (`outcomes.ts`). Each runs the handler
- * (`attempt.ts`), and commits (`commit.ts`).
+ * (`Transaction.ts`), and commits (`commit.ts`).
  *
  * The handler runs on the replica as it is, because the commit validates its reads. A failure or a defect
  * commits without reads, so it must have run on a state that was current during the request. It is committed
@@ -26,10 +26,10 @@ import * as Position from "../../rpc/Position.ts"
 import { CurrentRequest, Redirect, redirect } from "../../rpc/RequestContext.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
-import { Attempt } from "./attempt.ts"
+import { type Options, Transaction } from "../transaction/Transaction.ts"
 import { catchUp, commit, commitDefect, onFault, timeoutOf } from "./commit.ts"
 import type { Serve } from "../internal/definition.ts"
-import type { Stop } from "./draftReader.ts"
+import { addPrerequisites, canCommit } from "../transaction/batch.ts"
 import * as Fence from "./fence.ts"
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
 import { type Candidates, storeDefaults } from "../corrections/missingDefaults.ts"
@@ -40,7 +40,7 @@ import * as Limits from "../internal/limits.ts"
 import { noRoom } from "../internal/meter.ts"
 import { Mutations } from "./mutations.ts"
 import * as Outcomes from "./outcomes.ts"
-import { ownRun } from "../path/ownRun.ts"
+import { ownRun } from "../run/ownRun.ts"
 import { replay, retry } from "./retries.ts"
 import { Queries } from "../queries/runQuery.ts"
 
@@ -58,7 +58,7 @@ export interface Call {
   readonly holding: Holding | undefined
   readonly position: Position.Position | undefined
   fence: ReadonlyArray<Mutation>
-  commit: (call: Call, ending: Outcomes.Ending, attempt?: Attempt) => Round
+  commit: (call: Call, ending: Outcomes.Ending, tx?: Transaction) => Round
   rounds: number
   refusals: number
   /** Set once its outcome was too large with longer pages. */
@@ -150,65 +150,64 @@ const runAttempt: (call: Call, state: State) => Round = Effect.fnUntraced(functi
   const { hotKeys, sharing } = node
   if (call.refusals >= Limits.refusalsMax) return yield* commitDefect(call, alwaysRefused(service))
   const draft = dryRun(state, node.clock.currentTimeMillisUnsafe())
-  const stop: Stop = (read) =>
+  const stopAt: Options["stopAt"] = (read) =>
     hotKeys.concern(turn) && hotKeys.isHot(keyOfRead(read)) && sharing.admits(call)
-  const { attempt, exit } = yield* runHandler(call, draft, stop)
-  if (attempt.stoppedAt !== undefined) return yield* share(call, keyOfRead(attempt.stoppedAt))
-  if (attempt.overloaded === noRoom) return yield* awaitMemory(call)
-  if (attempt.overloaded !== undefined) return yield* onFault(call, attempt.overloaded)!
+  const { tx, exit } = yield* runHandler(call, draft, stopAt)
+  if (tx.stoppedAt !== undefined) return yield* share(call, keyOfRead(tx.stoppedAt))
+  if (tx.overloaded === noRoom) return yield* awaitMemory(call)
+  if (tx.overloaded !== undefined) return yield* onFault(call, tx.overloaded)!
   const redirected = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
   if (redirected instanceof Redirect)
     return redirect(redirected.reason, { started: redirected.started || call.mayCommitLate })
   if (hasSessionEnded(exit)) return yield* turnAway(call, exit)
-  const incomplete = attempt.incompleteAt(exit)
+  const incomplete = tx.missingDefaults(exit)
   if (incomplete && !call.hasAllDefaults) return yield* addDefaults(call, incomplete)
 
   const ending = Outcomes.encode(service, call.id, exit)
-  const { largestPageBytes } = attempt.meter
-  if (largestPageBytes === 0) attempt.meter.note(Limits.outcome, ending.outcome.json.length)
+  const { largestPageBytes } = tx.meter
+  if (largestPageBytes === 0) tx.meter.note(Limits.outcome, ending.outcome.json.length)
   else if (ending.isTooLarge) {
     // Only now, because a handler that does not return its pages needs no short ones.
     call.pageMaxBytes = Math.min(largestPageBytes / 2, Limits.outcome.max * 0.75)
     return yield* retry(call, "page")
   }
   const hasSucceeded = ending.outcome.kind === "success"
-  if (hasSucceeded && attempt.canCommit)
-    return yield* (hotKeys.concern(turn) ? commitInTurn : call.commit)(call, ending, attempt)
-  if (hasSucceeded && attempt.writes.length > 0) return yield* prepare(call, attempt)
+  if (hasSucceeded && canCommit(tx))
+    return yield* (hotKeys.concern(turn) ? commitInTurn : call.commit)(call, ending, tx)
+  if (hasSucceeded && tx.writes.length > 0) return yield* prepare(call, tx)
   // Nothing is written, and no read is validated.
   if (!call.isCurrent && (yield* catchUp(call)) !== state) return yield* retry(call, "stale")
   return yield* call.commit(call, ending)
 })
 
-const runHandler = (call: Call, draft: Draft, stop?: Stop) => {
+const runHandler = (call: Call, draft: Draft, stopAt?: Options["stopAt"]) => {
   const { host, random } = call.node
-  let attempt: Attempt
+  let tx: Transaction
   const running = ownRun(
     { host, name: call.service._tag, pageMaxBytes: call.pageMaxBytes, holding: call.holding },
     (own) => {
-      attempt = new Attempt(host, random, draft, own, stop)
-      attempt.sent = call
-      return attempt.provide(call.handler, call.user.addTo(call.context))
+      tx = new Transaction(own, draft, { random, sent: call, stopAt })
+      return tx.provide(call.handler, call.user.addTo(call.context))
     }
   )
   return Effect.map(Effect.exit(running), (exit) => ({
-    attempt,
+    tx,
     // The reply is encoded after the commit, and must be what the outcome says.
-    exit: attempt.end(Exit.map(exit, copy))
+    exit: tx.end(Exit.map(exit, copy))
   }))
 }
 
-const commitInTurn = (call: Call, ending: Outcomes.Ending, attempt: Attempt): Round => {
+const commitInTurn = (call: Call, ending: Outcomes.Ending, tx: Transaction): Round => {
   const { hotKeys, sharing } = call.node
-  const read = hotKeys.readBy(attempt)
-  const written = hotKeys.writtenBy(attempt)
+  const read = hotKeys.readBy(tx)
+  const written = hotKeys.writtenBy(tx)
   call.isContended ||= read.length + written.length > 0
   // Its reads are probably outdated when it has waited.
   if (read.length > 0) return retry(call, "queued", read)
   const sharedKey = sharing.admits(call) && written.find(sharing.isShared)
   if (sharedKey) return share(call, sharedKey)
-  const waiting = hotKeys.beforeWrites(call.turn, attempt)
-  return Effect.flatMapEager(waiting, () => call.commit(call, ending, attempt))
+  const waiting = hotKeys.beforeWrites(call.turn, tx)
+  return Effect.flatMapEager(waiting, () => call.commit(call, ending, tx))
 }
 
 /** Runs the handler again, in the next group of those that wait for the hot `key`. */
@@ -236,8 +235,8 @@ const turnAway = (call: Call, exit: Exit.Exit<unknown, unknown>): Round => {
   return Effect.andThen(catchUp(call), retry(call, "stale"))
 }
 
-const prepare = (call: Call, attempt: Attempt): Round =>
-  Effect.matchEffect(attempt.prepare(call.node.documents), {
+const prepare = (call: Call, tx: Transaction): Round =>
+  Effect.matchEffect(addPrerequisites(tx, call.node.documents), {
     onSuccess: () => Effect.andThen(catchUp(call), retry(call, "created")),
     onFailure: (error) => onFault(call, error) ?? commitDefect(call, error)
   })

@@ -23,16 +23,16 @@ import { reject } from "../../database/protocol/internal/refusals.ts"
 import { taskIn } from "../../rpc/internal/task.ts"
 import { bulkMs } from "../../rpc/internal/timeshare.ts"
 import { Families } from "../pure/Families.ts"
-import type { Attempt } from "./attempt.ts"
+import type { Transaction } from "../transaction/Transaction.ts"
 import { afterFailure, timeoutOf, toMutations } from "./commit.ts"
 import type { HotKeys } from "./hotKeys.ts"
-import { isLarge, writesTime } from "./journal.ts"
+import { canCommit, grows, isLarge, writesTime } from "../transaction/batch.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
 import type { Call, Round } from "./runMutation.ts"
 
 interface Ran {
-  readonly attempt: Attempt
+  readonly tx: Transaction
   readonly exit: Exit.Exit<unknown, unknown>
 }
 
@@ -76,10 +76,10 @@ interface Node {
 
 /** Returns undefined unless the handler succeeds. */
 const prepare = ({ call, resume, run }: Waiting, draft: Draft) =>
-  Effect.map(run(draft), ({ attempt, exit }): Prepared | undefined => {
+  Effect.map(run(draft), ({ tx, exit }): Prepared | undefined => {
     const { outcome } = Outcomes.encode(call.service, call.id, exit)
-    if (outcome.kind !== "success" || !attempt.canCommit || isLarge(attempt)) return undefined
-    return { call, resume, attempt, exit, mutations: toMutations(call, outcome, attempt) }
+    if (outcome.kind !== "success" || !canCommit(tx) || isLarge(tx)) return undefined
+    return { call, resume, tx, exit, mutations: toMutations(call, outcome, tx) }
   })
 
 /** Runs the handlers of a group. */
@@ -117,11 +117,11 @@ const makeRunner = (node: Node) => {
       if (prepared === undefined) waiting.resume(Effect.succeed(alone))
       else {
         group.push(prepared)
-        draft = prepared.attempt.draft
+        draft = prepared.tx.draft
         room -= prepared.mutations.length
       }
       // The next member must not read a time that the log will replace with its own.
-      if (writesTime(prepared?.attempt.writes ?? []) || room < 2) break
+      if (writesTime(prepared?.tx.writes ?? []) || room < 2) break
       const isShort = !isExternal && node.host.timeshare.isOfHeavyUser(taskIn(waiting.call.context))
       if (node.nowMs() - startMs >= (isShort ? bulkMs : groupMs)) break
     }
@@ -141,9 +141,9 @@ export const make = (node: Node) => {
   const learnFrom = (group: Group) => {
     const read = new Set<string>()
     const uses = new Map<string, number>()
-    for (const { attempt } of group) {
-      const reads = hotKeys.readBy(attempt)
-      const keys = [...new Set(reads.concat(hotKeys.writtenBy(attempt)))]
+    for (const { tx } of group) {
+      const reads = hotKeys.readBy(tx)
+      const keys = [...new Set(reads.concat(hotKeys.writtenBy(tx)))]
       for (const key of reads) read.add(key)
       for (const key of keys) uses.set(key, (uses.get(key) ?? 0) + 1)
       families.link(keys, node.nowMs())
@@ -205,10 +205,10 @@ const alone: Verdict = (call) => {
 }
 
 const failed =
-  (error: WriteError, attempt: Attempt): Verdict =>
+  (error: WriteError, tx: Transaction): Verdict =>
   (call) => {
     call.mayShare = false
-    return afterFailure(call, error, attempt)
+    return afterFailure(call, error, tx)
   }
 
 const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
@@ -222,21 +222,21 @@ const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>>
     },
     sender: { _tag: "System" },
     id: newId(),
-    grows: group.some(({ attempt }) => attempt.grows),
+    grows: group.some(({ tx }) => grows(tx)),
     timeoutMs: Math.max(...group.map(({ call }) => timeoutOf(call)))
   })
   /** `left` counts the mutations that have committed. */
   const upTo = (left: number, error: () => WriteError) =>
-    group.map(({ attempt, exit, mutations }): Verdict => {
+    group.map(({ tx, exit, mutations }): Verdict => {
       if (left < 0) return again
       left -= mutations.length
-      return left < 0 ? failed(error(), attempt) : () => Effect.succeed(exit)
+      return left < 0 ? failed(error(), tx) : () => Effect.succeed(exit)
     })
   const verdictsOf = (error: WriteError) => {
     if (isConflict(error) || error._tag === "BatchRefused") return upTo(0, () => error)
     // Any other error, such as a full database, may not hold for each member.
     const isForAll = error._tag === "Ambiguous" || error._tag === "Unavailable"
-    return group.map(({ attempt }) => (isForAll ? failed(error, attempt) : alone))
+    return group.map(({ tx }) => (isForAll ? failed(error, tx) : alone))
   }
   return Effect.matchEffect(committing, {
     onSuccess: ({ matched }) => Effect.succeed(upTo(matched, () => Result.merge(reject(conflict)))),

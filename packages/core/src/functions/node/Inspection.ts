@@ -7,7 +7,8 @@ import { byGate, type Kind } from "../access/policies.ts"
 import { Restriction } from "../access/restriction.ts"
 import { DbRead } from "../DbRead.ts"
 import { toHandler } from "../internal/definition.ts"
-import { ownRun } from "../path/ownRun.ts"
+import { ownRun } from "../run/ownRun.ts"
+import { makeDbRead } from "../run/reads.ts"
 import { readerOf } from "../queries/reader.ts"
 import { asSystem } from "../System.ts"
 
@@ -32,7 +33,7 @@ export {
 export const query = (host: FunctionHost, body: () => unknown, state = host.current()) =>
   ownRun({ host, name: "an inspection" }, (own) =>
     Effect.provideService(asSystem(toHandler(body)(undefined)), DbRead, {
-      ...own.reading(readerOf(host, state, own.meter)),
+      ...makeDbRead(own, readerOf(host, state, own.meter)),
       skips: false
     })
   )

@@ -15,8 +15,8 @@ import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentTask } from "../../rpc/internal/task.ts"
 import { redirect } from "../../rpc/RequestContext.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
+import type * as Corrected from "../corrections/reads.ts"
 import type { DbRead } from "../DbRead.ts"
-import type * as Stage from "../path/Stage.ts"
 import { Cascades, markerId } from "../references/storage.ts"
 import { die, type Mistake } from "../internal/die.ts"
 import * as Limits from "../internal/limits.ts"
@@ -33,7 +33,7 @@ const select = <A>(
   return selection._tag === "Selection" ? use(selection) : die(selection)
 }
 
-export type Reader = Stage.Reader & {
+export type Reader = Corrected.Reader & {
   /** Set once an engine could not load documents: the run then has no outcome, even if it has caught this defect. */
   readonly redirected: () => Effect.Effect<never, WrappedRpcError> | undefined
 }
@@ -54,6 +54,7 @@ export const readerOf = (
   return {
     stored: storedIn(host, state, meter, readSet, failures),
     redirected: failures.redirected,
+    host,
     meter,
     source: () => source,
     followCascades: () => Effect.succeed(readSet?.addId(Cascades.collection, markerId, undefined)),

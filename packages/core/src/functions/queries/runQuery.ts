@@ -24,7 +24,8 @@ import { type Definition, definitionKey, Runner, type Serve } from "../internal/
 import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
 import { Withheld } from "../internal/forSchema.ts"
 import * as Limits from "../internal/limits.ts"
-import { type Owner, ownRun } from "../path/ownRun.ts"
+import { type Owner, ownRun } from "../run/ownRun.ts"
+import { makeDbRead } from "../run/reads.ts"
 import { type Reader, readerOf } from "./reader.ts"
 import { withoutRandom, withoutTime } from "./timeless.ts"
 
@@ -134,7 +135,7 @@ export const readAt = (
   const { host } = owner
   let reader: Reader
   const result = ownRun(owner, (own) =>
-    begin(own.reading((reader = readerOf(host, state, own.meter))))
+    begin(makeDbRead(own, (reader = readerOf(host, state, own.meter))))
   )
   return host.isExternal
     ? Effect.flatMap(Effect.exit(result), (exit) => reader.redirected() ?? exit)

@@ -29,7 +29,7 @@ export interface Used {
   bytes?: number
 }
 
-/** The steps of an attempt. */
+/** The operations of a transaction. */
 export interface Steps {
   readonly used: Used
   readonly source: () => Source

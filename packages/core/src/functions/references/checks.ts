@@ -31,7 +31,7 @@ export interface Applied {
   readonly after: Source
 }
 
-/** The steps of an attempt. Its commit validates what they read. */
+/** The operations of a transaction. Its commit validates what they read. */
 export interface Steps {
   readonly get: (collection: string, id: string) => Effect.Effect<unknown>
   /** Makes the run depend on which of these documents exist, but not on their contents. */

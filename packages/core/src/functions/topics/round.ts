@@ -21,11 +21,18 @@ import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { isFault } from "../internal/isFault.ts"
 import { storeDefaults } from "../corrections/missingDefaults.ts"
-import { Attempt } from "../mutations/attempt.ts"
-import { isLarge, toCommit, writesTime } from "../mutations/journal.ts"
+import { Transaction } from "../transaction/Transaction.ts"
+import {
+  addPrerequisites,
+  canCommit,
+  grows,
+  isLarge,
+  toCommit,
+  writesTime
+} from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
 import type { Meter } from "../internal/meter.ts"
-import { ownRun } from "../path/ownRun.ts"
+import { ownRun } from "../run/ownRun.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "../Host.ts"
 import { type Event, positionOf, updateConsumer } from "./storage.ts"
@@ -41,7 +48,7 @@ export type Outcome =
   /** At least one event has committed, or the cloud has got what the next one needs. */
   | { readonly _tag: "Advanced" }
   /** What `attempt` has read has changed. */
-  | { readonly _tag: "Conflicted"; readonly attempt: Attempt }
+  | { readonly _tag: "Conflicted"; readonly attempt: Transaction }
   /** Nothing has committed. Fewer events, or a later version, may. */
   | { readonly _tag: "Refused"; readonly error: Error }
   /** The cloud has a fault, and the outcome may be unknown. */
@@ -73,30 +80,30 @@ export const run = Effect.fnUntraced(function* (
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
     const startMs = host.elapsedMs()
-    const { attempt, exit } = yield* handle(runner, draft, event)
-    if (Exit.isSuccess(exit)) attempt.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
-    if (attempt.isUnavailable)
+    const { tx, exit } = yield* handle(runner, draft, event)
+    if (Exit.isSuccess(exit)) tx.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
+    if (tx.isAbandoned)
       return { _tag: "Interrupted", reason: "the engine cannot load its documents" }
-    const incomplete = attempt.incompleteAt(exit)
+    const incomplete = tx.missingDefaults(exit)
     if (incomplete && done.length > 0) break
     const storing = incomplete && storeDefaults(host.documents, incomplete)
     if (storing && (yield* Effect.orElseSucceed(storing, () => false))) return advanced
     const handled = consumer.handled + done.length
-    if (Exit.isFailure(exit) || !attempt.canCommit) {
+    if (Exit.isFailure(exit) || !canCommit(tx)) {
       const before = done.length === 0 ? advanced : yield* commit(host, state, done)
       if (before._tag !== "Advanced") return before
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
-        : yield* Effect.match(attempt.prepare(host.documents), {
+        : yield* Effect.match(addPrerequisites(tx, host.documents), {
             onSuccess: () => advanced,
-            onFailure: (error) => afterError(error, attempt.meter)
+            onFailure: (error) => afterError(error, tx.meter)
           })
     }
-    done.push({ attempt, mutation: toMutation(host, consumer, handled, event, attempt) })
-    draft = attempt.draft
+    done.push({ tx, mutation: toMutation(host, consumer, handled, event, tx) })
+    draft = tx.draft
     const isFull = host.elapsedMs() >= endMs || draft.state.bytes - state.bytes >= roundMaxBytes
     // The next handler must not read a time that the log will replace with its own.
-    if (isFull || isLarge(attempt) || writesTime(attempt.writes) || state.language < 3) break
+    if (isFull || isLarge(tx) || writesTime(tx.writes) || state.language < 3) break
   }
   return yield* commit(host, state, done)
 })
@@ -104,7 +111,7 @@ export const run = Effect.fnUntraced(function* (
 const advanced: Outcome = { _tag: "Advanced" }
 
 interface Handled {
-  readonly attempt: Attempt
+  readonly tx: Transaction
   readonly mutation: Mutation
 }
 
@@ -116,11 +123,11 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
       ? handler(value.success, { id: event.id, time: DateTime.makeUnsafe(event.atMs) })
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
-  let attempt: Attempt
+  let tx: Transaction
   const task = new Task(background, `the consumer ${topic}/${name}`)
   const running = ownRun({ host, name: task.service, task, mayHaveEffects: true }, (own) => {
-    attempt = new Attempt(host, host.random, draft, own)
-    return attempt.provide(handling, context)
+    tx = new Transaction(own, draft, { random: host.random })
+    return tx.provide(handling, context)
   })
   return host.timeshare.within(task, running).pipe(
     Effect.flatMap((result) => {
@@ -129,7 +136,7 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
     }),
     Effect.timeoutOrElse({ duration: handlerTimeout, orElse: tookTooLong }),
     Effect.exit,
-    Effect.map((exit) => ({ attempt, exit: attempt.end(exit) }))
+    Effect.map((exit) => ({ tx, exit: tx.end(exit) }))
   )
 }
 
@@ -142,9 +149,9 @@ const toMutation = (
   { _id: id }: Consumer,
   handled: number,
   event: Event,
-  attempt: Attempt
+  tx: Transaction
 ): Mutation => {
-  const { batch, ...size } = toCommit(attempt)
+  const { batch, ...size } = toCommit(tx)
   const advance = updateConsumer(
     id,
     { if: { holder: host.node, handled } },
@@ -163,13 +170,13 @@ const toMutation = (
 
 const commit = (host: Host, { language }: State, done: ReadonlyArray<Handled>) => {
   const mutations = done.map(({ mutation }) => mutation)
-  const { meter } = done.at(-1)!.attempt
-  const conflicted = (at: number): Outcome => ({ _tag: "Conflicted", attempt: done[at]!.attempt })
+  const { meter } = done.at(-1)!.tx
+  const conflicted = (at: number): Outcome => ({ _tag: "Conflicted", attempt: done[at]!.tx })
   const committing = host.commit({
     operation: language < 3 ? mutations[0]!.batch : { _tag: "CommitMutations", mutations },
     sender: { _tag: "System" },
     id: host.newId(),
-    grows: done.some(({ attempt }) => attempt.grows),
+    grows: done.some(({ tx }) => grows(tx)),
     timeoutMs: commitTimeoutMs,
     // All but the last event have less than `roundMaxBytes`.
     onEncoded: (bytes) =>

@@ -16,7 +16,7 @@ import { isSystemCollection } from "../../../database/node/internal/systemCollec
 import { DbRead } from "../../../functions/DbRead.ts"
 import type * as LocalMutations from "../../../functions/node/LocalMutations.ts"
 import type * as LocalQueries from "../../../functions/node/LocalQueries.ts"
-import * as RequiredMembers from "../../../functions/path/requiredMembers.ts"
+import * as RequiredMembers from "../../../functions/transaction/requiredMembers.ts"
 import { asSystem } from "../../../functions/System.ts"
 import { CurrentRequest, redirect } from "../../../rpc/RequestContext.ts"
 import {

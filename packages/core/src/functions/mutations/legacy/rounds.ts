@@ -14,7 +14,7 @@ import { isConflict } from "@distri/store/command/retries"
 import type { State } from "@distri/store/state/State"
 import type { Unavailable } from "../../../log/ReplicatedLog.ts"
 import { afterConflict, catchUp, commit, giveUp, onFault, propose } from "../commit.ts"
-import { toCommit } from "../journal.ts"
+import { toCommit } from "../../transaction/batch.ts"
 import * as Outcomes from "../outcomes.ts"
 import { retry } from "../retries.ts"
 import type { Call, Round } from "../runMutation.ts"
@@ -66,20 +66,20 @@ const createScratch = (call: Call) =>
 /** It is a part of the key, and so the same for every outcome of a call. */
 const formOf = memoize(({ id, node, service }: Call) => node.formOf(service, id))
 
-const commitAsBatch: Call["commit"] = (call, { exit, outcome }, attempt) => {
+const commitAsBatch: Call["commit"] = (call, { exit, outcome }, tx) => {
   const sender = ScratchOutcomes.senderOf(call.id, formOf(call), call.refusals)
   const stored = Outcomes.toStored(call.id, formOf(call), outcome)
-  const batch = ScratchOutcomes.addTo(toCommit(attempt).batch, stored)
-  return Effect.matchEffect(propose(call, attempt, batch, sender), {
+  const batch = ScratchOutcomes.addTo(toCommit(tx).batch, stored)
+  return Effect.matchEffect(propose(call, tx, batch, sender), {
     // This is also the result if another attempt with this key has won.
     onSuccess: (written) =>
       ScratchOutcomes.isSame(ScratchOutcomes.fromResult(written), stored)
         ? Effect.succeed(exit)
         : retry(call, "stale"),
     onFailure: (error) => {
-      if (isConflict(error)) return afterConflict(call, attempt)
+      if (isConflict(error)) return afterConflict(call, tx)
       return findStoredResult(call.node.host.current(), sender) === undefined
-        ? giveUp(call, error, attempt)
+        ? giveUp(call, error, tx)
         : retry(call, "refused")
     }
   })

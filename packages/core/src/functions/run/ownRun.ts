@@ -1,7 +1,7 @@
 /**
  * Keeps what a handler reads and writes within one of its runs.
  *
- * All values that pass through `db` are copied (FN20), and `db` is refused once the run has ended (FN21).
+ * `db` is rejected once the run has ended (FN21).
  *
  * A `Cache`, `Effect.cached` or a `RequestResolver` that outlives a run would give the reads of one run to another,
  * whose commit does not validate them, and whose live result does not follow them (FN22). They work in a fiber of
@@ -16,20 +16,12 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Latch from "effect/Latch"
-import type { Stored } from "@distri/store/state/State"
-import { copy } from "@distri/store/value/Copy"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { type Task, taskIn } from "../../rpc/internal/task.ts"
 import { isDeclared } from "../../rpc/Policy.ts"
-import { Rules } from "../access/rules.ts"
-import type { DbRead } from "../DbRead.ts"
-import type { DbWrite } from "../DbWrite.ts"
 import { Meter } from "../internal/meter.ts"
-import { type Answer, type ReadRequest, toReader } from "../ReadRequest.ts"
-import type { Reader, SendRead, Writer, WritingRun } from "./Stage.ts"
-import { type Path, pathsOn } from "./stages.ts"
 import { awaitsExit, childrenOf, framesOf } from "../../effectInternals.ts"
 
 /** The handler `name`, on the node of `host`. */
@@ -110,12 +102,12 @@ export class Run {
   held: Map<string, string> | undefined
   readonly meter: Meter
   readonly host: FunctionHost
-  reader!: Reader
-  writer: Writer | undefined
+  /** If true, the handler must join its fibers, because their writes could otherwise be lost. */
+  mayWrite = false
+  /** A deferred constraint on the writes. It runs once the handler has succeeded. */
+  finalCheck: Effect.Effect<void> | undefined
 
   readonly #owner: Owner
-  readonly #pathOf: (definition: Any) => Path
-  #rules: Rules | undefined
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
   #hasEnded = false
@@ -125,44 +117,17 @@ export class Run {
   constructor(owner: Owner, task: Task) {
     this.#owner = owner
     this.host = owner.host
-    this.#pathOf = pathsOn(owner.host)
     this.meter = new Meter(owner.host, owner.name, task, owner.pageMaxBytes)
   }
 
-  get rules(): Rules {
-    return (this.#rules ??= new Rules(this.host, this.meter, (request) =>
-      this.#read(request, this.#pathOf(request.definition).readWithoutAccess)
-    ))
-  }
-
-  /** The reads of `db`, which pass the data path and end at `reader`. */
-  reading(reader: Reader): DbRead["Service"] {
-    this.reader = reader
-    const send = (request: ReadRequest) => {
-      const path = this.#pathOf(request.definition)
-      return this.#observed(path, this.#read(request, path.read))
-    }
-    return toReader(send, this.meter, reader.stored.skips === true)
-  }
-
-  /** Comes after `reading`, through which the rules read. */
-  writing(writer: Writer): DbWrite["Service"] {
-    this.writer = writer
-    return (definition, operation) => {
-      if (this.#hasEnded) this.#unfinishedWrites += 1
-      const refusal = this.#refusal(definition, "write")
-      if (refusal !== undefined) return refusal
-      const path = this.#pathOf(definition)
-      const writing = writer.inTurn({ definition, operation: copy(operation) }, (valid) =>
-        this.#observed(path, path.write(valid, this as WritingRun))
-      )
-      if (Fiber.getCurrent() === this.meter.fiber) return writing
-      this.#unfinishedWrites += 1
-      return Effect.ensuring(
-        writing,
-        Effect.sync(() => (this.#unfinishedWrites -= 1))
-      )
-    }
+  /** Makes the run fail if its handler returns before `writing` has ended. */
+  trackWrite<A, E>(writing: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    if (Fiber.getCurrent() === this.meter.fiber) return writing
+    this.#unfinishedWrites += 1
+    return Effect.ensuring(
+      writing,
+      Effect.sync(() => (this.#unfinishedWrites -= 1))
+    )
   }
 
   start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
@@ -201,38 +166,21 @@ export class Run {
     })
   }
 
-  #read(request: ReadRequest, send: SendRead): Effect.Effect<Answer> {
-    const { _tag, definition } = request
-    const refusal = this.#refusal(definition, _tag === "group" ? "grouping" : _tag)
-    if (refusal !== undefined) return refusal
-    const own = request._tag === "get" ? request : { ...request, query: copy(request.query) }
-    const reading = send(own as ReadRequest, this)
-    return request.mayShare
-      ? reading
-      : Effect.mapEager(reading, (answer) => copyAnswer(answer, request))
-  }
-
-  #observed<A, E>(path: Path, result: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    if (this.writer?.sent === undefined) return result
-    return Effect.mapEager(result, (value) => {
-      path.observe(value, this as WritingRun)
-      return value
-    })
-  }
-
   #end<A, E>(exit: Exit.Exit<A, E>, fiber: AnyFiber): Effect.Effect<A, E> {
     this.#hasEnded = true
-    if (Exit.isFailure(exit) || this.writer === undefined) return exit
+    if (Exit.isFailure(exit) || !this.mayWrite) return exit
     const checked = () => {
       if (this.#unfinishedWrites > 0 || hasChildren(fiber)) return Effect.die(unjoined(this.#owner))
-      const { finalCheck } = this.writer!
+      const { finalCheck } = this
       return finalCheck ? Effect.andThen(finalCheck, exit) : exit
     }
     // A child that was never joined has not begun yet. One that only logs ends at once.
     return hasChildren(fiber) ? Effect.andThen(Effect.yieldNow, checked) : checked()
   }
 
-  #refusal(definition: Any, method: string): Effect.Effect<never> | undefined {
+  /** Precedes each use of `db`. If the calling fiber may not proceed, returns the effect to run instead. */
+  checkUse(definition: Any, method: Method): Effect.Effect<never> | undefined {
+    if (this.#hasEnded && method === "write") this.#unfinishedWrites += 1
     const owner = this.#owner
     if (isDeclared(definition) && !owner.host.gate.options.ruled.has(definition.collection))
       return Effect.die(lacksRules(definition))
@@ -255,6 +203,7 @@ export class Run {
   }
 }
 
+type Method = "get" | "find" | "count" | "grouping" | "write"
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 const hasChildren = (fiber: AnyFiber): boolean => childrenOf(fiber).size > 0
@@ -270,13 +219,6 @@ const siteOf = (side: AnyFiber, main: AnyFiber): string =>
 const mayBeKept = (site: string): boolean => site.startsWith("Context ") || awaitsExit(site)
 
 const startImmediately = { startImmediately: true }
-
-const copyAnswer = (answer: Answer, { _tag }: ReadRequest): Answer => {
-  if (_tag === "get") return answer && copyOf(answer as Stored)
-  return _tag === "find" ? (answer as ReadonlyArray<Stored>).map(copyOf) : copy(answer)
-}
-
-const copyOf = (stored: Stored): Stored => ({ ...stored, document: copy(stored.document) })
 
 /** The program has made rules for the collection, and has not given them to this node (AC9). */
 const lacksRules = ({ collection }: Any) =>

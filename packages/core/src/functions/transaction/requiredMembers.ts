@@ -1,5 +1,5 @@
 /**
- * The stage that keeps a mutation from removing the last required member of a group that still has members, such as
+ * Keeps a mutation from removing the last required member of a group that still has members, such as
  * the owner of an organisation (AC45).
  *
  * Like a deferred constraint in SQL, the check runs when the handler has returned, so the order of its writes does
@@ -20,33 +20,31 @@ import { deletedIn } from "../references/checks.ts"
 import { referring, visitReferrers } from "../references/edges.ts"
 import { keptIn, valuesMax } from "../references/storage.ts"
 import { noCorrection, scan } from "../stored/scan.ts"
-import { perAttempt } from "./perAttempt.ts"
-import type { AppliedWrite, Stage, Writer } from "./Stage.ts"
+import type { Applied, Write } from "./apply.ts"
+import type { Transaction } from "./Transaction.ts"
 
-export const requiredMembers: Stage = {
-  appliesTo: (host, definition) =>
-    definition.requiredMember !== undefined || edgesToParent(host, definition).length > 0,
-
-  // A write by id is not a read, but its document may become the required member before the commit.
-  write: (request, run, next) => {
-    const { definition, operation } = request
-    return definition.requiredMember && "id" in operation
-      ? Effect.andThen(run.writer.get(operation.collection, operation.id), () => next(request, run))
-      : next(request, run)
-  },
-
-  check: (applied, { writer }) =>
-    applied.changes.some(({ before }) => before) ? noteLosses(applied, writer) : undefined
+export class Losses {
+  /** The groups that may have lost a required member. */
+  readonly groups = new Map<Any, Set<string>>()
+  readonly deletedParents = new Map<Edge, Set<string>>()
 }
+
+/** A write by id is not a read, but its document may become the required member before the commit. */
+export const readTarget = (tx: Transaction, { operation }: Write) =>
+  "id" in operation ? tx.get(operation.collection, operation.id) : Effect.void
+
+export const mayRemove = (tx: Transaction, { changes, definition }: Applied): boolean =>
+  changes.some(({ before }) => before) &&
+  (definition.requiredMember !== undefined || edgesToParent(tx.host, definition).length > 0)
 
 type Check = Effect.Effect<void, ConditionFailed>
 
 /** Decides when the check runs. */
-const Defer = Context.Reference<(check: Check, writer: Writer) => void>(
+const Defer = Context.Reference<(check: Check, tx: Transaction) => void>(
   "@distri/core/requiredMembers/Defer",
   {
-    defaultValue: () => (check, writer) => {
-      writer.finalCheck = check.pipe(Effect.catch(writer.abort))
+    defaultValue: () => (check, tx) => {
+      tx.run.finalCheck = check.pipe(Effect.catch(tx.abort))
     }
   }
 )
@@ -70,18 +68,15 @@ const removesMembers = ({ from: { requiredMember }, onDelete, path }: Edge) =>
 const edgesToParent = ({ references }: FunctionHost, { collection }: Any) =>
   references.to(collection).filter(removesMembers)
 
-const lossesOf = perAttempt(() => ({
-  /** The groups that may have lost a required member. */
-  groups: new Map<Any, Set<string>>(),
-  deletedParents: new Map<Edge, Set<string>>()
-}))
+const lossesOf = (tx: Transaction) => (tx.losses ??= new Losses())
 
 const addTo = <Key>(sets: Map<Key, Set<string>>, key: Key, value: string) =>
   sets.set(key, (sets.get(key) ?? new Set<string>()).add(value))
 
-const noteLosses = Effect.fnUntraced(function* (applied: AppliedWrite, writer: Writer) {
+/** Schedules the check of the groups that the write affects. */
+export const deferCheck = Effect.fnUntraced(function* (tx: Transaction, applied: Applied) {
   const { after: source, changes, definition } = applied
-  const { deletedParents, groups } = lossesOf(writer)
+  const { deletedParents, groups } = lossesOf(tx)
   const note = (members: Any, document: Document) => {
     const rule = members.requiredMember
     if (rule?.matches(document)) addTo(groups, members, String(document[rule.groupBy]))
@@ -94,55 +89,63 @@ const noteLosses = Effect.fnUntraced(function* (applied: AppliedWrite, writer: W
       yield* visitReferrers(source, edge, values, ({ document }) => note(edge.from, document), {})
   }
   const defer = yield* Defer
-  defer(checkLosses(writer), writer)
+  defer(checkLosses(tx), tx)
 })
 
-const checkLosses = Effect.fnUntraced(function* (writer: Writer) {
-  const { deletedParents, groups } = lossesOf(writer)
+const checkLosses = Effect.fnUntraced(function* (tx: Transaction) {
+  const { deletedParents, groups } = lossesOf(tx)
   // The commit does not yet depend on the members that a cascade has left to the background.
-  for (const [edge, ids] of keptIn(writer.source().state) ? deletedParents : [])
+  for (const [edge, ids] of keptIn(tx.draft.state) ? deletedParents : [])
     for (const values of Arr.chunksOf(ids, valuesMax)) {
       const { collection, filter: own } = referring(edge, values)
       const filter = { ...own, ...edge.from.requiredMember!.candidates }
-      yield* writer.select(edge.from, { collection, filter, count: true })
+      yield* tx.select(edge.from, { collection, filter, count: true })
     }
   for (const [members, ids] of groups)
-    for (const chunk of Arr.chunksOf(ids, valuesMax)) yield* checkGroups(writer, members, chunk)
+    for (const chunk of Arr.chunksOf(ids, valuesMax)) yield* checkGroups(tx, members, chunk)
 })
 
-const checkGroups = Effect.fnUntraced(function* (writer: Writer, members: Any, ids: Array<string>) {
+const checkGroups = Effect.fnUntraced(function* (
+  tx: Transaction,
+  members: Any,
+  ids: Array<string>
+) {
   const { candidates, explain, groupBy, matches } = members.requiredMember!
-  const found = yield* find(writer, members, { filter: { ...candidates, [groupBy]: { $in: ids } } })
+  const found = yield* find(tx, members, { filter: { ...candidates, [groupBy]: { $in: ids } } })
   const remaining = new Map(found.filter(matches).map((each) => [each[groupBy], each]))
   const $in = ids.filter((id) => !remaining.has(id))
   if ($in.length > 0) {
-    const [left] = yield* find(writer, members, { filter: { [groupBy]: { $in } }, limit: 1 })
+    const [left] = yield* find(tx, members, { filter: { [groupBy]: { $in } }, limit: 1 })
     if (left) return yield* new ConditionFailed({ issue: explain(String(left[groupBy])) })
   }
-  if (remaining.size > 0) yield* dependOn(writer, members, [...remaining.values()])
+  if (remaining.size > 0) yield* dependOn(tx, members, [...remaining.values()])
 })
 
 /** Finds what `db` would, but records nothing for the commit. */
 const find = Effect.fnUntraced(function* (
-  writer: Writer,
+  tx: Transaction,
   members: Any,
   query: Pick<Read, "filter" | "limit">
 ) {
-  const correction = yield* correctionFor(writer, members, { filter: query.filter, paths: [] })
+  const correction = yield* correctionFor(tx.reader, members, { filter: query.filter, paths: [] })
   const read = { collection: members.collection, ...query }
   const found: Array<Document> = []
-  yield* scan(writer.source(), correction ?? noCorrection, read, (it) => found.push(it.document))
+  yield* scan(tx.source(), correction ?? noCorrection, read, (it) => found.push(it.document))
   return found
 })
 
 /** Makes it a conflict if one of these members changes, or loses its parent. */
-const dependOn = Effect.fnUntraced(function* (writer: Writer, members: Any, kept: Array<Document>) {
+const dependOn = Effect.fnUntraced(function* (
+  tx: Transaction,
+  members: Any,
+  kept: Array<Document>
+) {
   const { collection } = members
   const among = (path: string) => ({ $in: kept.flatMap((each) => idsAt(each, path)) })
-  yield* writer.select(members, { collection, filter: { _id: among("_id") } })
-  const edges = writer.source().host.references.from(collection).filter(removesMembers)
+  yield* tx.select(members, { collection, filter: { _id: among("_id") } })
+  const edges = tx.host.references.from(collection).filter(removesMembers)
   for (const { key, path, to } of edges) {
     const filter = { [key]: among(path) }
-    yield* writer.select(to, { collection: to.collection, filter, count: true })
+    yield* tx.select(to, { collection: to.collection, filter, count: true })
   }
 })

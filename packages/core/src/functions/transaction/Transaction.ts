@@ -1,0 +1,327 @@
+/**
+ * The transaction of one run of a mutation or consumer. Start reading at `write`.
+ *
+ * Each write is applied at once to a private draft of the database, so the handler can catch its error and read its
+ * effect. Whatever the handler learns is recorded as a read with a hash. At the commit, every node validates these
+ * reads, and then applies the recorded writes (optimistic concurrency control, `store/apply/conflicts.ts`).
+ *
+ * **Gotchas**
+ *
+ * A handler's fibers may pause or be interrupted anywhere. So a write holds a lock and changes a copy of the draft,
+ * which it publishes only after all checks have passed.
+ */
+import * as Context from "effect/Context"
+import type * as SecureRandom from "effect/crypto/SecureRandom"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Semaphore from "effect/Semaphore"
+import { applyOperation } from "@distri/store/apply/apply"
+import { type ReadResult, runRead } from "@distri/store/apply/conflicts"
+import { type Draft, getCollection } from "@distri/store/apply/Draft"
+import type { Read } from "@distri/store/command/Command"
+import type { Refused } from "@distri/store/command/Refusal"
+import * as Validate from "@distri/store/command/validate"
+import { isSearch } from "@distri/store/query/Selection"
+import type { State, Stored } from "@distri/store/state/State"
+import { isId } from "@distri/store/value/Canonical"
+import { copy } from "@distri/store/value/Copy"
+import * as Work from "@distri/store/Work"
+import { inMutation, Isolation } from "../../database/caller/internal/isolation.ts"
+import type { Any } from "../../database/collection/Collection.ts"
+import { storedDefinition } from "../../database/collection/internal/createCollection.ts"
+import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
+import type { FunctionHost } from "../../database/node/FunctionHost.ts"
+import { isSystemCollection } from "../../database/node/internal/systemCollections.ts"
+import { Redirect } from "../../rpc/RequestContext.ts"
+import { Overloaded } from "../../rpc/RpcError.ts"
+import type { Rules } from "../access/rules.ts"
+import type { Candidates, Corrected } from "../corrections/missingDefaults.ts"
+import { mayNeed, type Reader } from "../corrections/reads.ts"
+import { DbRead } from "../DbRead.ts"
+import { type DbError, type DbOperation, DbWrite } from "../DbWrite.ts"
+import type { Returned } from "../dbWrites.ts"
+import type { Sent } from "../files/attach.ts"
+import * as Limits from "../internal/limits.ts"
+import type { Meter } from "../internal/meter.ts"
+import type { Run } from "../run/ownRun.ts"
+import { makeDbRead, makeRules } from "../run/reads.ts"
+import { Cascades } from "../references/storage.ts"
+import type { Source } from "../stored/scan.ts"
+import * as Access from "./access.ts"
+import { applyToCopy, copyOf, errorOf, validate } from "./apply.ts"
+import type { Applied, OwnDraft, Write } from "./apply.ts"
+import type { RecordedRead, RecordedWrite } from "./batch.ts"
+import * as Corrections from "./corrections.ts"
+import * as Files from "./files.ts"
+import { readerOf } from "./reader.ts"
+import * as References from "./references.ts"
+import * as RequiredMembers from "./requiredMembers.ts"
+import { WriteLimits } from "./WriteLimits.ts"
+
+export interface Options {
+  readonly random: SecureRandom.SecureRandom["Service"]
+  /** The caller's payload and user. A consumer has no caller. */
+  readonly sent?: Sent
+  /** Interrupts the handler after the first read for which it returns true. */
+  readonly stopAt?: ((read: Read) => boolean) | undefined
+}
+
+export class Transaction {
+  readonly run: Run
+  readonly host: FunctionHost
+  readonly meter: Meter
+  readonly options: Options
+  readonly reader: Reader
+  readonly rules: Rules | undefined
+  readonly writeLimits = new WriteLimits()
+
+  /** The database before the first write. */
+  readonly snapshot: State
+  /** The database with the writes so far. A write replaces the draft, and never modifies it. */
+  draft: OwnDraft
+  readonly reads: Array<RecordedRead> = []
+  readonly writes: Array<RecordedWrite> = []
+  /** The collections that exist only in the draft. A commit cannot validate reads of them. */
+  readonly missingCollections = new Set<Any>()
+
+  /** The read at which `stopAt` interrupted the handler. */
+  stoppedAt: Read | undefined
+  isAbandoned = false
+  /** Set if the transaction was abandoned for lack of memory. */
+  overloaded: Overloaded | undefined
+  /** The candidates of a read that aborted because too many of them lack their defaults. */
+  uncorrectable: Candidates | undefined
+
+  // The state that the steps of `write` keep between writes. Each is created at its first use.
+  corrected: Corrected | undefined
+  references: References.Usage | undefined
+  losses: RequiredMembers.Losses | undefined
+  files: Files.Usable | undefined
+
+  readonly #lock = Semaphore.makeUnsafe(1)
+  /** Maps the ids of documents that were read alone to their collections. */
+  readonly #readIds = new Map<string, string>()
+  #searchCount = 0
+  #aborted: Exit.Exit<never> | undefined
+  #hasEnded = false
+
+  constructor(run: Run, draft: Draft, options: Options) {
+    const { uncounted = new Map() } = draft as Partial<OwnDraft>
+    run.mayWrite = true
+    this.run = run
+    this.host = run.host
+    this.meter = run.meter
+    this.options = options
+    this.snapshot = draft.state
+    this.draft = { ...draft, updatedBytes: 0, isLarge: false, uncounted }
+    this.reader = readerOf(this)
+    this.rules = makeRules(run, this.reader)
+  }
+
+  /** Runs `handler` in `context`, with `db` bound to this transaction. */
+  provide<A, E>(handler: Effect.Effect<A, E>, context: Context.Context<never>) {
+    const read = makeDbRead(this.run, this.reader, this.rules, (definition, result) =>
+      Files.noteResult(this, definition, result)
+    )
+    const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
+    return Effect.setContext(handler, Context.add(withReads, DbWrite, this.write.bind(this)))
+  }
+
+  /** Serves a write of `db`. The methods below are its steps, in order. */
+  write(definition: Any, given: DbOperation): Effect.Effect<Returned, DbError> {
+    const rejection = this.run.checkUse(definition, "write")
+    if (rejection) return rejection
+    const operation = copy(given)
+    const steps = Effect.gen(() => this.#authorizeAndStore(definition, operation))
+    return this.run.trackWrite(this.#lock.withPermit(steps))
+  }
+
+  *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
+    let operation = yield* validate(this, definition, given)
+    const permit = this.rules && (yield* this.rules.permitFor(definition))
+    if (permit) operation = yield* Access.authorize(this, definition, operation, permit)
+
+    let write: Write = { definition, operation, permit }
+    if (mayNeed(this.host, definition))
+      write = yield* Access.redactErrors(this, write, Corrections.upgrade(this, write))
+
+    const storing = References.retryPastOrphans(this, definition, this.store(write))
+    const result = yield* Access.redactErrors(this, write, storing)
+    this.rules?.invalidate(definition, operation)
+    Files.noteResult(this, definition, result)
+    return result
+  }
+
+  /** Stores an authorized write, or a correction that must precede it. The caller holds the lock. */
+  store(write: Write): Effect.Effect<Returned, DbError> {
+    return Effect.gen(() => this.#applyAndCheck(write))
+  }
+
+  *#applyAndCheck(write: Write): Effect.fn.Return<Returned, DbError> {
+    const { definition, permit } = write
+    if (References.needsMarker(this, definition)) yield* this.open(Cascades) ?? Effect.void
+    if (definition.requiredMember) yield* RequiredMembers.readTarget(this, write)
+    const applied = yield* applyToCopy(this, write, Files.areWrittenBy(write))
+
+    // If a check fails, the copy is discarded.
+    let walk: References.Walk
+    if (!write.isCorrection) {
+      if (permit) yield* Access.checkResult(this, applied)
+      if (suppliedBy(definition)) yield* Corrections.checkUniqueKeys(this, applied)
+      if (References.mayBreak(this, applied)) walk = yield* References.check(this, applied)
+      if (RequiredMembers.mayRemove(this, applied)) yield* RequiredMembers.deferCheck(this, applied)
+    }
+
+    // A published write must not commit without its cascade and its files.
+    return yield* Effect.uninterruptible(Effect.gen(() => this.#publishAndCascade(applied, walk)))
+  }
+
+  *#publishAndCascade(applied: Applied, walk: References.Walk): Effect.fn.Return<Returned> {
+    yield* this.#publish(applied)
+    if (References.mayCascade(this, applied)) yield* References.cascade(this, applied, walk)
+    if (applied.hasFiles) yield* Files.attach(this, applied)
+    if (isSystemCollection(applied.definition.collection)) yield* Files.checkPayload(this, applied)
+    return applied.result
+  }
+
+  /** Stores a consequence of the current write, such as its cascade. No rules or checks apply. */
+  storeUnchecked(definition: Any, operation: DbOperation): Effect.Effect<void, DbError> {
+    return Effect.suspend(() =>
+      Effect.flatMapEager(applyToCopy(this, { definition, operation }), (it) => this.#publish(it))
+    )
+  }
+
+  #publish({ draft, recorded }: Applied): Effect.Effect<void> {
+    if (this.#hasEnded) return usedAfterEnd()
+    this.draft = draft
+    for (const write of recorded) this.writes.push(write)
+    const excess = this.writeLimits.add(this, recorded)
+    return excess ? this.abort(excess) : Effect.void
+  }
+
+  /** Searches the documents as they are stored, without rules, and records the read. */
+  read(query: Read, limit: Limits.Limit): Effect.Effect<ReadResult> {
+    const { draft, host, meter } = this
+    const position = this.writes.length
+    const action = query.count === true ? "count" : "find"
+    const search = () => host.observe(action, draft.state, query, () => runRead(draft, query))
+    return Effect.flatMapEager(this.runWork(search), (result) => {
+      if (result._tag === "TooManyMatches") return this.abort(Limits.errorOf(meter.name, limit))
+      meter.noteLists(query)
+      if (result._tag === "ReadResult") meter.noteMatches(query, limit, result.matches.length)
+      return this.#record(query, position, result)
+    })
+  }
+
+  /** Like `read`, but opens the collection first, and returns only the matches. */
+  select(
+    definition: Any,
+    query: Read,
+    limit = Limits.matches
+  ): Effect.Effect<ReadonlyArray<Stored>> {
+    return this.open(definition) ?? Effect.mapEager(this.read(query, limit), (it) => it.matches)
+  }
+
+  /** Like `read`, for one id. */
+  get(collection: string, id: string): Effect.Effect<Stored | undefined> {
+    // No document can ever have an invalid id, so there is nothing to validate.
+    if (!isId(id)) return Effect.undefined
+    const query = { collection, filter: { _id: id } }
+    const { draft } = this
+    const position = this.writes.length
+    const result = Effect.flatMapEager(
+      this.runShortWork(collection, () => runRead(draft, query)),
+      (read) => this.#record(query, position, read)
+    )
+    return Effect.mapEager(result, ({ matches }) => matches[0])
+  }
+
+  /** If true, the commit already fails when that document changes. False negatives are possible. */
+  hasRead(collection: string, id: string): boolean {
+    return this.#readIds.get(id) === collection
+  }
+
+  #record(query: Read, position: number, result: ReadResult | Refused): Effect.Effect<ReadResult> {
+    if (this.#hasEnded) return usedAfterEnd()
+    if (result._tag !== "ReadResult") return this.abort(errorOf(result))
+    const { meter, reads } = this
+    const { hash, matches } = result
+    const overloaded = meter.hold(matches)
+    if (overloaded) return this.abandon(overloaded)
+    reads.push({ ...query, position, hash })
+    if (matches.length === 1) this.#readIds.set(matches[0]!.document._id, query.collection)
+    if (isSearch(query)) this.#searchCount += 1
+    const excess =
+      meter.check(Limits.reads, reads.length) ?? meter.check(Limits.searches, this.#searchCount)
+    if (excess) return this.abort(excess)
+    if (!this.options.stopAt?.(query)) return Effect.succeed(result)
+    this.stoppedAt ??= query
+    // A forked fiber continues, because the handler may wait for it without noticing its interruption.
+    return Effect.withFiber((fiber) =>
+      fiber === meter.fiber ? Exit.interrupt() : Effect.succeed(result)
+    )
+  }
+
+  /** Creates the collection in the draft if it is missing. Returns a defect if the collection cannot be used. */
+  open(definition: Any): Effect.Effect<never> | undefined {
+    this.host.onUse(definition)
+    if (!this.host.references.knows(definition)) return this.abort(unlisted(definition))
+    if (getCollection(this.draft, definition.collection) !== undefined) return undefined
+    const creation = { _tag: "CreateCollection", ...storedDefinition(definition) } as const
+    const draft = copyOf(this.draft)
+    const result = Validate.check(creation) ?? Work.finish(applyOperation(draft, creation))
+    if (result._tag !== "Written") return this.abort(errorOf(result))
+    this.draft = draft
+    this.missingCollections.add(definition)
+    return undefined
+  }
+
+  /** Gives access to a draft without recording any read. */
+  source({ state, uncounted } = this.draft): Source {
+    return { host: this.host, state, run: (work) => this.runWork(work), isForLog: true, uncounted }
+  }
+
+  runWork<A>(begin: () => Work.Work<A>): Effect.Effect<A> {
+    return this.meter.track(
+      Effect.catchEager(this.host.run(begin, this.meter.task), (error) => this.abandon(error))
+    )
+  }
+
+  /** Runs synchronously, unless an external engine stores the collection. */
+  runShortWork<A>(collection: string, begin: () => Work.Work<A>): Effect.Effect<A> {
+    return getCollection(this.draft, collection)?.base === undefined
+      ? Effect.succeed(Work.finish(begin()))
+      : this.runWork(begin)
+  }
+
+  /** Fails the transaction with a defect, even if the handler catches that defect. */
+  readonly abort = (error: unknown): Effect.Effect<never> => (this.#aborted ??= Exit.die(error))
+
+  /** Aborts without an outcome because this node cannot load documents, so that another node can take over. */
+  abandon(error: Error): Effect.Effect<never> {
+    if (error instanceof Overloaded) this.overloaded = error
+    this.isAbandoned = true
+    return (this.#aborted = Exit.die(new Redirect(error.message, /* started */ false)))
+  }
+
+  /** Rejects further reads and writes. Returns the handler's exit, unless the transaction has aborted. */
+  end<A, E>(exit: Exit.Exit<A, E>): Exit.Exit<A, E> {
+    this.#hasEnded = true
+    return this.#aborted ?? exit
+  }
+
+  /** The documents whose missing defaults should be stored before the handler runs again (DB84). */
+  missingDefaults(exit: Exit.Exit<unknown, unknown>): Candidates | undefined {
+    // A failure of the handler itself, such as the end of a dry run, commits no corrections.
+    const hasFailedItself = exit._tag === "Failure" && !this.#aborted
+    return this.uncorrectable ?? (hasFailedItself ? undefined : this.corrected?.excess)
+  }
+}
+
+const unlisted = ({ collection }: Any) =>
+  new Error(
+    `${collection} has references, which this node does not know; list it in the option collections`
+  )
+
+const usedAfterEnd = () =>
+  Effect.die(new Error("the mutation has ended; do not use db in a fiber that outlives it"))

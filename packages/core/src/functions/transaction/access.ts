@@ -1,0 +1,62 @@
+/** Enforces a collection's access rules (row-level security) on the writes of a transaction (AC4). */
+import * as Effect from "effect/Effect"
+import type { Stored } from "@distri/store/state/State"
+import type { Any } from "../../database/collection/Collection.ts"
+import type { Permit } from "../access/permit.ts"
+import { orphansOf } from "../corrections/reads.ts"
+import type { DbError, DbOperation } from "../DbWrite.ts"
+import { asTestedBy, upgraded } from "../stored/upgraded.ts"
+import type { Applied, Write } from "./apply.ts"
+import type { Transaction } from "./Transaction.ts"
+
+/** Checks the target of a write by id, and narrows a write by filter to the visible documents. */
+export const authorize = (
+  tx: Transaction,
+  definition: Any,
+  operation: DbOperation,
+  permit: Permit
+) => {
+  const afterCascades = (stored: Stored | undefined) =>
+    Effect.flatMapEager(orphansOf(tx.reader, definition), (orphans) =>
+      orphans && stored ? orphans.correct(definition, stored) : Effect.succeed(stored)
+    )
+  return permit.authorize(operation, {
+    get: (id) => Effect.flatMapEager(getUpgraded(tx, definition, id), afterCascades),
+    deny: (denial) => deny(tx, permit, denial)
+  })
+}
+
+export const checkWritable = (tx: Transaction, write: Write, documents: ReadonlyArray<Stored>) => {
+  const { definition, permit } = write
+  if (permit === undefined) return Effect.void
+  return Effect.flatMapEager(asTestedBy(permit, definition, documents), (shown) => {
+    const denial = permit.check(shown)
+    return denial === undefined ? Effect.void : deny(tx, permit, denial)
+  })
+}
+
+/** The documents must also match the rules after the write. */
+export const checkResult = (tx: Transaction, applied: Applied) => {
+  const written = applied.changes.flatMap(({ after }) => after ?? [])
+  return checkWritable(tx, applied, written)
+}
+
+/** Keeps `DuplicateKey` from revealing the id of a hidden document, even one that a cascade has yet to delete. */
+export const redactErrors = <A>(
+  tx: Transaction,
+  { definition, permit }: Write,
+  step: Effect.Effect<A, DbError>
+): Effect.Effect<A, DbError> => {
+  if (permit === undefined) return step
+  return Effect.catchTag(step, "DuplicateKey", (error) =>
+    Effect.flatMap(getUpgraded(tx, definition, error.id), (holder) => permit.redact(error, holder))
+  )
+}
+
+const getUpgraded = (tx: Transaction, definition: Any, id: string) =>
+  Effect.flatMapEager(tx.get(definition.collection, id), (stored) =>
+    stored ? upgraded(definition, stored) : Effect.undefined
+  )
+
+const deny = (tx: Transaction, permit: Permit, denial: Error) =>
+  permit.mayBeRefused ? Effect.die(denial) : tx.abort(denial)

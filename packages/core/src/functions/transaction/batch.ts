@@ -1,0 +1,121 @@
+/**
+ * Turns a transaction into the batch that commits it, and checks the prerequisites of that batch.
+ *
+ * A plain batch needs only language 3 (WR14), but may contain only one delete by filter. The commit validates the
+ * matches of each delete, so all but the largest become deletes by id, with the same effect. A transaction that does
+ * not fit into a plain batch is marked `large`, and needs language 4.
+ */
+import * as Effect from "effect/Effect"
+import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
+import { batchMax, readsMax } from "@distri/store/command/Limits"
+import * as Base from "@distri/store/state/Base"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import { create } from "../../database/collection/internal/createCollection.ts"
+import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
+import type { WriteError } from "../../database/protocol/DatabaseError.ts"
+import type { Documents } from "../../database/protocol/Documents.ts"
+import { emptyListsNeedLanguage4 } from "../../database/protocol/internal/language.ts"
+import * as Limits from "../internal/limits.ts"
+import { Cascades } from "../references/storage.ts"
+import type { Transaction } from "./Transaction.ts"
+
+/** `position` is the number of writes that the read has seen. */
+export type RecordedRead = NonNullable<(typeof Batch.Type)["reads"]>[number]
+
+export interface RecordedWrite {
+  readonly operation: SingleOperation
+  /** The matches of a delete by filter. */
+  readonly deleted?: ReadonlyArray<string> | undefined
+  /** Whether it updates more by filter than a plain batch may. */
+  readonly isLarge?: boolean
+}
+
+type Recorded = Pick<Transaction, "reads" | "writes">
+
+/** Whether it exceeds a plain batch, of which one operation stores the outcome or moves a consumer. */
+export const isLarge = ({ reads, writes }: Recorded): boolean => {
+  const largest = largestDelete(writes)
+  const operations = writes.reduce(
+    (sum, write) => sum + (write === largest ? 1 : (write.deleted?.length ?? 1)),
+    0
+  )
+  return operations >= batchMax || reads.length > readsMax || writes.some((write) => write.isLarge)
+}
+
+/** Whether the commit will write the log's time where a handler could read this node's. None reads an event. */
+export const writesTime = (writes: ReadonlyArray<RecordedWrite>): boolean =>
+  writes.some(
+    ({ operation }) => "currentDate" in operation && operation.collection !== eventsCollection
+  )
+
+export type Commit = Pick<Mutation, "batch" | "large">
+
+export const toCommit = (tx: Recorded = { reads: [], writes: [] }): Commit => {
+  const { reads, writes } = tx
+  if (isLarge(tx)) {
+    const operations = writes.map(({ operation }) => operation)
+    return { batch: { _tag: "Batch", operations, reads }, large: true }
+  }
+  const largest = largestDelete(writes)
+  const operations: Array<SingleOperation> = []
+  const positions = [0]
+  for (const write of writes) {
+    const { deleted, operation } = write
+    const { collection } = operation
+    if (deleted === undefined || write === largest) operations.push(operation)
+    else for (const id of deleted) operations.push({ _tag: "DeleteDocument", collection, id })
+    positions.push(operations.length)
+  }
+  // Without `reads`, the batch may need only language 1.
+  if (reads.length === 0) return { batch: { _tag: "Batch", operations } }
+  const moved = reads.map((read) => {
+    const position = positions[read.position]!
+    return position === read.position ? read : { ...read, position }
+  })
+  return { batch: { _tag: "Batch", operations, reads: moved } }
+}
+
+const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
+  writes.reduce<RecordedWrite | undefined>(
+    (largest, write) =>
+      (write.deleted?.length ?? 0) > (largest?.deleted?.length ?? 1) ? write : largest,
+    undefined
+  )
+
+/** Whether the cloud has the collections and the language that the batch needs. */
+export const canCommit = (tx: Transaction): boolean =>
+  tx.missingCollections.size === 0 && (tx.snapshot.language >= 4 || !needsLanguage4(tx))
+
+/** Adds what `canCommit` lacks, so that the handler's next run can commit. */
+export const addPrerequisites = (
+  tx: Transaction,
+  documents: Documents
+): Effect.Effect<unknown, WriteError> => {
+  if (tx.missingCollections.size === 0)
+    return Effect.flatMap(tx.host.enableLanguage(4), (outdated) =>
+      outdated.length === 0 ? Effect.void : Effect.fail(needsLanguage4(tx)!(outdated))
+    )
+  const creating = Effect.forEach(tx.missingCollections, (each) => create(documents, each))
+  return creating as Effect.Effect<unknown, WriteError>
+}
+
+/** If so, returns the function that makes the error about outdated nodes. */
+const needsLanguage4 = (tx: Transaction) => {
+  if (tx.draft.emptyLists === "shared") return emptyListsNeedLanguage4
+  return isLarge(tx) ? Limits.needsLanguage4 : undefined
+}
+
+/** Whether the writes need free space in the database. */
+export const grows = ({ draft, snapshot }: Transaction): boolean => {
+  const [before, after] = [sizeOf(snapshot), sizeOf(draft.state)]
+  return after.bytes > before.bytes || after.documents > before.documents
+}
+
+/** Without the remainders of cascades, so that a full database lets a tenant be deleted. */
+const sizeOf = ({ bytes, collections, documents }: State) => {
+  const kept = Tree.get(collections, Cascades.collection)
+  return kept
+    ? { bytes: bytes - kept.bytes, documents: documents - Base.size(kept) }
+    : { bytes, documents }
+}

@@ -1,0 +1,154 @@
+/** Enforces references (foreign keys) in a transaction: checks each write, and cascades its deletes (RF2 to RF4). */
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import { pageMax } from "@distri/store/command/Limits"
+import type { Any } from "../../database/collection/Collection.ts"
+import type { DbError, DbOperation } from "../DbWrite.ts"
+import * as Cascade from "../references/cascade.ts"
+import * as Checks from "../references/checks.ts"
+import { orphansAt } from "../references/orphans.ts"
+import { keptIn } from "../references/storage.ts"
+import type { Applied } from "./apply.ts"
+import type { Transaction } from "./Transaction.ts"
+
+/** What the references of one transaction have used of its limits. */
+export class Usage {
+  /** The documents whose existence the commit validates, as `collection/id`. */
+  readonly ids = new Set<string>()
+  readonly cascades: Cascade.Used = { documents: 0, searches: 0 }
+  upserts = 0
+  walkSearches = 0
+  walkBytes = 0
+}
+
+/** Each upsert costs a search. Further upserts detect only a cascade that has begun. */
+const upsertsMax = 100
+const walkSearchesMax = 200
+const walkMaxBytes = 300_000
+/** Each orphan that holds a key costs a retry of the whole write. */
+const holdersMax = 4
+
+/** The searches which found that no `refuse` reference blocks a delete. */
+export type Walk = ReadonlyArray<Checks.Walked> | void
+
+/** A commit can detect that a cascade has begun only if the collection of its marker existed (RF11). */
+export const needsMarker = (tx: Transaction, { collection }: Any): boolean =>
+  tx.host.references.mayRefuseCascade(collection) && !keptIn(tx.draft.state)
+
+export const mayBreak = (tx: Transaction, applied: Applied): boolean =>
+  hasReferences(tx, applied.definition) && !Checks.keepsReferences(applied)
+
+export const check = (tx: Transaction, applied: Applied): Effect.Effect<Walk, DbError> => {
+  const { definition } = applied
+  const steps: Checks.Steps = {
+    get: (collection, id) => tx.get(collection, id),
+    source: tx.reader.source,
+    followCascades: tx.reader.followCascades,
+    dependOnIds: (target, ids) => dependOnIds(tx, target, ids),
+    visibleIn: (target) => tx.rules?.visibleIn(target) ?? Effect.undefined
+  }
+  const isReferenced = tx.host.references.to(definition.collection).length > 0
+  return isReferenced ? checkBothWays(tx, applied, steps) : Checks.checkTargets(applied, steps)
+}
+
+const checkBothWays = Effect.fnUntraced(function* (
+  tx: Transaction,
+  applied: Applied,
+  steps: Checks.Steps
+) {
+  yield* Checks.checkReuse(applied, steps)
+  yield* dependOnUpserted(tx, applied)
+  yield* Checks.checkTargets(applied, steps)
+  return yield* Checks.checkRefusals(applied, steps)
+})
+
+export const mayCascade = (tx: Transaction, { changes, definition }: Applied): boolean =>
+  changes.some(({ after }) => after === undefined) && hasReferences(tx, definition)
+
+/** Access rules do not restrict a cascade. */
+export const cascade = (tx: Transaction, { changes, definition }: Applied, walk: Walk) => {
+  const deleted = [...Checks.deletedIn(changes), ...Checks.evictedIn(changes)]
+  if (deleted.length === 0) return Effect.void
+  const steps: Cascade.Steps = {
+    used: usageOf(tx).cascades,
+    newId: tx.options.random.ulid,
+    source: tx.reader.source,
+    dependOn: (target, read) => tx.select(target, read),
+    write: (target, operations) => {
+      const batch = { _tag: "Batch", operations } as DbOperation
+      // The delete is already published, so the handler must not continue without its cascade.
+      return tx.open(target) ?? tx.storeUnchecked(target, batch).pipe(Effect.catch(tx.abort))
+    }
+  }
+  return Effect.flatMap(Cascade.cascade(steps, definition.collection, deleted), (hasRemainder) =>
+    hasRemainder ? dependOnWalk(tx, walk ?? []) : Effect.void
+  )
+}
+
+/** If `storing` collides with a key that an unfinished cascade will free, frees that key now, and retries. */
+export const retryPastOrphans = <A>(
+  tx: Transaction,
+  definition: Any,
+  storing: Effect.Effect<A, DbError>,
+  holders = 0
+): Effect.Effect<A, DbError> => {
+  if (!hasReferences(tx, definition) || !keptIn(tx.draft.state)) return storing
+  return Effect.catchTag(storing, "DuplicateKey", (error) =>
+    Effect.gen(function* () {
+      const place = { collection: definition.collection, id: error.id }
+      const orphans = yield* orphansAt(tx.source())
+      if (!orphans?.concern(definition)) return yield* error
+      const stored = yield* tx.get(place.collection, place.id)
+      const shown = stored && (yield* orphans.correct(definition, stored))
+      if (shown === stored) return yield* error
+      if (holders === holdersMax) {
+        const value = `documents of "${place.collection}" that a cascade has yet to delete or clear still hold keys of this write in the index "${error.index}"; try again later`
+        return yield* Object.defineProperty(error, "message", { value })
+      }
+      const operation: DbOperation = shown
+        ? { _tag: "UpdateDocument", ...place, replace: shown.document }
+        : { _tag: "DeleteDocument", ...place }
+      yield* tx.store({ definition, operation, isCorrection: true })
+      return yield* retryPastOrphans(tx, definition, storing, holders + 1)
+    })
+  )
+}
+
+const hasReferences = ({ host: { references } }: Transaction, { collection }: Any) =>
+  references.from(collection).length > 0 || references.to(collection).length > 0
+
+const usageOf = (tx: Transaction) => (tx.references ??= new Usage())
+
+/** The document of an upsert may be deleted before the commit, which would then reuse its id unchecked (RF9). */
+const dependOnUpserted = (tx: Transaction, { changes, definition, operation }: Applied) => {
+  if (operation._tag !== "UpdateDocument" || operation.upsert !== true) return Effect.void
+  if (changes.some(({ kind }) => kind === "added")) return Effect.void
+  const edges = tx.host.references.to(definition.collection)
+  if (edges.every(({ onDelete }) => onDelete === "refuse")) return Effect.void
+  return usageOf(tx).upserts++ < upsertsMax
+    ? dependOnIds(tx, definition, [operation.id])
+    : tx.reader.followCascades()
+}
+
+/** Makes a concurrently added `refuse` reference a conflict, even in the background part of a cascade (RF11). */
+const dependOnWalk = (tx: Transaction, walk: ReadonlyArray<Checks.Walked>) => {
+  const usage = usageOf(tx)
+  if (usage.walkSearches + walk.length > walkSearchesMax) return Effect.void
+  const bytes = new TextEncoder().encode(JSON.stringify(walk.map(({ read }) => read))).length
+  if (usage.walkBytes + bytes > walkMaxBytes) return Effect.void
+  usage.walkSearches += walk.length
+  usage.walkBytes += bytes
+  return Effect.forEach(walk, (it) => tx.select(it.definition, it.read), { discard: true })
+}
+
+/** Records only a count, so that updates of these documents do not conflict. */
+const dependOnIds = (tx: Transaction, definition: Any, ids: ReadonlyArray<string>) => {
+  const { collection } = definition
+  const known = usageOf(tx).ids
+  const fresh = ids.filter((id) => !tx.hasRead(collection, id) && !known.has(`${collection}/${id}`))
+  if (fresh.length === 0) return Effect.void
+  for (const id of fresh) known.add(`${collection}/${id}`)
+  return Effect.forEach(Arr.chunksOf(fresh, pageMax), ($in) =>
+    tx.select(definition, { collection, filter: { _id: { $in } }, count: true })
+  )
+}
