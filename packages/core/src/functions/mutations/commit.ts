@@ -18,28 +18,32 @@ import { grows, toCommit } from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
-import type { Call, Round } from "./runMutation.ts"
+import type { Call, ReplyOrRetry, Round } from "./call.ts"
 
 /** Commits the outcome, with the reads and writes of `tx`. */
-export const commit = (call: Call, { exit, outcome }: Outcomes.Ending, tx?: Transaction): Round => {
-  const mutations = toMutations(call, outcome, tx)
-  return Effect.matchEffect(propose(call, tx, { _tag: "CommitMutations", mutations }), {
+export const commit = (
+  round: Round,
+  { exit, outcome }: Outcomes.Ending,
+  tx?: Transaction
+): ReplyOrRetry => {
+  const mutations = toMutations(round, outcome, tx)
+  return Effect.matchEffect(propose(round.call, tx, { _tag: "CommitMutations", mutations }), {
     // If fewer have committed, that was only the fence.
     onSuccess: ({ matched }) =>
-      matched < mutations.length ? afterConflict(call, tx) : Effect.succeed(exit),
-    onFailure: (error) => afterFailure(call, error, tx)
+      matched < mutations.length ? afterConflict(round, tx) : Effect.succeed(exit),
+    onFailure: (error) => afterFailure(round, error, tx)
   })
 }
 
-export const commitDefect = (call: Call, error: unknown): Round =>
-  call.commit(call, Outcomes.ofDefect(Exit.die(error)))
+export const commitDefect = (round: Round, error: unknown): ReplyOrRetry =>
+  round.commit(round, Outcomes.ofDefect(Exit.die(error)))
 
 /** Its own, after its fence if it has one (`fence.ts`). */
-export const toMutations = (call: Call, outcome: Outcomes.Outcome, tx?: Transaction) => {
-  const { fence, id, node, service } = call
+export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Transaction) => {
+  const { id, node, service } = round.call
   const { batch, large } = toCommit(tx)
   const mutation = Outcomes.toMutation(id, node.formOf(service, id, outcome), batch, outcome)
-  return [...fence, large ? { ...mutation, large } : mutation]
+  return [...round.fence, large ? { ...mutation, large } : mutation]
 }
 
 export const propose = (
@@ -67,24 +71,26 @@ export const timeoutOf = ({ context, node }: Call) =>
     timeoutMaxMs
   )
 
-export const afterFailure = (call: Call, error: WriteError, tx?: Transaction): Round => {
-  if (isConflict(error)) return afterConflict(call, tx)
-  if (error._tag !== "BatchRefused") return giveUp(call, error, tx)
-  call.refusals += 1
-  call.mayCommitLate = true
+export const afterFailure = (round: Round, error: WriteError, tx?: Transaction): ReplyOrRetry => {
+  if (isConflict(error)) return afterConflict(round, tx)
+  if (error._tag !== "BatchRefused") return giveUp(round, error, tx)
+  const { call } = round
+  call.retries.refusals += 1
+  call.retries.mayCommitLate = true
   return retry(call, "refused")
 }
 
-export const afterConflict = (call: Call, tx?: Transaction): Round => {
+export const afterConflict = (round: Round, tx?: Transaction): ReplyOrRetry => {
+  const { call } = round
   const { id, node, turn } = call
-  call.mayCommitLate = true
-  call.isContended = true
+  call.retries.mayCommitLate = true
+  call.retries.isContended = true
   // Another attempt with this key may have won.
   if (tx === undefined || Outcomes.statusOf(node.host.current(), id)._tag !== "Open")
     return retry(call, "stale")
   return Effect.flatMap(node.hotKeys.afterConflict(turn, tx), (keys) => {
     // The store does not say why it has stopped behind a fence. If no read has changed, it has refused a write.
-    if (call.fence.length > 0 && keys.length === 0) call.refusals += 1
+    if (round.fence.length > 0 && keys.length === 0) call.retries.refusals += 1
     // If its next run finds the keys hot, it joins the others, and needs no turn of its own.
     const findsHot = !turn.isTaken && node.hotKeys.readBy(tx).length > 0
     return retry(call, "conflict", findsHot && node.sharing.admits(call) ? undefined : keys)
@@ -92,30 +98,31 @@ export const afterConflict = (call: Call, tx?: Transaction): Round => {
 }
 
 /** After an error that another round on this node would not cure. */
-export const giveUp = (call: Call, error: WriteError, tx?: Transaction): Round => {
+export const giveUp = (round: Round, error: WriteError, tx?: Transaction): ReplyOrRetry => {
   if (error._tag === "Ambiguous") return redirect(error.message, { started: true })
   return (
-    onFault(call, error) ??
+    onFault(round.call, error) ??
     (tx === undefined
       ? Effect.die(error)
-      : commitDefect(call, Limits.withCure(call.service._tag, error)))
+      : commitDefect(round, Limits.withCure(round.call.service._tag, error)))
   )
 }
 
 /** Undefined if the error is not a fault of the cloud, so that another node would meet it too. */
 export const onFault = (
-  { mayCommitLate: started }: Call,
+  call: Call,
   error: WriteError
 ): Effect.Effect<never, WrappedRpcError> | undefined => {
+  const started = call.retries.mayCommitLate
   if (error._tag === "Overloaded" && !started) return Effect.fail(new WrappedRpcError(error))
   return isFault(error) ? redirect(error.message, { started }) : undefined
 }
 
 export const catchUp = (call: Call) =>
   Effect.matchEffect(call.node.host.latest, {
-    onFailure: ({ message }) => redirect(message, { started: call.mayCommitLate }),
+    onFailure: ({ message }) => redirect(message, { started: call.retries.mayCommitLate }),
     onSuccess: (state) => {
-      call.isCurrent = true
+      call.retries.isCurrent = true
       return Effect.succeed(state)
     }
   })

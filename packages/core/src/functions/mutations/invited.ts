@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
-import type { Call } from "./runMutation.ts"
+import type { Call } from "./call.ts"
 
 const lagMax = Duration.millis(500)
 const session = { consistency: "session", timeout: lagMax } as const
@@ -24,7 +24,10 @@ export const serve = <A, E>(call: Call, reply: Effect.Effect<A, E>): Effect.Effe
     return mayLag ? Effect.flatMapEager(awaitRecent(call), () => reply) : reply
   })
   return Effect.onExitPrimitive(running, () => {
-    const { isContended, service } = call
+    const {
+      retries: { isContended },
+      service
+    } = call
     if (hasBegun)
       admitted.invites = spread.ended({ service: service._tag, isInvited, isContended }, nowMs())
     return undefined

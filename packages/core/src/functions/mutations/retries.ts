@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
 import * as Tracing from "../../rpc/Tracing.ts"
 import * as Outcomes from "./outcomes.ts"
-import type { Call, Round } from "./runMutation.ts"
+import type { Call, ReplyOrRetry } from "./call.ts"
 
 type Reason = "conflict" | "refused" | "queued" | "stale" | "created" | "page" | "memory"
 
@@ -17,7 +17,7 @@ const replays = Metric.counter("distri.mutation.replays", {
 })
 
 /** Asks for another round. With `keys`, that first waits for its turn. */
-export const retry = (call: Call, reason: Reason, keys?: ReadonlyArray<string>): Round =>
+export const retry = (call: Call, reason: Reason, keys?: ReadonlyArray<string>): ReplyOrRetry =>
   Effect.sync(() => {
     record(call, retries, "distri.mutation.retry", { "distri.reason": reason })
     return { keys }

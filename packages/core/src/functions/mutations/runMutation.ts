@@ -1,9 +1,9 @@
 /**
- * Serves a mutation in *rounds*, until its idempotency key has an outcome (`outcomes.ts`). Each runs the handler
- * (`Transaction.ts`), and commits (`commit.ts`).
+ * Serves a mutation in rounds, until its idempotency key has an outcome (`outcomes.ts`). Each round runs the handler in
+ * a `Transaction`, and then commits (`commit.ts`) or retries.
  *
- * The handler runs on the replica as it is, because the commit validates its reads. A failure or a defect
- * commits without reads, so it must have run on a state that was current during the request. It is committed
+ * The handler may run on a stale replica, because the commit validates its reads. A failure or a defect commits
+ * without reads, so it must come from a state that was current during the request. A failure is committed at all
  * because an earlier attempt with the same key may still be on its way into the log, and must then lose (FN2).
  */
 import * as Cause from "effect/Cause"
@@ -11,12 +11,9 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type Draft, dryRun } from "@distri/store/apply/Draft"
-import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
-import type { Retry, Turn } from "../../database/caller/internal/transaction/turns.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
-import type { Holding } from "../../log/ExternalDocuments.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { hasSessionEnded } from "../../rpc/denial.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
@@ -27,11 +24,12 @@ import { CurrentRequest, Redirect, redirect } from "../../rpc/RequestContext.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { type Options, Transaction } from "../transaction/Transaction.ts"
+import { type Call, type ReplyOrRetry, RetryState, type Round } from "./call.ts"
 import { catchUp, commit, commitDefect, onFault, timeoutOf } from "./commit.ts"
 import type { Serve } from "../internal/definition.ts"
 import { addPrerequisites, canCommit } from "../transaction/batch.ts"
 import * as Fence from "./fence.ts"
-import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
+import { fresh, freshUser } from "../access/fresh.ts"
 import { type Candidates, storeDefaults } from "../corrections/missingDefaults.ts"
 import { keyOfRead } from "./hotKeys.ts"
 import * as Invited from "./invited.ts"
@@ -43,42 +41,6 @@ import * as Outcomes from "./outcomes.ts"
 import { ownRun } from "../run/ownRun.ts"
 import { replay, retry } from "./retries.ts"
 import { Queries } from "../queries/runQuery.ts"
-
-/** One request, on this node. */
-export interface Call {
-  readonly service: Service.Any
-  readonly id: Outcomes.CallId
-  readonly payload: () => unknown
-  readonly user: FreshUser
-  readonly handler: Effect.Effect<unknown, unknown>
-  readonly context: Context.Context<never>
-  readonly node: Mutations["Service"]
-  readonly turn: Turn
-  /** Lasts through the commit, which keeps the draft, and loads the reads again. */
-  readonly holding: Holding | undefined
-  readonly position: Position.Position | undefined
-  fence: ReadonlyArray<Mutation>
-  commit: (call: Call, ending: Outcomes.Ending, tx?: Transaction) => Round
-  rounds: number
-  refusals: number
-  /** Set once its outcome was too large with longer pages. */
-  pageMaxBytes?: number
-  /** Whether it may share a log entry with the mutations that it conflicts with. */
-  mayShare: boolean
-  /** Whether it has met a conflict or a hot key. */
-  isContended: boolean
-  /** Whether the replica has all that was acknowledged before the request began. */
-  isCurrent: boolean
-  /** A commit had a refusal that no key keeps. The log may hold a second copy of it, which may have none. */
-  mayCommitLate: boolean
-  /** Whether the lookup of its user has failed before. */
-  wasTurnedAway?: boolean
-  /** Whether a search for missing defaults has found none to store. */
-  hasAllDefaults?: boolean
-}
-
-/** Ends with the reply, or asks for another round. */
-export type Round = Effect.Effect<Effect.Effect<unknown, unknown> | Retry, WrappedRpcError>
 
 export const serve: Serve = ({ handler, service }, payload, { context }) => {
   const node = Context.getUnsafe(context, Mutations)
@@ -101,90 +63,100 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
     turn: node.hotKeys.newTurn(),
     holding: node.host.memory?.hold(),
     position: Position.fromHeaders(headers),
-    fence: [],
-    commit,
-    rounds: 0,
-    refusals: 0,
-    mayShare: true,
-    isContended: false,
-    isCurrent: false,
-    mayCommitLate: false
+    retries: new RetryState()
   }
   const { holding, turn } = call
   const reply = Invited.serve(
     call,
-    turn.retry(() => round(call))
+    turn.retry(() => beginRound(call))
   )
   return holding ? Effect.onExit(reply, () => Effect.sync(() => holding.release())) : reply
 }
 
-const round = (call: Call): Round => {
-  const { id, mayCommitLate, node, position } = call
-  // A key that its client has generated is nearly always new. If not, the commit tells, so an engine is asked later.
-  const mayBeKnown = ++call.rounds > 1 || id.place.seq === 0
-  if (!mayBeKnown) return runIfOpen(call, node.host.current())
-  const ofFence = position ? [Fence.keyOf(position)] : []
-  const recalling = Outcomes.recall(node.host, node.host.current(), id, mayCommitLate, ofFence)
-  return Effect.flatMapEager(recalling, (known) => runIfOpen(call, known))
+const beginRound = (call: Call): ReplyOrRetry => {
+  const { id, node, position, retries } = call
+  const state = node.host.current()
+  // A generated key is nearly always new, and the commit detects a reused key. So the first round queries no engine.
+  if (++retries.rounds === 1 && id.place.seq !== 0) return replayOrRun(call, state)
+  const fenceKeys = position ? [Fence.keyOf(position)] : []
+  const recalling = Outcomes.recall(node.host, state, id, retries.mayCommitLate, fenceKeys)
+  return Effect.flatMapEager(recalling, (known) => replayOrRun(call, known))
 }
 
-/** `known` has the keys of the call. */
-const runIfOpen = (call: Call, known: State): Round => {
+/** `known` contains the stored outcomes for the call's keys. */
+const replayOrRun = (call: Call, known: State): ReplyOrRetry => {
   const { id, node, position } = call
   const service = call.service._tag
   const status = Outcomes.statusOf(known, id)
   if (status._tag === "Ended") return Effect.succeed(replay(call, status.outcome))
-  if (status._tag === "KeyReused") return refuse(new InvalidPayload({ service, issue: keyReused }))
+  if (status._tag === "KeyReused") return reject(new InvalidPayload({ service, issue: keyReused }))
   const state = node.host.current()
-  if (state.language < 3) return Legacy.round(call, known, () => runAttempt(call, state))
+  if (state.language < 3)
+    return Effect.flatMap(Legacy.beginRound(call, known), (round) =>
+      round ? runRound(round, state) : startOver
+    )
   const fence = position ? Fence.next(known, position) : []
-  if (fence === undefined) return refuse(new DeadlineExceeded({ service, started: false }))
-  call.fence = fence
-  return runAttempt(call, state)
+  if (fence === undefined) return reject(new DeadlineExceeded({ service, started: false }))
+  return runRound({ call, fence, commit }, state)
 }
 
-const refuse = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
+const reject = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
 
-const runAttempt: (call: Call, state: State) => Round = Effect.fnUntraced(function* (call, state) {
-  const { node, service, turn } = call
-  const { hotKeys, sharing } = node
-  if (call.refusals >= Limits.refusalsMax) return yield* commitDefect(call, alwaysRefused(service))
-  const draft = dryRun(state, node.clock.currentTimeMillisUnsafe())
-  const stopAt: Options["stopAt"] = (read) =>
-    hotKeys.concern(turn) && hotKeys.isHot(keyOfRead(read)) && sharing.admits(call)
-  const { tx, exit } = yield* runHandler(call, draft, stopAt)
-  if (tx.stoppedAt !== undefined) return yield* share(call, keyOfRead(tx.stoppedAt))
-  if (tx.overloaded === noRoom) return yield* awaitMemory(call)
-  if (tx.overloaded !== undefined) return yield* onFault(call, tx.overloaded)!
-  const redirected = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
-  if (redirected instanceof Redirect)
-    return redirect(redirected.reason, { started: redirected.started || call.mayCommitLate })
-  if (hasSessionEnded(exit)) return yield* turnAway(call, exit)
-  const incomplete = tx.missingDefaults(exit)
-  if (incomplete && !call.hasAllDefaults) return yield* addDefaults(call, incomplete)
+/** No handler has run, so this does not count as a retry. */
+const startOver: ReplyOrRetry = Effect.succeed({ keys: undefined })
 
-  const ending = Outcomes.encode(service, call.id, exit)
-  const { largestPageBytes } = tx.meter
-  if (largestPageBytes === 0) tx.meter.note(Limits.outcome, ending.outcome.json.length)
-  else if (ending.isTooLarge) {
-    // Only now, because a handler that does not return its pages needs no short ones.
-    call.pageMaxBytes = Math.min(largestPageBytes / 2, Limits.outcome.max * 0.75)
-    return yield* retry(call, "page")
+const runRound: (round: Round, state: State) => ReplyOrRetry = Effect.fnUntraced(
+  function* (round, state) {
+    const { call } = round
+    const { node, retries, service, turn } = call
+    const { hotKeys, sharing } = node
+    if (retries.refusals >= Limits.refusalsMax)
+      return yield* commitDefect(round, alwaysRefused(service))
+    const draft = dryRun(state, node.clock.currentTimeMillisUnsafe())
+    const stopAt: Options["stopAt"] = (read) =>
+      hotKeys.concern(turn) && hotKeys.isHot(keyOfRead(read)) && sharing.admits(call)
+    const { tx, exit } = yield* runHandler(call, draft, stopAt)
+
+    // These runs have no outcome.
+    if (tx.stoppedAt !== undefined) return yield* share(round, keyOfRead(tx.stoppedAt))
+    if (tx.overloaded === noRoom) return yield* awaitMemory(call)
+    if (tx.overloaded !== undefined) return yield* onFault(call, tx.overloaded)!
+    const redirected = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
+    if (redirected instanceof Redirect)
+      return redirect(redirected.reason, { started: redirected.started || retries.mayCommitLate })
+    if (hasSessionEnded(exit)) return yield* rejectEndedSession(call, exit)
+    const incomplete = tx.missingDefaults(exit)
+    if (incomplete && !retries.hasAllDefaults) return yield* addDefaults(round, incomplete)
+
+    const ending = Outcomes.encode(service, call.id, exit)
+    const { largestPageBytes } = tx.meter
+    if (largestPageBytes === 0) tx.meter.note(Limits.outcome, ending.outcome.json.length)
+    else if (ending.isTooLarge) {
+      // Only now, because a handler that does not return its pages needs no short ones.
+      retries.pageMaxBytes = Math.min(largestPageBytes / 2, Limits.outcome.max * 0.75)
+      return yield* retry(call, "page")
+    }
+    const hasSucceeded = ending.outcome.kind === "success"
+    if (hasSucceeded && canCommit(tx))
+      return yield* (hotKeys.concern(turn) ? commitInTurn : round.commit)(round, ending, tx)
+    if (hasSucceeded && tx.writes.length > 0)
+      return yield* retryAfter(round, addPrerequisites(tx, node.documents))
+    // Nothing is written, and no read is validated.
+    if (!retries.isCurrent && (yield* catchUp(call)) !== state) return yield* retry(call, "stale")
+    return yield* round.commit(round, ending)
   }
-  const hasSucceeded = ending.outcome.kind === "success"
-  if (hasSucceeded && canCommit(tx))
-    return yield* (hotKeys.concern(turn) ? commitInTurn : call.commit)(call, ending, tx)
-  if (hasSucceeded && tx.writes.length > 0) return yield* prepare(call, tx)
-  // Nothing is written, and no read is validated.
-  if (!call.isCurrent && (yield* catchUp(call)) !== state) return yield* retry(call, "stale")
-  return yield* call.commit(call, ending)
-})
+)
 
 const runHandler = (call: Call, draft: Draft, stopAt?: Options["stopAt"]) => {
   const { host, random } = call.node
   let tx: Transaction
   const running = ownRun(
-    { host, name: call.service._tag, pageMaxBytes: call.pageMaxBytes, holding: call.holding },
+    {
+      host,
+      name: call.service._tag,
+      pageMaxBytes: call.retries.pageMaxBytes,
+      holding: call.holding
+    },
     (own) => {
       tx = new Transaction(own, draft, { random, sent: call, stopAt })
       return tx.provide(call.handler, call.user.addTo(call.context))
@@ -197,29 +169,31 @@ const runHandler = (call: Call, draft: Draft, stopAt?: Options["stopAt"]) => {
   }))
 }
 
-const commitInTurn = (call: Call, ending: Outcomes.Ending, tx: Transaction): Round => {
+const commitInTurn = (round: Round, ending: Outcomes.Ending, tx: Transaction): ReplyOrRetry => {
+  const { call } = round
   const { hotKeys, sharing } = call.node
   const read = hotKeys.readBy(tx)
   const written = hotKeys.writtenBy(tx)
-  call.isContended ||= read.length + written.length > 0
+  call.retries.isContended ||= read.length + written.length > 0
   // Its reads are probably outdated when it has waited.
   if (read.length > 0) return retry(call, "queued", read)
   const sharedKey = sharing.admits(call) && written.find(sharing.isShared)
-  if (sharedKey) return share(call, sharedKey)
+  if (sharedKey) return share(round, sharedKey)
   const waiting = hotKeys.beforeWrites(call.turn, tx)
-  return Effect.flatMapEager(waiting, () => call.commit(call, ending, tx))
+  return Effect.flatMapEager(waiting, () => round.commit(round, ending, tx))
 }
 
 /** Runs the handler again, in the next group of those that wait for the hot `key`. */
-const share = (call: Call, key: string): Round => {
-  call.isContended = true
+const share = (round: Round, key: string): ReplyOrRetry => {
+  const { call } = round
+  call.retries.isContended = true
   const { host, sharing } = call.node
   const run = (draft: Draft) => host.timeshare.within(taskIn(call.context), runHandler(call, draft))
-  return sharing.join({ call, key, run })
+  return sharing.join({ round, key, run })
 }
 
 /** Retries by callers would read again and again, and so slow down the commits that make room. */
-const awaitMemory = (call: Call): Round =>
+const awaitMemory = (call: Call): ReplyOrRetry =>
   Effect.timeoutOrElse(Effect.andThen(call.turn.release, call.holding!.awaitTurn()), {
     duration: timeoutOf(call) / 2,
     orElse: () => onFault(call, noRoom)!
@@ -229,30 +203,26 @@ const awaitMemory = (call: Call): Round =>
  * Stores no outcome, so that the key works after a new login. An earlier attempt has read the session too, and so
  * cannot commit later. If it has committed, perhaps as the logout itself, the next round finds its outcome.
  */
-const turnAway = (call: Call, exit: Exit.Exit<unknown, unknown>): Round => {
-  if (call.wasTurnedAway) return Effect.succeed(exit)
-  call.wasTurnedAway = true
+const rejectEndedSession = (call: Call, exit: Exit.Exit<unknown, unknown>): ReplyOrRetry => {
+  if (call.retries.hasLookupFailed) return Effect.succeed(exit)
+  call.retries.hasLookupFailed = true
   return Effect.andThen(catchUp(call), retry(call, "stale"))
 }
 
-const prepare = (call: Call, tx: Transaction): Round =>
-  Effect.matchEffect(addPrerequisites(tx, call.node.documents), {
-    onSuccess: () => Effect.andThen(catchUp(call), retry(call, "created")),
-    onFailure: (error) => onFault(call, error) ?? commitDefect(call, error)
-  })
+/** Runs the handler again even if no default was missing, because another node may just have stored them. */
+const addDefaults = (round: Round, candidates: Candidates): ReplyOrRetry => {
+  const { node, retries, turn } = round.call
+  const storing = Effect.andThen(turn.release, storeDefaults(node.documents, candidates))
+  const noted = Effect.map(storing, (hasStored) => (retries.hasAllDefaults = !hasStored))
+  return retryAfter(round, noted as Effect.Effect<unknown, WriteError>)
+}
 
-/** Runs the handler again even if it finds none, because another node may just have stored them. */
-const addDefaults = (call: Call, candidates: Candidates): Round =>
-  Effect.matchEffect(
-    Effect.andThen(call.turn.release, storeDefaults(call.node.documents, candidates)),
-    {
-      onSuccess: (hasStored) => {
-        call.hasAllDefaults = !hasStored
-        return Effect.andThen(catchUp(call), retry(call, "created"))
-      },
-      onFailure: (error) => onFault(call, error as WriteError) ?? commitDefect(call, error)
-    }
-  )
+/** Retries once this node has applied `change`, which the mutation needs before it can commit. */
+const retryAfter = (round: Round, change: Effect.Effect<unknown, WriteError>): ReplyOrRetry =>
+  Effect.matchEffect(change, {
+    onSuccess: () => Effect.andThen(catchUp(round.call), retry(round.call, "created")),
+    onFailure: (error) => onFault(round.call, error) ?? commitDefect(round, error)
+  })
 
 const alwaysRefused = ({ _tag: name }: Service.Any) =>
   new Error(

@@ -29,7 +29,7 @@ import type { HotKeys } from "./hotKeys.ts"
 import { canCommit, grows, isLarge, writesTime } from "../transaction/batch.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
-import type { Call, Round } from "./runMutation.ts"
+import type { Call, ReplyOrRetry, Round } from "./call.ts"
 
 interface Ran {
   readonly tx: Transaction
@@ -37,7 +37,7 @@ interface Ran {
 }
 
 export interface Member {
-  readonly call: Call
+  readonly round: Round
   /** The first hot key that it has read, or else written. */
   readonly key: string
   /** Runs the handler on `draft`. */
@@ -45,7 +45,7 @@ export interface Member {
 }
 
 /** How a member goes on, in its own fiber. */
-type Verdict = (call: Call) => Round
+type Verdict = (round: Round) => ReplyOrRetry
 
 /** All members wait for a handler, so one that pauses for longer runs alone, as does its service for `slowMs`. */
 const pauseMaxMs = 5
@@ -60,7 +60,7 @@ interface Waiting extends Member {
 }
 
 /** A member whose handler has succeeded, ready to commit. */
-interface Prepared extends Pick<Waiting, "call" | "resume">, Ran {
+interface Prepared extends Pick<Waiting, "round" | "resume">, Ran {
   readonly mutations: ReadonlyArray<Mutation>
 }
 type Group = ReadonlyArray<Prepared>
@@ -75,11 +75,11 @@ interface Node {
 }
 
 /** Returns undefined unless the handler succeeds. */
-const prepare = ({ call, resume, run }: Waiting, draft: Draft) =>
+const prepare = ({ round, resume, run }: Waiting, draft: Draft) =>
   Effect.map(run(draft), ({ tx, exit }): Prepared | undefined => {
-    const { outcome } = Outcomes.encode(call.service, call.id, exit)
+    const { outcome } = Outcomes.encode(round.call.service, round.call.id, exit)
     if (outcome.kind !== "success" || !canCommit(tx) || isLarge(tx)) return undefined
-    return { call, resume, tx, exit, mutations: toMutations(call, outcome, tx) }
+    return { round, resume, tx, exit, mutations: toMutations(round, outcome, tx) }
   })
 
 /** Runs the handlers of a group. */
@@ -89,7 +89,7 @@ const makeRunner = (node: Node) => {
   const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
   /** A call that has once had to run alone stays alone. */
   const admits = (call: Call): boolean =>
-    (call.mayShare &&= (slowUntilMs.get(call.service) ?? -Infinity) <= node.nowMs())
+    (call.retries.mayShare &&= (slowUntilMs.get(call.service) ?? -Infinity) <= node.nowMs())
 
   /** Most handlers never pause, and then need no timer. */
   const runBriefly = (waiting: Waiting, draft: Draft) =>
@@ -100,7 +100,7 @@ const makeRunner = (node: Node) => {
         if (exit !== undefined) return Effect.succeed(valueOf(exit))
         return Effect.map(Effect.timeoutOption(Fiber.await(fiber), pauseMs), (late) => {
           if (Option.isSome(late)) return valueOf(late.value)
-          slowUntilMs.set(waiting.call.service, node.nowMs() + slowMs)
+          slowUntilMs.set(waiting.round.call.service, node.nowMs() + slowMs)
           return void fiber.interruptUnsafe()
         })
       }
@@ -113,7 +113,7 @@ const makeRunner = (node: Node) => {
     let room = mutationsMax
     for (const waiting of queue) {
       queue.delete(waiting)
-      const prepared = admits(waiting.call) ? yield* runBriefly(waiting, draft) : undefined
+      const prepared = admits(waiting.round.call) ? yield* runBriefly(waiting, draft) : undefined
       if (prepared === undefined) waiting.resume(Effect.succeed(alone))
       else {
         group.push(prepared)
@@ -122,7 +122,8 @@ const makeRunner = (node: Node) => {
       }
       // The next member must not read a time that the log will replace with its own.
       if (writesTime(prepared?.tx.writes ?? []) || room < 2) break
-      const isShort = !isExternal && node.host.timeshare.isOfHeavyUser(taskIn(waiting.call.context))
+      const isShort =
+        !isExternal && node.host.timeshare.isOfHeavyUser(taskIn(waiting.round.call.context))
       if (node.nowMs() - startMs >= (isShort ? bulkMs : groupMs)) break
     }
     return group
@@ -184,8 +185,8 @@ export const make = (node: Node) => {
       if (!isServed) fork(Effect.andThen(Effect.yieldNow, serve(name, queue)))
       return Effect.sync(() => queue.delete(waiting))
     })
-  const join = (member: Member): Round =>
-    Effect.flatMap(traced(enqueue(member), "Commit"), (verdict) => verdict(member.call))
+  const join = (member: Member): ReplyOrRetry =>
+    Effect.flatMap(traced(enqueue(member), "Commit"), (verdict) => verdict(member.round))
   /** Whether groups commit on `key`, so that a write of it outside of them would fail one. */
   const isShared = (key: string) =>
     queues.has(key) || families.nameOf(key, node.nowMs()) !== undefined
@@ -193,22 +194,22 @@ export const make = (node: Node) => {
 }
 
 /** It has not committed, because of another member. */
-const again: Verdict = (call) => {
-  call.mayCommitLate = true
+const again: Verdict = ({ call }) => {
+  call.retries.mayCommitLate = true
   return retry(call, "queued")
 }
 
 /** It needs a turn of its own. */
-const alone: Verdict = (call) => {
-  call.mayShare = false
+const alone: Verdict = ({ call }) => {
+  call.retries.mayShare = false
   return retry(call, "queued")
 }
 
 const failed =
   (error: WriteError, tx: Transaction): Verdict =>
-  (call) => {
-    call.mayShare = false
-    return afterFailure(call, error, tx)
+  (round) => {
+    round.call.retries.mayShare = false
+    return afterFailure(round, error, tx)
   }
 
 const valueOf = <A>(exit: Exit.Exit<A>) => (Exit.isSuccess(exit) ? exit.value : undefined)
@@ -223,7 +224,7 @@ const commit = (node: Node, group: Group): Effect.Effect<ReadonlyArray<Verdict>>
     sender: { _tag: "System" },
     id: newId(),
     grows: group.some(({ tx }) => grows(tx)),
-    timeoutMs: Math.max(...group.map(({ call }) => timeoutOf(call)))
+    timeoutMs: Math.max(...group.map(({ round }) => timeoutOf(round.call)))
   })
   /** `left` counts the mutations that have committed. */
   const upTo = (left: number, error: () => WriteError) =>

@@ -1,5 +1,5 @@
 /**
- * Runs a round of a mutation while the cloud is below language 3.
+ * Begins a round of a mutation while the cloud is below language 3.
  *
  * It first tries to enable that language, which is all that happens in a new cloud. If a node prevents it, the
  * mutation commits as a batch under an idempotency key (`scratchOutcomes.ts`): alone, and without a fence. Once
@@ -13,32 +13,22 @@ import { findStoredResult } from "@distri/store/apply/deduplication"
 import { isConflict } from "@distri/store/command/retries"
 import type { State } from "@distri/store/state/State"
 import type { Unavailable } from "../../../log/ReplicatedLog.ts"
-import { afterConflict, catchUp, commit, giveUp, onFault, propose } from "../commit.ts"
+import { afterConflict, catchUp, giveUp, onFault, propose } from "../commit.ts"
 import { toCommit } from "../../transaction/batch.ts"
 import * as Outcomes from "../outcomes.ts"
 import { retry } from "../retries.ts"
-import type { Call, Round } from "../runMutation.ts"
+import type { Call, Round } from "../call.ts"
 import * as ScratchOutcomes from "./scratchOutcomes.ts"
 
-/** `known` has the keys of the call. */
-export const round = Effect.fnUntraced(function* (
-  call: Call,
-  known: State,
-  runAttempt: () => Round
-) {
+/** `known` has the keys of the call. Returns undefined if the round must start over on a newer state. */
+export const beginRound = Effect.fnUntraced(function* (call: Call, known: State) {
   yield* Effect.catchTag(tryLanguage3(call.node), "Unavailable", (error) => onFault(call, error)!)
-  if (call.node.host.current().language >= 3) return onNewState
-  if (!Outcomes.hasScratch(known)) return yield* Effect.as(createScratch(call), onNewState)
-  call.refusals = ScratchOutcomes.statusOf(known, call.id).refusals ?? 0
-  call.mayShare = false
-  call.commit = commitAsBatch
-  const next = yield* runAttempt()
-  call.commit = commit
-  return next
+  if (call.node.host.current().language >= 3) return undefined
+  if (!Outcomes.hasScratch(known)) return yield* Effect.as(createScratch(call), undefined)
+  call.retries.refusals = ScratchOutcomes.statusOf(known, call.id).refusals ?? 0
+  call.retries.mayShare = false
+  return { call, fence: [], commit: commitAsBatch } satisfies Round
 })
-
-/** No handler has run, so it does not count as a retry. */
-const onNewState = { keys: undefined }
 
 /** All calls of one second share an attempt. */
 const tryLanguage3 = memoize(({ fork, host, nowMs }: Call["node"]) => {
@@ -66,8 +56,9 @@ const createScratch = (call: Call) =>
 /** It is a part of the key, and so the same for every outcome of a call. */
 const formOf = memoize(({ id, node, service }: Call) => node.formOf(service, id))
 
-const commitAsBatch: Call["commit"] = (call, { exit, outcome }, tx) => {
-  const sender = ScratchOutcomes.senderOf(call.id, formOf(call), call.refusals)
+const commitAsBatch: Round["commit"] = (round, { exit, outcome }, tx) => {
+  const { call } = round
+  const sender = ScratchOutcomes.senderOf(call.id, formOf(call), call.retries.refusals)
   const stored = Outcomes.toStored(call.id, formOf(call), outcome)
   const batch = ScratchOutcomes.addTo(toCommit(tx).batch, stored)
   return Effect.matchEffect(propose(call, tx, batch, sender), {
@@ -77,9 +68,9 @@ const commitAsBatch: Call["commit"] = (call, { exit, outcome }, tx) => {
         ? Effect.succeed(exit)
         : retry(call, "stale"),
     onFailure: (error) => {
-      if (isConflict(error)) return afterConflict(call, tx)
+      if (isConflict(error)) return afterConflict(round, tx)
       return findStoredResult(call.node.host.current(), sender) === undefined
-        ? giveUp(call, error, tx)
+        ? giveUp(round, error, tx)
         : retry(call, "refused")
     }
   })

@@ -1,0 +1,56 @@
+/** The state of a mutation request. A *call* takes one or more *rounds*, each of which runs the handler and commits. */
+import type * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type { Mutation } from "@distri/store/command/Command"
+import type { Retry, Turn } from "../../database/caller/internal/transaction/turns.ts"
+import type { Holding } from "../../log/ExternalDocuments.ts"
+import type { WrappedRpcError } from "../../rpc/Endpoint.ts"
+import type { Position } from "../../rpc/Position.ts"
+import type { Sent } from "../files/attach.ts"
+import type { Transaction } from "../transaction/Transaction.ts"
+import type { Mutations } from "./mutations.ts"
+import type { CallId, Ending } from "./outcomes.ts"
+
+export interface Call extends Sent {
+  readonly id: CallId
+  readonly handler: Effect.Effect<unknown, unknown>
+  readonly context: Context.Context<never>
+  readonly node: Mutations["Service"]
+  /** The call's order among the mutations of one browser (`fence.ts`). */
+  readonly position: Position | undefined
+  /** The call's place in the queue for hot keys. */
+  readonly turn: Turn
+  /** Reserves memory for an external engine's documents, through the commit, which loads them again. */
+  readonly holding: Holding | undefined
+  readonly retries: RetryState
+}
+
+/** What a call has learned in its earlier rounds. */
+export class RetryState {
+  rounds = 0
+  /** The number of commits that the store has rejected for a reason other than a conflict. */
+  refusals = 0
+  /** A rejected commit stores no outcome, so a duplicate of its log entry may still succeed. */
+  mayCommitLate = false
+  /** Whether the call may join a group commit (`sharedCommits.ts`). */
+  mayShare = true
+  /** Whether the call has met a conflict or a hot key. */
+  isContended = false
+  /** Whether the replica has all writes that were acknowledged before the request began. */
+  isCurrent = false
+  hasLookupFailed = false
+  /** Whether a search for missing defaults has found none to store. */
+  hasAllDefaults = false
+  /** Lowered if the outcome was too large with longer pages. */
+  pageMaxBytes: number | undefined
+}
+
+export interface Round {
+  readonly call: Call
+  /** Precedes the mutation in its log entry. */
+  readonly fence: ReadonlyArray<Mutation>
+  /** `commit.ts`, or `legacy/rounds.ts` below language 3. Without `tx`, it commits only the outcome. */
+  readonly commit: (round: Round, ending: Ending, tx?: Transaction) => ReplyOrRetry
+}
+
+export type ReplyOrRetry = Effect.Effect<Effect.Effect<unknown, unknown> | Retry, WrappedRpcError>
