@@ -12,6 +12,7 @@ import { Replay } from "./telemetry.ts"
 export interface Listener {
   /** Whether the thread is starting, or running a call. */
   readonly isBusy: boolean
+  readonly hasEnded: boolean
   onMessage(message: FromThread): void
   /** `what` continues "the thread", and is shown to the caller. `cause` is only logged. */
   onFailure(what: string, cause?: unknown): void

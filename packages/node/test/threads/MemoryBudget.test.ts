@@ -29,7 +29,7 @@ it.each([
 )
 
 it("[TH5] a worker above its limit collects first, unless garbage cannot explain the excess", () => {
-  const workers = [worker(628), worker(629), worker(2600), worker(501, { isolation: "thread" })]
+  const workers = [worker(692), worker(693), worker(2800), worker(501, { isolation: "thread" })]
   assert.deepEqual(verdicts(1e6, ...workers), ["fits", "collect", "stop", "collect"])
 })
 

@@ -32,6 +32,7 @@ import * as Handlers from "./handlers.ts"
 import { Act, Count, Describe, Halve, Me, Odd, Reverse, Tenant, WithTenant } from "./handlers.ts"
 
 const listen = "127.0.0.1:7400"
+const patiently = { timeout: "10 minutes" } as const
 
 /** A node with one thread. On a busy machine that thread is slow, since it has a low priority. */
 const startWith = Effect.fnUntraced(function* (isolation: keyof typeof Handlers.pools) {
@@ -113,9 +114,9 @@ const checks: Record<string, Check> = {
   "[TH17] a result has a size limit, and a stream has none": Effect.fnUntraced(function* ({
     client
   }) {
-    const { message } = yield* Effect.flip(client.call(Handlers.Zeros, 17e6))
+    const { message } = yield* Effect.flip(client.call(Handlers.Zeros, 17e6, patiently))
     assert.include(message, "its result has 17 MiB, and the resultLimit of its threads is 16 MiB")
-    assert.equal(yield* Stream.runCount(client.stream(Handlers.Parts, 17)), 17)
+    assert.equal(yield* Stream.runCount(client.stream(Handlers.Parts, 17, patiently)), 17)
   }),
   "[TH1] a redirect": Effect.fnUntraced(function* ({ client }) {
     const error = yield* Effect.flip(client.call(Act, "redirect", { node: listen as never }))
@@ -239,7 +240,10 @@ describe.each(["process", "thread"] as const)("in a real %s", { tags: "long" }, 
       assert.isAbove(threadId, 0)
       if (process.platform === "linux") assert.isAbove(priority, 0)
       const bytes = new Uint8Array(16_000_000).fill(1, 0, 5_000_001)
-      assert.equal(Buffer.compare(yield* node.client.call(Reverse, bytes), bytes.toReversed()), 0)
+      assert.equal(
+        Buffer.compare(yield* node.client.call(Reverse, bytes, patiently), bytes.toReversed()),
+        0
+      )
       for (const check of Object.values(checks)) yield* check(node)
     })
   )

@@ -1,7 +1,7 @@
 /** Starts the workers of a pool, as processes or as threads, and watches their memory. */
 import type { ToThread } from "@distri/core/unstable/threads/messages"
 import { namesOf, type Program } from "@distri/core/unstable/threads/runner"
-import type { Spawn } from "@distri/core/unstable/threads/Thread"
+import type { Listener, Spawn } from "@distri/core/unstable/threads/Thread"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as References from "effect/References"
@@ -26,7 +26,7 @@ export const whyNoProcesses = (): string | undefined => {
 /** An idle worker can still grow, through the timers of its layer. */
 const idleCheckInterval = "1 second"
 
-/** `measureWorker` returns the memory of the worker that has started last. */
+/** `measureWorker` returns the memory of the first worker. */
 export const makeSpawn = Effect.fnUntraced(function* (
   module: string | URL,
   program: Program,
@@ -48,11 +48,13 @@ export const makeSpawn = Effect.fnUntraced(function* (
     }
   }
   const start = isolation === "process" ? startProcess : startInNode
-  let measureLatest = Effect.succeed(0)
+  let measureFirst: Effect.Effect<number> | undefined
+  let running: ReadonlyArray<Listener> = []
 
   const spawn: Spawn = Effect.fnUntraced(function* (listener) {
-    const { gauge, kill, post } = yield* start(plan, listener)
-    measureLatest = gauge.measure
+    running = [...running.filter(({ hasEnded }) => !hasEnded), listener]
+    const { gauge, kill, post } = yield* start(plan, listener, { isAlone: running.length === 1 })
+    measureFirst ??= gauge.measure
     const usage = { isolation, limitBytes, bytes: 0, isBusy: true }
     const hasWorked = Latch.makeUnsafe(true)
     const pauseWhileIdle = Effect.map(
@@ -74,7 +76,7 @@ export const makeSpawn = Effect.fnUntraced(function* (
       post(message)
     }
   })
-  return { spawn, measureWorker: Effect.suspend(() => measureLatest) }
+  return { spawn, measureWorker: Effect.suspend(() => measureFirst!) }
 })
 
 /** The asynchronous read also starts libuv's threads, which must not inherit the low priority of a worker. */

@@ -25,7 +25,11 @@ import {
 /** A process that waits for a stuck disk ends only when that answers. */
 const exitTimeout = "5 seconds"
 
-export const startProcess = Effect.fnUntraced(function* (plan: ThreadPlan, listener: Listener) {
+export const startProcess = Effect.fnUntraced(function* (
+  plan: ThreadPlan,
+  listener: Listener,
+  { isAlone }: { readonly isAlone: boolean }
+) {
   const [isReady, hasExited] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
   const answers = { Measure: Latch.makeUnsafe(true), Collect: Latch.makeUnsafe(true) }
   let residentBytes = 0
@@ -75,7 +79,9 @@ export const startProcess = Effect.fnUntraced(function* (plan: ThreadPlan, liste
 
   // If memory runs out between two measurements, Linux should kill this process, not the node.
   Result.try(() => fs.writeFileSync(`/proc/${pid}/oom_score_adj`, "1000"))
-  yield* Effect.forkScoped(Effect.flatMap(isReady.await, () => lowerPriority(pid!)))
+  // Everything waits for a pool's only worker. Any other must not starve the running calls, or they would time out too.
+  const lower = Effect.andThen(isAlone ? isReady.await : Effect.void, lowerPriority(pid!))
+  if (pid !== undefined) yield* Effect.forkScoped(lower)
 
   const ask = (_tag: MemoryRequest["_tag"]) =>
     Effect.suspend(() => {
@@ -129,18 +135,13 @@ const privateBytesOf = (pid: number) => {
   return 1024 * (kibibytes("RssAnon") + kibibytes("RssShmem"))
 }
 
-/**
- * Lets the node go first when all cores are busy. With the lowest priority, other processes could starve the worker.
- * A worker starts with the node's priority, because the node waits for it.
- */
+/** Lets the node go first when all cores are busy. With the lowest priority, other processes could starve the worker. */
 const lowerPriority = Effect.fnUntraced(function* (pid: number) {
   const priority = Math.max(os.constants.priority.PRIORITY_BELOW_NORMAL, os.getPriority())
-  // On Linux, each thread has its own priority, which new threads inherit. The supervisor must stay responsive.
-  const targets = Result.match(
-    Result.try(() => fs.readdirSync(`/proc/${pid}/task`).map(Number)),
-    { onSuccess: (ids) => ids.filter((id) => id !== pid), onFailure: () => [pid] }
-  )
-  for (const id of targets) Result.try(() => os.setPriority(id, priority))
+  const lower = (id: number | string) => Result.try(() => os.setPriority(Number(id), priority))
+  lower(pid)
+  // On Linux, each thread has its own priority, which new threads inherit.
+  Result.try(() => fs.readdirSync(`/proc/${pid}/task`).forEach(lower))
   // Linux may schedule each session as a group. It allows ten such changes per second.
   yield* Effect.try(() => fs.writeFileSync(`/proc/${pid}/autogroup`, String(priority))).pipe(
     Effect.retry({

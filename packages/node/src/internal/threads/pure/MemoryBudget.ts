@@ -8,7 +8,7 @@ export type Isolation = "process" | "thread"
 const mebibyte = 2 ** 20
 const workerMinBytes = 256 * mebibyte
 /** A process may use this beyond its limit: Node.js itself, and freed memory that the allocator keeps. */
-const runtimeBytes = 128 * mebibyte
+const runtimeBytes = 192 * mebibyte
 /** V8 collects at the latest when its heap has grown by this factor, so more than that is not garbage. */
 const heapGrowthMax = 4
 /** The used fractions of all memory at which a worker must collect its garbage, and is stopped at once. */
