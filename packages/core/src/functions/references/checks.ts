@@ -1,7 +1,7 @@
 /** Fails a write of a mutation that would break a reference, before that write is published (RF2, RF4). */
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
-import { type Read, operatorNames } from "@distri/store/command/Command"
+import { operatorNames } from "@distri/store/command/Command"
 import { ConditionFailed, DocumentNotFound } from "@distri/store/command/Refusal"
 import type { Stored } from "@distri/store/state/State"
 import { isId } from "@distri/store/value/Canonical"
@@ -17,7 +17,7 @@ import type { Source } from "../stored/scan.ts"
 import { upgraded } from "../stored/upgraded.ts"
 import type { DbOperation } from "../DbWrite.ts"
 import { IsAwaited } from "./awaited.ts"
-import { edgesTo, getTarget, goneWith, idsOf, referring, visitReferrers } from "./edges.ts"
+import { edgesTo, getTarget, goneWith, idsOf, visitReferrers } from "./edges.ts"
 import { Orphans, orphansAt } from "./orphans.ts"
 import { addedIn, findTaken, takenError } from "./reuse.ts"
 import { begunIn, valuesMax } from "./storage.ts"
@@ -136,10 +136,11 @@ export const checkReuse = Effect.fnUntraced(function* (applied: Applied, steps: 
   if (id !== undefined) return yield* takenError(collection, id)
 })
 
-/** A search of `checkRefusals`, in the form in which a commit can validate it. */
-export interface Walked {
+/** A search of `checkRefusals`: for the documents that match `where`, and have one of `values` at `path`. */
+export interface Walked extends Pick<Edge, "path" | "sort"> {
   readonly definition: Any
-  readonly read: Read
+  readonly values: ReadonlyArray<string>
+  readonly where?: Fields
 }
 
 /** A document that the same cascade deletes refuses nothing. So this walks all of it that leads to a `refuse`. */
@@ -164,17 +165,10 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
       if (!isFollowed && edge.onDelete !== "refuse") continue
       const found: Array<Stored> = []
       const where = isFollowed ? {} : notOwnedBy(applied, deleted, collection)
-      for (const values of Arr.chunksOf(gone.values, valuesMax)) {
-        const start = found.length
+      for (const values of Arr.chunksOf(gone.values, valuesMax))
         yield* visitReferrers(source, edge, values, (match) => found.push(match), { where })
-        const filter = { ...where, ...referring(edge, values).filter }
-        const read = {
-          collection,
-          filter,
-          ...(!areFew(edge, found.slice(start)) && { count: true })
-        }
-        walked.push({ definition: edge.from, read })
-      }
+      const { from, path, sort } = edge
+      walked.push({ definition: from, path, sort, values: gone.values, where })
       if (isFollowed) {
         const unseen = found.filter(({ document }) =>
           isNew(visited, `${collection} ${document._id}`)
@@ -183,14 +177,18 @@ export const checkRefusals = Effect.fnUntraced(function* (applied: Applied, step
         queue.push(...goneWith(references, collection, documents))
       } else yield* requireOrphans(orphans, edge, found, gone.values, steps)
     }
+  // A referrer survives if one of its ancestors moves out of the cascade.
+  for (const { edge, value } of orphans.ancestors.values())
+    if (!leadsToRefusal(edge.to.collection) || hasSuppliedReference(source, edge.to))
+      walked.push({ definition: edge.to, path: edge.key, sort: [], values: [value] })
   return walked
 })
 
-/** Whether a commit can validate the documents themselves, and not only their number. Outdated ones may be more. */
-const areFew = ({ from }: Edge, found: ReadonlyArray<Stored>) =>
-  suppliedBy(from) === undefined &&
-  found.length <= valuesMax &&
-  found.reduce((sum, { bytes }) => sum + bytes, 0) <= 100_000
+/** If so, a search by the stored references may miss a document. */
+const hasSuppliedReference = ({ host }: Source, definition: Any) =>
+  host.references
+    .from(definition.collection)
+    .some(({ path }) => suppliedBy(definition)?.differences(fieldOf(path)))
 
 /** Lets the store pass over most documents of a deleted tenant, which is far quicker than to follow each one. */
 const notOwnedBy = (

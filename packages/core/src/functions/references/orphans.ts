@@ -38,6 +38,8 @@ const nameOf = ({ key, to }: Edge, value: string) => `${to.collection} ${key} ${
 export class Orphans {
   /** The collections in which a cascade may be deleting. */
   readonly affected: ReadonlySet<string>
+  /** The documents through which it has found an orphan so far. */
+  readonly ancestors = new Map<string, Pick<Reached, "edge" | "value">>()
 
   readonly #source: Source
   readonly #verdicts = new Map<string, boolean>()
@@ -98,8 +100,11 @@ export class Orphans {
           : yield* getTarget(this.#source, current.edge, current.value)
         if (target === undefined) {
           if (!known && !(yield* this.#isDeleted(current))) continue
-          for (let each: Reached | undefined = current; each; each = each.from)
+          this.#verdicts.set(current.name, true)
+          for (let each = current.from; each; each = each.from) {
             this.#verdicts.set(each.name, true)
+            this.ancestors.set(each.name, each)
+          }
           return true
         }
         for (const edge of this.#edgesFrom(current.edge.to, "cascade"))

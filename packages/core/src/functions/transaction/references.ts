@@ -10,21 +10,19 @@ import { orphansAt } from "../references/orphans.ts"
 import { keptIn } from "../references/storage.ts"
 import type { Applied } from "./apply.ts"
 import type { Transaction } from "./Transaction.ts"
+import * as Walks from "./walk.ts"
 
 /** What the references of one transaction have used of its limits. */
 export class Usage {
   /** The documents whose existence the commit validates, as `collection/id`. */
   readonly ids = new Set<string>()
   readonly cascades: Cascade.Used = { documents: 0, searches: 0 }
+  readonly walks = new Walks.Used()
   upserts = 0
-  walkSearches = 0
-  walkBytes = 0
 }
 
 /** Each upsert costs a search. Further upserts detect only a cascade that has begun. */
 const upsertsMax = 100
-const walkSearchesMax = 200
-const walkMaxBytes = 300_000
 /** Each orphan that holds a key costs a retry of the whole write. */
 const holdersMax = 4
 
@@ -81,7 +79,9 @@ export const cascade = (tx: Transaction, { changes, definition }: Applied, walk:
     }
   }
   return Effect.flatMap(Cascade.cascade(steps, definition.collection, deleted), (hasRemainder) =>
-    hasRemainder ? dependOnWalk(tx, walk ?? []) : Effect.void
+    hasRemainder && walk && walk.length > 0
+      ? Walks.dependOn(tx, usageOf(tx).walks, walk)
+      : Effect.void
   )
 }
 
@@ -128,17 +128,6 @@ const dependOnUpserted = (tx: Transaction, { changes, definition, operation }: A
   return usageOf(tx).upserts++ < upsertsMax
     ? dependOnIds(tx, definition, [operation.id])
     : tx.reader.followCascades()
-}
-
-/** Makes a concurrently added `refuse` reference a conflict, even in the background part of a cascade (RF11). */
-const dependOnWalk = (tx: Transaction, walk: ReadonlyArray<Checks.Walked>) => {
-  const usage = usageOf(tx)
-  if (usage.walkSearches + walk.length > walkSearchesMax) return Effect.void
-  const bytes = new TextEncoder().encode(JSON.stringify(walk.map(({ read }) => read))).length
-  if (usage.walkBytes + bytes > walkMaxBytes) return Effect.void
-  usage.walkSearches += walk.length
-  usage.walkBytes += bytes
-  return Effect.forEach(walk, (it) => tx.select(it.definition, it.read), { discard: true })
 }
 
 /** Records only a count, so that updates of these documents do not conflict. */
