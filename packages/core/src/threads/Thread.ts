@@ -33,6 +33,7 @@ export class Thread implements Listener {
   isBusy = true
   /** If true, the thread takes no further call. */
   hasEnded = false
+  #isExitingIdle = false
   readonly #names: string
   readonly #context: Context.Context<never>
   readonly #idleReplay: Replay
@@ -104,6 +105,8 @@ export class Thread implements Listener {
       case "SpanStarted":
       case "SpanEnded":
         return this.#replay.add(message)
+      case "ExitingIdle":
+        return void (this.#isExitingIdle = true)
       default:
         return this.#deliver(message)
     }
@@ -118,11 +121,15 @@ export class Thread implements Listener {
       message: reason,
       cause: cause === undefined ? undefined : cloneCause(Cause.die(cause))
     }
-    if (!this.isBusy)
+    if (!this.isBusy || this.#isExitingIdle)
       Effect.runForkWith(this.#context)(
         Effect.logError(`an idle thread for ${this.#names} failed`, Cause.die(restoreError(error)))
       )
-    this.#deliver({ _tag: "Died", error, reason })
+    this.#deliver(
+      this.#isExitingIdle
+        ? { _tag: "Redirected", reason, started: false }
+        : { _tag: "Died", error, reason }
+    )
   }
 
   #deliver(reply: Reply) {

@@ -84,4 +84,5 @@ export type Telemetry =
       readonly time: bigint
     }
 
-export type FromThread = Reply | Telemetry
+/** `ExitingIdle` precedes a failure between two calls. A call that is on its way has not started. */
+export type FromThread = Reply | Telemetry | { readonly _tag: "ExitingIdle" }

@@ -6,6 +6,7 @@ import * as Schedule from "effect/Schedule"
 import { fork, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import { readFile } from "node:fs/promises"
+import { text } from "node:stream/consumers"
 import { memoryLimitBytes } from "../../src/internal/processLimits.ts"
 import { inheritedFlags } from "../../src/internal/threads/workerProcess.ts"
 import { start } from "./unrulyNode.ts"
@@ -61,6 +62,15 @@ describe("real workers", { tags: "long" }, () => {
     })
   )
 
+  it.live("[TH5] an uncaught error after a call does not fail the next one", () =>
+    Effect.gen(function* () {
+      const { act, logged } = yield* start("process")
+      const { worker } = yield* act("crashLater")
+      assert.notEqual((yield* act("nothing")).worker, worker)
+      assert.include(yield* logged("an idle thread"), "nobody catches this")
+    })
+  )
+
   it.live("[TH15] a thread in the node rejects addons and child processes", () =>
     Effect.gen(function* () {
       const { act, logged } = yield* start("thread")
@@ -95,16 +105,24 @@ describe("real workers", { tags: "long" }, () => {
       })
   )
 
-  it.live("[TH16] no worker outlives a node that is killed", () =>
+  it.live("[TH16] no worker outlives a node that is killed, and its output is complete", () =>
     Effect.gen(function* () {
       const node = yield* Effect.acquireRelease(
-        Effect.sync(() => fork(`${import.meta.dirname}/unrulyNode.ts`, { execArgv: [] })),
+        Effect.sync(() =>
+          fork(`${import.meta.dirname}/unrulyNode.ts`, {
+            env: { ...process.env, PRINT: "1" },
+            execArgv: [],
+            silent: true
+          })
+        ),
         (child) => Effect.sync(() => child.kill("SIGKILL"))
       )
+      const output = text(node.stdout!)
       const [pids] = yield* Effect.promise(() => once(node, "message"))
       assert.equal(countRunning(pids), 4)
       node.kill("SIGKILL")
       yield* awaitEnd(pids)
+      assert.equal(yield* Effect.promise(() => output), "onetwo")
     })
   )
 

@@ -7,7 +7,7 @@ import { pbkdf2, scryptSync } from "node:crypto"
 import { once } from "node:events"
 import { setTimeout as pause } from "node:timers/promises"
 import { promisify } from "node:util"
-import { threadId } from "node:worker_threads"
+import { receiveMessageOnPort, threadId, workerData } from "node:worker_threads"
 import * as Threads from "../../src/Threads.ts"
 
 const definition = {
@@ -36,6 +36,7 @@ const startChildren = Effect.suspend(() => {
   )
   for (const child of children) child.unref()
   const grandchild = Number(execFileSync("sh", ["-c", "sleep 600 >/dev/null 2>&1 & echo $!"]))
+  if (process.env["PRINT"]) for (const word of ["one", "two"]) process.stdout.write(word)
   return Effect.log(`pids:${[process.pid, grandchild, ...children.map(({ pid }) => pid)]}`)
 })
 
@@ -67,6 +68,13 @@ const actions: Record<string, Effect.Effect<unknown>> = {
   ),
   children: Effect.andThen(startChildren, Effect.never),
   childrenAndNativeLoop: Effect.map(startChildren, () => execFileSync("sleep", ["600"])),
+  // It crashes only when the next call has arrived.
+  crashLater: Effect.sync(() =>
+    queueMicrotask(() => {
+      while (!receiveMessageOnPort(workerData.distriThread.port));
+      throw new Error("nobody catches this")
+    })
+  ),
   fork: library(async () => {
     const [status] = await once(fork("no-such-module.js", { silent: true }), "exit")
     if (status !== 1) throw new Error("the child ran another program")

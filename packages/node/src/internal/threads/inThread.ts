@@ -13,6 +13,7 @@ import * as Result from "effect/Result"
 import type { ModuleSource } from "node:module"
 import * as os from "node:os"
 import { type MessagePort, workerData } from "node:worker_threads"
+import { writeOutputDirectly } from "./directOutput.ts"
 import { onAbandonedWait, onceLoopIsEmpty, onChildrenChanged } from "./leftovers.ts"
 import type { Isolation } from "./pure/MemoryBudget.ts"
 import { post, type Report } from "./startThread.ts"
@@ -83,16 +84,20 @@ const run = (program: Runner.Program, { port, settings, unread }: ThreadData) =>
     post(port, message)
   }
   let call = newCall()
-  if (settings.isolation === "process")
+  process.once("exit", () => call.isOver && post(port, { _tag: "ExitingIdle" }))
+  if (settings.isolation === "process") {
+    writeOutputDirectly()
     onChildrenChanged((pids) => {
       call.hasChildren = true
       send({ _tag: "Children", pids })
     })
+  }
 
   const platform = onAbandonedWait(() => (call.hasAbandonedWait = true)).pipe(
     Context.add(References.MinimumLogLevel, settings.logLevel)
   )
   const receive = Runner.start(program, platform, send, (outcome) => {
+    call.isOver = true
     const { hasAbandonedWait, isInterrupted } = call
     if (!isInterrupted && !hasAbandonedWait) return send(outcome)
     send({ ...outcome, isSettling: true })
@@ -108,7 +113,12 @@ const run = (program: Runner.Program, { port, settings, unread }: ThreadData) =>
   })
 }
 
-const newCall = () => ({ isInterrupted: false, hasAbandonedWait: false, hasChildren: false })
+const newCall = () => ({
+  isOver: false,
+  isInterrupted: false,
+  hasAbandonedWait: false,
+  hasChildren: false
+})
 
 /**
  * Lets the main thread go first when all cores are busy. With the lowest priority, other processes could starve the

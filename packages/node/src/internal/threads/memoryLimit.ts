@@ -56,7 +56,10 @@ export const awaitExcess = Effect.fnUntraced(function* (
     )
   })
   const checkLater = Effect.delay(check, checkInterval)
-  const collect = Effect.andThen(Effect.timeoutOption(gauge.collectGarbage, collectTimeout), check)
+  const collect = Effect.timeoutOrElse(Effect.andThen(gauge.collectGarbage, check), {
+    duration: collectTimeout,
+    orElse: () => Effect.map(check, (excess) => excess && { ...excess, isCritical: true })
+  })
   const awaitCritical = Effect.repeat(checkLater, { until: (excess) => !!excess?.isCritical })
   // Node.js may be built without the inspector.
   const recheck = process.features.inspector ? Effect.raceFirst(collect, awaitCritical) : checkLater
