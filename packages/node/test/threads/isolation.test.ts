@@ -74,10 +74,18 @@ describe("real workers", { tags: "long" }, () => {
   it.live("[TH15] a thread in the node rejects addons and child processes", () =>
     Effect.gen(function* () {
       const { act, logged } = yield* start("thread")
-      const refusals = { addon: "load the addon model.node", children: "start the process sleep" }
+      const refusals = {
+        addon: "load the addon model.node",
+        children: "start the process sleep",
+        execFileSync: "start the process true",
+        execSync: "start the process true",
+        spawnSync: "start the process true"
+      }
       for (const [action, what] of Object.entries(refusals)) {
         yield* Effect.flip(act(action))
-        assert.include(yield* logged("OnThread failed"), `${what}; remove the option isolation`)
+        const line = yield* logged("OnThread failed")
+        assert.include(line, `${what}; remove the option isolation`)
+        assert.notInclude(line, "data:text/javascript")
       }
     })
   )

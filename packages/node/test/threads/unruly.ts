@@ -2,7 +2,7 @@
 import * as Service from "@distri/core/rpc/Service"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { execFileSync, fork, spawn } from "node:child_process"
+import { execFileSync, execSync, fork, spawn, spawnSync } from "node:child_process"
 import { pbkdf2, scryptSync } from "node:crypto"
 import { once } from "node:events"
 import { setTimeout as pause } from "node:timers/promises"
@@ -79,6 +79,9 @@ const actions: Record<string, Effect.Effect<unknown>> = {
     const [status] = await once(fork("no-such-module.js", { silent: true }), "exit")
     if (status !== 1) throw new Error("the child ran another program")
   }),
+  execFileSync: Effect.sync(() => execFileSync("true")),
+  execSync: Effect.sync(() => execSync("true")),
+  spawnSync: Effect.sync(() => spawnSync("true")),
   addon: Effect.sync(() => process.dlopen({}, "model.node"))
 }
 

@@ -42,8 +42,9 @@ export interface ThreadData {
 /** Undefined outside the threads of a pool. */
 export const threadData: ThreadData | undefined = workerData?.distriThread
 
+/** Its last line keeps the `data:` URL, which contains all of this text, out of stack traces. */
 export const bootstrap = `
-import { ChildProcess } from "node:child_process"
+import processes from "node:child_process"
 import Module from "node:module"
 import { workerData } from "node:worker_threads"
 const { offers, port, settings: { isJavaScriptOnly, isolation, names, sources, url } } = workerData.distriThread
@@ -54,7 +55,10 @@ const refuse = (what) => {
 }
 if (isJavaScriptOnly) {
   process.dlopen = (_, file) => refuse("load the addon " + file)
-  ChildProcess.prototype.spawn = ({ file }) => refuse("start the process " + file)
+  processes.ChildProcess.prototype.spawn = ({ file }) => refuse("start the process " + file)
+  for (const name of ["execFileSync", "execSync", "spawnSync"])
+    processes[name] = (file) => refuse("start the process " + file)
+  Module.syncBuiltinESMExports()
 }
 // Without the supervisor's source, which a forked process would run.
 if (isolation === "process") process.execArgv = process.execArgv.slice(0, -2)
@@ -66,7 +70,8 @@ import(url).then(
     ? offers[0]()
     : fail(url + " must call Threads.layer for " + names + " exactly once when it is imported, and not inside a function or layer"),
   (error) => fail(String(error?.message ?? error), error?.stack)
-)`
+)
+//# sourceURL=distri:thread`
 
 export const offerToThread = (program: Runner.Program): void => {
   if (threadData?.settings.names === Runner.namesOf(program))
