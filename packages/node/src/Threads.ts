@@ -15,7 +15,7 @@ import * as Parts from "@distri/core/rpc/codec/Parts"
 import { Load } from "@distri/core/rpc/Load"
 import * as Service from "@distri/core/rpc/Service"
 import { StandIn } from "@distri/core/storage/Storage"
-import type { Program } from "@distri/core/unstable/threads/runner"
+import { namesOf, type Program } from "@distri/core/unstable/threads/runner"
 import * as ThreadPool from "@distri/core/unstable/threads/ThreadPool"
 import * as ByteSize from "effect/ByteSize"
 import type * as Duration from "effect/Duration"
@@ -81,6 +81,10 @@ const makePool = Effect.fnUntraced(function* (
   const load = Option.getOrUndefined(yield* Effect.serviceOption(Load))
   const threads = options.threads ?? load?.cores ?? (isTest ? 1 : coresOfProcess())
   const threadsMin = Math.min(options.threadsMin ?? 1, threads)
+  if (options.threads !== undefined && (options.threadsMin ?? 0) > threads)
+    yield* Effect.logWarning(
+      `Threads.layer for ${namesOf(program)}: threadsMin is ${options.threadsMin}, but threads limits the pool to ${threads}; raise threads, or lower threadsMin`
+    )
   const pool = { threads, threadsMin, idleTimeout: options.idleTimeout ?? "1 minute" }
   if (isTest) return ThreadPool.layer(program, ThreadPool.spawnInProcess(program), pool)
 

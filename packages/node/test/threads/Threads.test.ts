@@ -230,6 +230,22 @@ it.each([
   )
 )
 
+simulated("warns if threadsMin exceeds threads", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const logger = Logger.layer([Logger.map(Logger.formatSimple, (line) => lines.push(line))])
+    for (const options of [{ threads: 3 }, {}, { threads: 2 }]) {
+      const pool = Threads.layer(import.meta.url, [Halve], Halve.toLayer(Effect.succeed), {
+        ...options,
+        threadsMin: 3
+      })
+      yield* Layer.build(Layer.provide(pool, logger))
+    }
+    assert.lengthOf(lines, 1)
+    assert.include(lines[0], "threadsMin is 3, but threads limits the pool to 2")
+  }).pipe(inProcess)
+)
+
 describe.each(["process", "thread"] as const)("in a real %s", { tags: "long" }, (isolation) => {
   const start = startWith(isolation)
 
