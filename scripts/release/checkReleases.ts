@@ -12,6 +12,7 @@ import * as fs from "node:fs"
 import { homedir } from "node:os"
 import { basename, delimiter, dirname, join } from "node:path"
 import { promisify } from "node:util"
+import { sampleProcessTree, startStopwatch } from "../../packages/harness/hang.ts"
 import { reportSkipped } from "../../packages/harness/missingProgram.ts"
 import { named, withRepeats } from "../../packages/harness/repeats.ts"
 import { answerHelp } from "../help.ts"
@@ -44,20 +45,23 @@ const env = {
   NODE_COMPILE_CACHE: join(shared, "compiled")
 }
 
-/** Ends a check that hangs. */
+/** Ends a check that hangs. Waits for a CPU do not count. */
 const timeoutMs = 600_000
 
 /** Runs Node.js, and returns the last line that it printed. A failure throws with all of its output. */
-const lastLine = (cwd: string, ...args: ReadonlyArray<string>) =>
-  promisify(execFile)(process.execPath, args, { cwd, env, timeout: timeoutMs }).then(
-    ({ stdout }) => stdout.trimEnd().split("\n").at(-1)!,
-    ({ killed, message, stdout }) =>
-      Promise.reject(
-        new Error(
-          killed ? `it did not end within ${timeoutMs / 1000} s\n${stdout}` : `${message}${stdout}`
-        )
-      )
-  )
+const lastLine = async (cwd: string, ...args: ReadonlyArray<string>) => {
+  const hang = new AbortController()
+  const { signal } = hang
+  const elapsedMs = startStopwatch(sampleProcessTree)
+  const timer = setInterval(() => elapsedMs() >= timeoutMs && hang.abort(), 1000)
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd, env, signal })
+    .catch((error) => {
+      const why = signal.aborted ? `it did not end within ${timeoutMs / 1000} s\n` : error.message
+      throw new Error(`${why}${error.stdout}`)
+    })
+    .finally(() => clearInterval(timer))
+  return stdout.trimEnd().split("\n").at(-1)!
+}
 
 /** For a program that tells its result by its exit status alone. */
 const passes = (cwd: string, ...args: ReadonlyArray<string>) =>
@@ -97,12 +101,25 @@ const checksOf = (cwd: string, record: string, archives: ReadonlyArray<string>) 
   ]
 }
 
+/** Vitest measures a test's own timeout by the wall clock, which a correct simulation exceeds on a busy machine. */
+const disableTimeouts = (file: string) =>
+  fs.writeFileSync(
+    file,
+    fs
+      .readFileSync(file, "utf8")
+      .replaceAll(/^(test\(".*", \{ timeout: )[\d_]+/gm, (_, start) => `${start}0`)
+  )
+
 /** Copies the records into a project, and returns their checks. */
 const prepare = (effect: "recorded" | "newest") => {
   const cwd = project(effect)
   const copy = (from: string, to = from) =>
     fs.cpSync(join(releases, from), join(cwd, to), { recursive: true })
-  for (const record of Object.keys(records)) copy(record)
+  for (const record of Object.keys(records)) {
+    copy(record)
+    for (const file of fs.globSync(`${record}/*/*.test.ts`, { cwd }))
+      disableTimeouts(join(cwd, file))
+  }
   // The supplement imports the record of 0.1.0 by this name.
   copy("0.1.0", "2026-12-27")
   return Object.entries(records)
