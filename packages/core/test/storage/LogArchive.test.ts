@@ -9,6 +9,7 @@ import * as ArchiveKeys from "../../src/storage/pure/ArchiveKeys.ts"
 import { pathFrom } from "../../src/storage/pure/LogArchive.ts"
 import * as LogSegment from "../../src/storage/pure/LogSegment.ts"
 import { outdatedBackups } from "../../src/storage/pure/Retention.ts"
+import { latestOf } from "../../src/storage/pure/Staleness.ts"
 import { segmentTools } from "../../src/storage/segmentTools.ts"
 import { refused } from "../../src/storage/StorageError.ts"
 
@@ -78,6 +79,26 @@ it.effect("[CB7] a chain that has lost its backups is deleted, also after an int
     assert.isEmpty(objects)
   })
 )
+
+it.each([
+  ["a deposed leader's chain does not hide the one that went on", [4], [9, true], 9],
+  ["nor do two such chains", [4], [2], [9, true], 9],
+  ["a new chain counts before its first backup", [12], [9, true], 12],
+  ["a chain with a backup replaces a longer one", [4, true], [9, true], 4]
+])("[CB24] %s", (_, ...rest) => {
+  const expected = rest.pop()
+  const chains = (rest as Array<[number, boolean?]>).map(([end, hasBackup], at) => ({
+    name: `chain${at}`,
+    cloud: "a",
+    start: endAt(1),
+    last: { to: endAt(end) },
+    links: hasBackup ? [{ backup: `backup${at}` }] : []
+  }))
+  const backups = chains.flatMap(({ links }) =>
+    links.map(({ backup: name }) => ({ name, cloud: "a", isVerified: true, position: endAt(1) }))
+  )
+  assert.equal(latestOf({ backups, chains } as never, "a")!.index, expected)
+})
 
 const chain = "1-a-0-0"
 /** One entry an hour. */

@@ -17,7 +17,7 @@ export interface Latest extends Position {
 
 /** Ignores the cloud's earlier chains and their backups, which may be of a history that was abandoned. */
 export const latestOf = (archive: LogArchive.LogArchive, cloud: string): Latest | undefined => {
-  const current = LogArchive.currentChain(archive, cloud)
+  const current = leadingChain(archive, cloud)
   const earlier = archive.chains.flatMap((chain) =>
     chain === current ? [] : LogArchive.backupsOf(archive, chain)
   )
@@ -31,6 +31,22 @@ export const latestOf = (archive: LogArchive.LogArchive, cloud: string): Latest 
       end && { cloud, chain: current, backup: isInChain ? backup : undefined, ...positionOf(end) }
     )
   return { cloud, chain: isInChain ? current : undefined, backup, ...positionOf(backup.position!) }
+}
+
+/**
+ * The newest chain, unless that has no backup and an earlier chain has overtaken it. That happens if the uploads of a
+ * deposed leader arrive late, and its successor has continued another chain.
+ */
+const leadingChain = (archive: LogArchive.LogArchive, cloud: string) => {
+  let leading: LogArchive.ListedChain | undefined
+  for (const chain of archive.chains) {
+    if (chain.cloud !== cloud || chain.last === undefined) continue
+    const [end, leadingEnd] = [chain.last.to, leading?.last?.to]
+    if (!leadingEnd || (end.index > leadingEnd.index && end.time >= leadingEnd.time))
+      leading = chain
+    if (LogArchive.basesOf(archive, chain).length > 0) break
+  }
+  return leading
 }
 
 /** The last state of the newest history. */
