@@ -83,17 +83,19 @@ it.effect("[CB7] a chain that has lost its backups is deleted, also after an int
 it.each([
   ["a deposed leader's chain does not hide the one that went on", [4], [9, true], 9],
   ["nor do two such chains", [4], [2], [9, true], 9],
-  ["a new chain counts before its first backup", [12], [9, true], 12],
+  ["a later history counts before its first backup", [4, false, 12], [9, true], 4],
   ["a chain with a backup replaces a longer one", [4, true], [9, true], 4]
 ])("[CB24] %s", (_, ...rest) => {
   const expected = rest.pop()
-  const chains = (rest as Array<[number, boolean?]>).map(([end, hasBackup], at) => ({
-    name: `chain${at}`,
-    cloud: "a",
-    start: endAt(1),
-    last: { to: endAt(end) },
-    links: hasBackup ? [{ backup: `backup${at}` }] : []
-  }))
+  const chains = (rest as Array<[number, boolean?, number?]>).map(
+    ([end, hasBackup, hour = end], at) => ({
+      name: `chain${at}`,
+      cloud: "a",
+      start: endAt(1),
+      last: { to: { ...endAt(end), time: endAt(hour).time } },
+      links: hasBackup ? [{ backup: `backup${at}` }] : []
+    })
+  )
   const backups = chains.flatMap(({ links }) =>
     links.map(({ backup: name }) => ({ name, cloud: "a", isVerified: true, position: endAt(1) }))
   )
