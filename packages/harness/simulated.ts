@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as EffectRandom from "effect/Random"
 import type * as Scope from "effect/Scope"
+import { differenceOf, OnAdopted } from "./adoption.ts"
 import { defaultBudget } from "../simulation/src/kernel/Budget.ts"
 import { SimKernel } from "../simulation/src/kernel/SimKernel.ts"
 import { SimProcess } from "../simulation/src/kernel/SimProcess.ts"
@@ -57,12 +58,15 @@ class Kernel extends SimKernel {
 
 const run = Effect.fnUntraced(function* (test: Test) {
   const kernel = new Kernel({ interleaving: undefined, budget: defaultBudget, realNowMs: () => 0 })
+  let difference: string | undefined
   const services = Context.make(EffectRandom.Random, simRandom(new Random(seed, "test"))).pipe(
-    Context.add(Compute, (ms) => void (kernel.nowMs += ms))
+    Context.add(Compute, (ms) => void (kernel.nowMs += ms)),
+    Context.add(OnAdopted, (...adoption) => void (difference ??= differenceOf(...adoption)))
   )
   const fiber = new SimProcess(kernel, "the test", 0).start(Effect.scoped(test), services)
   while (fiber.pollUnsafe() === undefined) {
     const { eventCount, nowMs, stopReason } = kernel
+    if (difference !== undefined) assert.fail(difference)
     if (stopReason !== undefined) assert.fail(stopReason.detail)
     if (nowMs >= testMaxMs) assert.fail(`the test still waits after ${nowMs} simulated ms`)
     // `MemoryTransport` sends in microtasks. All of them run before time goes on.

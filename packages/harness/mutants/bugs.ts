@@ -237,6 +237,27 @@ export const nodeBugs = {
     `if (this.#runningReads.size === 0) this.#queuedReads.add(read)
         else this.#runningReads.add(Object.assign(read, { minToken: this.#lastToken }))`
   ]),
+  /** Adopts the states that it has computed as the leader of an earlier term. */
+  adoptAfterNewTerm: bug("FN61", [
+    "core/src/database/node/internal/speculation.ts",
+    "this.#branch.tail !== this.#options.tail()",
+    "this.#options.tail() !== undefined && this.#branch.tail !== this.#options.tail()"
+  ]),
+  /** Serves a session read from the state at the end of the leader's log. */
+  readUncommitted: bug(
+    "FN61",
+    [
+      "core/src/database/node/internal/speculation.ts",
+      "discard(): void {",
+      `get lastState() { return this.#branch?.applied.at(-1)?.state }
+        discard(): void {`
+    ],
+    [
+      "core/src/database/node/internal/readConsistency.ts",
+      "state.index >= seen ? state",
+      "state.index >= seen ? (replica.speculation.lastState ?? state)"
+    ]
+  ),
   /** Lets a leader with a bad disk keep its leadership. */
   keepLeading: bug("RL19", [
     "core/src/log/membership/healthMonitor.ts",

@@ -22,7 +22,7 @@ const inBatchesOf = (size: number) => {
   const checkpoints = new Checkpoints()
   let state = empty
   const applied = Arr.chunksOf(entries, size).flatMap((batch) => {
-    const done = Work.finish(checkpoints.apply(state, batch))
+    const done = Work.finish(checkpoints.apply(state, [], batch))
     state = done.state
     return done.applied
   })

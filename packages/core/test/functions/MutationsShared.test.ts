@@ -17,6 +17,9 @@ import { type Cloud, items, many, Run, test } from "./mutations.ts"
 const stateOf = ({ client }: Cloud) =>
   Effect.map(Backup.read(client.stream(TakeBackup, {})), ({ state }) => state)
 
+/** A node with this limit runs no mutation serially, like a follower. */
+const optimistic = { databaseLimits: { maxScanned: 100_000 } }
+
 const tea = { _id: "tea", count: 0 }
 const upTo = (length: number) => Array.from({ length }, (_, at) => at + 1)
 
@@ -98,7 +101,8 @@ long(test)(
   function* (cloud) {
     // The first 50 conflict with each other, an entry each.
     assert.isBelow(yield* countUp(cloud), 100)
-  }
+  },
+  optimistic
 )
 
 onPostgres(long(test))("[FN18] mutations on one document lose no update", function* (cloud) {
@@ -118,7 +122,8 @@ onPostgres(long(test))(
       upTo(200)
     )
     assert.equal(yield* cloud.countOf("tea"), 30_200)
-  }
+  },
+  optimistic
 )
 
 function* slowly() {
@@ -166,7 +171,7 @@ long(test)(
   function* (cloud) {
     assert.isBelow(yield* transferAll(cloud), 100)
   },
-  { size: 3 }
+  { size: 3, ...optimistic }
 )
 
 onPostgres(long(test))(
@@ -192,10 +197,14 @@ function* viaFiber() {
   return yield* Deferred.await(count)
 }
 
-test("[FN18] a hot read in a fiber of the handler does not leave the handler waiting", function* (cloud) {
-  yield* cloud.stored.add(tea)
-  assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
-})
+test(
+  "[FN18] a hot read in a fiber of the handler does not leave the handler waiting",
+  function* (cloud) {
+    yield* cloud.stored.add(tea)
+    assert.sameMembers(yield* many(5, cloud.run(viaFiber, { timeout: 1000 })), upTo(5))
+  },
+  optimistic
+)
 
 function* large() {
   const count = (yield* items.getOrFail("tea")).count + 1
@@ -211,46 +220,58 @@ function* countUpLarge(cloud: Cloud) {
   return (yield* stateOf(cloud)).index - version
 }
 
-long(test)("[FN18] mutations that are too large for one entry share several", function* (cloud) {
-  assert.isBelow(yield* countUpLarge(cloud), 30)
-})
+long(test)(
+  "[FN18] mutations that are too large for one entry share several",
+  function* (cloud) {
+    assert.isBelow(yield* countUpLarge(cloud), 30)
+  },
+  optimistic
+)
 
 onPostgres(long(test))("[FN18] large mutations on one document lose no update", function* (cloud) {
   yield* countUpLarge(cloud)
 })
 
-test("[FN18] a handler that hangs in a group delays the others by moments", function* (cloud) {
-  yield* cloud.stored.add(tea)
-  yield* many(5, cloud.run(next))
-  const isHanging = Latch.makeUnsafe()
-  let runs = 0
-  function* hanging() {
-    const count = yield* next()
-    if (++runs === 1) yield* Effect.andThen(isHanging.open, Effect.never)
-    return count
-  }
-  const late = yield* Effect.forkChild(cloud.run(hanging))
-  yield* isHanging.await
-  const counts = yield* many(5, cloud.run(next, { timeout: 100 }))
-  assert.sameMembers([...counts, yield* Fiber.join(late)], upTo(11).slice(5))
-})
+test(
+  "[FN18] a handler that hangs in a group delays the others by moments",
+  function* (cloud) {
+    yield* cloud.stored.add(tea)
+    yield* many(5, cloud.run(next))
+    const isHanging = Latch.makeUnsafe()
+    let runs = 0
+    function* hanging() {
+      const count = yield* next()
+      if (++runs === 1) yield* Effect.andThen(isHanging.open, Effect.never)
+      return count
+    }
+    const late = yield* Effect.forkChild(cloud.run(hanging))
+    yield* isHanging.await
+    const counts = yield* many(5, cloud.run(next, { timeout: 100 }))
+    assert.sameMembers([...counts, yield* Fiber.join(late)], upTo(11).slice(5))
+  },
+  optimistic
+)
 
 const Stamps = Collection.make("stamps", {
   document: Schema.Struct({ _id: Schema.String, at: Schema.optionalKey(Schema.Date) })
 })
 
-onPostgres(long(test))("[FN18] no mutation reads a time that the log replaces", function* (cloud) {
-  const stamps = cloud.client.collection(Stamps)
-  yield* Effect.andThen(stamps.create, stamps.add({ _id: "s" }))
-  function* stamp() {
-    yield* db(Stamps).getOrFail("s")
-    yield* db(Stamps).update("s", { currentDate: { at: true } })
-    yield* items.add({ count: 0 })
-  }
-  yield* many(10, Effect.replicateEffect(Effect.delay(cloud.run(stamp), 1), 3))
-  const { found } = yield* cloud.stored.read()
-  assert.equal(new Set(found.map((each) => each.rev)).size, 30)
-})
+onPostgres(long(test))(
+  "[FN18] no mutation reads a time that the log replaces",
+  function* (cloud) {
+    const stamps = cloud.client.collection(Stamps)
+    yield* Effect.andThen(stamps.create, stamps.add({ _id: "s" }))
+    function* stamp() {
+      yield* db(Stamps).getOrFail("s")
+      yield* db(Stamps).update("s", { currentDate: { at: true } })
+      yield* items.add({ count: 0 })
+    }
+    yield* many(10, Effect.replicateEffect(Effect.delay(cloud.run(stamp), 1), 3))
+    const { found } = yield* cloud.stored.read()
+    assert.equal(new Set(found.map((each) => each.rev)).size, 30)
+  },
+  optimistic
+)
 
 long(test)(
   "[WR14] [FN1] the first mutation enables language 3 once all nodes know it, and earlier outcomes stay",

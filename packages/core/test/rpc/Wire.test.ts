@@ -186,27 +186,6 @@ describe("Wire", () => {
       assert.deepStrictEqual(read(grown(frame)), read(frame))
   })
 
-  it("[FN60] an invitation is one trailing byte, which earlier releases ignore", () => {
-    const load = { inFlight: 1, queued: 2, meanMs: 3, log: "l", version: 4 }
-    const replyOf = (invites: boolean) =>
-      Wire.encodeReply(newest, 1, { outcome: "success", size: 0, load: { ...load, invites } })
-    const target = { service: "Like", mode: "compact" as const }
-    const head = {
-      target,
-      size: 0,
-      remainingMs: 1,
-      idempotencyKey: "k",
-      log: "",
-      seen: 0,
-      user: "u"
-    }
-    const requestOf = (isInvited: boolean) => Wire.encodeRequest(newest, 1, { ...head, isInvited })
-    for (const frameOf of [replyOf, requestOf]) {
-      assert.deepStrictEqual(read(frameOf(true)), read(grown(frameOf(false), [0x49])))
-      assert.notDeepEqual(read(frameOf(true)), read(frameOf(false)))
-    }
-  })
-
   it(
     "[WI3] reassembles a chunked body, and never exceeds the announced size",
     { tags: "long" },

@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import * as Tree from "@distri/store/tree/Tree"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { withBugs } from "../../../harness/mutants/withBugs.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { cloudOptions } from "./cloud.ts"
 import { withFaultsInBuilds, withLanguage3 } from "./language3.ts"
@@ -35,5 +36,28 @@ it.effect("[SIM12] mutations take effect once, and a built index equals a scan, 
     const { violations } = yield* Sim.run({ ...options, check: [...options.check!, observe] })
     assert.deepStrictEqual(violations, [])
     assert.sameMembers([...seen], ["a build", "an index", "counts"])
+  })
+)
+
+const load = async () => ({ ...(await import("./cloud.ts")), ...(await import("./language3.ts")) })
+
+it.effect.each([
+  ["adoptAfterNewTerm", "AdoptedState"],
+  ["readUncommitted", "ReadCommitted"]
+] as const)("[SIM8] [FN61] the simulated cloud finds the bug %s", ([bug, rule]) =>
+  Effect.gen(function* () {
+    const broken = yield* Effect.promise(() => withBugs([bug], load))
+    const rulesBrokenBy = (code: typeof broken, seed: number) => {
+      const faults = { partitions: true, fromMs: 3_000 }
+      const run = { seed, nodes: 3, seconds: 20, healing: 6_000, clients: 2, faults }
+      const plan = { fromMs: 0, buildsMs: [], isBusy: true, isPinned: false }
+      const alone = { ...code.cloudOptions(run), client: () => Effect.void }
+      return Effect.map(Sim.run(code.withLanguage3(alone, run, plan)), ({ violations }) =>
+        violations.map((violation) => violation.rule)
+      )
+    }
+    let seed = 1
+    while (!(yield* rulesBrokenBy(broken, seed)).includes(rule)) assert.isBelow(++seed, 40)
+    assert.deepEqual(yield* rulesBrokenBy(yield* Effect.promise(load), seed), [])
   })
 )

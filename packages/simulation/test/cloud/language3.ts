@@ -2,6 +2,8 @@
  * Adds what needs language 3 of the log to a simulated cloud (SIM12): two clients call mutations
  * (`mutations.ts`), and the first also builds indexes (`builds.ts`).
  *
+ * Each state that a leader adopts is compared with the one that a follower computes from the same entry (FN61).
+ *
  * They begin at a time that the seed draws, so the cloud often enables the language amid faults. In some seeds
  * a node has `language: 2` until it restarts, so mutations run in both languages.
  */
@@ -16,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as EffectRandom from "effect/Random"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { differenceOf, OnAdopted } from "../../../harness/adoption.ts"
 import { faultsOf } from "../../src/program/Options.ts"
 import * as Sim from "../../src/program/Sim.ts"
 import { Random } from "../../src/random/Random.ts"
@@ -37,7 +40,7 @@ const drawPlan = ({ seconds, seed }: CloudRun) => {
     { length: Math.ceil((1_000 * seconds - firstBuildMs) / buildEveryMs) },
     (_, at) => firstBuildMs + at * buildEveryMs
   )
-  return { fromMs, buildsMs, isPinned: random.chance(0.25) }
+  return { fromMs, buildsMs, isPinned: random.chance(0.25), isBusy: random.chance(0.25) }
 }
 
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
@@ -46,20 +49,28 @@ const sleepUntil = (atMs: number) =>
 
 export const withLanguage3 = <Input, Output>(
   options: Options<Input, Output>,
-  run: CloudRun
+  run: CloudRun,
+  overrides?: Partial<ReturnType<typeof drawPlan>>
 ): Options<Input, Output> => {
-  const { buildsMs, fromMs, isPinned } = drawPlan(run)
-  const answers = new Map<string, Array<Mutations.Answer>>()
-  const node = nodeOf(run, RpcGroup.make(Mutations.Count))
+  const { buildsMs, fromMs, isBusy, isPinned } = { ...drawPlan(run), ...overrides }
+  const results = new Map<string, Mutations.Results>()
+  const differences: Array<string> = []
+  const comparing = Layer.succeed(OnAdopted, (...adoption) => {
+    const difference = differenceOf(...adoption)
+    if (difference !== undefined) differences.push(difference)
+  })
+  const node = nodeOf(run, RpcGroup.make(Mutations.Count, Mutations.Peek))
 
   const building = Effect.gen(function* () {
     const round = yield* Builds.makeRound()
     for (const atMs of buildsMs) if (atMs > (yield* nowMs)) yield* round(sleepUntil(atMs))
   })
   const program = ({ name, nodes, number, untilEnd }: Sim.Client<Input, Output>) => {
-    answers.set(name, [])
-    const rest = Effect.flatMap(EffectRandom.nextIntBetween(0, 4_000), Effect.sleep)
-    const mutating = untilEnd(Effect.andThen(Mutations.makeBurst(name, answers.get(name)!), rest))
+    results.set(name, { answers: [], peeks: [] })
+    const rest = Effect.flatMap(EffectRandom.nextIntBetween(0, isBusy ? 400 : 4_000), Effect.sleep)
+    const mutating = untilEnd(
+      Effect.andThen(Mutations.makeBurst(name, nodes, results.get(name)!), rest)
+    )
     return Effect.all([mutating, number === 0 ? building : Effect.void], { concurrency: 2 }).pipe(
       Effect.provide(Client.layer({ seeds: nodes })),
       Effect.delay(fromMs)
@@ -67,12 +78,17 @@ export const withLanguage3 = <Input, Output>(
   }
 
   const findMiscount = (world: Sim.World<Input, Output>) =>
-    findInNodes(world, (state) => Mutations.findMiscount(state, [...answers.values()].flat()))
+    findInNodes(world, (state) =>
+      Mutations.findMiscount(
+        state,
+        [...results.values()].flatMap(({ answers }) => answers)
+      )
+    )
   return {
     ...options,
     node: (one) => {
       const language = isPinned && one.name === "n1" && one.life === 1 ? 2 : undefined
-      return Layer.provide(node(one, language), Mutations.count)
+      return Layer.provide(node(one, language), [Mutations.handlers, comparing])
     },
     client: (client) =>
       client.number < callers
@@ -80,6 +96,12 @@ export const withLanguage3 = <Input, Output>(
         : options.client(client),
     check: [
       ...(options.check ?? []),
+      Sim.invariant("AdoptedState", () => differences.splice(0)[0]),
+      Sim.invariant(
+        "ReadCommitted",
+        () => Mutations.findUncommittedRead([...results.values()]),
+        "end"
+      ),
       Sim.invariant("Once", findMiscount, "end"),
       Sim.invariant("IndexEqualsScan", (world) => findInNodes(world, findWrongIndex))
     ]

@@ -49,7 +49,7 @@ Except with --peers and --transactions, liveness is checked too: while no fault 
 majority of the voters, a write succeeds and its watch advances every ${progressWithinMs / 1000} s, or
 every ${amidFailuresWithinMs / 1000} s while further nodes fail. Half of the seeds add 27 s in which only one node stays faulty.
 Beside that, two clients call mutations, each of which must take effect once, and one builds indexes, each of
-which must equal a scan.
+which must equal a scan. Each state that a leader has computed before a commit must equal a follower's.
 
 On a violation, prints the rule, the replay command, the last events and the faults, and exits with 1.
 Otherwise exits with 0. The same options always give the same run.

@@ -58,21 +58,31 @@ export const commit = Work.fn(function* (
     draft.changes.length = 0
     let position = 0
     for (; position < count; position += 1) {
-      const { batch, fingerprint, key, large, outcome, seq } = mutations[position]!
+      const mutation = mutations[position]!
       draft.updatedBytes = 0
-      draft.isLarge = large === true
-      const work = hasEnded(draft.state, mutations[position]!) ? conflict : applyBatch(draft, batch)
+      draft.isLarge = mutation.large === true
+      const work = hasEnded(draft.state, mutation) ? conflict : applyBatch(draft, mutation.batch)
       const result = Work.isReady(work) ? work : yield* Work.wait(work)
       if (result._tag !== "Written" && position === 0) return result
       if (result._tag !== "Written") break
-      const { index, time } = draft.state
-      const mutation = { position, seq, outcome }
-      putKey(draft, nameOf(key), { index, time, fingerprint, result: written, mutation })
+      storeOutcome(draft, mutation, position, written)
     }
     if (position === count) return { ...written, matched: count }
     count = position
   }
 })
+
+/** `position` is the mutation's place in its command. @category combinators */
+export const storeOutcome = (
+  draft: Draft.Draft,
+  { fingerprint, key, outcome, seq }: Mutation,
+  position: number,
+  result: Result
+): void => {
+  const { index, time } = draft.state
+  const mutation = { position, seq, outcome }
+  putKey(draft, nameOf(key), { index, time, fingerprint, result, mutation })
+}
 
 const hasEnded = (state: State, { key, seq }: Mutation) =>
   (find(state, key)?.mutation?.seq ?? -1) >= seq

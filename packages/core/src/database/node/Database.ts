@@ -61,6 +61,7 @@ import * as SlowQueries from "./internal/slowQueries.ts"
 import * as SnapshotCursors from "./internal/snapshotCursors.ts"
 import * as Snapshots from "./internal/snapshots.ts"
 import { tracedDocuments } from "../caller/internal/tracedDocuments.ts"
+import * as Reservations from "./internal/transaction/reservations.ts"
 import * as TransactionHosts from "./internal/transaction/host.ts"
 import type { TransactionHost } from "../protocol/internal/transaction/protocol.ts"
 import * as Transactions from "../caller/internal/transaction/transactions.ts"
@@ -305,8 +306,13 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
   yield* BuildSteps.run(replica, limits, reads.run, writes.enableLanguage)
   const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
-  const transactionHost = yield* TransactionHosts.make(reads, transactionSnapshots, home, (each) =>
-    onReserve.forEach((listener) => listener(each))
+  const { isReserved, reserve } = yield* Reservations.make
+  const transactionHost = yield* TransactionHosts.make(
+    reads,
+    transactionSnapshots,
+    home,
+    reserve,
+    (each) => onReserve.forEach((listener) => listener(each))
   )
   const checks = Replica.isOwn(replica) && {
     integrity: yield* startChecks(replica, logSnapshots, dropOldStates)
@@ -315,7 +321,9 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
     checks,
     followers,
     onReserve,
+    isReserved,
     limits,
+    maxScanned: options.maxScanned,
     replica,
     reads,
     writes,

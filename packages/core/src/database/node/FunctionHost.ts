@@ -3,6 +3,7 @@ import type * as Effect from "effect/Effect"
 import type { Batch, CommitMutations, Sender } from "@distri/store/command/Command"
 import type { Written } from "@distri/store/command/Result"
 import type { State } from "@distri/store/state/State"
+import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { Work } from "@distri/store/Work"
 import type { ExternalDocuments } from "../../log/ExternalDocuments.ts"
 import type { Unavailable } from "../../log/ReplicatedLog.ts"
@@ -21,6 +22,7 @@ import type { MissingIndexes } from "./internal/missingIndexes.ts"
 import type { ReadConsistency } from "./internal/readConsistency.ts"
 import type { ChangeListener } from "./internal/replica.ts"
 import type { Observe } from "./internal/slowQueries.ts"
+import type { Slot } from "./internal/speculation.ts"
 import type { Warn } from "./internal/warnings.ts"
 import type { Reservation, TransactionHost } from "../protocol/internal/transaction/protocol.ts"
 
@@ -58,8 +60,15 @@ export interface FunctionHost {
   readonly groupAt: GroupAt
   /** For work that reads no documents. */
   readonly pace: PacedReads["run"]
-  /** For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail. */
-  readonly run: <A>(begin: () => Work<A>, task?: Task) => Effect.Effect<A, Unavailable | Overloaded>
+  /**
+   * For work that may read documents. It may begin in this call. Only an engine that keeps them lets it fail.
+   * See `Timeshare.mayRead` for `hasSlot`.
+   */
+  readonly run: <A>(
+    begin: () => Work<A>,
+    task?: Task,
+    hasSlot?: boolean
+  ) => Effect.Effect<A, Unavailable | Overloaded>
   readonly timeshare: Timeshare
   /** How many subscriptions to live queries each party holds on this node. */
   readonly subscriptions: Shares
@@ -74,10 +83,16 @@ export interface FunctionHost {
   readonly warn: Warn
   /** Notes that a handler uses the definition, whose indexes the database may lack. */
   readonly onUse: MissingIndexes["onUse"]
+  /** Takes the next place in the leader's serial order. If that is impossible, a transaction has to `commit`. */
+  readonly takeSlot: () => Slot | undefined
+  /** The changes that a slot's draft may have, and that `current` lacks. */
+  readonly uncommittedChanges: () => ReadonlyArray<Change | Dropped>
   readonly commit: (commit: Commit) => Effect.Effect<Written, WriteError>
   /** Enables the language, or names the nodes that do not support it, each with the reason. Gives up after 5 s. */
   readonly enableLanguage: (language: number) => Effect.Effect<ReadonlyArray<string>, Unavailable>
   readonly reserve: TransactionHost["reserve"]
+  /** Whether a reservation in this node's queue covers one of the keys. */
+  readonly isReserved: (keys: () => ReadonlyArray<string>) => boolean
   /** Sends a reservation without a lease to every node, this one included, for their `onReserve`. Does not wait. */
   readonly showToAll: (reservation: Reservation) => void
   /** `listener` gets each reservation that joins the queue of this node. */

@@ -1,6 +1,7 @@
 /** The state of a mutation request. A *call* takes one or more *rounds*, each of which runs the handler and commits. */
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import type { Mutation } from "@distri/store/command/Command"
 import type { Retry, Turn } from "../../database/caller/internal/transaction/turns.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
@@ -34,8 +35,10 @@ export class RetryState {
   mayCommitLate = false
   /** Whether the call may join a group commit (`sharedCommits.ts`). */
   mayShare = true
-  /** Whether the call has met a conflict or a hot key. */
-  isContended = false
+  /** False once a serial round could not be appended. */
+  mayRunSerially = true
+  /** Whether a serial round has waited for the transactions that had reserved its keys. */
+  hasYielded = false
   /** Whether the replica has all writes that were acknowledged before the request began. */
   isCurrent = false
   hasLookupFailed = false
@@ -51,6 +54,12 @@ export interface Round {
   readonly fence: ReadonlyArray<Mutation>
   /** `commit.ts`, or `legacy/rounds.ts` below language 3. Without `tx`, it commits only the outcome. */
   readonly commit: (round: Round, ending: Ending, tx?: Transaction) => ReplyOrRetry
+}
+
+/** A run of the handler that has ended. */
+export interface Ran {
+  readonly tx: Transaction
+  readonly exit: Exit.Exit<unknown, unknown>
 }
 
 export type ReplyOrRetry = Effect.Effect<Effect.Effect<unknown, unknown> | Retry, WrappedRpcError>

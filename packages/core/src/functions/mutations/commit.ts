@@ -14,7 +14,7 @@ import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
 import { isFault } from "../internal/isFault.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
-import { grows, toCommit } from "../transaction/batch.ts"
+import { grows, type Recorded, toCommit } from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
@@ -39,7 +39,7 @@ export const commitDefect = (round: Round, error: unknown): ReplyOrRetry =>
   round.commit(round, Outcomes.ofDefect(Exit.die(error)))
 
 /** Its own, after its fence if it has one (`fence.ts`). */
-export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Transaction) => {
+export const toMutations = (round: Round, outcome: Outcomes.Outcome, tx?: Recorded) => {
   const { id, node, service } = round.call
   const { batch, large } = toCommit(tx)
   const mutation = Outcomes.toMutation(id, node.formOf(service, id, outcome), batch, outcome)
@@ -84,7 +84,6 @@ export const afterConflict = (round: Round, tx?: Transaction): ReplyOrRetry => {
   const { call } = round
   const { id, node, turn } = call
   call.retries.mayCommitLate = true
-  call.retries.isContended = true
   // Another attempt with this key may have won.
   if (tx === undefined || Outcomes.statusOf(node.host.current(), id)._tag !== "Open")
     return retry(call, "stale")

@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import { monotonicMsOf } from "../../monotonicMs.ts"
 import { Keyring } from "../Keyring.ts"
-import { Spread } from "../pure/Spread.ts"
 import * as HotKeys from "./hotKeys.ts"
 import * as Secrecy from "./secrecy.ts"
 import * as SharedCommits from "./sharedCommits.ts"
@@ -29,7 +28,6 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
     const keyring = yield* Keyring
     const formOf = yield* Secrecy.make(host)
     const { documents } = database
-    const spread = new Spread()
     return {
       documents,
       host,
@@ -40,7 +38,8 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
       hotKeys,
       fork,
       sharing,
-      spread,
+      /** The services whose last run has paused. They would lose their slots again. */
+      pausing: new Set<object>(),
       keyring,
       formOf
     }

@@ -1,18 +1,25 @@
 /**
  * Serves a mutation in rounds, until its idempotency key has an outcome (`outcomes.ts`). Each round runs the handler in
- * a `Transaction`, and then commits (`commit.ts`) or retries.
+ * a `Transaction`, and then commits or retries.
  *
- * The handler may run on a stale replica, because the commit validates its reads. A failure or a defect commits
- * without reads, so it must come from a state that was current during the request. A failure is committed at all
- * because an earlier attempt with the same key may still be on its way into the log, and must then lose (FN2).
+ * - A **serial** round runs on the leader, on the state at the end of its log, and joins the next entry. It cannot
+ *   conflict. If its handler pauses, the same run continues as an optimistic round.
+ * - An **optimistic** round may run on a stale replica, because its commit validates its reads (`commit.ts`). A failure
+ *   or a defect commits without reads, so it must come from a state that was current during the request.
+ *
+ * A failure is committed at all because an earlier attempt with the same key may still be on its way into the log, and
+ * must then lose (FN2).
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { constVoid } from "effect/Function"
 import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
+import { traced } from "../../database/caller/internal/tracedDocuments.ts"
+import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { InvalidPayload } from "../../rpc/codec/JsonCodec.ts"
 import { hasSessionEnded } from "../../rpc/denial.ts"
@@ -24,15 +31,20 @@ import { CurrentRequest, Redirect, redirect } from "../../rpc/RequestContext.ts"
 import { DeadlineExceeded, type RpcError } from "../../rpc/RpcError.ts"
 import type * as Service from "../../rpc/Service.ts"
 import { type Options, Transaction } from "../transaction/Transaction.ts"
-import { type Call, type ReplyOrRetry, RetryState, type Round } from "./call.ts"
-import { catchUp, commit, commitDefect, onFault, timeoutOf } from "./commit.ts"
+import { type Call, type Ran, type ReplyOrRetry, RetryState, type Round } from "./call.ts"
+import { catchUp, commit, commitDefect, onFault, timeoutOf, toMutations } from "./commit.ts"
 import type { Serve } from "../internal/definition.ts"
-import { addPrerequisites, canCommit } from "../transaction/batch.ts"
+import {
+  addPrerequisites,
+  canCommit,
+  canAppend,
+  toSerialCommit,
+  withoutReads
+} from "../transaction/batch.ts"
 import * as Fence from "./fence.ts"
 import { fresh, freshUser } from "../access/fresh.ts"
 import { type Candidates, storeDefaults } from "../corrections/missingDefaults.ts"
 import { keyOfRead } from "./hotKeys.ts"
-import * as Invited from "./invited.ts"
 import * as Legacy from "./legacy/rounds.ts"
 import * as Limits from "../internal/limits.ts"
 import { noRoom } from "../internal/meter.ts"
@@ -66,18 +78,76 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
     retries: new RetryState()
   }
   const { holding, turn } = call
-  const reply = Invited.serve(
-    call,
-    turn.retry(() => beginRound(call))
-  )
+  const reply = turn.retry(() => beginRound(call))
   return holding ? Effect.onExit(reply, () => Effect.sync(() => holding.release())) : reply
 }
 
 const beginRound = (call: Call): ReplyOrRetry => {
+  const { context, node, retries, service } = call
+  const { host } = node
+  retries.rounds += 1
+  if (!retries.mayRunSerially || host.isFollower?.() !== false || node.pausing.has(service))
+    return beginOptimistic(call)
+  // A handler that had to wait for the thread at its first read would lose its slot.
+  const task = taskIn(context)
+  if (host.timeshare.mayRead(task)) return beginSerial(call)
+  return Effect.flatMap(host.pace(constVoid, task), () => beginSerial(call))
+}
+
+const beginSerial = (call: Call): ReplyOrRetry => {
+  const { id, node, position } = call
+  const slot = node.host.takeSlot()
+  // Only committed outcomes and fences may be reported, so the optimistic round deals with those.
+  if (slot === undefined || Outcomes.statusOf(slot.draft.state, id)._tag !== "Open")
+    return beginOptimistic(call)
+  const fence = position ? Fence.next(slot.draft.state, position) : []
+  if (fence === undefined) return beginOptimistic(call)
+  const round = { call, fence, commit }
+  return Effect.flatMap(
+    runHandler(call, slot.draft, { hasSlot: true }),
+    (ran) => appendSerially(round, slot, ran) ?? leaveSerial(round, slot, ran)
+  )
+}
+
+/** Returns undefined if the run needs more than a place in the open entry. */
+const appendSerially = (round: Round, slot: Slot, { exit, tx }: Ran): ReplyOrRetry | undefined => {
+  const { call } = round
+  const { id, node, retries, service, turn } = call
+  if (tx.isAbandoned || redirectOf(exit) || hasSessionEnded(exit)) return undefined
+  if (tx.missingDefaults(exit) && !retries.hasAllDefaults) return undefined
+  const ending = Outcomes.encode(service, id, exit)
+  const writer = ending.outcome.kind === "success" ? tx : undefined
+  if (ending.isTooLarge || (writer && !canAppend(writer))) return undefined
+  const reserved = writer && !retries.hasYielded && node.hotKeys.awaitReserved(turn, writer)
+  if (reserved) {
+    retries.hasYielded = true
+    return Effect.andThen(reserved, retry(call, "queued"))
+  }
+  const mutations = toMutations(round, ending.outcome, writer && withoutReads(writer))
+  const committing = slot.append(toSerialCommit(mutations, writer))
+  if (committing === undefined) return undefined
+  noteOutcome(tx, ending)
+  return Effect.flatMap(traced(committing, "Commit"), (isCommitted) => {
+    if (isCommitted) return Effect.succeed(ending.exit)
+    retries.mayCommitLate = true
+    retries.mayRunSerially = false
+    return retry(call, "stale")
+  })
+}
+
+/** The run may have seen uncommitted writes, so nothing may follow from it before they have committed (FN61). */
+const leaveSerial = (round: Round, slot: Slot, ran: Ran): ReplyOrRetry => {
+  round.call.retries.mayRunSerially = false
+  return Effect.flatMap(slot.awaitCommitted(), (isCommitted) =>
+    isCommitted ? endOptimistic(round, slot.before, ran) : retry(round.call, "stale")
+  )
+}
+
+const beginOptimistic = (call: Call): ReplyOrRetry => {
   const { id, node, position, retries } = call
   const state = node.host.current()
   // A generated key is nearly always new, and the commit detects a reused key. So the first round queries no engine.
-  if (++retries.rounds === 1 && id.place.seq !== 0) return replayOrRun(call, state)
+  if (retries.rounds === 1 && id.place.seq !== 0) return replayOrRun(call, state)
   const fenceKeys = position ? [Fence.keyOf(position)] : []
   const recalling = Outcomes.recall(node.host, state, id, retries.mayCommitLate, fenceKeys)
   return Effect.flatMapEager(recalling, (known) => replayOrRun(call, known))
@@ -93,11 +163,11 @@ const replayOrRun = (call: Call, known: State): ReplyOrRetry => {
   const state = node.host.current()
   if (state.language < 3)
     return Effect.flatMap(Legacy.beginRound(call, known), (round) =>
-      round ? runRound(round, state) : startOver
+      round ? runOptimistic(round, state) : startOver
     )
   const fence = position ? Fence.next(known, position) : []
   if (fence === undefined) return reject(new DeadlineExceeded({ service, started: false }))
-  return runRound({ call, fence, commit }, state)
+  return runOptimistic({ call, fence, commit }, state)
 }
 
 const reject = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
@@ -105,24 +175,31 @@ const reject = (error: RpcError) => Effect.fail(new WrappedRpcError(error))
 /** No handler has run, so this does not count as a retry. */
 const startOver: ReplyOrRetry = Effect.succeed({ keys: undefined })
 
-const runRound: (round: Round, state: State) => ReplyOrRetry = Effect.fnUntraced(
-  function* (round, state) {
+const runOptimistic = (round: Round, state: State): ReplyOrRetry => {
+  const { call } = round
+  const { node, retries, service, turn } = call
+  const { hotKeys, sharing } = node
+  if (retries.refusals >= Limits.refusalsMax) return commitDefect(round, alwaysRefused(service))
+  const draft = dryRun(state, node.clock.currentTimeMillisUnsafe())
+  const stopAt: Options["stopAt"] = (read) =>
+    hotKeys.concern(turn) && hotKeys.isHot(keyOfRead(read)) && sharing.admits(call)
+  return Effect.flatMap(runHandler(call, draft, { stopAt }), (ran) =>
+    endOptimistic(round, state, ran)
+  )
+}
+
+/** `state` is the committed state on which the handler has run. */
+const endOptimistic: (round: Round, state: State, ran: Ran) => ReplyOrRetry = Effect.fnUntraced(
+  function* (round, state, { exit, tx }) {
     const { call } = round
     const { node, retries, service, turn } = call
-    const { hotKeys, sharing } = node
-    if (retries.refusals >= Limits.refusalsMax)
-      return yield* commitDefect(round, alwaysRefused(service))
-    const draft = dryRun(state, node.clock.currentTimeMillisUnsafe())
-    const stopAt: Options["stopAt"] = (read) =>
-      hotKeys.concern(turn) && hotKeys.isHot(keyOfRead(read)) && sharing.admits(call)
-    const { tx, exit } = yield* runHandler(call, draft, stopAt)
 
     // These runs have no outcome.
     if (tx.stoppedAt !== undefined) return yield* share(round, keyOfRead(tx.stoppedAt))
     if (tx.overloaded === noRoom) return yield* awaitMemory(call)
     if (tx.overloaded !== undefined) return yield* onFault(call, tx.overloaded)!
-    const redirected = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
-    if (redirected instanceof Redirect)
+    const redirected = redirectOf(exit)
+    if (redirected !== undefined)
       return redirect(redirected.reason, { started: redirected.started || retries.mayCommitLate })
     if (hasSessionEnded(exit)) return yield* rejectEndedSession(call, exit)
     const incomplete = tx.missingDefaults(exit)
@@ -130,15 +207,15 @@ const runRound: (round: Round, state: State) => ReplyOrRetry = Effect.fnUntraced
 
     const ending = Outcomes.encode(service, call.id, exit)
     const { largestPageBytes } = tx.meter
-    if (largestPageBytes === 0) tx.meter.note(Limits.outcome, ending.outcome.json.length)
-    else if (ending.isTooLarge) {
+    noteOutcome(tx, ending)
+    if (ending.isTooLarge && largestPageBytes > 0) {
       // Only now, because a handler that does not return its pages needs no short ones.
       retries.pageMaxBytes = Math.min(largestPageBytes / 2, Limits.outcome.max * 0.75)
       return yield* retry(call, "page")
     }
     const hasSucceeded = ending.outcome.kind === "success"
     if (hasSucceeded && canCommit(tx))
-      return yield* (hotKeys.concern(turn) ? commitInTurn : round.commit)(round, ending, tx)
+      return yield* (node.hotKeys.concern(turn) ? commitInTurn : round.commit)(round, ending, tx)
     if (hasSucceeded && tx.writes.length > 0)
       return yield* retryAfter(round, addPrerequisites(tx, node.documents))
     // Nothing is written, and no read is validated.
@@ -147,8 +224,22 @@ const runRound: (round: Round, state: State) => ReplyOrRetry = Effect.fnUntraced
   }
 )
 
-const runHandler = (call: Call, draft: Draft, stopAt?: Options["stopAt"]) => {
-  const { host, random } = call.node
+const redirectOf = (exit: Ran["exit"]): Redirect | undefined => {
+  const error = Exit.isFailure(exit) ? Cause.squash(exit.cause) : undefined
+  return error instanceof Redirect ? error : undefined
+}
+
+/** An outcome with pages is no cause for a warning, because it gets shorter pages if it is too large. */
+const noteOutcome = ({ meter }: Transaction, { outcome }: Outcomes.Ending): void => {
+  if (meter.largestPageBytes === 0) meter.note(Limits.outcome, outcome.json.length)
+}
+
+const runHandler = (
+  call: Call,
+  draft: Draft,
+  { hasSlot = false, stopAt }: Pick<Options, "hasSlot" | "stopAt"> = {}
+): Effect.Effect<Ran> => {
+  const { host, pausing, random } = call.node
   let tx: Transaction
   const running = ownRun(
     {
@@ -158,15 +249,16 @@ const runHandler = (call: Call, draft: Draft, stopAt?: Options["stopAt"]) => {
       holding: call.holding
     },
     (own) => {
-      tx = new Transaction(own, draft, { random, sent: call, stopAt })
+      tx = new Transaction(own, draft, { random, sent: call, hasSlot, stopAt })
       return tx.provide(call.handler, call.user.addTo(call.context))
     }
   )
-  return Effect.map(Effect.exit(running), (exit) => ({
-    tx,
+  return Effect.map(Effect.exit(running), (exit) => {
+    if (tx.run.hasPaused) pausing.add(call.service)
+    else if (tx.stoppedAt === undefined) pausing.delete(call.service)
     // The reply is encoded after the commit, and must be what the outcome says.
-    exit: tx.end(Exit.map(exit, copy))
-  }))
+    return { tx, exit: tx.end(Exit.map(exit, copy)) }
+  })
 }
 
 const commitInTurn = (round: Round, ending: Outcomes.Ending, tx: Transaction): ReplyOrRetry => {
@@ -174,7 +266,6 @@ const commitInTurn = (round: Round, ending: Outcomes.Ending, tx: Transaction): R
   const { hotKeys, sharing } = call.node
   const read = hotKeys.readBy(tx)
   const written = hotKeys.writtenBy(tx)
-  call.retries.isContended ||= read.length + written.length > 0
   // Its reads are probably outdated when it has waited.
   if (read.length > 0) return retry(call, "queued", read)
   const sharedKey = sharing.admits(call) && written.find(sharing.isShared)
@@ -186,7 +277,6 @@ const commitInTurn = (round: Round, ending: Outcomes.Ending, tx: Transaction): R
 /** Runs the handler again, in the next group of those that wait for the hot `key`. */
 const share = (round: Round, key: string): ReplyOrRetry => {
   const { call } = round
-  call.retries.isContended = true
   const { host, sharing } = call.node
   const run = (draft: Draft) => host.timeshare.within(taskIn(call.context), runHandler(call, draft))
   return sharing.join({ round, key, run })

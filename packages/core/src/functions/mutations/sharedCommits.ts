@@ -1,5 +1,5 @@
 /**
- * Lets mutations that conflict share a log entry.
+ * Lets optimistic mutations that conflict share a log entry.
  *
  * Alone, each would wait for the commit of the one before it. Here those that wait for a hot key (`hotKeys.ts`), or
  * for others of its family, take one turn together. They run one after the other, each on the draft that the last
@@ -29,12 +29,7 @@ import type { HotKeys } from "./hotKeys.ts"
 import { canCommit, grows, isLarge, writesTime } from "../transaction/batch.ts"
 import * as Outcomes from "./outcomes.ts"
 import { retry } from "./retries.ts"
-import type { Call, ReplyOrRetry, Round } from "./call.ts"
-
-interface Ran {
-  readonly tx: Transaction
-  readonly exit: Exit.Exit<unknown, unknown>
-}
+import type { Call, Ran, ReplyOrRetry, Round } from "./call.ts"
 
 export interface Member {
   readonly round: Round

@@ -52,6 +52,7 @@ export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effe
     return Effect.flatMap(starting, (fiber) => {
       const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
       if (exit !== undefined) return exit
+      run.hasPaused = true
       host.timeshare.follow(fiber, task)
       return Effect.andThen(run.settled(fiber), () => {
         if (run.held === undefined) return Fiber.join(fiber)
@@ -102,6 +103,8 @@ export class Run {
   held: Map<string, string> | undefined
   readonly meter: Meter
   readonly host: FunctionHost
+  /** Whether the handler has let other work run before its end. */
+  hasPaused = false
   /** If true, the handler must join its fibers, because their writes could otherwise be lost. */
   mayWrite = false
   /** A deferred constraint on the writes. It runs once the handler has succeeded. */

@@ -35,6 +35,8 @@ export interface Source {
   readonly isForLog: boolean
   /** By collection. Only a draft has these. */
   readonly uncounted?: ReadonlyMap<string, Uncounted> | undefined
+  /** Whether the state may include the leader's uncommitted entries. */
+  readonly hasSlot?: boolean | undefined
 }
 
 /** For the work of the node itself, which no handler waits for. */

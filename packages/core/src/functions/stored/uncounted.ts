@@ -4,15 +4,16 @@
  */
 import * as Effect from "effect/Effect"
 import type { Stored } from "@distri/store/state/State"
-import type { Change } from "@distri/store/watch/Change"
+import type { Change, Dropped } from "@distri/store/watch/Change"
 import * as Differences from "../../database/collection/internal/upgrades/differences.ts"
 
 export class Uncounted {
   readonly #pending = new Set<Stored>()
   readonly #seen = new Map<string, Differences.Difference>()
 
-  add(changes: ReadonlyArray<Change>): void {
-    for (const { after } of changes) if (after !== undefined) this.#pending.add(after)
+  add(changes: ReadonlyArray<Change | Dropped>): void {
+    for (const change of changes)
+      if (change.kind !== "dropped" && change.after !== undefined) this.#pending.add(change.after)
   }
 
   /** Adds their differences to those of the census. */

@@ -13,6 +13,7 @@ import {
 import { suppliedBy } from "../../database/collection/internal/upgrades/supplied.ts"
 import { forSchema } from "../internal/forSchema.ts"
 import type { Correction, Source } from "./scan.ts"
+import { Uncounted } from "./uncounted.ts"
 
 /** An upgrade takes many times as long as a read. So its result is kept, for a bounded number of documents. */
 const keptMax = 100_000
@@ -71,10 +72,18 @@ export const upgradesFor = (
     if (!isCovered) return Effect.succeed(possible)
     // A copy, since the census goes on while this reads.
     const counted = census!.snapshot()
-    const uncounted = source.uncounted?.get(definition.collection)
-    return uncounted?.extend(counted, apply) ?? Effect.succeed(counted)
+    return uncountedIn(source, definition)?.extend(counted, apply) ?? Effect.succeed(counted)
   })
   return Effect.mapEager(finding, (differences) =>
     misread(tested, differences).length === 0 ? undefined : { differences, apply }
   )
+}
+
+/** A census has seen neither the writes of a draft nor uncommitted entries. */
+const uncountedIn = ({ hasSlot, host, uncounted }: Source, { collection }: Any) => {
+  const own = uncounted?.get(collection)
+  if (!hasSlot) return own
+  const all = own ?? new Uncounted()
+  all.add(host.uncommittedChanges().filter((change) => change.collection === collection))
+  return all
 }

@@ -4,6 +4,8 @@
  * Each event is a mutation of its own, with the limits of one: it runs on the draft that the last has left, and its
  * final write moves the position. That write is guarded, so neither a node that has lost the consumer nor a second copy
  * of the entry commits (EV3). After an unknown outcome, the position therefore tells how to go on.
+ *
+ * On the leader, the events join the serial order instead, until a handler pauses. They are always committed events.
  */
 import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
@@ -11,23 +13,32 @@ import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
+import { applyOperation } from "@distri/store/apply/apply"
 import { isConflict } from "@distri/store/apply/conflicts"
 import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
+import * as Work from "@distri/store/Work"
+import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { background, Task } from "../../rpc/internal/task.ts"
 import * as Verdict from "../../Verdict.ts"
 import { isFault } from "../internal/isFault.ts"
 import { storeDefaults } from "../corrections/missingDefaults.ts"
+import type { Ran } from "../mutations/call.ts"
+import { copyOf } from "../transaction/apply.ts"
 import { Transaction } from "../transaction/Transaction.ts"
 import {
   addPrerequisites,
+  canAppend,
   canCommit,
   grows,
   isLarge,
+  type Recorded,
   toCommit,
+  toSerialCommit,
+  withoutReads,
   writesTime
 } from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
@@ -35,13 +46,15 @@ import type { Meter } from "../internal/meter.ts"
 import { ownRun } from "../run/ownRun.ts"
 import type { Consumer } from "../pure/Consumer.ts"
 import type { Host } from "../Host.ts"
-import { type Event, positionOf, updateConsumer } from "./storage.ts"
+import { type Event, getConsumer, positionOf, updateConsumer } from "./storage.ts"
 import type { Definition } from "../Topics.ts"
 
 /** A consumer on this node. `context`: the services of its layer. */
 export interface Runner extends Definition {
   readonly host: Host
   readonly context: Context.Context<never>
+  /** Whether its last run ended without a pause. A handler that waits for effects gets only committed states. */
+  mayRunSerially?: boolean
 }
 
 export type Outcome =
@@ -68,6 +81,7 @@ const roundMaxBytes = 256 * 1024
 const handlerTimeout = "1 minute"
 const commitTimeoutMs = 5000
 
+/** `state` is committed, and has `consumer` and `events`. */
 export const run = Effect.fnUntraced(function* (
   runner: Runner,
   state: State,
@@ -76,12 +90,60 @@ export const run = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Outcome> {
   const { host } = runner
   const endMs = host.elapsedMs() + roundMaxMs
+  let committing: Effect.Effect<boolean> | undefined
+  for (const [at, event] of events.entries()) {
+    const current = { ...consumer, handled: consumer.handled + at }
+    const slot = takeSlot(runner, current)
+    if (slot === undefined) break
+    const ran = yield* handle(runner, slot.draft, event, /* hasSlot */ true)
+    committing = appendSerially(host, slot, current, event, ran)
+    if (committing === undefined)
+      return (yield* slot.awaitCommitted())
+        ? yield* runOptimistic(runner, slot.before, current, events.slice(at), ran)
+        : lostEntry(runner)
+    if (host.elapsedMs() >= endMs) break
+  }
+  if (committing === undefined) return yield* runOptimistic(runner, state, consumer, events)
+  return (yield* committing) ? advanced : lostEntry(runner)
+})
+
+/** Undefined if an uncommitted entry moves the consumer, or if one that should have moved it was lost. */
+const takeSlot = ({ host, mayRunSerially }: Runner, { _id: id, handled }: Consumer) => {
+  const slot = mayRunSerially ? host.takeSlot() : undefined
+  const latest = slot && getConsumer(slot.draft.state, id)
+  return latest?.holder === host.node && latest.handled === handled ? slot : undefined
+}
+
+const appendSerially = (host: Host, slot: Slot, consumer: Consumer, event: Event, ran: Ran) => {
+  const { exit, tx } = ran
+  if (Exit.isFailure(exit) || tx.missingDefaults(exit) || !canAppend(tx)) return undefined
+  const mutation = toMutation(host, consumer, consumer.handled, event, withoutReads(tx))
+  const moved = copyOf(tx.draft)
+  const result = Work.finish(applyOperation(moved, mutation.batch.operations.at(-1)!))
+  if (result._tag !== "Written") return undefined
+  const writes = { ...moved, changes: [...tx.changes, ...moved.changes] }
+  return slot.append({ ...toSerialCommit([mutation], tx), writes })
+}
+
+const lostEntry = (runner: Runner): Outcome => {
+  runner.mayRunSerially = false
+  return { _tag: "Interrupted", reason: "the leader has not committed its last entry" }
+}
+
+/** `first` is the run of the first event, if it has begun serially. */
+const runOptimistic = Effect.fnUntraced(function* (
+  runner: Runner,
+  state: State,
+  consumer: Consumer,
+  events: ReadonlyArray<Event>,
+  first?: Ran
+): Effect.fn.Return<Outcome> {
+  const { host } = runner
+  const endMs = host.elapsedMs() + roundMaxMs
   const done: Array<Handled> = []
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
-    const startMs = host.elapsedMs()
-    const { tx, exit } = yield* handle(runner, draft, event)
-    if (Exit.isSuccess(exit)) tx.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
+    const { tx, exit } = first && done.length === 0 ? first : yield* handle(runner, draft, event)
     if (tx.isAbandoned)
       return { _tag: "Interrupted", reason: "the engine cannot load its documents" }
     const incomplete = tx.missingDefaults(exit)
@@ -115,8 +177,14 @@ interface Handled {
   readonly mutation: Mutation
 }
 
-const handle = (runner: Runner, draft: Draft, event: Event) => {
+const handle = (
+  runner: Runner,
+  draft: Draft,
+  event: Event,
+  hasSlot = false
+): Effect.Effect<Ran> => {
   const { context, handler, host, name, schema, topic } = runner
+  const startMs = host.elapsedMs()
   const handling = Effect.suspend(() => {
     const value = jsonText(schema).decodeStored(event.json)
     return Result.isSuccess(value)
@@ -126,7 +194,7 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
   let tx: Transaction
   const task = new Task(background, `the consumer ${topic}/${name}`)
   const running = ownRun({ host, name: task.service, task, mayHaveEffects: true }, (own) => {
-    tx = new Transaction(own, draft, { random: host.random })
+    tx = new Transaction(own, draft, { random: host.random, hasSlot })
     return tx.provide(handling, context)
   })
   return host.timeshare.within(task, running).pipe(
@@ -136,7 +204,12 @@ const handle = (runner: Runner, draft: Draft, event: Event) => {
     }),
     Effect.timeoutOrElse({ duration: handlerTimeout, orElse: tookTooLong }),
     Effect.exit,
-    Effect.map((exit) => ({ tx, exit: tx.end(exit) }))
+    Effect.map((ownExit) => {
+      const exit = tx.end(ownExit)
+      if (Exit.isSuccess(exit)) tx.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
+      runner.mayRunSerially = !tx.run.hasPaused
+      return { tx, exit }
+    })
   )
 }
 
@@ -149,7 +222,7 @@ const toMutation = (
   { _id: id }: Consumer,
   handled: number,
   event: Event,
-  tx: Transaction
+  tx: Recorded
 ): Mutation => {
   const { batch, ...size } = toCommit(tx)
   const advance = updateConsumer(

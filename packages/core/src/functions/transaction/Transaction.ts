@@ -2,8 +2,10 @@
  * The transaction of one run of a mutation or consumer. Start reading at `write`.
  *
  * Each write is applied at once to a private draft of the database, so the handler can catch its error and read its
- * effect. Whatever the handler learns is recorded as a read with a hash. At the commit, every node validates these
- * reads, and then applies the recorded writes (optimistic concurrency control, `store/apply/conflicts.ts`).
+ * effect. On the leader, that draft usually becomes the next state (`database/node/internal/speculation.ts`).
+ *
+ * Otherwise every node validates what the handler has read, and then applies the recorded writes (optimistic
+ * concurrency control, `store/apply/conflicts.ts`). A handler may pause at any time, so its reads are always recorded.
  *
  * **Gotchas**
  *
@@ -62,6 +64,8 @@ export interface Options {
   readonly random: SecureRandom.SecureRandom["Service"]
   /** The caller's payload and user. A consumer has no caller. */
   readonly sent?: Sent
+  /** Whether the draft is that of a slot in the leader's serial order. */
+  readonly hasSlot?: boolean
   /** Interrupts the handler after the first read for which it returns true. */
   readonly stopAt?: ((read: Read) => boolean) | undefined
 }
@@ -81,6 +85,8 @@ export class Transaction {
   draft: OwnDraft
   readonly reads: Array<RecordedRead> = []
   readonly writes: Array<RecordedWrite> = []
+  /** The documents that the writes have changed, in order. */
+  readonly changes: Draft["changes"] = []
   /** The collections that exist only in the draft. A commit cannot validate reads of them. */
   readonly missingCollections = new Set<Any>()
 
@@ -195,6 +201,7 @@ export class Transaction {
     if (this.#hasEnded) return usedAfterEnd()
     this.draft = draft
     for (const write of recorded) this.writes.push(write)
+    for (const change of draft.changes) this.changes.push(change)
     const excess = this.writeLimits.add(this, recorded)
     return excess ? this.abort(excess) : Effect.void
   }
@@ -278,13 +285,15 @@ export class Transaction {
 
   /** Gives access to a draft without recording any read. */
   source({ state, uncounted } = this.draft): Source {
-    return { host: this.host, state, run: (work) => this.runWork(work), isForLog: true, uncounted }
+    const { hasSlot } = this.options
+    const run: Source["run"] = (work) => this.runWork(work)
+    return { host: this.host, state, run, isForLog: true, uncounted, hasSlot }
   }
 
   runWork<A>(begin: () => Work.Work<A>): Effect.Effect<A> {
-    return this.meter.track(
-      Effect.catchEager(this.host.run(begin, this.meter.task), (error) => this.abandon(error))
-    )
+    const hasSlot = this.options.hasSlot === true && !this.run.hasPaused
+    const running = this.host.run(begin, this.meter.task, hasSlot)
+    return this.meter.track(Effect.catchEager(running, (error) => this.abandon(error)))
   }
 
   /** Runs synchronously, unless an external engine stores the collection. */

@@ -11,28 +11,27 @@ import type { Transaction } from "./Transaction.ts"
 
 /** Each method returns an error if a limit is exceeded. */
 export class WriteLimits {
-  #changes = 0
-  #bytes = 0
+  /** A lower bound of the encoded size of the writes. */
+  bytes = 0
   /** The size of the current write, which counts only if the write succeeds. */
   #nextBytes = 0
 
   /** Refuses a write that is far too large before it is validated, applied and encoded. The commit has the exact check. */
   checkSize(tx: Transaction, operation: DbOperation): Error | undefined {
     this.#nextBytes = bytesAtLeast(operation, 0) || 0
-    if (this.#bytes + this.#nextBytes <= hugeBytes) return undefined
+    if (this.bytes + this.#nextBytes <= hugeBytes) return undefined
     const isDocument = operation._tag === "AddDocument" && this.#nextBytes > hugeBytes
     return Limits.errorOf(tx.meter.name, isDocument ? Limits.documentBytes : Limits.commitBytes)
   }
 
   /** Counts the writes that `tx` has just published. */
   add(tx: Transaction, writes: ReadonlyArray<RecordedWrite>): Error | undefined {
-    if (writes.length > 0) this.#bytes += this.#nextBytes
+    if (writes.length > 0) this.bytes += this.#nextBytes
     this.#nextBytes = 0
-    this.#changes += tx.draft.changes.length
     noteLargestDocument(tx)
     return (
       tx.meter.check(Limits.writes, tx.writes.length) ??
-      checkIfLarge(tx, Limits.changes, this.#changes) ??
+      checkIfLarge(tx, Limits.changes, tx.changes.length) ??
       checkIfLarge(tx, Limits.updatedBytes, tx.draft.updatedBytes)
     )
   }

@@ -7,11 +7,13 @@
  */
 import * as Effect from "effect/Effect"
 import type { Batch, Mutation, SingleOperation } from "@distri/store/command/Command"
+import * as Language from "@distri/store/command/Language"
 import { batchMax, readsMax } from "@distri/store/command/Limits"
 import * as Base from "@distri/store/state/Base"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { create } from "../../database/collection/internal/createCollection.ts"
+import type { SerialCommit } from "../../database/node/internal/speculation.ts"
 import { eventsCollection } from "../../database/node/internal/systemCollections.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { Documents } from "../../database/protocol/Documents.ts"
@@ -31,7 +33,10 @@ export interface RecordedWrite {
   readonly isLarge?: boolean
 }
 
-type Recorded = Pick<Transaction, "reads" | "writes">
+export type Recorded = Pick<Transaction, "reads" | "writes">
+
+/** A serial transaction needs no validation. */
+export const withoutReads = ({ writes }: Recorded): Recorded => ({ reads: [], writes })
 
 /** Whether it exceeds a plain batch, of which one operation stores the outcome or moves a consumer. */
 export const isLarge = ({ reads, writes }: Recorded): boolean => {
@@ -76,6 +81,18 @@ export const toCommit = (tx: Recorded = { reads: [], writes: [] }): Commit => {
   return { batch: { _tag: "Batch", operations, reads: moved } }
 }
 
+/** Without `tx`, the mutations store only their outcomes. */
+export const toSerialCommit = (
+  mutations: ReadonlyArray<Mutation>,
+  tx: Transaction | undefined
+): SerialCommit => {
+  const outcomeBytes = mutations.at(-1)!.outcome.length
+  if (tx === undefined) return { mutations, writes: undefined, grows: false, bytes: outcomeBytes }
+  const { largeSearches, state } = tx.draft
+  const writes = { state, changes: tx.changes, largeSearches }
+  return { mutations, writes, grows: grows(tx), bytes: outcomeBytes + tx.writeLimits.bytes }
+}
+
 const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
   writes.reduce<RecordedWrite | undefined>(
     (largest, write) =>
@@ -86,6 +103,16 @@ const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
 /** Whether the cloud has the collections and the language that the batch needs. */
 export const canCommit = (tx: Transaction): boolean =>
   tx.missingCollections.size === 0 && (tx.snapshot.language >= 4 || !needsLanguage4(tx))
+
+/**
+ * Whether its writes may join a serial entry. A read with a newer keyword needs no language there. It is excluded all
+ * the same, so that a pause does not decide whether the mutation enables that language (TX8).
+ */
+export const canAppend = (tx: Transaction): boolean => {
+  const { language } = tx.snapshot
+  if (!canCommit(tx) || isLarge(tx)) return false
+  return language >= Language.latest || !tx.reads.some((read) => Language.isNewRead(read, language))
+}
 
 /** Adds what `canCommit` lacks, so that the handler's next run can commit. */
 export const addPrerequisites = (

@@ -23,7 +23,7 @@ export interface Usable {
 /** Reading a system collection, such as the jobs, grants no access to files. */
 export const noteResult = (tx: Transaction, { collection }: Any, result: unknown): void => {
   if (tx.options.sent === undefined || isSystemCollection(collection)) return
-  if (hasFiles(tx.host.current()) && mayAttachResults(tx.host.gate))
+  if ((hasFiles(tx.draft.state) || hasFiles(tx.host.current())) && mayAttachResults(tx.host.gate))
     usableIn(tx).results.push(result)
 }
 

@@ -169,14 +169,20 @@ export class Timeshare {
     return true
   }
 
-  /** Whether `task` may go on with a read. If not, it has to `wait`. */
-  mayRead(task: Task, nowMs = this.nowMs()): boolean {
-    if (this.#usedMs >= sliceMs) return false
+  /**
+   * Whether `task` may go on with a read. If not, it has to `wait`. A mutation that `hasSlot` would lose its place in
+   * the serial order, so it may overrun the slice a little, and becomes long only after `longMs` unless it is heavy.
+   */
+  mayRead(task: Task, nowMs = this.nowMs(), hasSlot = false): boolean {
+    if (this.#usedMs >= sliceMs + (hasSlot ? bulkMs : 0)) return false
     const frame = this.#frame?.task === task ? this.#frame : undefined
     const stretchMs = frame === undefined ? 0 : nowMs - frame.startMs - frame.innerMs
     if (frame?.isChosen !== true && this.mustRest(task, nowMs)) return false
     if (stretchMs < bulkMs) return true
-    return task.ms + stretchMs <= longMs && this.#credits.isLight(task.party, nowMs)
+    if (task.ms + stretchMs > longMs) return false
+    return hasSlot
+      ? !this.#credits.isHeavy(task.party, nowMs)
+      : this.#credits.isLight(task.party, nowMs)
   }
 
   /** Undefined if the handler of `task` may start now. Otherwise waits until it may. */

@@ -10,7 +10,11 @@ export interface PacedReads {
   /** By default for the task of the fiber that runs it. */
   readonly run: <A>(begin: () => Work.Work<A>, task?: Task) => Effect.Effect<A>
   /** The first step may run in this call, so short work returns an `Exit`. */
-  readonly runEager: <A>(begin: () => Work.Work<A>, task: Task) => Effect.Effect<A>
+  readonly runEager: <A>(
+    begin: () => Work.Work<A>,
+    task: Task,
+    hasSlot?: boolean
+  ) => Effect.Effect<A>
 }
 
 export const make = (timeshare: Timeshare): PacedReads => {
@@ -33,9 +37,9 @@ export const make = (timeshare: Timeshare): PacedReads => {
       return Effect.sync(() => withdraw())
     })
 
-  const runEager: PacedReads["runEager"] = (begin, task) => {
+  const runEager: PacedReads["runEager"] = (begin, task, hasSlot) => {
     const nowMs = timeshare.nowMs()
-    if (!timeshare.mayRead(task, nowMs)) return enqueue(task, begin)
+    if (!timeshare.mayRead(task, nowMs, hasSlot)) return enqueue(task, begin)
     const work = timeshare.run(task, () => step(begin, nowMs))
     return Work.isPaused(work) ? enqueue(task, work.resume) : Effect.succeed(work)
   }

@@ -14,7 +14,7 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { AppliedBatch, Entry } from "@distri/store/apply/apply"
+import type { Applied, AppliedBatch, Entry } from "@distri/store/apply/apply"
 import type { LargeSearch } from "@distri/store/apply/Draft"
 import type { Command } from "@distri/store/command/Command"
 import * as CommandCodec from "@distri/store/command/CommandCodec"
@@ -35,11 +35,14 @@ import {
   type LogEntry,
   type Unavailable
 } from "../../../log/ReplicatedLog.ts"
+import { background, Task } from "../../../rpc/internal/task.ts"
+import * as Timeshare from "../../../rpc/internal/timeshare.ts"
 import * as Sha256 from "../../../sha256.ts"
 import { CurrentStart, describeShare, type Step } from "../../../StartProgress.ts"
 import * as Pacer from "../../caller/internal/pacer.ts"
 import { type AppliedState, makeAppliedState } from "./appliedState.ts"
 import { Checkpoints } from "./integrity/checkpoints.ts"
+import { Speculation } from "./speculation.ts"
 
 /** Receives changes before the state that contains them is published. */
 export interface ChangeListener {
@@ -62,6 +65,7 @@ export interface Replica extends AppliedState {
 /** A replica that applies the log itself, as opposed to one whose engine keeps the documents. */
 export interface OwnReplica extends Replica {
   readonly checkpoints: Checkpoints
+  readonly speculation: Speculation
   /** Counts the calls of `replace`. */
   readonly generation: () => number
   readonly stopApplying: Effect.Effect<void>
@@ -77,6 +81,11 @@ export const CurrentTail = Context.Reference<
     }
   | undefined
 >("@distri/core/database/CurrentTail", { defaultValue: () => undefined })
+
+/** For tests: gets each entry whose result the leader has computed before the commit, with the preceding state. */
+export const OnAdopted = Context.Reference<
+  ((before: State, entry: LogEntry, adopted: Applied) => void) | undefined
+>("@distri/core/database/OnAdopted", { defaultValue: () => undefined })
 
 export const isOwn = (replica: Replica): replica is OwnReplica => "replace" in replica
 
@@ -97,22 +106,33 @@ export const make = Effect.fnUntraced(function* (
   const decodedCommands = new WeakMap<Uint8Array, Command>()
   const checkpoints = new Checkpoints()
   const tail = yield* CurrentTail
+  const onAdopted = yield* OnAdopted
+  const speculation = new Speculation({
+    tail: log.tail ?? (() => undefined),
+    replica: appliedState,
+    decode: (entry) => decodeAll([entry], decodedCommands).supported[0],
+    slice: yield* sliceInBackground(pacer)
+  })
 
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
-    const { issue, supported } = decodeAll(entries, decodedCommands)
+    const before = appliedState.current()
+    const adopted = speculation.resultsOf(entries)
+    if (onAdopted)
+      adopted.forEach((it, at) => onAdopted(adopted[at - 1]?.state ?? before, entries[at]!, it))
+    const { issue, supported } = decodeAll(entries.slice(adopted.length), decodedCommands)
     const bytes = bytesOf(entries)
     const stopIfUnsupported =
       issue === undefined ? undefined : logAndStop(appliedState, "Unsupported", issue)
     const finishBatch = ({ applied, state }: AppliedBatch, pauses: number) => {
-      const effects = recordApplied(supported, applied, results, listener)
-      tail?.push(issue === undefined ? entries : entries.slice(0, supported.length), state)
+      const effects = recordApplied(entries, applied, results, listener)
+      tail?.push(issue === undefined ? entries : entries.slice(0, applied.length), state)
       appliedState.publish(state)
       const followUp = stopIfUnsupported ?? onApplied(state, bytes, pauses)
       if (followUp !== undefined) effects.push(followUp)
       return effects.length === 0 ? undefined : Effect.all(effects, { discard: true })
     }
-    const startApply = () => checkpoints.apply(appliedState.current(), supported)
+    const startApply = () => checkpoints.apply(before, adopted, supported)
     // Decoding a large batch has used up a step of work, so the fiber yields before it applies the batch.
     const work = bytes > Work.stepCost ? new Work.Paused(startApply) : pacer.slice(startApply)
     if (!Work.isPaused(work)) return finishBatch(work, 0)
@@ -125,6 +145,7 @@ export const make = Effect.fnUntraced(function* (
   }
 
   const jumpTo = (state: State) => {
+    speculation.discard()
     tail?.reset(state)
     listener.reset(state.index, state.collections)
     appliedState.publish(state)
@@ -140,6 +161,7 @@ export const make = Effect.fnUntraced(function* (
     resultAt: results.at,
     cacheDecoded: (data: Uint8Array, command: Command) => void decodedCommands.set(data, command),
     checkpoints,
+    speculation,
     generation: () => generation,
     stopApplying: FiberHandle.clear(applying),
     replace: (state: State) =>
@@ -153,6 +175,15 @@ export const make = Effect.fnUntraced(function* (
   }
   return replica
 })
+
+/** A mutation that applies the entries of others must not be charged for them. */
+const sliceInBackground = (pacer: Pacer.Pacer) =>
+  Effect.map(
+    Timeshare.ofNode,
+    (timeshare): Pacer.Pacer["slice"] =>
+      (begin) =>
+        timeshare.run(new Task(background, "Distri"), () => pacer.slice(begin))
+  )
 
 const logAndStop = ({ stop }: AppliedState, reason: Unavailable["reason"], detail: string) =>
   Effect.andThen(Effect.logError(stopMessage(reason, detail)), stop(reason))

@@ -70,13 +70,16 @@ export class Proposals {
 
   /** Queues the proposal, or returns `Overloaded` if it would exceed a limit. */
   add(proposal: Proposal): Overloaded | undefined {
-    const bytes = sizeOf(proposal)
-    const { proposalsMax, proposalsMaxBytes } = this.#limits
-    if (this.#count >= proposalsMax || this.#bytes + bytes > proposalsMaxBytes) return overloaded
-    this.#count += 1
-    this.#bytes += bytes
+    if (!this.#tryCount(proposal)) return overloaded
     this.#queued.push(proposal)
     return undefined
+  }
+
+  /** Bypasses the queue. Returns the token of the proposal's own batch, or undefined if it would exceed a limit. */
+  addAsBatch(proposal: Proposal): number | undefined {
+    if (!this.#tryCount(proposal)) return undefined
+    this.#proposed.set(++this.#lastToken, [proposal])
+    return this.#lastToken
   }
 
   /**
@@ -170,6 +173,15 @@ export class Proposals {
   #settle(proposal: Proposal, outcome: Outcome): void {
     this.#release(proposal)
     this.#reply(proposal, outcome)
+  }
+
+  #tryCount(proposal: Proposal): boolean {
+    const bytes = sizeOf(proposal)
+    const { proposalsMax, proposalsMaxBytes } = this.#limits
+    if (this.#count >= proposalsMax || this.#bytes + bytes > proposalsMaxBytes) return false
+    this.#count += 1
+    this.#bytes += bytes
+    return true
   }
 
   /** Stops counting the proposal towards the limits. */

@@ -238,6 +238,7 @@ export const makeLocal = (options: LocalOptions): Log => {
         ])
       ),
     isFollower: () => options.raftNode()?.isLeader !== true,
+    tail: () => options.raftNode()?.tail(),
     hurry: () => options.raftNode()?.requestCommitIndex(),
     snapshots: {
       latest: withNode(latestSnapshot),

@@ -4,7 +4,6 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import type * as Scope from "effect/Scope"
 import { preview } from "@distri/store/apply/preview"
 import { conflict } from "@distri/store/command/retries"
 import type { Run } from "../../../../log/ExternalDocuments.ts"
@@ -18,7 +17,6 @@ import {
   type Reservation,
   type TransactionHost
 } from "../../../protocol/internal/transaction/protocol.ts"
-import * as Reservations from "./reservations.ts"
 
 /**
  * Makes the cache of the transactions' snapshots. The node is not notified when a transaction ends, so a full
@@ -34,10 +32,10 @@ export const make = Effect.fnUntraced(function* (
   { observe, stateFor }: Pick<Reads, "observe" | "stateFor">,
   snapshots: SnapshotCursors.SnapshotCursors,
   home: string,
+  reserve: TransactionHost["reserve"],
   onReserve: (reservation: Reservation) => void
-): Effect.fn.Return<TransactionHost, never, ReplicatedLog | Scope.Scope> {
+): Effect.fn.Return<TransactionHost, never, ReplicatedLog> {
   const runWork: Run = ((yield* ReplicatedLog).documents ?? (yield* Pacer.make)).run
-  const reserve = yield* Reservations.make
   return {
     reserve: (reservation) =>
       Effect.andThen(

@@ -28,7 +28,7 @@ interface Entry {
 const entriesMax = 2000
 
 /**
- * Returns the function that reserves. It completes when the reservation is granted, which then lasts for
+ * `reserve` completes when the reservation is granted, which then lasts for
  * `leaseMs`. Empty `keys` release the reservation. A request without `transaction` only waits. One with a
  * `transaction` and no lease would hold nothing, and takes no place.
  */
@@ -83,12 +83,15 @@ export const make = Effect.gen(function* () {
     (wait, { transaction }) => Effect.onInterrupt(wait, () => release(transaction))
   )
 
-  return ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
+  const reserve = ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
     transaction === undefined
       ? Effect.suspend(() => awaitEarlier(arrivals, keys))
       : leaseMs === 0
         ? release(transaction)
         : enqueue({ keys, leaseMs, transaction })
+  const isReserved = (keys: () => ReadonlyArray<string>) =>
+    entries.size > 0 && Array.from(entries.values()).some(overlapsWith(keys()))
+  return { reserve, isReserved }
 })
 
 /** Two keys overlap if they are equal, or if one is the whole collection that the other belongs to. */

@@ -1,12 +1,10 @@
-/**
- * Remembers which mutations a client may send to any node instead of the leader (FN60). The nodes decide that, and
- * say it in each reply (`functions/pure/Spread.ts`). Those of release 0.2.0 never invite.
- */
+/** The released subpath `client/pure/Invitations`. No client loads this file. */
 
 const invitedMs = 1000
 /** After a node has failed an invited call. By then it has caught up, or the node table has given it up. */
 const distrustMs = 5000
 
+/** @deprecated Mutations go to the leader. */
 export class Invitations {
   /** By the name of a mutation that the program defines. */
   readonly #untilMs = new Map<string, number>()

@@ -1,10 +1,4 @@
-/**
- * Decides whether a node *invites* the caller of a mutation to send its next call to any node (FN60).
- *
- * On the leader a mutation is answered soonest, and those that conflict wait for each other without a round trip.
- * But the leader's thread then runs every handler. So a node invites only while it is busy, and only for a service
- * whose recent calls have seldom met a conflict or a hot key.
- */
+/** The released subpath `functions/pure/Spread`. No node loads this file. */
 
 /** A node is busy for `busyMs` after it has run this many mutations at once. */
 const busyCalls = 4
@@ -20,6 +14,7 @@ export interface Ended {
   readonly isContended: boolean
 }
 
+/** @deprecated Mutations go to the leader. */
 export class Spread {
   /**
    * By service. A share moves with calls and not with time, so a hot service is still known as that after a pause.
