@@ -29,6 +29,7 @@ import {
 } from "../transport/Transport.ts"
 import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
+import { passRequest } from "./internal/directCalls.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
 import { CurrentDenyList, nodeEntry, denialMessage } from "./DenyList.ts"
@@ -239,7 +240,9 @@ const startConnection = Effect.fnUntraced(function* (
     defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
       const { body } = request
-      const headBytes = Wire.writeRequest(headCodec, id, request.head())
+      const head = request.head()
+      if (passRequest(connection, id, head, body)) return
+      const headBytes = Wire.writeRequest(headCodec, id, head)
       // A larger body follows in chunks: `pending` calls `upload` for it.
       push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, headBytes)
     },

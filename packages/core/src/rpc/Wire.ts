@@ -242,11 +242,12 @@ export const chunkRequestId = (prefix: Uint8Array): number =>
     ? ((prefix[1]! << 24) | (prefix[2]! << 16) | (prefix[3]! << 8) | prefix[4]!) >>> 0
     : 0
 
-/** Reads one frame. Bodies are views of it, not copies. */
+/** Reads one frame. Bodies are views of it, not copies. What `Connection.pass` has delivered is a message already. */
 export const decode = (
   headCodec: HeadCodec,
   bytes: Uint8Array
 ): Result.Result<Message, MalformedFrame> => {
+  if (!ArrayBuffer.isView(bytes)) return Result.succeed(bytes)
   const kind = kinds[(bytes[0] ?? 0) - 1]
   if (kind === undefined || bytes.length < prefixBytes) return failMalformed("unknown kind")
   const id = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0

@@ -1,21 +1,22 @@
 /**
  * Lets a process reach its own listener through memory: no socket, no system call, no TLS.
  *
- * The connections have the framing and the limits of any other, and the proof that the process's own key would
- * give them. Bytes arrive in a later turn of the event loop, as from a socket. So the calls of one turn travel
- * together, and a loop of calls starves no timer.
+ * A call needs no frames either: its request and its reply are passed as objects (`Connection.pass`). The connections
+ * have the limits of any other, and the proof that the process's own key would give them.
+ *
+ * Everything arrives in a later turn of the event loop, so a loop of calls starves no timer. The calls of one turn
+ * are also served together, which is faster than one at a time because their code stays in the CPU's caches.
  */
+import type { NonEmptyReadonlyArray } from "effect/Array"
 import { concat } from "effect/Bytes"
 import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import * as Latch from "effect/Latch"
 import * as Queue from "effect/Queue"
 import { Scheduler, type SchedulerDispatcher } from "effect/Scheduler"
-import * as Acceptor from "./Acceptor.ts"
 import type { Address } from "./Address.ts"
-import type { ByteSocket, Events } from "./ByteSocket.ts"
-import * as FramedSocket from "./FramedSocket.ts"
 import { local, type Proof } from "./Proof.ts"
-import { DialFailed, type Listener, type Transport } from "./Transport.ts"
-import * as TransportLimits from "./TransportLimits.ts"
+import { type Connection, ConnectionLost, DialFailed, type Listener, type Transport } from "./Transport.ts"
 
 /**
  * Returns a transport that dials `address` through memory, and all others as `transport` does. The returned
@@ -26,25 +27,33 @@ export const make = Effect.fnUntraced(function* (
   listener: Listener,
   address: Address
 ) {
-  const limits = yield* TransportLimits.current
-  const acceptor = yield* Acceptor.make(limits)
   const dispatcher = (yield* Scheduler).makeDispatcher()
-  const backlog = yield* Queue.unbounded<ByteSocket>()
+  const backlog = yield* Queue.unbounded<Connection>()
+  const handlers = yield* FiberSet.make()
   const proof: Proof =
     transport.ownProof ?? (transport.isProven === true ? { _tag: "Node" } : local)
 
-  const dialSelf = Effect.suspend(() => {
-    const [there, back] = [new Pipe(dispatcher), new Pipe(dispatcher)]
-    return Queue.offerUnsafe(backlog, socketOf(there, back, proof))
-      ? FramedSocket.make(opened(socketOf(back, there, proof)), { remote: address, limits })
+  const connect = Effect.suspend(() => {
+    const [there, back] = [new Pipe(dispatcher, "this process"), new Pipe(dispatcher, address)]
+    return Queue.offerUnsafe(backlog, connectionOf(there, back, proof))
+      ? Effect.succeed(connectionOf(back, there, proof))
       : Effect.fail(new DialFailed({ address, reason: "the node has stopped", isRefused: true }))
   })
-  const acceptSelf: Listener["run"] = (handler) =>
-    Queue.take(backlog).pipe(
-      Effect.flatMap((socket) => acceptor.accept(opened(socket), "this process", handler)),
+  const dialSelf = Effect.acquireRelease(connect, ({ close }) => close)
+  const acceptSelf: Listener["run"] = (handler) => {
+    const serve = (connection: Connection) =>
+      Effect.suspend(() => handler(connection)).pipe(
+        Effect.ensuring(connection.close),
+        Effect.catch((error) => Effect.logDebug("a connection ended with an error", error)),
+        Effect.catchDefect((defect) => Effect.logError("a connection handler failed with a defect", defect)),
+        FiberSet.run(handlers)
+      )
+    return Queue.take(backlog).pipe(
+      Effect.flatMap(serve),
       Effect.forever,
-      Effect.ensuring(Effect.andThen(Queue.shutdown(backlog), acceptor.closeAll))
+      Effect.ensuring(Effect.andThen(Queue.shutdown(backlog), FiberSet.clear(handlers)))
     )
+  }
   return {
     transport: { ...transport, dial: (to) => (to === address ? dialSelf : transport.dial(to)) },
     listener: {
@@ -54,86 +63,94 @@ export const make = Effect.fnUntraced(function* (
   } satisfies { transport: Transport["Service"]; listener: Listener }
 })
 
-const opened = (socket: ByteSocket) =>
-  Effect.acquireRelease(Effect.succeed(socket), () => Effect.sync(socket.destroy))
+/** While frames of more bytes than this are unread, the writer waits. */
+const unreadMaxBytes = 256 * 1024
 
-/** While more bytes than this are unread, the writer waits. */
-const unreadMaxBytes = 64 * 1024
+type Frames = NonEmptyReadonlyArray<Uint8Array>
 
 /** One direction of a connection. */
 class Pipe {
-  reader: Events | undefined
-  writer: Events | undefined
-  isPaused = true
-  /** Set by the first `finish`: what the reader learns after the last byte. */
-  #last: ((reader: Events) => void) | undefined
-  #chunks: Array<Uint8Array> = []
-  #unreadBytes = 0
-  #flushes: Array<() => void> = []
-  #isScheduled = false
+  /** The name of the writer, for the reader. */
+  readonly remote: string
   readonly #dispatcher: SchedulerDispatcher
+  readonly #hasRoom = Latch.makeUnsafe(true)
+  #unread: Array<object> = []
+  #unreadBytes = 0
+  #reader: ((frames: Effect.Effect<Frames, ConnectionLost>) => void) | undefined
+  /** What the reader gets after the last frame, and the writer at once. */
+  #error: ConnectionLost | undefined
+  #isScheduled = false
 
-  constructor(dispatcher: SchedulerDispatcher) {
+  constructor(dispatcher: SchedulerDispatcher, remote: string) {
     this.#dispatcher = dispatcher
+    this.remote = remote
   }
 
-  /** Copies the bytes, so that a caller and a handler never share memory. */
-  write(buffers: ReadonlyArray<Uint8Array>): boolean {
-    if (this.#last !== undefined) return true
-    // As one chunk, or the reader would copy each large frame again.
-    const chunk = concat(buffers)
-    this.#chunks.push(chunk)
-    this.#unreadBytes += chunk.length
-    this.schedule()
-    return this.#unreadBytes <= unreadMaxBytes
+  /** Returns false if the pipe has ended or is full. */
+  write(item: object, bytes: number): boolean {
+    if (this.#error !== undefined || !this.#hasRoom.isOpen()) return false
+    this.#unread.push(item)
+    if ((this.#unreadBytes += bytes) > unreadMaxBytes) this.#hasRoom.closeUnsafe()
+    this.#schedule()
+    return true
   }
 
-  defer(flush: () => void): void {
-    this.#flushes.push(flush)
-    this.schedule()
+  send(frame: Uint8Array): Effect.Effect<void, ConnectionLost> {
+    return Effect.suspend(() => {
+      if (this.#error !== undefined) return Effect.fail(this.#error)
+      return this.write(frame, frame.length) ? Effect.void : Effect.andThen(this.#hasRoom.await, this.send(frame))
+    })
   }
 
-  finish(last: (reader: Events) => void): void {
-    this.#last ??= last
-    this.schedule()
+  readonly receive = Effect.callback<Frames, ConnectionLost>((resume) => {
+    this.#reader = resume
+    if (this.#unread.length > 0 || this.#error !== undefined) this.#schedule()
+    return Effect.sync(() => (this.#reader = undefined))
+  })
+
+  end(reason: ConnectionLost["reason"], detail: string): void {
+    this.#error ??= new ConnectionLost({ remote: this.remote, reason, detail })
+    if (reason !== "Ended") this.#unread = []
+    this.#hasRoom.openUnsafe()
+    this.#schedule()
   }
 
-  schedule(): void {
+  #schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
-    this.#dispatcher.scheduleTask(this.#turn, 0)
+    this.#dispatcher.scheduleTask(this.#deliver, 0)
   }
 
-  /** What the deferred flushes write is delivered in the same turn. */
-  readonly #turn = () => {
-    for (let flush; (flush = this.#flushes.shift());) flush()
+  readonly #deliver = () => {
+    const [reader, unread] = [this.#reader, this.#unread]
     this.#isScheduled = false
-    if (this.isPaused || this.reader === undefined) return
-    const chunks = this.#chunks
-    const isWriterWaiting = this.#unreadBytes > unreadMaxBytes
-    const last = this.#last
-    this.#chunks = []
+    if (reader === undefined || (unread.length === 0 && this.#error === undefined)) return
+    this.#reader = undefined
+    this.#unread = []
     this.#unreadBytes = 0
-    for (const chunk of chunks) this.reader.onData(chunk)
-    if (last !== undefined) last(this.reader)
-    else if (isWriterWaiting) this.writer?.onDrain()
+    this.#hasRoom.openUnsafe()
+    reader(unread.length > 0 ? Effect.succeed(unread as never) : Effect.fail(this.#error!))
   }
 }
 
-const socketOf = (incoming: Pipe, outgoing: Pipe, proof: Proof): ByteSocket => ({
-  proof,
-  start: (events) => void (incoming.reader = outgoing.writer = events),
-  resume: () => {
-    if (!incoming.isPaused) return
-    incoming.isPaused = false
-    incoming.schedule()
-  },
-  pause: () => void (incoming.isPaused = true),
-  write: (buffers) => outgoing.write(buffers),
-  end: () => outgoing.finish((reader) => reader.onEnd()),
-  destroy: () => {
-    incoming.reader = outgoing.writer = undefined
-    outgoing.finish((reader) => reader.onError("it was cut"))
-  },
-  defer: (flush) => outgoing.defer(flush)
-})
+const noBytes = new Uint8Array()
+
+/** Copies each frame, so that a caller and a handler never share memory. */
+const connectionOf = (incoming: Pipe, outgoing: Pipe, proof: Proof): Connection => {
+  const end = (reason: ConnectionLost["reason"], detail: string) =>
+    Effect.sync(() => {
+      incoming.end("Closed", "this side closed it")
+      outgoing.end(reason, detail)
+    })
+  return {
+    remote: incoming.remote,
+    proof,
+    send: (head, body = noBytes) => outgoing.send(concat([head, body])),
+    offer: (head, headBytes, body) =>
+      outgoing.write(concat([head.subarray(0, headBytes), body]), headBytes + body.length),
+    pass: (message) => outgoing.write(message, 0),
+    receive: incoming.receive,
+    close: end("Ended", "the other side ended it"),
+    cut: end("Broken", "it was cut")
+  }
+}

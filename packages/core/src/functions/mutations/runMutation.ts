@@ -14,7 +14,6 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { constVoid } from "effect/Function"
 import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { State } from "@distri/store/state/State"
 import { copy } from "@distri/store/value/Copy"
@@ -88,10 +87,9 @@ const beginRound = (call: Call): ReplyOrRetry => {
   retries.rounds += 1
   if (!retries.mayRunSerially || host.isFollower?.() !== false || node.pausing.has(service))
     return beginOptimistic(call)
-  // A handler that had to wait for the thread at its first read would lose its slot.
-  const task = taskIn(context)
-  if (host.timeshare.mayRead(task)) return beginSerial(call)
-  return Effect.flatMap(host.pace(constVoid, task), () => beginSerial(call))
+  // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
+  const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ retries.rounds === 1)
+  return Effect.flatMap(queued, () => beginSerial(call))
 }
 
 const beginSerial = (call: Call): ReplyOrRetry => {

@@ -14,6 +14,7 @@ import type { ServerContext } from "../ServerConnection.ts"
 import { RequestMap } from "../pure/RequestMap.ts"
 import * as Wire from "../Wire.ts"
 import { timeoutMaxMs } from "./admit.ts"
+import { passReply } from "./directCalls.ts"
 
 /** The `id` of a request that `Server` has not admitted. */
 const noId = 0
@@ -216,8 +217,10 @@ export class ServedRequests {
     if (offer === undefined || response.outcome === "refused") return false
     const { body, outcome } = response
     if (body.length > Wire.inlineMaxBytes) return false
+    const head = { outcome, size: body.length, load }
+    if (passReply(this.#connection, wireId, head, body)) return true
     // `writeReply` fills `Wire.headBuffer`.
-    const headBytes = Wire.writeReply(this.#headCodec, wireId, { outcome, size: body.length, load })
+    const headBytes = Wire.writeReply(this.#headCodec, wireId, head)
     return offer(Wire.headBuffer, headBytes, body)
   }
 

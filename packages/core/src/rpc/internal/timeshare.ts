@@ -192,6 +192,18 @@ export class Timeshare {
     return Effect.callback((resume) => Effect.sync(this.wait(task, () => resume(Effect.void))))
   }
 
+  /** Waits for the turn of `task`, even if the thread is free. With `mayRest`, a heavy user waits for longer. */
+  enqueue(task: Task, mayRest: boolean): Effect.Effect<void> {
+    return Effect.callback((resume) => {
+      task.mayRest = mayRest && isUser(task.party)
+      const go = () => {
+        task.mayRest = false
+        resume(Effect.void)
+      }
+      return Effect.sync(this.wait(task, go))
+    })
+  }
+
   /** Calls `go` as a stretch of `task`, in its turn. Returns a function that withdraws it. */
   wait(task: Task, go: () => void): () => void {
     const waiter: Waiter = { task, go }
