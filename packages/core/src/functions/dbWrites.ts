@@ -1,7 +1,10 @@
 /** Implements the writes of `db`. Apart from `DbWrite.ts`, which a page loads with a topic. */
 import * as Effect from "effect/Effect"
+import { date } from "@distri/store/value/Compare"
 import { copy } from "@distri/store/value/Copy"
+import type { Fields } from "@distri/store/value/Value"
 import type { Any, DocumentSchema } from "../database/collection/Collection.ts"
+import { hasDefaultInside } from "../database/collection/internal/defaults/schemaDefaults.ts"
 import type { DocumentCodec } from "../database/collection/internal/documentCodec.ts"
 import * as TypedOperations from "../database/collection/internal/typedOperations.ts"
 import {
@@ -13,6 +16,7 @@ import {
   type Tables
 } from "../database/collection/internal/writeOptions.ts"
 import type { Found } from "../database/protocol/Documents.ts"
+import { plainCopier } from "../rpc/codec/plainCopier.ts"
 import { decodeOrDie } from "./DbRead.ts"
 import {
   type DbError,
@@ -80,8 +84,23 @@ export const makeWrites = (
       found?.[0] === undefined ? Effect.succeedNone : Effect.asSome(decodeOrDie(codec, found[0]))
     ) as never
 
+  // For a plain schema, one generated function does the work of its constructor and its encoder.
+  const { ast } = definition.document
+  const copyPlain = hasDefaultInside(ast) ? undefined : plainCopier(ast, (it) => date(it.getTime()))
+  const adding = (document: object): Effect.Effect<DbOperation, unknown> =>
+    Effect.suspend(() => {
+      const plain = copyPlain?.(document) as Fields | undefined
+      return plain === undefined
+        ? operations.add(document as never)
+        : Effect.succeed({
+            _tag: "AddDocument",
+            collection: definition.collection,
+            document: plain
+          })
+    })
+
   return guardWrites<DbWrites<DocumentSchema>>({
-    add: (document) => Effect.map(write(operations.add(document)), ({ id }) => id) as never,
+    add: (document) => Effect.map(write(adding(document)), ({ id }) => id) as never,
     addAll: (documents) => {
       // An iterator may go on to change what it has yielded.
       const all = Array.from(documents, copy)

@@ -101,17 +101,28 @@ export const putKey = (draft: Draft, name: string, storedResult: StoredResult): 
   const { edit, state } = draft
   const replaced = Tree.get(state.keys, name)
   if (replaced !== undefined) forgetKey(draft, name, replaced)
-  state.keys = Tree.set(state.keys, name, storedResult, edit)
-  state.keyOrder = Tree.set(state.keyOrder, orderOf(storedResult), name, edit)
-  state.keysSum = Fingerprint.add(state.keysSum, fingerprintOfKey(name, storedResult))
-  state.keysFootprint += Footprint.ofKey(storedResult)
+  const stored = withTotals(name, storedResult)
+  state.keys = Tree.set(state.keys, name, stored, edit)
+  state.keyOrder = Tree.set(state.keyOrder, orderOf(stored), name, edit)
+  state.keysSum = Fingerprint.add(state.keysSum, stored.totals.hash)
+  state.keysFootprint += stored.totals.footprint
 }
 
 /** Removes a result from all that is derived from `State.keys`, but not from there. @category combinators */
 export const forgetKey = ({ edit, state }: Draft, name: string, stored: StoredResult): void => {
   state.keyOrder = Tree.remove(state.keyOrder, orderOf(stored), edit)
-  state.keysSum = Fingerprint.subtract(state.keysSum, fingerprintOfKey(name, stored))
-  state.keysFootprint -= Footprint.ofKey(stored)
+  const { footprint, hash } = stored.totals ?? withTotals(name, stored).totals
+  state.keysSum = Fingerprint.subtract(state.keysSum, hash)
+  state.keysFootprint -= footprint
+}
+
+/** Both totals read the whole outcome, and the next call of a slot needs them again. @category constructors */
+export const withTotals = (name: string, stored: StoredResult) => {
+  const { fingerprint, index, mutation, result, time } = stored
+  const totals = { hash: fingerprintOfKey(name, stored), footprint: Footprint.ofKey(stored) }
+  return mutation === undefined
+    ? { index, time, fingerprint, result, totals }
+    : { index, time, fingerprint, result, mutation, totals }
 }
 
 const storeInSession = (draft: Draft, { ack, seq, session: id }: SessionSender, result: Result) => {

@@ -1,10 +1,8 @@
 /** Rebuilds a state in memory from the records of a snapshot. */
+import { withTotals } from "../apply/deduplication.ts"
 import * as Collections from "../state/Collections.ts"
 import * as Footprint from "../state/Footprint.ts"
-import {
-  ofKey as fingerprintKey,
-  ofSession as fingerprintSession
-} from "../state/resultFingerprints.ts"
+import { ofSession as fingerprintSession } from "../state/resultFingerprints.ts"
 import { empty as emptyState, orderOf, type State, type Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
@@ -67,9 +65,10 @@ export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilde
     },
     key: (name, stored) => {
       keysByLogIndex.push([orderOf(stored), name])
-      results.keys = Tree.set(results.keys, name, stored, edit)
-      results.keysSum = Fingerprint.add(results.keysSum, fingerprintKey(name, stored))
-      results.keysFootprint += Footprint.ofKey(stored)
+      const own = withTotals(name, stored)
+      results.keys = Tree.set(results.keys, name, own, edit)
+      results.keysSum = Fingerprint.add(results.keysSum, own.totals.hash)
+      results.keysFootprint += own.totals.footprint
       const isDuplicate = results.keys.size < keysByLogIndex.length
       return isDuplicate ? "two results of the same one-shot command" : undefined
     }

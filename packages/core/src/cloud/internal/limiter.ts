@@ -105,13 +105,28 @@ const countsOf = (name: string, limits: ReadonlyArray<Limit>) =>
         at - all.findIndex((each) => each.isAddress === isAddress && each.perMs === perMs)
       // No two limits share a key. A limit keeps the key that it has alone, if it is the first of its kind.
       const suffix = isAddress ? ["address", rank] : rank > 0 ? [rank] : []
+      // With the period in the key, nodes that differ in it do not discard each other's calls.
+      const digestOf = cached((key) => keyDigest(name, perMs, key ?? null, ...suffix))
       const keyOf = (payload: unknown, userId: string | undefined, origin: string) => {
         const key = by === "address" ? origin : by ? checked(name, by(payload as never)) : userId
-        // With the period in the key, nodes that differ in it do not discard each other's calls.
-        return keyDigest(name, perMs, key ?? null, ...suffix)
+        return digestOf(key)
       }
       return { calls, isAddress, keyOf, perMs }
     })
+
+const [cachedKeysMax, cachedLengthMax] = [5000, 128]
+
+const cached = (digestOf: (key: string | undefined) => string) => {
+  const digests = new Map<string | undefined, string>()
+  return (key: string | undefined): string => {
+    let digest = digests.get(key)
+    if (digest !== undefined) return digest
+    if (digests.size >= cachedKeysMax) digests.clear()
+    digest = digestOf(key)
+    if ((key?.length ?? 0) <= cachedLengthMax) digests.set(key, digest)
+    return digest
+  }
+}
 
 const checked = (name: string, key: unknown) => {
   if (typeof key === "string" || typeof key === "number") return String(key)

@@ -24,6 +24,7 @@ export const collection = `${systemPrefix}limits`
 export const bounds = { keysMax: 25_000, documentsMax: 50_000, bytesMax: 32 * 1024 * 1024 }
 /** Between two writes. With `batchMax`, it bounds what a node adds to the log. */
 const restMs = 100
+const writeTimeoutMs = 10_000
 
 /** Admits and counts the call, and returns 0. Or else returns the milliseconds until it would be admitted. */
 export type Decide = (key: string, call: Tally.Call) => Effect.Effect<number>
@@ -68,6 +69,8 @@ const makeStored = Effect.fnUntraced(function* (
   const fork = yield* FiberSet.makeRuntime()
   const current = () => Tree.get(host!.current().collections, collection)
   const pending = new Map<string, Document>()
+  const prefix = yield* (yield* SecureRandom.SecureRandom).ulid
+  let writes = 0
   let isWriting = false
 
   const writeBatch = Effect.suspend(() => {
@@ -83,7 +86,15 @@ const makeStored = Effect.fnUntraced(function* (
     }
     if (batch.size === 0) return Effect.void
     const operations = Array.from(batch, toOperation)
-    return Effect.map(documents.execute({ _tag: "Batch", operations }), () => {
+    // The batch may be repeated, so it needs no session.
+    const writing = host!.commit({
+      operation: { _tag: "Batch", operations },
+      sender: { _tag: "System" },
+      id: `${prefix}/${++writes}`,
+      grows: false,
+      timeoutMs: writeTimeoutMs
+    })
+    return Effect.map(writing, () => {
       for (const [id, document] of batch) {
         const latest = pending.get(id)!
         pending.delete(id)

@@ -18,7 +18,8 @@ import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import * as Verdict from "../../Verdict.ts"
 import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
 import { slipOf } from "../../rpc/internal/results.ts"
-import { compiledJson } from "../../rpc/codec/compiledJson.ts"
+import { compiledJson, plainWriter } from "../../rpc/codec/compiledJson.ts"
+import { outcomeTextsOf } from "../../rpc/codec/JsonResult.ts"
 import { hasAmbiguity } from "../../rpc/codec/exactJson.ts"
 import { toWhiteSpace } from "../../rpc/codec/jsonMarks.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
@@ -206,7 +207,7 @@ export const encode = (
   if (Exit.isSuccess(exit)) {
     const slip = slipOf(service, exit.value)
     if (slip) return ofDefect(Exit.die(Verdict.errorOf(`the handler of ${service._tag}`, slip)))
-    const json = compiledJson(service.successSchema).encode(exit.value)
+    const json = encodeResult(service, exit.value)
     return Result.isSuccess(json)
       ? within("success", json.success, exit)
       : ofDefect(
@@ -228,6 +229,15 @@ export const encode = (
   return Result.isSuccess(json)
     ? within("failure", json.success, Exit.fail(failure.error))
     : defect(`has to catch or declare "${String(failure.error)}"`, failure.error)
+}
+
+/** `value` is the transaction's own copy, so a gateway can get the same text. */
+const encodeResult = ({ successSchema }: Service.Any, value: unknown) => {
+  const isPlain = typeof value === "object" && value !== null && !hasAmbiguity(successSchema)
+  const text = isPlain ? plainWriter(successSchema)(value) : undefined
+  if (text === undefined) return compiledJson(successSchema).encode(value)
+  outcomeTextsOf(successSchema).set(value as object, text)
+  return Result.succeed(text)
 }
 
 export const lacksSecret = (name: string): string =>

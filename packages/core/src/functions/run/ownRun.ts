@@ -44,27 +44,36 @@ type Begin<A, E> = (run: Run) => Effect.Effect<A, E>
 
 /** Calls `begin` once, and more often for a trial. A success is that of the last call. */
 export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effect.Effect<A, E> =>
-  Effect.withFiber(({ context }) => {
+  Effect.withFiber((parent) => {
+    const { context } = parent
     const { host, name, task = taskIn(context, name) } = owner
     const run = new Run(owner, task)
     const turn = owner.takesTurns ? host.timeshare.turnOf(task) : undefined
-    const starting = turn ? Effect.andThen(turn, run.start(begin)) : run.start(begin)
-    return Effect.flatMap(starting, (fiber) => {
+    // Most runs end at once. So this is no child fiber, and only a run that pauses is tied to its parent.
+    const fork = () => {
+      const fiber = Effect.runForkWith(context)(run.body(begin))
       const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
       if (exit !== undefined) return exit
       run.hasPaused = true
       host.timeshare.follow(fiber, task)
-      return Effect.andThen(run.settled(fiber), () => {
-        if (run.held === undefined) return Fiber.join(fiber)
-        const next =
-          misses < missesMax
-            ? Effect.flatMap(trial(owner, task, begin), (hasPassed) =>
-                ownRun(owner, begin, hasPassed ? 0 : misses + 1)
-              )
-            : Effect.die(shared([...run.held.values()][0]!))
-        return Effect.andThen(run.drop(fiber), next)
-      })
-    })
+      // The parent may be interrupted before it runs the effect below.
+      fiber.addObserver(parent.addObserver(() => fiber.interruptUnsafe()))
+      return Effect.onInterrupt(
+        Effect.andThen(run.settled(fiber), () => finish(fiber)),
+        () => Fiber.interrupt(fiber)
+      )
+    }
+    const finish = (fiber: Fiber.Fiber<A, E>) => {
+      if (run.held === undefined) return Fiber.join(fiber)
+      const next =
+        misses < missesMax
+          ? Effect.flatMap(trial(owner, task, begin), (hasPassed) =>
+              ownRun(owner, begin, hasPassed ? 0 : misses + 1)
+            )
+          : Effect.die(shared([...run.held.values()][0]!))
+      return Effect.andThen(run.drop(fiber), next)
+    }
+    return turn ? Effect.andThen(turn, fork) : fork()
   })
 
 /** A right handler fails a trial too, if its random numbers take another branch. */
@@ -134,7 +143,12 @@ export class Run {
   }
 
   start<A, E>(begin: Begin<A, E>): Effect.Effect<Fiber.Fiber<A, E>> {
-    const running = Effect.withFiber((fiber) => {
+    return Effect.forkChild(this.body(begin), startImmediately)
+  }
+
+  /** Needs a fiber of its own. */
+  body<A, E>(begin: Begin<A, E>): Effect.Effect<A, E> {
+    return Effect.withFiber((fiber) => {
       this.meter.fiber = fiber
       const { holding, host } = this.#owner
       const own = holding === undefined ? host.memory?.hold() : undefined
@@ -142,7 +156,6 @@ export class Run {
       this.meter.holding = holding ?? own
       return Effect.flatMap(Effect.exit(begin(this)), (exit) => this.#end(exit, fiber))
     })
-    return Effect.forkChild(running, startImmediately)
   }
 
   /** Waits until the run has ended, or is held. */

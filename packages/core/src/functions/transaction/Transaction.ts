@@ -56,6 +56,7 @@ import type { RecordedRead, RecordedWrite } from "./batch.ts"
 import * as Corrections from "./corrections.ts"
 import * as Files from "./files.ts"
 import { readerOf } from "./reader.ts"
+import { ReadLog } from "./ReadLog.ts"
 import * as References from "./references.ts"
 import * as RequiredMembers from "./requiredMembers.ts"
 import { WriteLimits } from "./WriteLimits.ts"
@@ -83,12 +84,12 @@ export class Transaction {
   readonly snapshot: State
   /** The database with the writes so far. A write replaces the draft, and never modifies it. */
   draft: OwnDraft
-  readonly reads: Array<RecordedRead> = []
+  readonly readLog = new ReadLog()
   readonly writes: Array<RecordedWrite> = []
   /** The documents that the writes have changed, in order. */
   readonly changes: Draft["changes"] = []
   /** The collections that exist only in the draft. A commit cannot validate reads of them. */
-  readonly missingCollections = new Set<Any>()
+  missingCollections: Set<Any> | undefined
 
   /** The read at which `stopAt` interrupted the handler. */
   stoppedAt: Read | undefined
@@ -103,8 +104,9 @@ export class Transaction {
   references: References.Usage | undefined
   losses: RequiredMembers.Losses | undefined
   files: Files.Usable | undefined
+  mayReadFiles: boolean | undefined
 
-  readonly #lock = Semaphore.makeUnsafe(1)
+  #lock: Semaphore.Semaphore | undefined
   /** Maps the ids of documents that were read alone to their collections. */
   readonly #readIds = new Map<string, string>()
   #searchCount = 0
@@ -124,6 +126,15 @@ export class Transaction {
     this.rules = makeRules(run, this.reader)
   }
 
+  get reads(): ReadonlyArray<RecordedRead> {
+    return this.readLog.all
+  }
+
+  /** Whether it has a slot, which a pause would cost it. */
+  get #isSerial(): boolean {
+    return this.options.hasSlot === true && !this.run.hasPaused
+  }
+
   /** Runs `handler` in `context`, with `db` bound to this transaction. */
   provide<A, E>(handler: Effect.Effect<A, E>, context: Context.Context<never>) {
     const read = makeDbRead(this.run, this.reader, this.rules, (definition, result) =>
@@ -139,7 +150,7 @@ export class Transaction {
     if (rejection) return rejection
     const operation = copy(given)
     const steps = Effect.gen(() => this.#authorizeAndStore(definition, operation))
-    return this.run.trackWrite(this.#lock.withPermit(steps))
+    return this.run.trackWrite((this.#lock ??= Semaphore.makeUnsafe(1)).withPermit(steps))
   }
 
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
@@ -178,15 +189,17 @@ export class Transaction {
       if (RequiredMembers.mayRemove(this, applied)) yield* RequiredMembers.deferCheck(this, applied)
     }
 
-    // A published write must not commit without its cascade and its files.
-    return yield* Effect.uninterruptible(Effect.gen(() => this.#publishAndCascade(applied, walk)))
-  }
+    const followUps: Array<() => Effect.Effect<unknown>> = []
+    if (References.mayCascade(this, applied))
+      followUps.push(() => References.cascade(this, applied, walk))
+    if (applied.hasFiles) followUps.push(() => Files.attach(this, applied))
+    if (isSystemCollection(definition.collection))
+      followUps.push(() => Files.checkPayload(this, applied))
 
-  *#publishAndCascade(applied: Applied, walk: References.Walk): Effect.fn.Return<Returned> {
-    yield* this.#publish(applied)
-    if (References.mayCascade(this, applied)) yield* References.cascade(this, applied, walk)
-    if (applied.hasFiles) yield* Files.attach(this, applied)
-    if (isSystemCollection(applied.definition.collection)) yield* Files.checkPayload(this, applied)
+    // A published write must not commit without its cascade and its files.
+    yield* followUps.length === 0
+      ? this.#publish(applied)
+      : runUninterruptibly([() => this.#publish(applied), ...followUps])
     return applied.result
   }
 
@@ -211,12 +224,14 @@ export class Transaction {
     const { draft, host, meter } = this
     const position = this.writes.length
     const action = query.count === true ? "count" : "find"
-    const search = () => host.observe(action, draft.state, query, () => runRead(draft, query))
+    const skipsHash = this.#isSerial && action === "find"
+    const search = () =>
+      host.observe(action, draft.state, query, () => runRead(draft, query, skipsHash))
     return Effect.flatMapEager(this.runWork(search), (result) => {
       if (result._tag === "TooManyMatches") return this.abort(Limits.errorOf(meter.name, limit))
       meter.noteLists(query)
       if (result._tag === "ReadResult") meter.noteMatches(query, limit, result.matches.length)
-      return this.#record(query, position, result)
+      return this.#record(query, position, result, skipsHash ? draft : undefined)
     })
   }
 
@@ -236,9 +251,10 @@ export class Transaction {
     const query = { collection, filter: { _id: id } }
     const { draft } = this
     const position = this.writes.length
+    const skipsHash = this.#isSerial
     const result = Effect.flatMapEager(
-      this.runShortWork(collection, () => runRead(draft, query)),
-      (read) => this.#record(query, position, read)
+      this.runShortWork(collection, () => runRead(draft, query, skipsHash)),
+      (read) => this.#record(query, position, read, skipsHash ? draft : undefined)
     )
     return Effect.mapEager(result, ({ matches }) => matches[0])
   }
@@ -248,18 +264,26 @@ export class Transaction {
     return this.#readIds.get(id) === collection
   }
 
-  #record(query: Read, position: number, result: ReadResult | Refused): Effect.Effect<ReadResult> {
+  /** `unhashed` is the draft of a read that has skipped its hash. */
+  #record(
+    query: Read,
+    position: number,
+    result: ReadResult | Refused,
+    unhashed?: Draft
+  ): Effect.Effect<ReadResult> {
     if (this.#hasEnded) return usedAfterEnd()
     if (result._tag !== "ReadResult") return this.abort(errorOf(result))
-    const { meter, reads } = this
+    const { meter, readLog } = this
     const { hash, matches } = result
     const overloaded = meter.hold(matches)
     if (overloaded) return this.abandon(overloaded)
-    reads.push({ ...query, position, hash })
+    if (unhashed) readLog.addUnhashed({ query, position, draft: unhashed, matches })
+    else readLog.add(query, position, hash)
     if (matches.length === 1) this.#readIds.set(matches[0]!.document._id, query.collection)
     if (isSearch(query)) this.#searchCount += 1
     const excess =
-      meter.check(Limits.reads, reads.length) ?? meter.check(Limits.searches, this.#searchCount)
+      meter.check(Limits.reads, readLog.queries.length) ??
+      meter.check(Limits.searches, this.#searchCount)
     if (excess) return this.abort(excess)
     if (!this.options.stopAt?.(query)) return Effect.succeed(result)
     this.stoppedAt ??= query
@@ -279,7 +303,7 @@ export class Transaction {
     const result = Validate.check(creation) ?? Work.finish(applyOperation(draft, creation))
     if (result._tag !== "Written") return this.abort(errorOf(result))
     this.draft = draft
-    this.missingCollections.add(definition)
+    ;(this.missingCollections ??= new Set()).add(definition)
     return undefined
   }
 
@@ -291,8 +315,7 @@ export class Transaction {
   }
 
   runWork<A>(begin: () => Work.Work<A>): Effect.Effect<A> {
-    const hasSlot = this.options.hasSlot === true && !this.run.hasPaused
-    const running = this.host.run(begin, this.meter.task, hasSlot)
+    const running = this.host.run(begin, this.meter.task, this.#isSerial)
     return this.meter.track(Effect.catchEager(running, (error) => this.abandon(error)))
   }
 
@@ -326,6 +349,9 @@ export class Transaction {
     return this.uncorrectable ?? (hasFailedItself ? undefined : this.corrected?.excess)
   }
 }
+
+const runUninterruptibly = (steps: ReadonlyArray<() => Effect.Effect<unknown>>) =>
+  Effect.uninterruptible(Effect.forEach(steps, Effect.suspend, { discard: true }))
 
 const unlisted = ({ collection }: Any) =>
   new Error(

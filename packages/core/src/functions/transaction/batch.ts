@@ -39,13 +39,16 @@ export type Recorded = Pick<Transaction, "reads" | "writes">
 export const withoutReads = ({ writes }: Recorded): Recorded => ({ reads: [], writes })
 
 /** Whether it exceeds a plain batch, of which one operation stores the outcome or moves a consumer. */
-export const isLarge = ({ reads, writes }: Recorded): boolean => {
+export const isLarge = ({ readLog, writes }: Transaction): boolean =>
+  readLog.queries.length > readsMax || hasLargeWrites(writes)
+
+const hasLargeWrites = (writes: ReadonlyArray<RecordedWrite>): boolean => {
   const largest = largestDelete(writes)
   const operations = writes.reduce(
     (sum, write) => sum + (write === largest ? 1 : (write.deleted?.length ?? 1)),
     0
   )
-  return operations >= batchMax || reads.length > readsMax || writes.some((write) => write.isLarge)
+  return operations >= batchMax || writes.some((write) => write.isLarge)
 }
 
 /** Whether the commit will write the log's time where a handler could read this node's. None reads an event. */
@@ -58,7 +61,7 @@ export type Commit = Pick<Mutation, "batch" | "large">
 
 export const toCommit = (tx: Recorded = { reads: [], writes: [] }): Commit => {
   const { reads, writes } = tx
-  if (isLarge(tx)) {
+  if (reads.length > readsMax || hasLargeWrites(writes)) {
     const operations = writes.map(({ operation }) => operation)
     return { batch: { _tag: "Batch", operations, reads }, large: true }
   }
@@ -102,7 +105,7 @@ const largestDelete = (writes: ReadonlyArray<RecordedWrite>) =>
 
 /** Whether the cloud has the collections and the language that the batch needs. */
 export const canCommit = (tx: Transaction): boolean =>
-  tx.missingCollections.size === 0 && (tx.snapshot.language >= 4 || !needsLanguage4(tx))
+  tx.missingCollections === undefined && (tx.snapshot.language >= 4 || !needsLanguage4(tx))
 
 /**
  * Whether its writes may join a serial entry. A read with a newer keyword needs no language there. It is excluded all
@@ -111,7 +114,10 @@ export const canCommit = (tx: Transaction): boolean =>
 export const canAppend = (tx: Transaction): boolean => {
   const { language } = tx.snapshot
   if (!canCommit(tx) || isLarge(tx)) return false
-  return language >= Language.latest || !tx.reads.some((read) => Language.isNewRead(read, language))
+  return (
+    language >= Language.latest ||
+    !tx.readLog.queries.some((read) => Language.isNewRead(read, language))
+  )
 }
 
 /** Adds what `canCommit` lacks, so that the handler's next run can commit. */
@@ -119,7 +125,7 @@ export const addPrerequisites = (
   tx: Transaction,
   documents: Documents
 ): Effect.Effect<unknown, WriteError> => {
-  if (tx.missingCollections.size === 0)
+  if (tx.missingCollections === undefined)
     return Effect.flatMap(tx.host.enableLanguage(4), (outdated) =>
       outdated.length === 0 ? Effect.void : Effect.fail(needsLanguage4(tx)!(outdated))
     )

@@ -23,8 +23,8 @@ export interface Usable {
 /** Reading a system collection, such as the jobs, grants no access to files. */
 export const noteResult = (tx: Transaction, { collection }: Any, result: unknown): void => {
   if (tx.options.sent === undefined || isSystemCollection(collection)) return
-  if ((hasFiles(tx.draft.state) || hasFiles(tx.host.current())) && mayAttachResults(tx.host.gate))
-    usableIn(tx).results.push(result)
+  tx.mayReadFiles ??= hasFiles(tx.snapshot) || hasFiles(tx.host.current())
+  if (tx.mayReadFiles && mayAttachResults(tx.host.gate)) usableIn(tx).results.push(result)
 }
 
 /** An untyped field may hold a file too, so this examines the values instead of the schema. */

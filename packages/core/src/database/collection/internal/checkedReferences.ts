@@ -12,10 +12,13 @@ import type { Documents } from "../../protocol/Documents.ts"
 import type { Any } from "./upgrades/Step.ts"
 
 /** The texts that a document has at `path`. */
-export const idsAt = (document: Fields, path: string): Array<string> =>
-  values(document, parsePath(path) as Path)
+export const idsAt = (document: Fields, path: string): Array<string> => {
+  const field = document[path]
+  if (typeof field === "string" && !path.includes(".")) return [field]
+  return values(document, parsePath(path) as Path)
     .flat()
     .filter((value) => typeof value === "string")
+}
 
 /** `{ "a.b": 1 }` as `{ a: { b: 1 } }`, without positions in lists. */
 const nested = (path: string, value: Value): Fields =>

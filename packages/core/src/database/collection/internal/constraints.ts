@@ -7,6 +7,7 @@ import { memoize } from "effect/Function"
 import * as SchemaAST from "effect/SchemaAST"
 import { type Constraint, operatorNames, type Operators } from "@distri/store/command/Command"
 import { isDate } from "@distri/store/value/Compare"
+import { copy } from "@distri/store/value/Copy"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { declarationName, representationOf } from "../../../rpc/codec/Shape.ts"
 import { builtInName } from "../../../effectInternals.ts"
@@ -38,9 +39,9 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
         ? update.unset!.map((path) => ({ operator, path }))
         : Object.entries(update[operator]).map(([path, operand]) => ({ operator, path, operand }))
     for (const change of changes) {
-      const ofChange = constraintsAt(schema, change, 0, false)
+      const ofChange = cachedConstraints(schema, change)
       if (ofChange === undefined) return undefined
-      constraints.push(...ofChange)
+      for (const each of ofChange) constraints.push(copy(each))
     }
   }
   return constraints.length <= constraintsMax ? constraints : undefined
@@ -48,6 +49,23 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
 
 /** Limits the size of the command, which carries the constraints. */
 const constraintsMax = 100
+
+const cacheOf = memoize(
+  (_: SchemaAST.AST) => new Map<string, Partial<Record<string, Constraints>>>()
+)
+/** Paths may come from data, as in `votes.<user>`. */
+const cachedPathsMax = 1000
+
+/** The constraints of `set`, and of an `inc` by an integer, do not depend on the operand. */
+const cachedConstraints = (schema: SchemaAST.AST, change: FieldChange): Constraints => {
+  const { operand, operator, path } = change
+  if (operator !== "set" && !(operator === "inc" && Number.isSafeInteger(operand)))
+    return constraintsAt(schema, change, 0, false)
+  const cache = cacheOf(schema)
+  if (cache.size >= cachedPathsMax) cache.clear()
+  const byOperator = cache.get(path) ?? cache.set(path, {}).get(path)!
+  return (byOperator[operator] ??= constraintsAt(schema, change, 0, false))
+}
 
 const combine = (parts: ReadonlyArray<Constraints>): Constraints =>
   parts.reduce((all, part) => part && all?.concat(part), [])

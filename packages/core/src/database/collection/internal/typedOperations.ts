@@ -6,6 +6,7 @@
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
@@ -95,8 +96,14 @@ export const make = <S extends DocumentSchema>(
 /** The options that become fields of an operation. */
 const operationOptions = ["if", "ifRev", "upsert", "returning", "sort", "due", "limit", "cursor"]
 
+const isOperatorName = new Set<string>(operatorNames)
+
 const operatorsOf = (changes: object): Operators => {
-  const operators: Operators = pickDefined(changes, operatorNames)
+  const operators: Record<string, unknown> & Operators = {}
+  for (const name in changes) {
+    const operands = (changes as typeof operators)[name]
+    if (operands !== undefined && isOperatorName.has(name)) operators[name] = operands
+  }
   const { currentDate } = operators
   return !isObject(currentDate)
     ? operators
@@ -155,7 +162,8 @@ const enforceSchema = Effect.fnUntraced(function* (
   const constraints =
     needsValidator || isUpsertByFilter ? undefined : constraintsOf(schema.ast, update)
   if (constraints === undefined) return withValidator(update, codec)
-  for (const [path, operand] of Object.entries({ ...update.push, ...update.addToSet })) {
+  const appended = (update.push ?? update.addToSet) && { ...update.push, ...update.addToSet }
+  for (const [path, operand] of appended ? Object.entries(appended) : []) {
     const elements = operand === undefined ? [] : elementsOf(operand)
     // The path of position 0 selects the schema of the array's elements.
     if (Array.isArray(elements))
@@ -163,6 +171,10 @@ const enforceSchema = Effect.fnUntraced(function* (
   }
   return constraints.length === 0 ? update : { ...update, constraints }
 })
+
+const decoderOf = memoize((field: Schema.Codec<unknown, unknown>) =>
+  Schema.decodeUnknownEffect(field)
+)
 
 const checkValue = (
   schema: DocumentSchema,
@@ -173,7 +185,7 @@ const checkValue = (
   const field = schemaAt(schema.ast, path)
   return field === undefined
     ? Effect.void
-    : Effect.mapErrorEager(Schema.decodeUnknownEffect(field)(value), ({ issue }) =>
+    : Effect.mapErrorEager(decoderOf(field)(value), ({ issue }) =>
         toInvalidDocument(issue, pathInError)
       )
 }

@@ -55,7 +55,9 @@ export class Turn {
         return Effect.andThen(limit(this.take(next.keys, attemptMs)), loop)
       })
     })
-    return Effect.ensuring(loop, this.release)
+    return Effect.onExitPrimitive(loop, () =>
+      this.isTaken ? (this.release as Effect.Effect<void>) : undefined
+    )
   }
 
   /** Waits until `keys` are reserved. The lease must outlast the next attempt, which probably is as long as the last. */
