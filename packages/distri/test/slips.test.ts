@@ -143,6 +143,7 @@ it.live("[FN48] TestCloud warns too, and fails no call", () =>
     yield* Client.use((client) => client.call(Wrong, undefined)).pipe(
       Effect.provide(Layer.provide(TestCloud.layer([Wrong], handler), log.layer))
     )
+    yield* Effect.yieldNow
     assert.lengthOf(log.about("the handler of Wrong calls db(notes).add without yield*"), 1)
   })
 )

@@ -10,7 +10,7 @@ import type { Counts } from "./budgets.ts"
 import * as Counters from "./counters.ts"
 
 const inFlight = 16
-/** The first requests compile functions and fill caches. After 66, mutations spread over the nodes (FN60). */
+/** The first requests compile functions and fill caches. */
 const warmUpWaves = 5
 const countedWaves = 4
 

@@ -16,7 +16,13 @@ import * as Queue from "effect/Queue"
 import { Scheduler, type SchedulerDispatcher } from "effect/Scheduler"
 import type { Address } from "./Address.ts"
 import { local, type Proof } from "./Proof.ts"
-import { type Connection, ConnectionLost, DialFailed, type Listener, type Transport } from "./Transport.ts"
+import {
+  type Connection,
+  ConnectionLost,
+  DialFailed,
+  type Listener,
+  type Transport
+} from "./Transport.ts"
 
 /**
  * Returns a transport that dials `address` through memory, and all others as `transport` does. The returned
@@ -45,7 +51,9 @@ export const make = Effect.fnUntraced(function* (
       Effect.suspend(() => handler(connection)).pipe(
         Effect.ensuring(connection.close),
         Effect.catch((error) => Effect.logDebug("a connection ended with an error", error)),
-        Effect.catchDefect((defect) => Effect.logError("a connection handler failed with a defect", defect)),
+        Effect.catchDefect((defect) =>
+          Effect.logError("a connection handler failed with a defect", defect)
+        ),
         FiberSet.run(handlers)
       )
     return Queue.take(backlog).pipe(
@@ -98,7 +106,9 @@ class Pipe {
   send(frame: Uint8Array): Effect.Effect<void, ConnectionLost> {
     return Effect.suspend(() => {
       if (this.#error !== undefined) return Effect.fail(this.#error)
-      return this.write(frame, frame.length) ? Effect.void : Effect.andThen(this.#hasRoom.await, this.send(frame))
+      return this.write(frame, frame.length)
+        ? Effect.void
+        : Effect.andThen(this.#hasRoom.await, this.send(frame))
     })
   }
 

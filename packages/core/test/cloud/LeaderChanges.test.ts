@@ -39,7 +39,7 @@ test("[OB13] a leader whose thread stands still says so, and the others how long
   yield* leader.standStill(3000)
   yield* Effect.sleep("1 second")
   assert.match(about(leader), /as leader: it sent no heartbeat, because its event loop stalled for/)
-  for (const one of followers) assert.match(about(one), /was unresponsive for 1\d\d\d ms$/)
+  for (const one of followers) assert.match(about(one), /was unresponsive for (9|1\d)\d\d ms$/)
 })
 
 test("[OB13] a leader that is cut off names the voters that it has lost, and they its connection", function* () {

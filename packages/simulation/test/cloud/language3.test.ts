@@ -46,18 +46,21 @@ it.effect.each([
   ["readUncommitted", "ReadCommitted"]
 ] as const)("[SIM8] [FN61] the simulated cloud finds the bug %s", ([bug, rule]) =>
   Effect.gen(function* () {
-    const broken = yield* Effect.promise(() => withBugs([bug], load))
-    const rulesBrokenBy = (code: typeof broken, seed: number) => {
-      const faults = { partitions: true, fromMs: 3_000 }
-      const run = { seed, nodes: 3, seconds: 20, healing: 6_000, clients: 2, faults }
+    // The first client keeps calling the first leader, which the other nodes replace meanwhile.
+    const faults = [
+      { kind: "partition", shape: "split", nodes: ["n1", "c1"], at: 4_000, forMs: 4_000 }
+    ] as const
+    const rulesBrokenBy = (code: Awaited<ReturnType<typeof load>>, seed: number) => {
+      const run = { seed, nodes: 3, seconds: 9, healing: 6_000, clients: 2, faults }
       const plan = { fromMs: 0, buildsMs: [], isBusy: true, isPinned: false }
       const alone = { ...code.cloudOptions(run), client: () => Effect.void }
       return Effect.map(Sim.run(code.withLanguage3(alone, run, plan)), ({ violations }) =>
         violations.map((violation) => violation.rule)
       )
     }
+    const broken = yield* Effect.promise(() => withBugs([bug], load))
     let seed = 1
-    while (!(yield* rulesBrokenBy(broken, seed)).includes(rule)) assert.isBelow(++seed, 40)
+    while (!(yield* rulesBrokenBy(broken, seed)).includes(rule)) assert.isBelow(++seed, 8)
     assert.deepEqual(yield* rulesBrokenBy(yield* Effect.promise(load), seed), [])
   })
 )

@@ -1,10 +1,11 @@
-/** Mutations that a busy leader leaves to its followers, under any faults. `RUNS=100` tries that many seeds. */
+/** Mutations that go to any node, as those of an older client do, under any faults. `RUNS=100` tries that many seeds. */
 // @module-tag long
 import { Client, CloudNode, Collection, Database, db, Mutation } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Random from "effect/Random"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Sim from "../../src/program/Sim.ts"
@@ -28,15 +29,19 @@ const count = Count.toLayer(function* (_id) {
 const counters = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"]
 const rounds = Array.from({ length: 30 }, (_, at) => at + 1)
 
-/** Counts all at once, so that the nodes are busy, and repeats each call until it has an outcome. */
-const countAll = (round: number) =>
+/** Counts all at once, and repeats each call on some node until it has an outcome. */
+const countAll = (nodes: ReadonlyArray<string>) => (round: number) =>
   Effect.forEach(
     counters,
-    (counter) =>
-      Client.use(({ call }) => call(Count, counter, { idempotencyKey: `${counter}${round}` })).pipe(
-        Effect.delay(400),
-        Effect.eventually
-      ),
+    Effect.fnUntraced(
+      function* (counter) {
+        const node = (yield* Random.choice(nodes)) as never
+        const options = { idempotencyKey: `${counter}${round}`, node, timeout: 1000 }
+        return yield* (yield* Client).call(Count, counter, options)
+      },
+      Effect.delay(400),
+      Effect.eventually
+    ),
     { concurrency: "unbounded" }
   )
 
@@ -46,7 +51,8 @@ it.effect.each(seeds)(
   "[FN1] [FN60] mutations on any node take effect once and in order: seed %i",
   Effect.fnUntraced(function* (seed) {
     let answers: ReadonlyArray<ReadonlyArray<typeof Count.successSchema.Type>> = []
-    const run = Effect.map(Effect.forEach(rounds, countAll), (all) => void (answers = all))
+    const run = (nodes: ReadonlyArray<string>) =>
+      Effect.map(Effect.forEach(rounds, countAll(nodes)), (all) => void (answers = all))
     const { violations } = yield* Sim.run({
       seed,
       nodes: 3,
@@ -60,13 +66,13 @@ it.effect.each(seeds)(
           seeds: others,
           collections: [Counts]
         }).pipe(Layer.provide(count)),
-      client: ({ nodes }) => Effect.provide(run, Client.layer({ seeds: nodes, warm: 3 }))
+      client: ({ nodes }) => Effect.provide(run(nodes), Client.layer({ seeds: nodes, warm: 3 }))
     })
     assert.deepStrictEqual(violations, [])
     assert.deepEqual(
       answers.map((all) => all.map((answer) => answer.count)),
       rounds.map((round) => counters.map(() => round))
     )
-    assert.isTrue(answers.flat().some(({ onFollower }) => onFollower))
+    assert.equal(new Set(answers.flat().map(({ onFollower }) => onFollower)).size, 2)
   })
 )

@@ -3,7 +3,7 @@
  * other. Each mutation runs on the result of the previous one, so the entry needs no reads, and its builder does not
  * need to apply the writes a second time.
  *
- * The result must equal what `apply` computes from the same entry (ST26).
+ * The result must equal what `apply` computes from the same entry (FN61).
  */
 import type { Command, Mutation } from "../command/Command.ts"
 import type { Written } from "../command/Result.ts"

@@ -26,14 +26,20 @@ export const passRequest = (
     idempotencyKey: idempotencyKey && toWellFormed(idempotencyKey),
     traceparent: given.traceparent,
     user: given.user,
-    headers: headers && Object.fromEntries(Object.entries(headers).map((pair) => pair.map(toWellFormed))),
+    headers:
+      headers && Object.fromEntries(Object.entries(headers).map((pair) => pair.map(toWellFormed))),
     party: party && toWellFormed(party)
   }
   return pass({ _tag: "Request", id, head, body: copyOf(body) } satisfies Wire.Message)
 }
 
 /** Returns false if the reply needs frames. `head` has no refusal. */
-export const passReply = ({ pass }: Connection, id: number, head: Wire.ReplyHead, body: Uint8Array): boolean =>
+export const passReply = (
+  { pass }: Connection,
+  id: number,
+  head: Wire.ReplyHead,
+  body: Uint8Array
+): boolean =>
   pass !== undefined && pass({ _tag: "Reply", id, head, body: copyOf(body) } satisfies Wire.Message)
 
 /** Small bodies are cut from a shared buffer, because allocating one would cost more than copying it. */
