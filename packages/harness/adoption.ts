@@ -17,6 +17,8 @@ const summaryOf = ({ changes, largeSearches = [], result, state }: Applied) => (
   largeSearches: largeSearches.length
 })
 
+const show = (value: unknown) => JSON.stringify(value).slice(0, 500)
+
 /** Returns a description, or undefined if both agree. */
 export const differenceOf = (
   before: State,
@@ -29,7 +31,6 @@ export const differenceOf = (
   const part = (Object.keys(own) as Array<keyof typeof own>).find(
     (name) => !isDeepStrictEqual(own[name], followers[name])
   )
-  const show = (value: unknown) => JSON.stringify(value).slice(0, 500)
   return (
     part &&
     `for entry ${entry.index}, the leader has adopted the ${part} ${show(own[part])}, and a follower computes ${show(followers[part])}`

@@ -43,10 +43,14 @@ export const checkRewoundEngine = Effect.fnUntraced(function* ({ engine, restart
 
   yield* run()
   const rewind = yield* save
-  // The next run takes a later backup.
+  // The next run takes a later backup. It could do so before it has created a collection, so another node does that.
+  yield* startNode(1, [], { engine, collections: [Tasks], drainTimeout: 0 }).pipe(
+    Effect.scoped,
+    Effect.provide(Base)
+  )
   for (const key of bucket.objects.keys())
     if (/^(backups|log)\//.test(key)) bucket.objects.delete(key)
-  yield* run({ collections: [Tasks] })
+  yield* run()
   yield* Effect.andThen(restart, run())
 
   yield* rewind

@@ -353,11 +353,11 @@ export const pageBugs = {
     "call"
   ]),
   /** A node commits a mutation that a later one has overtaken. */
-  noFence: bug("UI6", [
-    "core/src/functions/mutations/runMutation.ts",
-    "Fence.next(known, position)",
-    "[]"
-  ]),
+  noFence: bug(
+    "UI6",
+    ["core/src/functions/mutations/runMutation.ts", "Fence.next(known, position)", "[]"],
+    ["core/src/functions/mutations/runMutation.ts", "Fence.next(slot.draft.state, position)", "[]"]
+  ),
   /** The gateway gives each attempt of a call a new idempotency key. */
   keyNotForwarded: bug("FN5", [
     "gateway/src/internal/websocket/proxy.ts",

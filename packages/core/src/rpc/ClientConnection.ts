@@ -239,8 +239,7 @@ const startConnection = Effect.fnUntraced(function* (
     lostError: (started) => new RequestLost({ node, started }),
     defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
-      const { body } = request
-      const head = request.head()
+      const [head, body] = [request.head(), request.body]
       if (passRequest(connection, id, head, body)) return
       const headBytes = Wire.writeRequest(headCodec, id, head)
       // A larger body follows in chunks: `pending` calls `upload` for it.

@@ -34,6 +34,8 @@ function* next() {
   return count
 }
 
+const setTo = (count: number) => bodyOf(items.update("tea", { set: { count } }))
+
 /** The first mutation enables language 3. */
 const addTea = (cloud: Cloud) => cloud.run(bodyOf(items.add({ _id: "tea", count: 0 })))
 
@@ -84,9 +86,10 @@ Topics.test("[FN60] blocks of transact on the leader run once each", function* (
 
 Topics.test("[FN60] a consumer on the leader does not conflict with mutations", function* (cloud) {
   yield* cloud.run(bodyOf(items.add({ _id: "tea", count: 0 })))
-  const counter = counted(next)
+  const counter = { runs: 0 }
   function* handler(number: number) {
-    yield* counter.body()
+    counter.runs += 1
+    yield* next()
     yield* Topics.append("seen", number)
   }
   yield* cloud.consume(Topics.Numbers.consume("counter", handler))
@@ -102,7 +105,7 @@ Topics.test("[FN60] a consumer on the leader does not conflict with mutations", 
 
 test("[FN60] a handler that pauses continues, and does not start again", function* (cloud) {
   yield* addTea(cloud)
-  const counter = counted(() => Effect.tap(Effect.gen(next), Effect.sleep(50))[Symbol.iterator]())
+  const counter = counted(bodyOf(Effect.tap(Effect.gen(next), Effect.sleep(50))))
   const [, count] = yield* Effect.all([cloud.run(next), runToo(cloud, counter.body)], {
     concurrency: 2
   })
@@ -208,7 +211,6 @@ long(test)(
   function* (cloud) {
     yield* addTea(cloud)
     yield* isolateLeader(cloud)
-    const setTo = (count: number) => bodyOf(items.update("tea", { set: { count } }))
     // The new leader's first entry is empty, so its write gets the revision of the second lost one.
     for (const count of [98, 99]) yield* onLeader(cloud, Run, setTo(count), 30)
     const healed = Latch.makeUnsafe()

@@ -129,5 +129,9 @@ const compareAll = Effect.fnUntraced(function* (twins: Twins, server: Server.Ser
   twins.check()
   const names = [nameOf("never used"), ...Array.from(Tree.entries(keys), ([name]) => name)]
   const recalled = yield* Effect.orDie(Results.recallKeys(server, names))
-  ensureSame([...Tree.entries(recalled)], [...Tree.entries(keys)], () => "the results under keys")
+  ensureSame(withoutTotals(recalled), withoutTotals(keys), () => "the results under keys")
 })
+
+/** `totals` is a cache, which is not stored. */
+const withoutTotals = (keys: Twins["latest"]["keys"]) =>
+  Array.from(Tree.entries(keys), ([name, { totals: _, ...stored }]) => [name, stored])

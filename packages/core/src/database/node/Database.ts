@@ -305,33 +305,36 @@ const startParts = Effect.fnUntraced(function* (options: Options) {
   const eachSecond = Effect.all([reads.sweep, sweepSnapshots, warn, missingIndexes.check])
   yield* Expiry.run(replica, eachSecond, writes.cascadeGate)
   yield* BuildSteps.run(replica, limits, reads.run, writes.enableLanguage)
-  const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
-  const { isReserved, reserve } = yield* Reservations.make
-  const transactionHost = yield* TransactionHosts.make(
-    reads,
-    transactionSnapshots,
-    home,
-    reserve,
-    (each) => onReserve.forEach((listener) => listener(each))
-  )
+  const transactions = yield* startTransactions(reads, transactionSnapshots, home)
   const checks = Replica.isOwn(replica) && {
     integrity: yield* startChecks(replica, logSnapshots, dropOldStates)
   }
   return {
     checks,
     followers,
-    onReserve,
-    isReserved,
+    ...transactions,
     limits,
     maxScanned: options.maxScanned,
     replica,
     reads,
     writes,
     watches,
-    transactionHost,
     slowQueries,
     missingIndexes
   }
+})
+
+const startTransactions = Effect.fnUntraced(function* (
+  reads: Reads.Reads,
+  snapshots: ReturnType<typeof TransactionHosts.makeSnapshots>,
+  home: string
+) {
+  const onReserve = new Set<Parameters<FunctionHost["onReserve"]>[0]>()
+  const { isReserved, reserve } = yield* Reservations.make
+  const transactionHost = yield* TransactionHosts.make(reads, snapshots, home, reserve, (each) =>
+    onReserve.forEach((listener) => listener(each))
+  )
+  return { isReserved, onReserve, transactionHost }
 })
 
 const make = Effect.fnUntraced(function* (options: Options) {

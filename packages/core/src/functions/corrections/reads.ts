@@ -64,10 +64,12 @@ export const get = (reader: Reader, definition: Any, id: string) => {
 
 export const find = (reader: Reader, definition: Any, query: Read & { readonly skip?: number }) => {
   if (!mayNeed(reader.host, definition)) return reader.stored.find(definition, query)
-  const { limit, skip = 0, ...rest } = query
-  const read = limit === undefined ? rest : { ...rest, limit: skip + limit }
+  const read = "skip" in query ? includingSkipped(query) : query
   return search(reader, definition, read, pathsOf(read), (view) => view.find(definition, query))
 }
+
+const includingSkipped = ({ limit, skip = 0, ...rest }: Read & { readonly skip?: number }): Read =>
+  limit === undefined ? rest : { ...rest, limit: skip + limit }
 
 export const count = (reader: Reader, definition: Any, query: Read) => {
   const { collection, filter = {} } = query

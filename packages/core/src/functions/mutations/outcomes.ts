@@ -7,12 +7,16 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { memoize } from "effect/Function"
 import * as Result from "effect/Result"
+import type { AST } from "effect/SchemaAST"
 import * as Mutations from "@distri/store/apply/mutations"
 import type { Batch, Mutation } from "@distri/store/command/Command"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
 import { utf8Bytes } from "@distri/store/value/Canonical"
+import { date } from "@distri/store/value/Compare"
+import { copy } from "@distri/store/value/Copy"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import * as Verdict from "../../Verdict.ts"
@@ -23,6 +27,7 @@ import { outcomeTextsOf } from "../../rpc/codec/JsonResult.ts"
 import { hasAmbiguity } from "../../rpc/codec/exactJson.ts"
 import { toWhiteSpace } from "../../rpc/codec/jsonMarks.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
+import { plainCopier } from "../../rpc/codec/plainCopier.ts"
 import { reasonOf } from "../../rpc/refusedValues.ts"
 import { type Admitted, redirect, type Request, shownToCaller } from "../../rpc/RequestContext.ts"
 import * as Service from "../../rpc/Service.ts"
@@ -230,6 +235,15 @@ export const encode = (
     ? within("failure", json.success, Exit.fail(failure.error))
     : defect(`has to catch or declare "${String(failure.error)}"`, failure.error)
 }
+
+/** Copies the result, because the reply is encoded after the commit, and must be what the outcome says. */
+export const withOwnResult = (service: Service.Any, exit: Ending["exit"]): Ending["exit"] => {
+  if (!Exit.isSuccess(exit) || typeof exit.value !== "object" || slipOf(service, exit.value))
+    return exit
+  return Exit.succeed(copierOf(service.successSchema.ast)(exit.value) ?? copy(exit.value))
+}
+
+const copierOf = memoize((ast: AST) => plainCopier(ast, (given) => date(given.getTime())))
 
 /** `value` is the transaction's own copy, so a gateway can get the same text. */
 const encodeResult = ({ successSchema }: Service.Any, value: unknown) => {

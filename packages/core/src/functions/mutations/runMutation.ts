@@ -16,7 +16,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type Draft, dryRun } from "@distri/store/apply/Draft"
 import type { State } from "@distri/store/state/State"
-import { copy } from "@distri/store/value/Copy"
 import { traced } from "../../database/caller/internal/tracedDocuments.ts"
 import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
@@ -254,8 +253,7 @@ const runHandler = (
   return Effect.map(Effect.exit(running), (exit) => {
     if (tx.run.hasPaused) pausing.add(call.service)
     else if (tx.stoppedAt === undefined) pausing.delete(call.service)
-    // The reply is encoded after the commit, and must be what the outcome says.
-    return { tx, exit: tx.end(Exit.map(exit, copy)) }
+    return { tx, exit: tx.end(Outcomes.withOwnResult(call.service, exit)) }
   })
 }
 

@@ -38,7 +38,9 @@ export const readerOf = (tx: Transaction): Reader => {
 
 const storedIn = (tx: Transaction): Reader["stored"] => ({
   get: (definition, id) => tx.open(definition) ?? tx.get(definition.collection, id),
-  find: (definition, { skip = 0, ...query }) => {
+  find: (definition, given) => {
+    if (!("skip" in given)) return tx.select(definition, given, Limits.found)
+    const { skip = 0, ...query } = given
     if (skip === 0) return tx.select(definition, query, Limits.found)
     // A read in the log has no `skip`, so the commit validates the skipped documents too.
     const limit = Math.min(skip + (query.limit ?? Infinity), matchesMax + 1)

@@ -50,8 +50,8 @@ export const constraintsOf = (schema: SchemaAST.AST, update: Operators): Constra
 /** Limits the size of the command, which carries the constraints. */
 const constraintsMax = 100
 
-const cacheOf = memoize(
-  (_: SchemaAST.AST) => new Map<string, Partial<Record<string, Constraints>>>()
+const cacheOf = memoize<SchemaAST.AST, Map<string, Partial<Record<string, Constraints>>>>(
+  () => new Map()
 )
 /** Paths may come from data, as in `votes.<user>`. */
 const cachedPathsMax = 1000

@@ -105,21 +105,14 @@ export const make = Effect.fnUntraced(function* (
   const results = makeRecentResults()
   const decodedCommands = new WeakMap<Uint8Array, Command>()
   const checkpoints = new Checkpoints()
-  const tail = yield* CurrentTail
-  const onAdopted = yield* OnAdopted
-  const speculation = new Speculation({
-    tail: log.tail ?? (() => undefined),
-    replica: appliedState,
-    decode: (entry) => decodeAll([entry], decodedCommands).supported[0],
-    slice: yield* sliceInBackground(pacer)
-  })
+  const [tail, onAdopted] = [yield* CurrentTail, yield* OnAdopted]
+  const speculation = yield* makeSpeculation(appliedState, pacer, decodedCommands)
 
   /** Applies a batch. May return an effect that must finish before the next batch. */
   const applyBatch = (entries: ReadonlyArray<LogEntry>) => {
     const before = appliedState.current()
     const adopted = speculation.resultsOf(entries)
-    if (onAdopted)
-      adopted.forEach((it, at) => onAdopted(adopted[at - 1]?.state ?? before, entries[at]!, it))
+    adopted.forEach((it, at) => onAdopted?.(adopted[at - 1]?.state ?? before, entries[at]!, it))
     const { issue, supported } = decodeAll(entries.slice(adopted.length), decodedCommands)
     const bytes = bytesOf(entries)
     const stopIfUnsupported =
@@ -176,14 +169,21 @@ export const make = Effect.fnUntraced(function* (
   return replica
 })
 
-/** A mutation that applies the entries of others must not be charged for them. */
-const sliceInBackground = (pacer: Pacer.Pacer) =>
-  Effect.map(
-    Timeshare.ofNode,
-    (timeshare): Pacer.Pacer["slice"] =>
-      (begin) =>
-        timeshare.run(new Task(background, "Distri"), () => pacer.slice(begin))
-  )
+const makeSpeculation = Effect.fnUntraced(function* (
+  replica: AppliedState,
+  pacer: Pacer.Pacer,
+  decodedCommands: WeakMap<Uint8Array, Command>
+) {
+  const { tail = () => undefined } = yield* ReplicatedLog
+  const timeshare = yield* Timeshare.ofNode
+  return new Speculation({
+    tail,
+    replica,
+    decode: (entry) => decodeAll([entry], decodedCommands).supported[0],
+    // A mutation that applies the entries of others must not be charged for them.
+    slice: (begin) => timeshare.run(new Task(background, "Distri"), () => pacer.slice(begin))
+  })
+})
 
 const logAndStop = ({ stop }: AppliedState, reason: Unavailable["reason"], detail: string) =>
   Effect.andThen(Effect.logError(stopMessage(reason, detail)), stop(reason))
