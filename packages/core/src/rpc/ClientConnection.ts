@@ -29,7 +29,6 @@ import {
 } from "../transport/Transport.ts"
 import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
-import { passRequest } from "./internal/directCalls.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
 import { CurrentDenyList, nodeEntry, denialMessage } from "./DenyList.ts"
@@ -214,6 +213,9 @@ type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
 type Push = (head: Uint8Array, body?: Uint8Array, headBytes?: number) => void
 
 /** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
+/** A larger body follows in chunks: `PendingRequests` calls `upload` for it. */
+const inlinePartOf = (body: Uint8Array) => (body.length <= Wire.inlineMaxBytes ? body : noBytes)
+
 const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
@@ -239,11 +241,10 @@ const startConnection = Effect.fnUntraced(function* (
     lostError: (started) => new RequestLost({ node, started }),
     defer: (callback) => fork(Effect.andThen(Effect.yieldNow, Effect.sync(callback))),
     send: (id, request) => {
-      const [head, body] = [request.head(), request.body]
-      if (passRequest(connection, id, head, body)) return
+      const [head, body] = [request.head(), inlinePartOf(request.body)]
+      if (connection.pass?.({ _tag: "Request", id, head, body } satisfies Wire.Message)) return
       const headBytes = Wire.writeRequest(headCodec, id, head)
-      // A larger body follows in chunks: `pending` calls `upload` for it.
-      push(Wire.headBuffer, body.length <= Wire.inlineMaxBytes ? body : noBytes, headBytes)
+      push(Wire.headBuffer, body, headBytes)
     },
     open: (id) => ({
       node,

@@ -158,9 +158,22 @@ const connectionOf = (incoming: Pipe, outgoing: Pipe, proof: Proof): Connection 
     send: (head, body = noBytes) => outgoing.send(concat([head, body])),
     offer: (head, headBytes, body) =>
       outgoing.write(concat([head.subarray(0, headBytes), body]), headBytes + body.length),
-    pass: (message) => outgoing.write(message, 0),
+    pass: (message) => outgoing.write({ ...message, body: copyOf(message.body) }, 0),
     receive: incoming.receive,
     close: end("Ended", "the other side ended it"),
     cut: end("Broken", "it was cut")
   }
+}
+
+/** Small bodies are cut from a shared buffer, because allocating one would cost more than copying it. */
+const sharedBytes = 64 * 1024
+let shared = noBytes
+let offset = 0
+
+const copyOf = (body: Uint8Array): Uint8Array => {
+  if (body.length > sharedBytes / 8) return new Uint8Array(body)
+  if (shared.length - offset < body.length) [shared, offset] = [new Uint8Array(sharedBytes), 0]
+  shared.set(body, offset)
+  offset += body.length
+  return new Uint8Array(shared.buffer, offset - body.length, body.length)
 }

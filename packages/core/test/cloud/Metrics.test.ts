@@ -2,6 +2,7 @@ import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import { Client } from "../../src/client/Client.ts"
@@ -76,16 +77,18 @@ long(simulated)(
     Effect.gen(function* () {
       const transport = yield* Transport
       let dropsEntries = false
-      const logKind = 9
+      const [logKind, reportKinds] = [9, [8, 10]]
+      const reported = Latch.makeUnsafe()
       const dial: typeof transport.dial = (to) =>
         Effect.map(transport.dial(to), ({ close, receive, remote, send }) => ({
           close,
           receive,
           remote,
-          send: (head, body) =>
-            dropsEntries && to === address(3) && head[0] === logKind
-              ? Effect.void
-              : send(head, body)
+          send: (head, body) => {
+            if (to !== address(3)) return send(head, body)
+            if (reportKinds.includes(head[0]!)) reported.openUnsafe()
+            return dropsEntries && head[0] === logKind ? Effect.void : send(head, body)
+          }
         }))
       const leader = startNode(1, [], { databaseLimits: { maxDocuments: 4 } })
       yield* Effect.provideService(leader, Transport, { ...transport, dial })
@@ -94,6 +97,9 @@ long(simulated)(
       yield* documents.execute(create)
       yield* Effect.sleep(2000)
       assert.deepStrictEqual((yield* scrape)("distri_log_lag"), [0, 0, 0])
+      // The leader reports its version once a second, and the follower must get a report before it campaigns.
+      yield* reported.close
+      yield* Effect.andThen(reported.await, Effect.sleep(500))
       dropsEntries = true
       for (let n = 0; n < 3; n++) yield* documents.execute(add)
       yield* Effect.sleep(600)

@@ -227,8 +227,9 @@ long(test)(
     yield* cloud.run(setTo(7), { node: address(follower.port) })
     yield* cloud.network.block(() => false)
     yield* Effect.andThen(Effect.sleep("3 seconds"), healed.open)
-    yield* Fiber.join(copy)
-    assert.deepEqual([seen, yield* cloud.countOf("copy")], [[99, 7], 7])
+    // The call is pinned to the former leader, which sends it away.
+    assert.equal(yield* Fiber.join(copy), "NotReady")
+    assert.deepEqual([seen, yield* cloud.countOf("copy")], [[99], undefined])
   },
   three
 )

@@ -127,8 +127,7 @@ const appendSerially = (round: Round, slot: Slot, { exit, tx }: Ran): ReplyOrRet
   return Effect.flatMap(traced(committing, "Commit"), (isCommitted) => {
     if (isCommitted) return Effect.succeed(ending.exit)
     retries.mayCommitLate = true
-    retries.mayRunSerially = false
-    return retry(call, "stale")
+    return afterLostSlot(call)
   })
 }
 
@@ -136,8 +135,17 @@ const appendSerially = (round: Round, slot: Slot, { exit, tx }: Ran): ReplyOrRet
 const leaveSerial = (round: Round, slot: Slot, ran: Ran): ReplyOrRetry => {
   round.call.retries.mayRunSerially = false
   return Effect.flatMap(slot.awaitCommitted(), (isCommitted) =>
-    isCommitted ? endOptimistic(round, slot.before, ran) : retry(round.call, "stale")
+    isCommitted ? endOptimistic(round, slot.before, ran) : afterLostSlot(round.call)
   )
+}
+
+/** A former leader may be cut off. Its caller decides where, and whether, the handler runs again (WF14). */
+const afterLostSlot = (call: Call): ReplyOrRetry => {
+  const { node, retries } = call
+  retries.mayRunSerially = false
+  return node.host.isFollower!()
+    ? redirect("this node stepped down as leader", { started: retries.mayCommitLate })
+    : retry(call, "stale")
 }
 
 const beginOptimistic = (call: Call): ReplyOrRetry => {

@@ -92,8 +92,11 @@ export const run = Effect.fnUntraced(function* (
   const endMs = host.elapsedMs() + roundMaxMs
   let committing: Effect.Effect<boolean> | undefined
   for (const [at, event] of events.entries()) {
+    if (!runner.mayRunSerially || host.isFollower?.() !== false) break
+    // A handler that began in a used-up time slice would pause at its first search.
+    yield* host.timeshare.enqueue(taskOf(runner), /* mayRest */ false)
     const current = { ...consumer, handled: consumer.handled + at }
-    const slot = takeSlot(runner, current)
+    const slot = takeSlot(host, current)
     if (slot === undefined) break
     const ran = yield* handle(runner, slot.draft, event, /* hasSlot */ true)
     committing = appendSerially(host, slot, current, event, ran)
@@ -108,8 +111,8 @@ export const run = Effect.fnUntraced(function* (
 })
 
 /** Undefined if an uncommitted entry moves the consumer, or if one that should have moved it was lost. */
-const takeSlot = ({ host, mayRunSerially }: Runner, { _id: id, handled }: Consumer) => {
-  const slot = mayRunSerially ? host.takeSlot() : undefined
+const takeSlot = (host: Host, { _id: id, handled }: Consumer) => {
+  const slot = host.takeSlot()
   const latest = slot && getConsumer(slot.draft.state, id)
   return latest?.holder === host.node && latest.handled === handled ? slot : undefined
 }
@@ -177,13 +180,15 @@ interface Handled {
   readonly mutation: Mutation
 }
 
+const taskOf = ({ name, topic }: Runner) => new Task(background, `the consumer ${topic}/${name}`)
+
 const handle = (
   runner: Runner,
   draft: Draft,
   event: Event,
   hasSlot = false
 ): Effect.Effect<Ran> => {
-  const { context, handler, host, name, schema, topic } = runner
+  const { context, handler, host, name, schema } = runner
   const startMs = host.elapsedMs()
   const handling = Effect.suspend(() => {
     const value = jsonText(schema).decodeStored(event.json)
@@ -192,7 +197,7 @@ const handle = (
       : Effect.fail(new Error(`the schema of this node cannot read the event: ${value.failure}`))
   })
   let tx: Transaction
-  const task = new Task(background, `the consumer ${topic}/${name}`)
+  const task = taskOf(runner)
   const running = ownRun({ host, name: task.service, task, mayHaveEffects: true }, (own) => {
     tx = new Transaction(own, draft, { random: host.random, hasSlot })
     return tx.provide(handling, context)

@@ -14,7 +14,7 @@ import type { ServerContext } from "../ServerConnection.ts"
 import { RequestMap } from "../pure/RequestMap.ts"
 import * as Wire from "../Wire.ts"
 import { timeoutMaxMs } from "./admit.ts"
-import { passReply } from "./directCalls.ts"
+import { asDecoded } from "./directCalls.ts"
 
 /** The `id` of a request that `Server` has not admitted. */
 const noId = 0
@@ -139,7 +139,8 @@ export class ServedRequests {
     while (ids.length > 0) this.#server.cancel(ids.pop()!)
   }
 
-  #onRequest(wireId: number, head: Wire.RequestHead, body: Uint8Array): FollowUp {
+  #onRequest(wireId: number, given: Wire.RequestHead, body: Uint8Array): FollowUp {
+    const head = this.#connection.pass ? asDecoded(given) : given
     if (this.#idByWireId.has(wireId)) return failMalformed("duplicate request id")
     // A small body comes with the head. A larger one follows in chunks.
     const isInline = head.size <= Wire.inlineMaxBytes
@@ -213,12 +214,12 @@ export class ServedRequests {
    * instead.
    */
   #replyNow(wireId: number, response: Response, load: Wire.LoadHead): boolean {
-    const { offer } = this.#connection
+    const { offer, pass } = this.#connection
     if (offer === undefined || response.outcome === "refused") return false
     const { body, outcome } = response
     if (body.length > Wire.inlineMaxBytes) return false
     const head = { outcome, size: body.length, load }
-    if (passReply(this.#connection, wireId, head, body)) return true
+    if (pass?.({ _tag: "Reply", id: wireId, head, body } satisfies Wire.Message)) return true
     // `writeReply` fills `Wire.headBuffer`.
     const headBytes = Wire.writeReply(this.#headCodec, wireId, head)
     return offer(Wire.headBuffer, headBytes, body)
