@@ -84,6 +84,10 @@ Topics.test("[FN60] blocks of transact on the leader run once each", function* (
   assert.equal(counter.runs, 10)
 })
 
+function* publishing() {
+  yield* Topics.Numbers.publish(yield* next())
+}
+
 Topics.test("[FN60] a consumer on the leader does not conflict with mutations", function* (cloud) {
   yield* cloud.run(bodyOf(items.add({ _id: "tea", count: 0 })))
   const counter = { runs: 0 }
@@ -95,9 +99,6 @@ Topics.test("[FN60] a consumer on the leader does not conflict with mutations", 
   yield* cloud.consume(Topics.Numbers.consume("counter", handler))
   // Its first run is optimistic.
   yield* Effect.andThen(cloud.publish(0), cloud.awaitList("seen", 1))
-  function* publishing() {
-    yield* Topics.Numbers.publish(yield* next())
-  }
   yield* many(5, Effect.replicateEffect(cloud.run(publishing), 6))
   assert.lengthOf(yield* cloud.awaitList("seen", 31), 31)
   assert.equal(counter.runs, 31)

@@ -134,4 +134,4 @@ const compareAll = Effect.fnUntraced(function* (twins: Twins, server: Server.Ser
 
 /** `totals` is a cache, which is not stored. */
 const withoutTotals = (keys: Twins["latest"]["keys"]) =>
-  Array.from(Tree.entries(keys), ([name, { totals: _, ...stored }]) => [name, stored])
+  Array.from(Tree.entries(keys), ([name, stored]) => [name, { ...stored, totals: 0 }])
