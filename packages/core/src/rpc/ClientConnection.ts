@@ -212,10 +212,10 @@ type OnHeartbeat = (node: NodeId) => Effect.Effect<void> | undefined
  */
 type Push = (head: Uint8Array, body?: Uint8Array, headBytes?: number) => void
 
-/** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
 /** A larger body follows in chunks: `PendingRequests` calls `upload` for it. */
 const inlinePartOf = (body: Uint8Array) => (body.length <= Wire.inlineMaxBytes ? body : noBytes)
 
+/** Starts the fibers that read frames and keep the connection alive, and returns the connection. */
 const startConnection = Effect.fnUntraced(function* (
   connection: Connection,
   node: NodeId,
