@@ -14,6 +14,7 @@ import * as FiberSet from "effect/FiberSet"
 import * as Latch from "effect/Latch"
 import * as Queue from "effect/Queue"
 import { Scheduler, type SchedulerDispatcher } from "effect/Scheduler"
+import { Slab } from "@distri/raft/wire/Slab"
 import type { Address } from "./Address.ts"
 import { local, type Proof } from "./Proof.ts"
 import {
@@ -165,15 +166,11 @@ const connectionOf = (incoming: Pipe, outgoing: Pipe, proof: Proof): Connection 
   }
 }
 
-/** Small bodies are cut from a shared buffer, because allocating one would cost more than copying it. */
-const sharedBytes = 64 * 1024
-let shared = noBytes
-let offset = 0
+/** Not the slab of `copyToSlab`, whose log entries live much longer. */
+const slab = new Slab()
 
 const copyOf = (body: Uint8Array): Uint8Array => {
-  if (body.length > sharedBytes / 8) return new Uint8Array(body)
-  if (shared.length - offset < body.length) [shared, offset] = [new Uint8Array(sharedBytes), 0]
-  shared.set(body, offset)
-  offset += body.length
-  return new Uint8Array(shared.buffer, offset - body.length, body.length)
+  const copy = slab.allocate(body.length)
+  copy.set(body)
+  return copy
 }
