@@ -2,19 +2,20 @@
  * Sends Raft messages to other nodes, with one bounded outbox for each node.
  *
  * Frames go out synchronously if the connection has room. Otherwise a fiber sends them, so that a slow node
- * does not delay the others. Consecutive messages are merged, and under load two kinds are delayed (LM26):
+ * does not delay the others. Consecutive messages are merged, and under load three kinds are delayed (LM26):
  *
  * - A new commit index waits to piggyback on the next entries.
  * - Entries wait if a quorum has committed the earlier ones without their recipient ("thrifty" replication).
  *   That follower then stores many entries with one sync. If it acknowledges the newest entries before a
  *   follower in the quorum does, it takes that follower's place.
+ * - A follower's reply to a commit index acknowledges nothing new, and waits for the next acknowledgement.
  *
  * Here, `peer` has Raft's meaning: another member, identified by `node/incarnation`. An append is Raft's
  * AppendEntries message (`App`).
  */
 import { entryBytes } from "@distri/raft/Entry"
 import type { IncarnationId } from "@distri/raft/IncarnationId"
-import type { App, Message } from "@distri/raft/Message"
+import type { App, AppResp, Message } from "@distri/raft/Message"
 import type { RaftView } from "@distri/raft/RaftView"
 import * as Effect from "effect/Effect"
 import { nodeOf } from "../../membership/pure/VoterPolicy.ts"
@@ -38,8 +39,11 @@ const burstEntriesMin = 8
 const burstGapMs = 5
 /** The longest delay of a commit index or of entries. */
 const delayMaxMs = 20
-/** For this long after `cancelDelay`, nothing is delayed: that follower has reads or live queries. */
-const eagerMs = 1000
+/**
+ * For this long after `cancelDelay`, nothing is delayed. A follower with live queries asks again every 250 ms. A
+ * longer time would let occasional writes, such as lease renewals, turn off the batching for good.
+ */
+const eagerMs = 300
 
 interface Outbox {
   readonly node: string
@@ -51,13 +55,15 @@ interface Outbox {
   isDue: boolean
   /** Whether a background fiber is still sending earlier frames, or waiting after a failure. */
   isBlocked: boolean
-  /** When the last entries or commit index were queued. */
+  /** When the last entries, commit index or acknowledgement were queued. */
   lastAppendAtMs: number
-  /** Whether the last entries came in a burst. Appends are delayed only then. */
+  /** Whether the last entries came in a burst. Messages are delayed only then. */
   expectsMoreEntries: boolean
   lastQueuedCommit: number
   /** Whether a quorum reached `lastQueuedCommit` without the recipient. */
   wasOutsideQuorum: boolean
+  /** On a follower: the last acknowledgement that was queued. */
+  lastAck: AppResp | undefined
   /** Until this time, nothing is delayed. */
   eagerUntilMs: number
   /** The deadline for sending the delayed messages. `Infinity` if there are none. */
@@ -118,6 +124,7 @@ export class PeerSenders {
       if (outbox.messages.length >= outboxMessagesMax || outbox.bytes >= outboxMaxBytes) continue
       addMessage(outbox, message)
       if (message._tag === "App") this.#schedule(outbox, message)
+      else if (message._tag === "AppResp") this.#scheduleAck(outbox, message)
       else outbox.isDue = true
     }
   }
@@ -141,6 +148,16 @@ export class PeerSenders {
     outbox.lastAppendAtMs = now
     const mayDelay = outbox.expectsMoreEntries && now >= outbox.eagerUntilMs
     if (mayDelay && (isCommitOnly || canDelayEntries(outbox))) this.#delay(outbox, now + delayMaxMs)
+    else outbox.isDue = true
+  }
+
+  #scheduleAck(outbox: Outbox, ack: AppResp): void {
+    const now = this.#options.nowMs()
+    const isRepeat = repeats(ack, outbox.lastAck)
+    if (!isRepeat) outbox.expectsMoreEntries = now - outbox.lastAppendAtMs < delayMaxMs
+    outbox.lastAck = ack
+    outbox.lastAppendAtMs = now
+    if (isRepeat && outbox.expectsMoreEntries) this.#delay(outbox, now + delayMaxMs)
     else outbox.isDue = true
   }
 
@@ -226,9 +243,14 @@ const makeOutbox = (node: string): Outbox => ({
   expectsMoreEntries: false,
   lastQueuedCommit: 0,
   wasOutsideQuorum: false,
+  lastAck: undefined,
   eagerUntilMs: -Infinity,
   flushAtMs: Infinity
 })
+
+/** Only a rejection has a `hint`. */
+const repeats = (ack: AppResp, last: AppResp | undefined): boolean =>
+  ack.index === last?.index && ack.term === last.term && (ack.hint ?? last.hint) === undefined
 
 const canDelayEntries = (outbox: Outbox): boolean =>
   outbox.wasOutsideQuorum && outbox.bytes < mergedMaxBytes

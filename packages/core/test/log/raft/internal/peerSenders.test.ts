@@ -204,13 +204,13 @@ it.effect("[LM26] large entries are not delayed", () =>
 )
 
 it.effect(
-  "[LM26] a follower with a waiting reader gets entries and commits at once, for a second",
+  "[LM26] a follower with a waiting reader gets entries and commits at once, for 300 ms",
   () =>
     Effect.gen(function* () {
       const { senders, sentSince } = yield* withDelayedEntry
       senders.release("a")
       assert.lengthOf(yield* sentSince, 1)
-      yield* TestClock.adjust("999 millis")
+      yield* TestClock.adjust("299 millis")
       senders.enqueue([entries(10, 8, 8)])
       assert.lengthOf(yield* sentSince, 2)
       senders.enqueue([entries(18, 0, 8)])
@@ -219,6 +219,27 @@ it.effect(
       senders.enqueue([entries(18, 8, 8)])
       assert.lengthOf(yield* sentSince, 3)
     })
+)
+
+it.effect("[LM26] a repeated acknowledgement is delayed only under load", () =>
+  Effect.gen(function* () {
+    const { messages, senders } = yield* make
+    const sentAfter = (...acks: ReadonlyArray<Message>) => {
+      const before = messages("a").length
+      for (const ack of acks) senders.enqueue([ack])
+      return Effect.map(settle, () => messages("a").slice(before))
+    }
+    assert.deepStrictEqual(yield* sentAfter(taken(1), taken(1)), [taken(1), taken(1)])
+    assert.deepStrictEqual(yield* sentAfter(taken(2), taken(2), taken(3)), [taken(2), taken(3)])
+    const refusal = { ...taken(3), hint: { index: 1, term: 1 } }
+    assert.deepStrictEqual(yield* sentAfter(refusal, taken(3)), [refusal, taken(3)])
+    // The leader may have lost the first acknowledgement, so the last repeat must arrive.
+    assert.deepStrictEqual(yield* sentAfter(taken(3)), [])
+    const before = messages("a").length
+    yield* TestClock.adjust("20 millis")
+    yield* settle
+    assert.deepStrictEqual(messages("a").slice(before), [taken(3)])
+  })
 )
 
 const entries = (first: number, count: number, commit: number): Message => ({
