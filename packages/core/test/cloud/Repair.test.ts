@@ -152,6 +152,17 @@ long(test)("[DB50] a follower's index is repaired", repairUnderWrites("follower"
 long(test)("[DB50] a leader's document is repaired", repairUnderWrites("leader", "document"))
 long(test)("[DB51] a follower that differs is repaired", repairUnderWrites("follower", "write"))
 
+test("[DB50] a snapshot's audit replaces the next pass, and no later one", function* () {
+  const { leader: node } = yield* startCloud(1)
+  yield* Effect.sleep("10 seconds")
+  yield* node.writeSnapshot
+  node.damage("document")
+  yield* Effect.sleep("13 seconds")
+  assert.equal(node.status().state, "ok")
+  yield* Effect.sleep("4 seconds")
+  assert.equal(node.status().state, "damaged")
+})
+
 test("[DB54] a repair replaces the stored snapshot, also in an idle cloud", function* () {
   const { followers, start } = yield* startCloud(3)
   const node = followers[0]!
