@@ -74,7 +74,9 @@ export class LeaderTail implements Tail {
     step({ _tag: "Proposed", token, entries: [data], timeMs: time })
     scheduleIteration()
     if (index === this.nextIndex) return false
-    proposal.reply = (outcome) => reply(outcome === index)
+    // V8 would allocate a directly assigned closure in the old generation, where it keeps all callers alive.
+    const onOutcome: Proposal["reply"] = (outcome) => reply(outcome === index)
+    proposal.reply = onOutcome
     return true
   }
 }
