@@ -9,7 +9,7 @@ const riseMax = 0.1
 /** A budget far above its count would hide the next rise. */
 const fallMax = 0.2
 /** A background step more or less among the requests changes a count near 0 by any factor. */
-const differenceMinOf = (name: string) => (name === "store calls" ? 10 : 0.5)
+const differencesMin: Counts = { "store calls": 10, "promoted bytes": 300 }
 
 const keysOf = (a = {}, b = {}) => Object.keys({ ...a, ...b })
 
@@ -25,7 +25,7 @@ export const findProblems = (costs: Costs, budgets: Costs): ReadonlyArray<string
 const problemOf = (name: string, count: number | undefined, budget: number | undefined) => {
   if (count === undefined) return "were not counted"
   if (budget === undefined) return "have no budget"
-  if (Math.abs(count - budget) < differenceMinOf(name)) return undefined
+  if (Math.abs(count - budget) < (differencesMin[name] ?? 0.5)) return undefined
   const change = (count - budget) / budget
   if (change >= riseMax) return `rose from ${budget} to ${count}`
   return change <= -fallMax ? `fell from ${budget} to ${count}; lower the budget` : undefined

@@ -7,7 +7,7 @@
  */
 import { SimKernel } from "@distri/simulation/kernel/SimKernel"
 import { type Profiler, Session } from "node:inspector"
-import { GCProfiler, getHeapStatistics } from "node:v8"
+import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics } from "node:v8"
 import type { Counts } from "./budgets.ts"
 
 /** Each count is the sum of the calls of the functions whose `URL name` matches. */
@@ -54,6 +54,24 @@ export const start = (): (() => Counts) => {
     return { bytes, ...countCalls(takeCoverage()), "wake-ups": wakeUps }
   }
 }
+
+/**
+ * Like `start`, for the bytes that reach the old generation. Garbage gets there if a dead old object refers to it,
+ * and copying it costs far more than allocating it.
+ */
+export const startPromotions = (): (() => Counts) => {
+  gc!()
+  const before = oldBytes()
+  return () => {
+    // An object is promoted when it survives its second scavenge.
+    gc!({ type: "minor" })
+    gc!({ type: "minor" })
+    return { "promoted bytes": oldBytes() - before }
+  }
+}
+
+const oldBytes = () =>
+  getHeapSpaceStatistics().find(({ space_name }) => space_name === "old_space")!.space_used_size
 
 /** Also resets the counts. A session of the own thread replies synchronously. */
 const takeCoverage = () => {

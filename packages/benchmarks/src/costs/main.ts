@@ -24,6 +24,7 @@ Each count is the sum over the caller and all nodes, followed by its ratio to th
   store reads     lookups and scans in the store's trees
   messages        frames sent
   wake-ups        timers that fire on a node
+  promoted bytes  moved to the old generation, whether or not they are still needed
 
 The exit status is 1 if a count is a tenth above its budget, or a fifth below.
 `
@@ -33,6 +34,7 @@ const budgetsPath = join(import.meta.dirname, "budgets.json")
 
 /** What V8 optimizes or discards, and when it collects, would otherwise depend on the machine and its load. */
 const v8Flags = [
+  "--expose-gc",
   "--no-turbofan",
   "--no-maglev",
   "--no-flush-bytecode",
@@ -67,7 +69,7 @@ const measure = (checkout: string, seed: number): Costs => {
 }
 
 const formatTable = (costs: Costs, budgets: Costs) => {
-  const names = Object.keys(Object.values(costs)[0]!)
+  const names = [...new Set(Object.values(costs).flatMap(Object.keys))]
   const lines = Object.entries(costs).map(([scenario, counts]) => [
     scenario,
     ...Object.entries(counts).flatMap(([name, count]) => {

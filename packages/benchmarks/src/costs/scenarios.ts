@@ -6,7 +6,6 @@ import * as Sim from "@distri/simulation/program/Sim"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Blog from "./blog.ts"
-import type { Counts } from "./budgets.ts"
 import * as Counters from "./counters.ts"
 
 const inFlight = 16
@@ -14,16 +13,21 @@ const inFlight = 16
 const warmUpWaves = 5
 const countedWaves = 4
 
-const costs: Record<string, Counts> = {}
+const costs: Record<string, Record<string, number>> = {}
 
 type Work = Effect.Effect<unknown, unknown>
 
-const count = Effect.fnUntraced(function* (scenario: string, operations: number, work: Work) {
-  const stop = Counters.start()
+const count = Effect.fnUntraced(function* (
+  scenario: string,
+  operations: number,
+  work: Work,
+  start = Counters.start
+) {
+  const stop = start()
   yield* work
-  costs[scenario] = Object.fromEntries(
-    Object.entries(stop()).map(([name, sum]) => [name, Number((sum / operations).toPrecision(4))])
-  )
+  const counts = (costs[scenario] ??= {})
+  for (const [name, sum] of Object.entries(stop()))
+    counts[name] = Number((sum / operations).toPrecision(4))
 })
 
 /** Requests go in waves, so that their batching hardly depends on the order of fibers. */
@@ -32,7 +36,9 @@ const countRequests = Effect.fnUntraced(function* (scenario: string, send: (n: n
   const request = Effect.suspend(() => send(sent++))
   const wave = Effect.replicateEffect(request, inFlight, { concurrency: "unbounded" })
   yield* Effect.replicateEffect(wave, warmUpWaves)
-  yield* count(scenario, countedWaves * inFlight, Effect.replicateEffect(wave, countedWaves))
+  const waves = Effect.replicateEffect(wave, countedWaves, { discard: true })
+  yield* count(scenario, countedWaves * inFlight, waves)
+  yield* count(scenario, countedWaves * inFlight, waves, Counters.startPromotions)
 })
 
 const settle = Effect.sleep("5 seconds")
