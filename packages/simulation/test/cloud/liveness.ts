@@ -92,6 +92,9 @@ const findStall = (
   progress: ReadonlyMap<string, Progress>
 ): string | undefined => {
   const running = Array.from(world.running().keys())
+  let allStats: Map<string, ReturnType<typeof statsOf>> | undefined
+  const readStats = () =>
+    (allStats ??= new Map(running.map((node) => [node, statsOf(world, node)])))
   for (const [client, own] of progress) {
     const reached = running.filter((node) => world.healthyForMs([client, node]) > 0)
     if (own.reached.some((node) => !reached.includes(node))) own.lostMs = world.nowMs
@@ -99,7 +102,7 @@ const findStall = (
     const { lostMs, watchMs, writeMs } = own
     // Reading the stats at every check would be slow.
     const isStalling = world.nowMs - Math.min(writeMs, watchMs) > progressWithinMs / 3
-    const stats = new Map(isStalling ? running.map((node) => [node, statsOf(world, node)]) : [])
+    const stats = isStalling ? readStats() : new Map()
     const upMs = (node: string) =>
       isStalling && !votes(stats.get(node)!) ? undefined : own.upMs.get(node)
     if (!isStalling) own.counts.clear()
