@@ -1,7 +1,7 @@
-/** The servers of the day: three nodes with disks, keys and gateways, and nginx before them. */
+/** The servers of the day: nodes with keys and gateways, their disks or PostgreSQL, and nginx before them. */
 import { Client } from "@distri/core/client/Client"
 import * as Stats from "@distri/core/cloud/Stats"
-import { hasEnded, type Launched } from "@distri/harness/launch"
+import { hasEnded, type Launched, withChannel } from "@distri/harness/launch"
 import { freePorts } from "@distri/harness/ports"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Effect from "effect/Effect"
@@ -11,7 +11,9 @@ import { randomBytes } from "node:crypto"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
+import * as Postgres from "../postgres.ts"
 import * as Programs from "../programs.ts"
+import type * as Probe from "./probe.ts"
 
 export interface Cloud {
   /** The URL of nginx. */
@@ -29,15 +31,22 @@ export interface Node {
   /** Since its last start. */
   readonly cpuMs: () => number
   readonly residentMb: () => number
-  /** The value of one of its metrics. 0.2.0 shows them to any user, and so needs a cookie. */
+  readonly probe: (request: Probe.Request) => Promise<unknown>
+  /** The sum of a metric's series. 0.2.0 shows them to any user, and so needs a cookie. */
   readonly gauge: (name: string, cookie: string) => Promise<number>
 }
 
-export const start = async (checkout: string): Promise<Cloud> => {
+export interface Options {
+  readonly checkout: string
+  readonly nodes: number
+  readonly isOnPostgres: boolean
+}
+
+export const start = async ({ checkout, isOnPostgres, nodes: count }: Options): Promise<Cloud> => {
   const folder = Programs.makeTempFolder("day", "disk")
-  const [proxy, ...others] = (await freePorts(7)).map((port) => `127.0.0.1:${port}`)
-  const addresses = others.slice(0, 3)
-  const gateways = others.slice(3)
+  const [proxy, ...others] = (await freePorts(1 + 2 * count)).map((port) => `127.0.0.1:${port}`)
+  const addresses = others.slice(0, count)
+  const gateways = others.slice(count)
   const origin = `http://${proxy}`
 
   const variables = { DISTRI_KEY: join(folder, "cloud.key"), DISTRI_NODES: addresses.join() }
@@ -52,8 +61,11 @@ export const start = async (checkout: string): Promise<Cloud> => {
     BETTER_AUTH_URL: origin,
     NODE_COMPILE_CACHE: join(folder, "compile-cache")
   }
+  const url = isOnPostgres && Postgres.urlOf(await Postgres.servePostgres("disk"))
+  const storageOf = (at: number) =>
+    url ? { BENCH_POSTGRES: url } : { DISTRI_DATA: join(folder, `data-${at}`) }
   const nodes = addresses.map((address, at) =>
-    makeNode(address, gateways[at]!, { ...shared, DISTRI_DATA: join(folder, `data-${at}`) })
+    makeNode(address, gateways[at]!, { ...shared, ...storageOf(at) })
   )
   await startProxy(folder, proxy!, gateways)
   await Promise.all(nodes.map((node) => node.start()))
@@ -85,7 +97,7 @@ const makeNode = (address: string, gateway: string, variables: object): Node => 
       running = await Programs.start(process.execPath, args, {
         name: address,
         env,
-        stdio: ["ignore", "inherit", "inherit"],
+        stdio: withChannel,
         ...inOneGroup
       })
       while ((await get("/health/rollout").catch(() => undefined)) === undefined) {
@@ -99,11 +111,14 @@ const makeNode = (address: string, gateway: string, variables: object): Node => 
       const status = readFileSync(`/proc/${running.child.pid}/status`, "utf8")
       return Number(/VmRSS:\s+(\d+)/.exec(status)![1]) / 1024
     },
+    probe: (request) => running.ask(request),
     gauge: async (name, cookie) => {
       const text =
         (await get("/metrics", { authorization: `Bearer ${metricsToken}` })) ??
         (await get("/metrics", { cookie }))
-      return Number(new RegExp(`^${name}\\{.*${address}.*\\} (\\S+)`, "m").exec(text ?? "")?.[1])
+      const series = (text ?? "").matchAll(new RegExp(`^${name}\\{.*${address}.*\\} (\\S+)`, "gm"))
+      const values = Array.from(series, ([, value]) => Number(value))
+      return values.length === 0 ? NaN : values.reduce((sum, value) => sum + value)
     }
   }
 }

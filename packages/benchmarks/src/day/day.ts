@@ -1,5 +1,5 @@
 /**
- * Defines the benchmark `day`: a busy day of `examples/helpdesk`, on three nodes behind nginx.
+ * Defines the benchmark `day`: a busy day of `examples/helpdesk`, on one node or three behind nginx.
  *
  * Pages follow what the help desk's page follows, and together make ten writes and one search a second. In each scene
  * something else happens beside that, and the benchmark measures what the pages notice. After each scene it checks
@@ -10,10 +10,16 @@ import { basename, join, resolve } from "node:path"
 import { type Benchmark, contenderUrl, type Metric } from "../Benchmark.ts"
 import { choose, exitWithError } from "../flags.ts"
 import { extraMetric } from "../metrics.ts"
+import { ownerNames } from "./heapOwners.ts"
 
 export interface Options {
   readonly tickets: number
-  /** Names from `sceneNames`, with commas. Default: all. */
+  /** "1" or "3". */
+  readonly nodes: string
+  /** "embedded" or "postgres". */
+  readonly engine: string
+  readonly steadyMs: number
+  /** Names from `sceneNames`, with commas. Default: all but `heap`, and for one node, `deploy`. */
   readonly scenes: string | undefined
   /** Another installed checkout, which runs its own help desk as the second contender. */
   readonly against: string | undefined
@@ -27,6 +33,7 @@ export const sceneNames = [
   "sign-ins",
   "failover",
   "deploy",
+  "heap",
   "idle"
 ] as const
 export type SceneName = (typeof sceneNames)[number]
@@ -49,6 +56,12 @@ const disturbance = (scene: SceneName, name: string): ReadonlyArray<Metric> => [
   extraMetric(`${scene}.refused`, "  refused")
 ]
 
+const perWrite = (key: string, name: string): Metric => ({
+  name,
+  better: "less",
+  compute: ({ extraMetrics }) => extraMetrics![key]! / extraMetrics!["steady.writes"]!
+})
+
 const steadyMetrics: ReadonlyArray<Metric> = [
   less("steady.liveP50Ms", "the steady day: a live result, p50, ms"),
   less("steady.liveP90Ms", "  p90, ms"),
@@ -56,7 +69,12 @@ const steadyMetrics: ReadonlyArray<Metric> = [
   less("steady.writeP50Ms", "  a write, p50, ms"),
   less("steady.writeP99Ms", "  p99, ms"),
   extraMetric("steady.failures", "  failed calls"),
-  less("steady.cpuPercent", "  three nodes, % of a core"),
+  less("steady.cpuPercent", "  all nodes, % of a core"),
+  less("steady.longestStallMs", "  longest stall of a node, ms"),
+  extraMetric("steady.majorCollections", "  major collections, at least"),
+  perWrite("steady.runs", "  for one write: runs of live queries"),
+  perWrite("steady.frames", "    frames to the pages"),
+  perWrite("steady.bytes", "    bytes to the pages"),
   less("steady.residentMb", "  resident memory of a node, MB"),
   extraMetric("steady.ticketsMax", "  tickets that fit by default", "more")
 ]
@@ -77,13 +95,29 @@ const metricsByScene: Record<SceneName, ReadonlyArray<Metric>> = {
     extraMetric("deploy.failures", "  failed calls"),
     less("deploy.busiestPercent", "  subscriptions on the busiest node a minute later, %")
   ],
+  heap: ownerNames.flatMap((owner) => [
+    less(`heap.${owner}, MB`, `the heap: ${owner}, MB`),
+    less(`heap.${owner}, objects`, "  objects")
+  ]),
   idle: [less("idle.cpuPercent", "without pages: the busiest node, % of a core")]
 }
 
-export const day = ({ against, scenes, tickets }: Options): Benchmark => {
+const chooseScenes = ({ nodes, scenes }: Options): ReadonlyArray<SceneName> => {
+  const isPossible = (scene: SceneName) => scene !== "deploy" || nodes !== "1"
+  if (scenes === undefined) return sceneNames.filter((each) => each !== "heap" && isPossible(each))
   const chosen = sceneNames.filter(choose("scene", scenes, ["steady", ...sceneNames]))
+  return chosen.every(isPossible) ? chosen : exitWithError("the scene deploy needs --nodes 3")
+}
+
+export const day = (options: Options): Benchmark => {
+  const { against, engine, nodes, steadyMs, tickets } = options
+  if (nodes !== "1" && nodes !== "3") exitWithError(`--nodes is 1 or 3, not ${nodes}`)
+  if (engine !== "embedded" && engine !== "postgres")
+    exitWithError(`--engine is embedded or postgres, not ${engine}`)
+  const chosen = chooseScenes(options)
+  const shared = { engine, nodes, scenes: chosen.join(), steadyMs: String(steadyMs) }
   const contender = (name: string, checkout: string) =>
-    [name, contenderUrl(import.meta.url, "distri", { checkout, scenes: chosen.join() })] as const
+    [name, contenderUrl(import.meta.url, "distri", { checkout, ...shared })] as const
   return {
     name: "day",
     title: "A busy day of the help desk",

@@ -16,13 +16,16 @@ import { type Figures, makeTraffic, type Traffic } from "./traffic.ts"
 const options = new URL(import.meta.url).searchParams
 const checkout = options.get("checkout")!
 const chosen = options.get("scenes")!.split(",")
+const nodes = Number(options.get("nodes"))
+const isOnPostgres = options.get("engine") === "postgres"
+const steadyMs = Number(options.get("steadyMs"))
 
-const busyScenes: Record<Exclude<SceneName, "idle">, Scenes.Scene> = {
+const busyScenes: Record<Exclude<SceneName, "heap" | "idle">, Scenes.Scene> = {
   reports: Scenes.byHeavyUser("reports"),
   searches: Scenes.byHeavyUser("searches"),
   subscriptions: Scenes.byHeavyUser("subscriptions"),
   "sign-ins": Scenes.signIns,
-  failover: Scenes.failover,
+  failover: nodes === 1 ? Scenes.restart : Scenes.failover,
   deploy: Scenes.deploy
 }
 
@@ -50,9 +53,10 @@ const runDay = async (tickets: number): Promise<Figures> => {
   }
   try {
     await play("the warm-up", () => sleep(30_000, {}), stage, traffic)
-    note("steady", await play("steady", Scenes.steady, stage, traffic))
+    note("steady", await play("steady", Scenes.steady(steadyMs), stage, traffic))
     for (const [name, scene] of Object.entries(busyScenes))
       if (chosen.includes(name)) note(name, await play(name, scene, stage, traffic))
+    if (chosen.includes("heap")) note("heap", await Scenes.heap(stage))
     if (chosen.includes("idle")) note("idle", await Scenes.idle(stage))
     return figures
   } finally {
@@ -63,7 +67,7 @@ const runDay = async (tickets: number): Promise<Figures> => {
 /** Five pages for each two organisations. */
 const prepare = async (orgs: number, { onMark }: Traffic): Promise<Scenes.Stage> => {
   say(`starting the nodes of ${checkout}`)
-  const cloud = await Cloud.start(checkout)
+  const cloud = await Cloud.start({ checkout, nodes, isOnPostgres })
   const variables = Object.entries(cloud.variables).map(([name, value]) => `${name}=${value}`)
   say(`to look at them: ${variables.join(" ")} distri stats`)
   say(`storing ${orgs * ticketsPerOrg} tickets`)

@@ -13,6 +13,7 @@ import { existsSync } from "node:fs"
 import { flushCompileCache } from "node:module"
 import { checkoutUrl } from "../checkout.ts"
 import { importHelpdesk } from "./helpdesk.ts"
+import * as Probe from "./probe.ts"
 import { Report, Subjects } from "./services.ts"
 
 const { serve } = await import(checkoutUrl("packages/distri/serve.ts").href)
@@ -25,6 +26,7 @@ const { completion, delivery, escalation, inbound, ...rest } = await importHelpd
 
 // A killed process writes no cache, and its successor would strip types, which no installed package needs.
 flushCompileCache()
+Probe.install()
 
 /** The example's own accounts need a server for their mail. */
 const auth = BetterAuth.make(api.Me, { emailAndPassword: { enabled: true } })
@@ -48,9 +50,13 @@ const subjects = Subjects.toLayer(function* ({ after, orgId }) {
 const services = RpcGroup.make(...Object.values(api).filter(Rpc.isRpc), Report, Subjects)
 const handlers = [auth.layer, report, subjects, ...Object.values(rest).flat().filter(Layer.isLayer)]
 
+const url = process.env["BENCH_POSTGRES"]
+const postgres = url && (await import(checkoutUrl("packages/distri/postgres.ts").href))
+
 const own: Partial<CloudNodeOptions> = {
   cluster: "helpdesk",
   collections: Object.values(model),
+  ...(postgres && { engine: postgres.PostgresEngine.layer({ url, schema: "helpdesk" }) }),
   // The driver has the cloud's key, and fills the database.
   database: ({ _tag }) => (_tag === "Node" || _tag === "Cloud" ? undefined : "needs the cloud key"),
   ...(existsSync(checkoutUrl("packages/app")) && { closed: true })

@@ -1,14 +1,20 @@
 /** What happens beside the ordinary work of the pages. Each scene returns its own figures. */
 import type { Launched } from "@distri/harness/launch"
 import * as Effect from "effect/Effect"
+import { rmSync } from "node:fs"
+import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { times } from "../limits/operations.ts"
+import { makeTempFolder } from "../programs.ts"
 import { type Cloud, leaderOf, meter } from "./cloud.ts"
+import * as HeapGraph from "./heapGraph.ts"
+import * as HeapOwners from "./heapOwners.ts"
 import type { Order } from "./heavyUser.ts"
 import type { Page } from "./pages.ts"
+import type { Observed } from "./probe.ts"
 import { ticketsPerOrg } from "./seed.ts"
 import type { Figures } from "./traffic.ts"
-import { signIn } from "./visitors.ts"
+import { received, signIn } from "./visitors.ts"
 
 export interface Stage {
   readonly cloud: Cloud
@@ -24,19 +30,47 @@ export type Scene = (stage: Stage) => Promise<Figures>
 
 const sum = (all: ReadonlyArray<number>) => all.reduce((a, b) => a + b, 0)
 
-export const steady: Scene = async ({ cloud, heavy, orgs }) => {
-  const percents = meter(cloud)
-  await sleep(60_000)
-  const cpuPercent = sum(percents())
-  const utilization = await cloud.nodes[0]!.gauge(
-    "distri_database_utilization",
-    heavy.headers["cookie"]!
-  )
-  return {
-    cpuPercent,
-    residentMb: Math.max(...cloud.nodes.map((node) => node.residentMb())),
-    ticketsMax: (orgs * ticketsPerOrg) / utilization
+export const steady =
+  (durationMs: number): Scene =>
+  async ({ cloud, heavy, orgs }) => {
+    const { nodes } = cloud
+    const cookie = heavy.headers["cookie"]!
+    const countRuns = async () =>
+      sum(await Promise.all(nodes.map((node) => node.gauge(runsMetric, cookie))))
+    const before = { ...received, runs: await countRuns() }
+    await Promise.all(nodes.map((node) => node.probe({ act: "begin" })))
+    const percents = meter(cloud)
+    await sleep(durationMs)
+    const cpuPercent = sum(percents())
+    const ends = nodes.map((node) => node.probe({ act: "end" }) as Promise<Observed>)
+    const observed = await Promise.all(ends)
+    const utilization = await nodes[0]!.gauge("distri_database_utilization", cookie)
+    return {
+      cpuPercent,
+      residentMb: Math.max(...nodes.map((node) => node.residentMb())),
+      longestStallMs: Math.max(...observed.map((each) => each.longestStallMs)),
+      majorCollections: Math.min(...observed.map((each) => each.majorCollections)),
+      runs: (await countRuns()) - before.runs,
+      frames: received.frames - before.frames,
+      bytes: received.bytes - before.bytes,
+      ticketsMax: (orgs * ticketsPerOrg) / utilization
+    }
   }
+
+const runsMetric = "distri_live_run_duration_seconds_count"
+
+/** Stops the last node until its heap is written, which can take minutes. */
+export const heap: Scene = async ({ cloud }) => {
+  const path = join(makeTempFolder("heap", "disk"), "node.heapsnapshot")
+  await cloud.nodes.at(-1)!.probe({ act: "writeHeap", path })
+  const shares = HeapOwners.split(HeapGraph.read(path))
+  rmSync(path)
+  return Object.fromEntries(
+    Array.from(shares).flatMap(([owner, { bytes, objects }]) => [
+      [`${owner}, MB`, bytes / 2 ** 20],
+      [`${owner}, objects`, objects]
+    ])
+  )
 }
 
 export const byHeavyUser =
@@ -69,6 +103,17 @@ export const failover: Scene = async ({ cloud, pages }) => {
   await sleep(5000)
   await node.start()
   return { liveAgainMs, restartCpuMs: node.cpuMs(), residentMb: node.residentMb() }
+}
+
+/** The failover of a single node: nothing is served until it has started again. */
+export const restart: Scene = async ({ cloud, pages }) => {
+  const node = cloud.nodes[0]!
+  await node.stop("SIGKILL")
+  const killedAtMs = performance.now()
+  await node.start()
+  const restarted = { restartCpuMs: node.cpuMs(), residentMb: node.residentMb() }
+  await allLive(pages)
+  return { liveAgainMs: performance.now() - killedAtMs, ...restarted }
 }
 
 export const deploy: Scene = async ({ cloud, heavy, pages }) => {

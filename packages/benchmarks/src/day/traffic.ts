@@ -65,6 +65,7 @@ export const makeTraffic = (): Traffic => {
       liveP99Ms: percentile(liveMs, 0.99),
       writeP50Ms: percentile(writeMs, 0.5),
       writeP99Ms: percentile(writeMs, 0.99),
+      writes: writeMs.length,
       failures: failures.length,
       ...own
     }

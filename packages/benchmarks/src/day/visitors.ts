@@ -9,12 +9,19 @@ import { emailOf, password } from "./seed.ts"
 
 export type Headers = Readonly<Record<string, string>>
 
+/** What all tabs of this process have received over their WebSockets. */
+export const received = { frames: 0, bytes: 0 }
+
 /** A browser adds its headers by itself. Here, the query of the URL says whose they are. */
 const headersByQuery = new Map<string, Headers>()
 globalThis.WebSocket = class extends WebSocket {
   constructor(url: string, protocols: Array<string>) {
     const [address, query] = url.split("?")
     super(address!, { protocols, headers: headersByQuery.get(query!) } as never)
+    this.addEventListener("message", ({ data }) => {
+      received.frames += 1
+      received.bytes += data.byteLength ?? data.length
+    })
   }
 } as never
 
