@@ -1,0 +1,24 @@
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import * as SnapshotPause from "../../src/database/node/internal/snapshotPause.ts"
+
+const restAfter = Effect.fnUntraced(function* (stepMs, mayRestUntilMs = Infinity) {
+  const clock = yield* Clock.Clock
+  const startMs = clock.currentTimeMillisUnsafe()
+  const elapsedMs = () => clock.currentTimeMillisUnsafe() - startMs
+  const pause = yield* SnapshotPause.make(() => elapsedMs() < mayRestUntilMs)
+  yield* TestClock.adjust(stepMs)
+  const resting = yield* Effect.forkChild(Effect.map(pause, elapsedMs))
+  yield* TestClock.adjust("1 second")
+  return (yield* Fiber.join(resting)) - stepMs
+})
+
+it.effect("[LI15] a resting snapshot takes 2 % of the time, until something waits for it", () =>
+  Effect.gen(function* () {
+    assert.strictEqual(yield* restAfter(2), 98)
+    assert.strictEqual(yield* restAfter(10), 490)
+    assert.strictEqual(yield* restAfter(10, 150), 200)
+    assert.strictEqual(yield* restAfter(10, 0), 0)
+  })
+)
