@@ -30,6 +30,7 @@ import { reject } from "../http/server.ts"
 import { importCommonJs } from "../importCommonJs.ts"
 import type { Pages } from "../live/pages.ts"
 import type { Settings } from "../settings.ts"
+import * as Heartbeats from "./heartbeats.ts"
 import { greet, Login } from "./login.ts"
 import * as Proxy from "./proxy.ts"
 import { announce } from "./reports.ts"
@@ -137,6 +138,7 @@ const startServer = Effect.fnUntraced(function* (
     ),
     Server
   )
+  const withHeartbeats = yield* Heartbeats.make
   yield* server.open
   yield* Effect.forkScoped(Effect.andThen(awaitDraining, server.drain))
 
@@ -153,7 +155,10 @@ const startServer = Effect.fnUntraced(function* (
       server,
       party,
       announce: (connection) =>
-        announce(connection, node, server, Effect.raceFirst(awaitDraining, login.ended.await)),
+        withHeartbeats(
+          connection,
+          announce(connection, node, server, Effect.raceFirst(awaitDraining, login.ended.await))
+        ),
       trackClient: identity,
       onHeartbeat: constUndefined,
       onClose: constUndefined,

@@ -1,16 +1,12 @@
-/** Clients expect reports and heartbeats from a node, so the gateway reports itself as an idle replica. */
+/** Clients expect reports from a node, so the gateway reports itself as an idle replica. */
 import * as Handshake from "@distri/core/rpc/Handshake"
 import type { Server } from "@distri/core/rpc/Server"
 import { Incarnation, type NodeId, type NodeState, UpdateInfo } from "@distri/core/rpc/UpdateInfo"
-import { encodeAlive, encodeNode } from "@distri/core/rpc/Wire"
-import { coarsePeriod } from "@distri/core/sharedTimer"
+import { encodeNode } from "@distri/core/rpc/Wire"
 import type { Connection } from "@distri/core/transport/Transport"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { address } from "./wire.ts"
-
-/** Below 3 s, the silence after which a client marks a node as suspect. */
-const heartbeatMs = 2000
 
 /** After `awaitEnd` the client dials again, and closes this connection when its running calls are answered. */
 export const announce = Effect.fnUntraced(
@@ -38,13 +34,10 @@ export const announce = Effect.fnUntraced(
       const { body, head } = encodeNode(info, /* ageMs */ 0)
       yield* connection.send(head, body)
     })
-    const heartbeats = Effect.forever(
-      Effect.andThen(coarsePeriod(heartbeatMs), connection.send(encodeAlive()))
-    )
     yield* sendReport(0, "ready")
-    yield* Effect.raceFirst(heartbeats, awaitEnd)
+    yield* awaitEnd
     yield* sendReport(1, "draining")
-    return yield* heartbeats
+    return yield* Effect.never
   },
   Effect.catch(() => Effect.never)
 )
