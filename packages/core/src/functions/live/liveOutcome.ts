@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import { utf8Bytes } from "@distri/store/value/Canonical"
+import { compiledJson } from "../../rpc/codec/compiledJson.ts"
 import { jsonText } from "../../rpc/codec/jsonText.ts"
 import { errorAtHandler } from "../../rpc/internal/handlerPlace.ts"
 import * as Parts from "../../rpc/codec/Parts.ts"
@@ -68,7 +69,7 @@ const encode = (
   const { error, success } = Parts.of(service)
   const tryEncode = (): Result.Result<string, Cause.Cause<unknown>> => {
     if (Exit.isSuccess(exit))
-      return Result.mapError(jsonText(success).encode(exit.value), (issue) =>
+      return Result.mapError(compiledJson(success).encode(exit.value), (issue) =>
         Cause.die(errorAtHandler(service, `its result does not fit the schema: ${issue}`))
       )
     const { cause } = exit

@@ -2,7 +2,7 @@
 import { ServiceError } from "@distri/core/client/CallError"
 import * as LiveGroups from "@distri/core/client/LiveGroups"
 import { type Outcome, refusal } from "@distri/core/unstable/functions/protocol/LiveService"
-import { jsonText } from "@distri/core/rpc/codec/jsonText"
+import { compiledJson } from "@distri/core/rpc/codec/compiledJson"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import { NotReady, RpcError, ServiceNotFound } from "@distri/core/rpc/RpcError"
 import type * as Service from "@distri/core/rpc/Service"
@@ -31,11 +31,13 @@ const conform = (query: Service.Any, answer: LiveGroups.Answer): Outcome => {
     ? (["success", success] as const)
     : (["failure", error] as const)
   // A schema's own transformation may throw, and this runs in the stream of many pages.
-  const encode = () => jsonText(schema).encode(Result.merge(decoded))
+  const encode = () => compiledJson(schema).encode(Result.merge(decoded))
   const text = Result.flatMap(Result.try({ try: encode, catch: String }), (result) => result)
-  return Result.isSuccess(text)
-    ? { kind, json: text.success, ended: false }
-    : refusal(notReady(`it cannot encode a result of ${query._tag}: ${text.failure}`))
+  if (Result.isFailure(text))
+    return refusal(notReady(`it cannot encode a result of ${query._tag}: ${text.failure}`))
+  // The schemas are nearly always equal, and then the gateway keeps the text only once.
+  const isUnchanged = answer.kind === kind && answer.json === text.success
+  return { kind, json: isUnchanged ? answer.json : text.success, ended: false }
 }
 
 const notReady = (state: string) => new NotReady({ node: "the gateway", state })
