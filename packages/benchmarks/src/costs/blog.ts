@@ -67,13 +67,15 @@ export class Echo extends Service.make("Echo", { ...request, success: Int, repea
 export class Show extends Query.make("Show", { ...request, success: Shown }) {}
 /** Reads much and returns little, so that the cost of a document is not lost in that of the call. */
 export class Total extends Query.make("Total", { ...request, success: Int }) {}
+/** A list for live queries. Each `Like` of one of its articles changes one row. */
+export class Latest extends Query.make("Latest", { ...request, success: Schema.Array(Shown) }) {}
 export class Like extends Mutation.make("Like", {
   ...request,
   success: Shown,
   limit: { calls: 120, per: "1 minute" }
 }) {}
 
-export const services = RpcGroup.make(Fill, Echo, Show, Total, Like)
+export const services = RpcGroup.make(Fill, Echo, Show, Total, Latest, Like)
 
 // These two are coprime, so no person likes an article twice.
 const personCount = 33
@@ -119,6 +121,21 @@ const total = Total.toLayer(function* (n) {
   return articles.reduce((sum, { likes }) => sum + likes, 0)
 })
 
+const latestCount = 10
+
+const latest = Latest.toLayer(function* () {
+  const articles = yield* db(Articles).find({
+    filter: { author: authorOf(0) },
+    sort: [["createdAt", -1]],
+    limit: latestCount
+  })
+  return yield* Effect.forEach(articles, present)
+})
+
+/** The number of a request whose `Like` changes the list. */
+export const requestForLatest = (round: number) =>
+  articleCount * (round + 10) - authorCount * (1 + (round % latestCount))
+
 const like = Like.toLayer(function* (n) {
   const { _id: person } = yield* db(People).getOrFail((yield* Me).id)
   const { _id: article } = yield* findArticle(n)
@@ -133,5 +150,5 @@ export const node = (options: CloudNodeOptions) =>
     Layer.provideMerge(
       CloudNode.layer(services, { ...options, collections: [People, Articles, Likes] })
     ),
-    Layer.provide([fill, Echo.toLayer(Effect.succeed), show, total, like])
+    Layer.provide([fill, Echo.toLayer(Effect.succeed), show, total, latest, like])
   )

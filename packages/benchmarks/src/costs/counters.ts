@@ -5,6 +5,7 @@
  * **Gotchas**: the counts repeat only with the V8 flags of `main.ts`. Bytes are those of the heap, which include the
  * simulator's and exclude the contents of large buffers. Functions are known by name, so a rename shows as a fall.
  */
+import { Encoder } from "@distri/core/transport/pure/Framing"
 import { SimKernel } from "@distri/simulation/kernel/SimKernel"
 import { type Profiler, Session } from "node:inspector"
 import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics } from "node:v8"
@@ -16,17 +17,24 @@ const patterns = {
   "Effect steps": /\/SimKernel\.ts shouldYield$/,
   "store calls": /\/packages\/store\/src\//,
   "store reads": /\/store\/src\/tree\/(Tree\.ts get|Scan\.ts Scan)$/,
+  "live runs": /\/liveViews\.ts store$/,
   messages: /\/Framing\.ts add$/
 }
 
 const session = new Session()
 let wakeUps = 0
+let sentBytes = 0
 
 /** Call it once, after the imports: coverage disables the compile cache. */
 export const install = (): void => {
   session.connect()
   session.post("Profiler.enable")
   session.post("Profiler.startPreciseCoverage", { callCount: true })
+  const { add } = Encoder.prototype
+  Encoder.prototype.add = function (head, headBytes, body) {
+    sentBytes += headBytes + body.length
+    add.call(this, head, headBytes, body)
+  }
   const { setTimer } = SimKernel.prototype
   SimKernel.prototype.setTimer = function (owner, delayMs, fire) {
     // The other timers are those of the client, and the packets of the network.
@@ -43,7 +51,7 @@ const nodeName = /^n\d/
 /** Returns the function that ends the count. */
 export const start = (): (() => Counts) => {
   takeCoverage()
-  wakeUps = 0
+  wakeUps = sentBytes = 0
   const collections = new GCProfiler()
   collections.start()
   const usedBytes = getHeapStatistics().used_heap_size
@@ -51,7 +59,7 @@ export const start = (): (() => Counts) => {
     let bytes = getHeapStatistics().used_heap_size - usedBytes
     for (const { afterGC, beforeGC } of collections.stop().statistics)
       bytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize
-    return { bytes, ...countCalls(takeCoverage()), "wake-ups": wakeUps }
+    return { bytes, ...countCalls(takeCoverage()), "sent bytes": sentBytes, "wake-ups": wakeUps }
   }
 }
 

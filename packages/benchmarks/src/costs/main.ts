@@ -22,7 +22,9 @@ Each count is the sum over the caller and all nodes, followed by its ratio to th
   Effect steps    operations of fibers
   store calls     function calls in packages/store, which also copies, compares and hashes values
   store reads     lookups and scans in the store's trees
+  live runs       runs of the guards and handlers of live queries
   messages        frames sent
+  sent bytes      in those frames
   wake-ups        timers that fire on a node
   promoted bytes  moved to the old generation, whether or not they are still needed
 

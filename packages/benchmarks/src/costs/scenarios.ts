@@ -26,7 +26,7 @@ const count = Effect.fnUntraced(function* (
   const stop = start()
   yield* work
   const counts = (costs[scenario] ??= {})
-  for (const [name, sum] of Object.entries(stop()))
+  for (const [name, sum] of Object.entries<number>(stop()))
     counts[name] = Number((sum / operations).toPrecision(4))
 })
 
@@ -46,6 +46,8 @@ const settle = Effect.sleep("5 seconds")
 const countIdleMinute = (scenario: string) =>
   Effect.andThen(settle, count(scenario, 1, Effect.sleep("1 minute")))
 
+const as = (n: number) => Blog.Me.as({ id: Blog.personOf(n) })
+
 const callThreeNodes = Effect.gen(function* () {
   const client = yield* Client
   yield* client.call(Blog.Fill, 0)
@@ -54,8 +56,27 @@ const callThreeNodes = Effect.gen(function* () {
   const services = { call: Echo, query: Show, "query of 50": Total, mutation: Like }
   for (const [name, service] of Object.entries(services))
     yield* countRequests(`3 nodes: ${name}`, (n) =>
-      client.call(service as typeof Echo, n).pipe(Blog.Me.as({ id: Blog.personOf(n) }))
+      client.call(service as typeof Echo, n).pipe(as(n))
     )
+  yield* Effect.scoped(countLiveWrites)
+})
+
+const subscriberCount = 5
+const liveWrites = 10
+
+/** One write at a time changes one row of a list, which each of several users follows. */
+const countLiveWrites = Effect.gen(function* () {
+  const client = yield* Client
+  for (let n = 0; n < subscriberCount; n += 1)
+    yield* client.subscribe(Blog.Latest, 0, () => {}).pipe(as(n))
+  let round = 0
+  const write = Effect.suspend(() => {
+    const n = Blog.requestForLatest(round++)
+    return Effect.andThen(client.call(Blog.Like, n).pipe(as(n)), client.synced)
+  })
+  const writes = Effect.replicateEffect(write, liveWrites, { discard: true })
+  yield* writes
+  yield* count("3 nodes: live write", liveWrites, writes)
 })
 
 const callOwnGateway = Effect.gen(function* () {
