@@ -29,7 +29,7 @@ export interface LiveRuns {
 
 /** Rounds take at most half of the time, once they have worked this much more than they have rested. Waits are no work. */
 const burstMs = 20
-/** Within the 300 ms for which the leader then delays nothing (LM26). */
+/** Well within the second for which the leader then delays nothing (LM26). */
 const hurryEveryMs = 250
 
 export const make = Effect.fnUntraced(function* (

@@ -40,10 +40,10 @@ const burstGapMs = 5
 /** The longest delay of a commit index or of entries. */
 const delayMaxMs = 20
 /**
- * For this long after `cancelDelay`, nothing is delayed. A follower with live queries asks again every 250 ms. A
- * longer time would let occasional writes, such as lease renewals, turn off the batching for good.
+ * For this long after `cancelDelay`, nothing is delayed. A follower with live queries asks again only when it applies
+ * an entry, so this time must also cover the pause until the next write.
  */
-const eagerMs = 300
+const eagerMs = 1000
 
 interface Outbox {
   readonly node: string

@@ -204,13 +204,13 @@ it.effect("[LM26] large entries are not delayed", () =>
 )
 
 it.effect(
-  "[LM26] a follower with a waiting reader gets entries and commits at once, for 300 ms",
+  "[LM26] a follower with a waiting reader gets entries and commits at once, for a second",
   () =>
     Effect.gen(function* () {
       const { senders, sentSince } = yield* withDelayedEntry
       senders.release("a")
       assert.lengthOf(yield* sentSince, 1)
-      yield* TestClock.adjust("299 millis")
+      yield* TestClock.adjust("999 millis")
       senders.enqueue([entries(10, 8, 8)])
       assert.lengthOf(yield* sentSince, 2)
       senders.enqueue([entries(18, 0, 8)])
