@@ -11,14 +11,14 @@
  * A string is the runtime's smallest immutable list, and old states can share it. No word has a character below
  * U+0010, so the start of a run or a code can be found from any offset, and `word + code` sorts like the pair.
  *
- * This form is only in memory, so a release may change it.
+ * A release may change this form, together with the version in `snapshot/IndexCache.ts`.
  */
 
 /** @category models */
 export type Block = string
 
 /** A longer block is split. Each write copies a block, and each block costs about 100 bytes. */
-export const lengthMax = 256
+export const lengthMax = 512
 /** A shorter block is merged with the next. */
 export const lengthMin = lengthMax / 4
 
@@ -171,7 +171,7 @@ export class Packer {
 }
 
 /** Leaves room for writes. */
-const packedLength = lengthMax - 48
+const packedLength = lengthMax - 96
 
 /** Unlike `+` and `slice`, `join` creates a contiguous string, which keeps no other alive. */
 const concat = (first: string, second: string, third = "") => [first, second, third].join("")

@@ -29,16 +29,16 @@ it.each<readonly [string, Fields, number]>([
 
 // Measured with Node.js 24: the heap of the index per document, over 5,000 documents.
 it.each<readonly [string, (n: number) => Fields, number]>([
-  ["a tenant each", (n) => ({ org: `org${n}`, body: "hello" }), 443],
-  ["common words", () => ({ org: 0, body: list(20, (at) => `word${at}`).join(" ") }), 194],
-  ["rare words", (n) => ({ org: 0, body: list(20, (at) => `x${n}y${at}`).join(" ") }), 443],
+  ["a tenant each", (n) => ({ org: `org${n}`, body: "hello" }), 445],
+  ["common words", () => ({ org: 0, body: list(20, (at) => `word${at}`).join(" ") }), 176],
+  ["rare words", (n) => ({ org: 0, body: list(20, (at) => `x${n}y${at}`).join(" ") }), 426],
   [
     "long, rare and wide words",
     (n) => ({
       org: 0,
       body: list(20, (at) => `длинноеслово${(n * 20 + at).toString(36)}`).join(" ")
     }),
-    1226
+    1043
   ]
 ])(
   "[TX12] the footprint of an index on $words with %s bounds what V8 takes",
