@@ -18,6 +18,7 @@ import * as Sha256 from "../value/Sha256.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import * as Chunks from "./Chunks.ts"
+import type { IndexCache } from "./IndexCache.ts"
 import * as Records from "./Records.ts"
 import { type HeaderFields, makeStateBuilder, type StateBuilder } from "./StateBuilder.ts"
 import * as Summary from "./Summary.ts"
@@ -112,13 +113,18 @@ export const makeEncoder = (makeHash: () => Sha256.Sha256 = Sha256.make) => {
   }
 }
 
-/** `footprint` is about the heap that the bytes so far will take. @category decoding */
+/**
+ * `footprint` is about the heap that the bytes so far will take. The indexes in `cache` are not built again.
+ *
+ * @category decoding
+ */
 export const makeDecoder = (
-  makeHash: () => Sha256.Sha256 = Sha256.make
+  makeHash: () => Sha256.Sha256 = Sha256.make,
+  cache?: IndexCache
 ): Decoder & Pick<StateBuilder, "footprint" | "indexing"> => {
   let builder: StateBuilder | undefined
   const begin = (fields: HeaderFields): Builder<Built> => {
-    const { add, finish } = (builder = makeStateBuilder(fields))
+    const { add, finish } = (builder = makeStateBuilder(fields, cache))
     return {
       add,
       *finish() {

@@ -6,9 +6,11 @@ import { ofSession as fingerprintSession } from "../state/resultFingerprints.ts"
 import { empty as emptyState, orderOf, type State, type Stored } from "../state/State.ts"
 import * as Tree from "../tree/Tree.ts"
 import * as Fingerprint from "../value/Fingerprint.ts"
+import { shareStrings } from "../value/sharedStrings.ts"
 import type { Value } from "../value/Value.ts"
 import * as Work from "../Work.ts"
 import { fromRecords as buildsFromRecords } from "./buildRecords.ts"
+import type { IndexCache } from "./IndexCache.ts"
 import * as RecordReader from "./RecordReader.ts"
 
 export type { HeaderFields } from "./RecordReader.ts"
@@ -29,7 +31,10 @@ export interface StateBuilder {
 const entryBytes = 100
 
 /** @category constructors */
-export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilder => {
+export const makeStateBuilder = (
+  header: RecordReader.HeaderFields,
+  cache?: IndexCache
+): StateBuilder => {
   const edit = Tree.makeEdit()
   const buildRecords: Array<Value> = []
   const keysByLogIndex: Array<readonly [number | bigint, string]> = []
@@ -43,15 +48,19 @@ export const makeStateBuilder = (header: RecordReader.HeaderFields): StateBuilde
       return {
         add: (stored) => {
           footprint += stored.footprint + entryBytes * spec.indexes.length
+          shareStrings(stored.document)
           return void documents.push(stored)
         },
         // Builds the indexes, which also validates their keys.
         finish: () => {
           indexing = spec.name
-          return Work.andThen(Collections.restore(spec, version, documents), (restored) => {
-            indexing = undefined
-            return restored
-          })
+          return Work.andThen(
+            Collections.restore(spec, version, documents, cache?.restore),
+            (restored) => {
+              indexing = undefined
+              return restored
+            }
+          )
         }
       }
     },

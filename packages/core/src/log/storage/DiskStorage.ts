@@ -7,6 +7,7 @@
  * identity                    the cloud, node and incarnation that own the folder
  * <first record>.wal          segments of the write-ahead log
  * snapshot-<reference>.snap   complete snapshots; `.part` while being written
+ * index-cache.part            the full-text indexes of the latest snapshot; may be deleted
  * restore.backup              the backup that a new cloud starts from; ignored once the folder has a log
  * initializing                exists while a restore has stored its snapshot but not its first record
  * damaged-<n>/                the files of a damaged log, kept for inspection
@@ -24,7 +25,7 @@ import * as Layer from "effect/Layer"
 import { type InjectedBugs, refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import { LogId } from "../ReplicatedLog.ts"
 import { Disk, type DiskFailed } from "./Disk.ts"
-import { initializingName, pathOf, replaceFile } from "./internal/dataFolder.ts"
+import { cacheName, initializingName, pathOf, replaceFile } from "./internal/dataFolder.ts"
 import { clearInitializing, openFolder } from "./Recovery.ts"
 import { LogStorage, StorageFailed } from "./LogStorage.ts"
 import * as LogWriter from "./LogWriter.ts"
@@ -120,6 +121,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     },
     releaseEntries: () => void (entries.length = 0),
     backupFile: names.includes(backupName) ? pathOf(folder, backupName) : undefined,
+    cache: SnapshotFiles.makeCache(folder, names.includes(cacheName)),
     ...writer,
     begin: (id, restored) => Effect.andThen(writer.begin(id, restored), markBegun),
     snapshots: {

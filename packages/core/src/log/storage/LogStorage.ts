@@ -18,7 +18,7 @@ import type { LogIndex } from "@distri/raft/LogIndex"
 import type { Batch } from "@distri/raft/Output"
 import type { Restored } from "@distri/raft/Restored"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
-import type { Corrupt, LogId, Unavailable } from "../ReplicatedLog.ts"
+import type { Corrupt, LocalCache, LogId, Unavailable } from "../ReplicatedLog.ts"
 
 /**
  * The storage has failed and accepts no more writes. `what` describes the failed operation.
@@ -83,6 +83,9 @@ export class LogStorage extends Context.Service<
 
     /** The path of the backup that `distri restore --data` has put into the data folder, if any. */
     readonly backupFile?: string | undefined
+
+    /** Absent in a storage that does not survive a restart. */
+    readonly cache?: LocalCache | undefined
 
     /**
      * Initializes the storage: assigns it to `log`, and durably stores `restored` as the initial state. Call

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Restored } from "@distri/raft/Restored"
 import {
+  cacheName,
   initializingName,
   isTempFile,
   isSegment,
@@ -213,6 +214,7 @@ const removeLeftovers = Effect.fnUntraced(function* (
     recovered === undefined
       ? []
       : [
+          cacheName,
           recovered.active.name,
           ...recovered.sealed.map(({ name }) => name),
           ...retainedSnapshots(recovered.state).map(snapshotName)

@@ -10,10 +10,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Sha256 from "../../sha256.ts"
-import { Corrupt, Unavailable } from "../ReplicatedLog.ts"
+import { Corrupt, type LocalCache, Unavailable } from "../ReplicatedLog.ts"
 import type { DiskFailed, DiskFile } from "./Disk.ts"
 import { verifySnapshot } from "./internal/verifySnapshot.ts"
-import { pathOf, removeFile, snapshotName, type Folder } from "./internal/dataFolder.ts"
+import { cacheName, pathOf, removeFile, snapshotName, type Folder } from "./internal/dataFolder.ts"
 import { type LogStorage, StorageFailed, type StoredSnapshot } from "./LogStorage.ts"
 import {
   withPending,
@@ -89,6 +89,31 @@ export const make = (folder: Folder, state: LogState | undefined): SnapshotFiles
 
     retain: (current: LogState) =>
       Effect.suspend(() => updateRetention(withReferenced(retention, retainedSnapshots(current))))
+  }
+}
+
+/** The cache has the layout of a snapshot's file. `exists` saves a small database the disk operations. */
+export const makeCache = (folder: Folder, exists: boolean): LocalCache => {
+  let mayExist = exists
+  const remove = Effect.suspend(() => {
+    if (!mayExist) return Effect.void
+    mayExist = false
+    return Effect.ignore(removeFile(folder, cacheName))
+  })
+  const read = Effect.gen(function* () {
+    if (!mayExist) return Stream.empty
+    const file = yield* folder.disk.open(pathOf(folder, cacheName), "read")
+    return readChunks(file, cacheName, (yield* readFooter(file))?.bytes ?? 0, 0)
+  })
+  return {
+    read: Stream.ignore(Stream.unwrap(read)),
+    write: (data) =>
+      // The old cache is outdated, and removing it first frees its space.
+      Effect.andThen(
+        remove,
+        writeFile(folder, cacheName, `new-${cacheName}`, data, undefined)
+      ).pipe(Effect.match({ onSuccess: () => (mayExist = true), onFailure: () => false })),
+    remove
   }
 }
 

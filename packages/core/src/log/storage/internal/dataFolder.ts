@@ -25,6 +25,9 @@ export const snapshotName = (reference: string): string => `snapshot-${reference
  */
 export const initializingName = "initializing"
 
+/** It has the suffix of a temporary file, so that an earlier release deletes it after a rollback. */
+export const cacheName = "index-cache.part"
+
 export const isSegment = (name: string): boolean => /^\d{16}\.wal$/.test(name)
 export const isSnapshot = (name: string): boolean => /^snapshot-.*\.snap$/.test(name)
 

@@ -50,6 +50,7 @@ export const make = Effect.fnUntraced(function* (
   onCondemned: () => void
 ) {
   const { setAside } = yield* OtherReplicas
+  const { cache } = yield* ReplicatedLog
   const fetchState = yield* makeFetchState
   const store = yield* makeStore
   let repairedAtMs: ReadonlyArray<number> = []
@@ -87,6 +88,8 @@ export const make = Effect.fnUntraced(function* (
     )
     yield* setAside(true)
     yield* replica.stopApplying
+    // The damage may have come from the cache, and a restart must not load it again.
+    if (cache !== undefined) yield* cache.remove
     yield* waitIfRepeated
     const { source, state } = yield* persist(fetchState)
     yield* persist(() => store(state))
