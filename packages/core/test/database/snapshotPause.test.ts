@@ -14,11 +14,11 @@ const restAfter = Effect.fnUntraced(function* (stepMs, mayRestUntilMs = Infinity
   return (yield* Fiber.join(resting)) - stepMs
 })
 
-it.effect("[LI15] a resting snapshot takes 2 % of the time, until something waits for it", () =>
+it.effect("[LI15] a resting snapshot takes 10 % of the time, until something waits for it", () =>
   Effect.gen(function* () {
-    assert.strictEqual(yield* restAfter(2), 98)
-    assert.strictEqual(yield* restAfter(10), 490)
-    assert.strictEqual(yield* restAfter(10, 150), 200)
+    assert.strictEqual(yield* restAfter(2), 18)
+    assert.strictEqual(yield* restAfter(20), 180)
+    assert.strictEqual(yield* restAfter(20, 50), 100)
     assert.strictEqual(yield* restAfter(10, 0), 0)
   })
 )

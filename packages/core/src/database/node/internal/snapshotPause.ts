@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import { monotonicMs } from "../../../monotonicMs.ts"
 
-/** Its share of a core, which is also the most that the background audit takes. */
-const share = 0.02
+/** Its share of a core. With less, a large database would replay its log at any restart in the next quarter of an hour. */
+const share = 0.1
 /** A rest ends at most this long after `mayRest` has become false. */
 const checkEveryMs = 100
 
