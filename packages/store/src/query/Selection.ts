@@ -29,6 +29,8 @@ export interface Selection {
   readonly filter: Expression
   /** The length of the filter as JSON. */
   readonly filterLength: number
+  /** The filter as canonical JSON. */
+  readonly filterText?: string
   readonly sort: Sort.Sort
   readonly limit: number
   /** If set, selects only documents whose date at this path is at or before the log's time. */
@@ -62,6 +64,7 @@ const parseWith = (
     _tag: "Selection",
     filter: filter.node,
     filterLength: filter.text.length,
+    filterText: filter.text,
     sort,
     limit,
     due,

@@ -62,14 +62,16 @@ export const make = Effect.fnUntraced(function* (outcomeOf: OutcomeOf, instrumen
       const fits = totalBytes + bytes - (sizes.get(view) ?? 0) <= viewsMaxBytes
       resize(view, fits ? bytes : 0)
       if (fits) stale.set(view, version, reads)
+      else stale.delete(view)
       if (!fits || exit === tooSlow) toRetry.add(view)
       return fits ? outcome : noMemory
     },
     /** A stale view keeps its part of the budget, so that a new view cannot take it in between. */
     onObsolete: (view: View<Job>) => {
-      stale.delete(view)
       toRetry.delete(view)
-      if (view.members.size === 0) resize(view, 0)
+      if (view.members.size > 0) return stale.suspend(view)
+      stale.delete(view)
+      resize(view, 0)
     }
   }
 })

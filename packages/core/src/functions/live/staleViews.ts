@@ -45,6 +45,12 @@ export class StaleViews<View> {
     else this.#late.set(view, { version, reads })
   }
 
+  /** Ignores a stale view until its next `set`. */
+  suspend(view: View): void {
+    this.#index.suspend(view)
+    this.#late.delete(view)
+  }
+
   delete(view: View): void {
     this.#index.delete(view)
     this.#late.delete(view)

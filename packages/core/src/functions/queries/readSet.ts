@@ -10,6 +10,7 @@ import type { Position } from "@distri/store/query/Query"
 import type { Selection } from "@distri/store/query/Selection"
 import * as Sort from "@distri/store/query/Sort"
 import type { Collection, Stored } from "@distri/store/state/State"
+import { equals } from "@distri/store/value/Compare"
 import type { Change } from "@distri/store/watch/Change"
 import { keysOf, WatcherIndex } from "@distri/store/watch/WatcherIndex"
 import * as Work from "@distri/store/Work"
@@ -18,7 +19,7 @@ interface Range {
   readonly collection: string
   readonly selection: Selection
   /** The last document, if the read stopped at its limit. */
-  readonly last: Position | undefined
+  last: Position | undefined
 }
 
 /** A filter of this length takes about as much memory as a read by id. */
@@ -64,6 +65,36 @@ export class ReadSet {
   }
 }
 
+/** Whether two runs have asked for the same ids and ranges, in the same order. What they found may differ. */
+const haveSameReads = (a: ReadSet, b: ReadSet): boolean => {
+  if (a.ids.size !== b.ids.size || a.ranges.length !== b.ranges.length) return false
+  for (const [collection, ids] of a.ids) {
+    const others = b.ids.get(collection)
+    if (others?.size !== ids.size) return false
+    for (const id of ids) if (!others.has(id)) return false
+  }
+  return a.ranges.every((range, at) => isSameRange(range, b.ranges[at]!))
+}
+
+const isSameRange = ({ collection, selection: a }: Range, other: Range): boolean => {
+  const b = other.selection
+  return (
+    collection === other.collection &&
+    a.filterText !== undefined &&
+    a.filterText === b.filterText &&
+    isSameSort(a.sort, b.sort) &&
+    a.after?.id === b.after?.id &&
+    equals(a.after?.values ?? null, b.after?.values ?? null)
+  )
+}
+
+const isSameSort = (a: Sort.Sort, b: Sort.Sort): boolean =>
+  a.idSign === b.idSign &&
+  a.keys.length === b.keys.length &&
+  a.keys.every(
+    ({ path, sign }, at) => path.text === b.keys[at]!.path.text && sign === b.keys[at]!.sign
+  )
+
 interface IndexedRange<View> extends Range {
   readonly view: View
   /** Compiled when a change first needs it. */
@@ -95,16 +126,38 @@ const touches = (range: IndexedRange<unknown>, stored: Stored): Work.Work<boolea
 export class ReadIndex<View> {
   readonly #collections = new Map<string, Readers<View>>()
   readonly #views = new Map<View, { reads: ReadSet; ranges: Array<IndexedRange<View>> }>()
+  readonly #suspended = new Set<View>()
   readonly #expiring = new Map<View, number>()
   #earliestExpiry = Infinity
 
   views(): Iterable<View> {
-    return this.#views.keys()
+    return Array.from(this.#views.keys()).filter((view) => !this.#suspended.has(view))
   }
 
-  /** Replaces what `view` has read. */
+  /**
+   * Replaces what `view` has read. Most runs read what the previous run did, and then the entries stay, with their
+   * compiled filters.
+   */
   set(view: View, reads: ReadSet): void {
-    this.delete(view)
+    const indexed = this.#views.get(view)
+    if (indexed !== undefined && haveSameReads(indexed.reads, reads)) {
+      this.#suspended.delete(view)
+      for (const [at, range] of indexed.ranges.entries()) range.last = reads.ranges[at]!.last
+    } else {
+      this.delete(view)
+      this.#add(view, reads)
+    }
+    if (reads.validUntil === Infinity) return void this.#expiring.delete(view)
+    this.#expiring.set(view, reads.validUntil)
+    this.#earliestExpiry = Math.min(this.#earliestExpiry, reads.validUntil)
+  }
+
+  /** No change finds `view` until the next `set`. */
+  suspend(view: View): void {
+    if (this.#views.has(view)) this.#suspended.add(view)
+  }
+
+  #add(view: View, reads: ReadSet): void {
     for (const [collection, ids] of reads.ids) {
       const { byId } = this.#readersOf(collection)
       for (const id of ids) {
@@ -117,15 +170,13 @@ export class ReadIndex<View> {
     for (const range of ranges)
       this.#readersOf(range.collection).ranges.add(range, keysOf(range.selection.filter))
     this.#views.set(view, { reads, ranges })
-    if (reads.validUntil === Infinity) return
-    this.#expiring.set(view, reads.validUntil)
-    this.#earliestExpiry = Math.min(this.#earliestExpiry, reads.validUntil)
   }
 
   delete(view: View): void {
     const indexed = this.#views.get(view)
     if (indexed === undefined) return
     this.#views.delete(view)
+    this.#suspended.delete(view)
     this.#expiring.delete(view)
     for (const [collection, ids] of indexed.reads.ids) {
       const { byId } = this.#readersOf(collection)
@@ -152,11 +203,11 @@ export class ReadIndex<View> {
     const readers = this.#collections.get(collection)
     if (readers === undefined) return
     const { byId, ranges } = readers
-    for (const view of byId.get(id) ?? []) stale.add(view)
+    for (const view of byId.get(id) ?? []) if (!this.#suspended.has(view)) stale.add(view)
     for (const stored of [before, after]) {
       if (stored === undefined || ranges.size === 0) continue
       for (const range of yield* Work.wait(ranges.candidates(stored))) {
-        if (stale.has(range.view)) continue
+        if (stale.has(range.view) || this.#suspended.has(range.view)) continue
         if (yield* Work.wait(tester(range.view, () => touches(range, stored))))
           stale.add(range.view)
       }
@@ -171,9 +222,11 @@ export class ReadIndex<View> {
   collectExpired(time: number, stale: Set<View>): void {
     if (!this.hasExpired(time)) return
     this.#earliestExpiry = Infinity
-    for (const [view, validUntil] of this.#expiring)
+    for (const [view, validUntil] of this.#expiring) {
+      if (this.#suspended.has(view)) continue
       if (validUntil <= time) stale.add(view)
       else this.#earliestExpiry = Math.min(this.#earliestExpiry, validUntil)
+    }
   }
 
   #readersOf(collection: string): Readers<View> {
