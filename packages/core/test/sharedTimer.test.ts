@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/testing/TestClock"
-import { coarseSleep, coarseSleepUntil } from "../src/sharedTimer.ts"
+import { coarseRepeat, coarseSleep, coarseSleepUntil } from "../src/sharedTimer.ts"
 
 /** Waits until `due.ms` is reached, and counts how often that was asked. */
 const wait = (due: { ms: number; asked: number }) =>
@@ -62,5 +62,23 @@ it.effect("a pause lasts as long as it should, or half a second more", () =>
     yield* TestClock.adjust("100 millis")
     yield* Fiber.join(pausing)
     yield* Fiber.interrupt(other)
+  })
+)
+
+it.effect("repeats an action until it returns false, or the fiber is interrupted", () =>
+  Effect.gen(function* () {
+    const calls = [0, 0]
+    const repeat = (at: number) =>
+      Effect.forkChild(
+        coarseRepeat(1000, () => ++calls[at]! < 3),
+        { startImmediately: true }
+      )
+    const [ending, interrupted] = [yield* repeat(0), yield* repeat(1)]
+    yield* TestClock.adjust("2 seconds")
+    assert.deepEqual([...calls, ending.pollUnsafe()], [2, 2, undefined])
+    yield* Fiber.interrupt(interrupted)
+    yield* TestClock.adjust("5 seconds")
+    yield* Fiber.join(ending)
+    assert.deepEqual(calls, [3, 2])
   })
 )

@@ -13,10 +13,11 @@
  */
 import * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
+import { monotonicMsOf } from "../monotonicMs.ts"
+import { Signal } from "../Signal.ts"
 import { BodyTooLarge } from "./RpcError.ts"
 import { type Connection, offer } from "../transport/Transport.ts"
 import * as Window from "./pure/Window.ts"
@@ -65,9 +66,9 @@ export class Duplex<E = never> {
   #decodedBytes = 0
   /** What the reader gets after the last item: an error, or `Done`. Undefined while the stream is open. */
   #end: Effect.Effect<never, E | Cause.Done> | undefined
-  readonly #readerWakeup = Latch.makeUnsafe(true)
+  readonly #readerWakeup = new Signal(true)
   /** When the reader has last closed `#readerWakeup`. */
-  #waitsSinceNanos = 0n
+  #waitsSinceMs = 0
   /** The number of items delivered to the reader. */
   received = 0
 
@@ -98,13 +99,13 @@ export class Duplex<E = never> {
       this.#batches.push(batch)
     }
     // A `Credit` wakes the reader too, and so restarts its timeout.
-    this.#readerWakeup.openUnsafe()
+    this.#readerWakeup.open()
   }
 
   /** Ends the incoming stream with `end`, after the buffered items. Later calls have no effect. */
   end(end: Effect.Effect<never, E | Cause.Done>): void {
     this.#end ??= end
-    this.#readerWakeup.openUnsafe()
+    this.#readerWakeup.open()
   }
 
   /** Like `end`, but discards the buffered items, unless the stream has already ended. */
@@ -124,46 +125,45 @@ export class Duplex<E = never> {
   read(decoder: Decoder<E>, chunkSize: number): Stream.Stream<unknown, E> {
     const isExact = chunkSize < Infinity
     let receivedAtLastCredit = 0
-    let lastRefillNanos = 0n
-    const decodeBatches = this.#decodeBatches(decoder)
-    const nextFrame = Effect.onInterrupt(this.#readerWakeup.await, () => this.#readerWakeup.open)
-    /** Acknowledges the delivered items, waits until there are decoded ones, and returns the next chunk. */
-    const refill = Effect.gen({ self: this }, function* () {
-      lastRefillNanos = yield* Clock.monotonicTimeNanos
-      const items = this.received - receivedAtLastCredit
-      if (items > 0 && (isExact || Window.isFullBatch({ items, bytes: this.#decodedBytes }))) {
-        receivedAtLastCredit = this.received
-        yield* this.#acknowledge(items)
-      }
-      while (this.#decoded.length === 0) {
-        if (this.#batches.length === 0) {
-          this.#readerWakeup.closeUnsafe()
-          this.#waitsSinceNanos = yield* Clock.monotonicTimeNanos
-          yield* this.#end ?? nextFrame
-          // Let the connection handle the remaining frames of the same socket read first.
-          yield* Effect.yieldNow
-        }
-        yield* decodeBatches
-      }
-      return takeChunk()
-    })
+    let lastRefillMs = -Infinity
     const takeChunk = () => {
       const items = this.#decoded.splice(0, chunkSize) as Arr.NonEmptyArray<unknown>
       this.received += items.length
-      return items
+      return Effect.succeed(items)
     }
-    const pull = Effect.flatMap(Clock.monotonicTimeNanos, (now) =>
-      this.#decoded.length > 0 && now - lastRefillNanos < acknowledgeEveryNanos
-        ? Effect.succeed(takeChunk())
-        : refill
+    // These effects are built once, so that a reader that waits holds almost no new objects.
+    const nextChunk: Effect.Effect<Arr.NonEmptyArray<unknown>, E | Cause.Done> = Effect.clockWith(
+      (clock) => {
+        if (this.#decoded.length > 0) return takeChunk()
+        if (this.#batches.length > 0) return afterDecoding
+        this.#readerWakeup.close()
+        this.#waitsSinceMs = monotonicMsOf(clock)
+        return this.#end ?? afterNextFrame
+      }
     )
+    const afterDecoding = Effect.andThen(this.#decodeBatches(decoder), nextChunk)
+    // The yield lets the connection handle the remaining frames of the same socket read first.
+    const afterNextFrame = Effect.andThen(
+      this.#readerWakeup.await,
+      Effect.andThen(Effect.yieldNow, afterDecoding)
+    )
+    const pull = Effect.clockWith((clock) => {
+      const nowMs = monotonicMsOf(clock)
+      if (this.#decoded.length > 0 && nowMs - lastRefillMs < acknowledgeEveryMs) return takeChunk()
+      lastRefillMs = nowMs
+      const items = this.received - receivedAtLastCredit
+      if (items === 0 || !(isExact || Window.isFullBatch({ items, bytes: this.#decodedBytes })))
+        return nextChunk
+      receivedAtLastCredit = this.received
+      return Effect.andThen(this.#acknowledge(items), nextChunk)
+    })
     return Stream.fromPull(Effect.succeed(pull))
   }
 
   /** Returns once the reader has waited `ms` for a frame. A timeout on each wait would cost two fibers and a timer. */
   idle(ms: number): Effect.Effect<void> {
-    return Effect.flatMap(Clock.monotonicTimeNanos, (now) => {
-      const waitedMs = this.#readerWakeup.isOpen() ? -1 : Number(now - this.#waitsSinceNanos) / 1e6
+    return Effect.clockWith((clock) => {
+      const waitedMs = this.#readerWakeup.isOpen ? -1 : monotonicMsOf(clock) - this.#waitsSinceMs
       if (waitedMs >= ms) return Effect.void
       return Effect.delay(this.idle(ms), Math.max(1, ms - Math.max(0, waitedMs)))
     })
@@ -209,15 +209,18 @@ export class Duplex<E = never> {
 
   /** Decodes the next batch, or several small batches. A decoding error ends the stream. */
   #decodeBatches({ decode }: Decoder<E>): Effect.Effect<void> {
-    return Effect.gen({ self: this }, function* () {
-      for (let batch; (batch = this.#batches.shift());) {
-        const items = yield* decode(batch.body)
+    const decodeNext: Effect.Effect<void, E> = Effect.suspend(() => {
+      const batch = this.#batches.shift()
+      if (batch === undefined) return Effect.void
+      return Effect.flatMap(decode(batch.body), (items) => {
         // Flow control has counted only the number of items that the frame declares.
         this.#decoded.push(...items.slice(0, batch.items))
         this.#decodedBytes += batch.bytes
-        if (Window.isFullBatch({ items: this.#decoded.length, bytes: this.#decodedBytes })) return
-      }
-    }).pipe(
+        const amount = { items: this.#decoded.length, bytes: this.#decodedBytes }
+        return Window.isFullBatch(amount) ? Effect.void : decodeNext
+      })
+    })
+    return decodeNext.pipe(
       Effect.catchCause((cause) =>
         Effect.sync(() => {
           this.#batches = []
@@ -243,7 +246,7 @@ export class Duplex<E = never> {
 }
 
 /** A slow reader also acknowledges mid-batch at this interval, so that the writer sees progress. */
-const acknowledgeEveryNanos = 100_000_000n
+const acknowledgeEveryMs = 100
 
 const noBytes = new Uint8Array()
 

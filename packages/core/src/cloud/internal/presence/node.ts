@@ -2,7 +2,6 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
-import type * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -13,6 +12,7 @@ import { Halt } from "../../../Halt.ts"
 import { monotonicMsOf } from "../../../monotonicMs.ts"
 import { NodeTable } from "../../../nodes/NodeTable.ts"
 import type * as Service from "../../../rpc/Service.ts"
+import type { Signal } from "../../../Signal.ts"
 import { NodeRequests } from "../../NodeRequests.ts"
 import { Rooms } from "../../pure/Rooms.ts"
 import { readyNodes } from "../counters.ts"
@@ -69,8 +69,8 @@ const makeRooms = Effect.fnUntraced(function* (name: string, self: string) {
     const sending = Effect.retry(requests.call(node, topic, body), { times: 1 })
     return Effect.ignore(Effect.timeout(sending, "2 seconds"))
   })
-  const show = yield* batched(showMs, (due: Set<Latch.Latch>) =>
-    Effect.sync(() => due.forEach((seat) => (due.delete(seat), seat.openUnsafe())))
+  const show = yield* batched(showMs, (due: Set<Signal>) =>
+    Effect.sync(() => due.forEach((seat) => (due.delete(seat), seat.open())))
   )
   const rooms: Host["rooms"] = new Rooms(self, { send, show: (seat) => show(self, seat) })
 

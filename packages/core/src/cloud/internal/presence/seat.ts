@@ -2,10 +2,12 @@
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as Struct from "effect/Struct"
+import { forkRace } from "../../../forkRace.ts"
 import { snapshotOf } from "../../../functions/access/fresh.ts"
 import type * as Live from "../../../functions/protocol/LiveService.ts"
 import { RoomFull } from "../../../functions/Presence.ts"
@@ -24,7 +26,8 @@ import { WireError } from "../../../rpc/internal/wireError.ts"
 import { redirect } from "../../../rpc/RequestContext.ts"
 import type { RpcError } from "../../../rpc/RpcError.ts"
 import * as Service from "../../../rpc/Service.ts"
-import { coarsePeriod } from "../../../sharedTimer.ts"
+import { coarseRepeat } from "../../../sharedTimer.ts"
+import { Signal } from "../../../Signal.ts"
 import { entriesMax, type Entry, type Rooms } from "../../pure/Rooms.ts"
 
 /** A full room then fits into one item of a stream. */
@@ -32,8 +35,8 @@ const entryMaxLength = 2000
 
 export interface Host {
   readonly service: Service.Any
-  /** A seat is the latch that wakes its stream. */
-  readonly rooms: Rooms<Latch.Latch>
+  /** A seat is the signal that wakes its stream. */
+  readonly rooms: Rooms<Signal>
   /** The node's handler of live queries. */
   readonly live: (requests: Stream.Stream<Live.Request>) => Stream.Stream<Live.Frame>
 }
@@ -50,7 +53,7 @@ export const serveSeat = Effect.fnUntraced(function* (host: Host, payload: Paylo
   // The schema would not do: a struct without fields keeps all (RM3).
   const shown = Struct.pick(user, show as ReadonlyArray<"id">)
   const joinedAtMs = yield* Clock.currentTimeMillis
-  const [seat, isAdmitted] = [Latch.makeUnsafe(false), Latch.makeUnsafe(false)]
+  const [seat, isAdmitted] = [new Signal(), Latch.makeUnsafe(false)]
   let own: Entry | undefined
   let [ping, unanswered] = [true, 0]
 
@@ -62,23 +65,28 @@ export const serveSeat = Effect.fnUntraced(function* (host: Host, payload: Paylo
     own = { key, attempt, serial: (own?.serial ?? 0) + 1, joinedAtMs, json }
     return Effect.succeed(rooms.put(id, seat, own))
   }
-  const ask = Effect.suspend(() => {
+  const ask = () => {
     ping = true
-    return ++unanswered > 2 ? redirect("the caller does not answer") : seat.open
-  })
+    if (++unanswered <= 2) seat.open()
+    return unanswered <= 2
+  }
+  let exit: Exit.Exit<unknown, unknown> | undefined
   // Apart from the frames, so that a caller cannot stay by not reading them (RM2).
-  const stay = yield* Effect.raceAllFirst([
+  const stay = [
     followGuard(host, room, user, isAdmitted.open),
     Effect.andThen(isAdmitted.await, Stream.runForEach(states, put)),
-    Effect.forever(Effect.andThen(coarsePeriod(pingMs), ask))
-  ]).pipe(Effect.forkScoped)
-  stay.addObserver(() => (rooms.remove(id, seat), seat.openUnsafe()))
+    Effect.andThen(coarseRepeat(pingMs, ask), unansweredFailure)
+  ]
+  yield* forkRace<unknown, never>(stay, (first) => {
+    exit = first
+    rooms.remove(id, seat)
+    seat.open()
+  })
 
   let sent: ReadonlyMap<string, Entry> = new Map()
   const pull: Effect.Effect<[Frame], unknown> = Effect.flatMap(seat.await, () => {
-    const exit = stay.pollUnsafe()
     if (exit !== undefined) return Effect.andThen(exit, Cause.done())
-    seat.closeUnsafe()
+    seat.close()
     const entries = own && rooms.entriesOf(id)
     if (entries === undefined) return pull
     if (!entries.has(key)) return new RoomFull({ max: entriesMax })
@@ -92,6 +100,8 @@ export const serveSeat = Effect.fnUntraced(function* (host: Host, payload: Paylo
   })
   return Stream.fromPull(Effect.succeed(pull))
 })
+
+const unansweredFailure = Effect.suspend(() => redirect("the caller does not answer"))
 
 const difference = (sent: ReadonlyMap<string, Entry>, now: typeof sent, ownKey: string) => {
   const [changed, left]: [Array<Frame["changed"][number]>, Array<string>] = [[], []]
