@@ -2,13 +2,19 @@
  * Holds what a stream of live queries has yet to send, on a node or a gateway.
  *
  * It keeps only the latest outcome of each subscription, so a slow reader skips versions and takes no more
- * memory. An outcome that several subscriptions share is sent once, with their ids.
+ * memory. An outcome that several subscriptions share is sent once, with their ids. A caller that reads patches gets
+ * the difference from the result that was sent last (FN63).
  */
 import type * as Arr from "effect/Array"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Latch from "effect/Latch"
+import type * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { forkRace } from "../forkRace.ts"
+import { Signal } from "../Signal.ts"
 import type { Frame, Outcome, Sync, Update } from "./protocol/LiveService.ts"
+import * as TextPatch from "./protocol/TextPatch.ts"
 
 /** `version` is read when the frames are made: it is the latest at which all results of the group hold. */
 export interface Group {
@@ -28,11 +34,18 @@ interface Version {
 export class LiveOutbox {
   readonly #outcomes = new Map<number, readonly [Outcome, Group]>()
   readonly #tokens = new Map<Group, number>()
-  readonly #isFilled = Latch.makeUnsafe(false)
+  readonly #isFilled = new Signal()
+  /** The result that each subscription was sent last. Undefined if the caller reads no patches. */
+  readonly #sent: Map<number, Outcome> | undefined
+
+  /** `headers` are those of the request that has opened the stream. */
+  constructor(headers?: Readonly<Record<string, string>>) {
+    this.#sent = headers?.[TextPatch.header] === "1" ? new Map() : undefined
+  }
 
   /** Put all outcomes of one group's version in the same tick. */
   put(id: number, outcome: Outcome, group: Group): void {
-    if (this.#outcomes.set(id, [outcome, group]).size === 1) this.#isFilled.openUnsafe()
+    if (this.#outcomes.set(id, [outcome, group]).size === 1) this.#isFilled.open()
   }
 
   /** Tells the caller that its subscription was not accepted, and why. */
@@ -42,11 +55,12 @@ export class LiveOutbox {
 
   acknowledge(group: Group, token: number): void {
     this.#tokens.set(group, token)
-    this.#isFilled.openUnsafe()
+    this.#isFilled.open()
   }
 
   delete(id: number): void {
     this.#outcomes.delete(id)
+    this.#sent?.delete(id)
   }
 
   /** Exceeds the subscriptions only if the caller keeps asking, and reads no answers. */
@@ -56,22 +70,56 @@ export class LiveOutbox {
 
   /** For one reader. */
   get frames(): Stream.Stream<Frame> {
-    // Opening the latch runs this fiber at once. Without the yield, it would send half a version (FN7).
-    const pull: Effect.Effect<Arr.NonEmptyArray<Frame>> = this.#isFilled.await.pipe(
-      Effect.andThen(Effect.yieldNow),
-      Effect.flatMap(() => {
-        const frames = this.#take()
-        return frames.length === 0 ? pull : Effect.succeed(frames as Arr.NonEmptyArray<Frame>)
-      })
+    return this.#framesUntil(() => undefined)
+  }
+
+  /** Like `frames`, but runs `effects` in the scope, and ends as the first of them does. */
+  framesWhile<E, R>(
+    ...effects: ReadonlyArray<Effect.Effect<unknown, E, R>>
+  ): Effect.Effect<Stream.Stream<Frame, E>, never, R | Scope.Scope> {
+    let exit: Exit.Exit<unknown, E> | undefined
+    const race = forkRace(effects, (first) => {
+      exit = first
+      this.#isFilled.open()
+    })
+    return Effect.as(
+      race,
+      this.#framesUntil(() => exit)
     )
-    return Stream.fromPull(Effect.succeed(pull))
+  }
+
+  #framesUntil<E = never>(
+    exitOf: () => Exit.Exit<unknown, E> | undefined
+  ): Stream.Stream<Frame, E> {
+    type Pull = Effect.Effect<Arr.NonEmptyArray<Frame>, E | Cause.Done>
+    const take: Pull = Effect.suspend((): Pull => {
+      const exit = exitOf()
+      if (exit !== undefined) return Effect.andThen(exit, Cause.done())
+      const frames = this.#take()
+      return frames.length === 0 ? pull : Effect.succeed(frames as Arr.NonEmptyArray<Frame>)
+    })
+    // Opening the signal runs this fiber at once. Without the yield, it would send half a version (FN7).
+    const pull = Effect.andThen(this.#isFilled.await, Effect.andThen(Effect.yieldNow, take))
+    return Stream.fromPull(Effect.succeed(pull)) as Stream.Stream<Frame, E>
+  }
+
+  /** The outcome, or a patch that stands for it. */
+  #toSend(id: number, outcome: Outcome): Outcome {
+    const previous = this.#sent?.get(id)
+    if (outcome.kind !== "success") {
+      this.#sent?.delete(id)
+      return outcome
+    }
+    this.#sent?.set(id, outcome)
+    return (previous && patchOf(previous, outcome.json)) ?? outcome
   }
 
   #take(): Array<Frame> {
     const versions = new Map<number, Version>()
     const versionOf = ({ version }: Group) =>
       versions.get(version) ?? versions.set(version, { ids: new Map(), synced: [] }).get(version)!
-    this.#outcomes.forEach(([outcome, group], id) => {
+    this.#outcomes.forEach(([latest, group], id) => {
+      const outcome = this.#toSend(id, latest)
       const { ids } = versionOf(group)
       if (ids.get(outcome)?.push(id) === undefined) ids.set(outcome, [id])
     })
@@ -79,9 +127,21 @@ export class LiveOutbox {
       versionOf(group).synced.push({ group: group.id, token })
     this.#outcomes.clear()
     this.#tokens.clear()
-    this.#isFilled.closeUnsafe()
+    this.#isFilled.close()
     return Array.from(versions).flatMap(([version, content]) => framesOf(version, content))
   }
+}
+
+/** The last patch from each result, which all streams share. It holds no later outcome, so it cannot form a chain. */
+const patches = new WeakMap<Outcome, { readonly to: string; readonly patch: Outcome | undefined }>()
+
+const patchOf = (previous: Outcome, to: string): Outcome | undefined => {
+  const known = patches.get(previous)
+  if (known?.to === to) return known.patch
+  const json = TextPatch.diff(previous.json, to)
+  const patch = json === undefined ? undefined : { ...previous, json }
+  patches.set(previous, { to, patch })
+  return patch
 }
 
 const framesOf = (version: number, { ids: idsByOutcome, synced }: Version): Array<Frame> => {

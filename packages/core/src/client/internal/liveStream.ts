@@ -14,9 +14,12 @@ import {
   type Outcome,
   type Request,
   streamSubscriptionsMax,
-  type Subscribe
+  type Subscribe,
+  type Update
 } from "../../functions/protocol/LiveService.ts"
+import * as TextPatch from "../../functions/protocol/TextPatch.ts"
 import type { NodeView } from "../../nodes/NodeTable.ts"
+import { CurrentHeaders } from "../../rpc/Claims.ts"
 import { ServiceNotFound } from "../../rpc/RpcError.ts"
 import type { Address } from "../../transport/Address.ts"
 import type { StreamError } from "../CallError.ts"
@@ -35,6 +38,8 @@ export interface Subscription extends Entry {
   id: number
   /** How often in a row a node has refused it. */
   refusals: number
+  /** The text of its last outcome, to which a patch applies. */
+  received?: string
 }
 
 export interface Group {
@@ -228,6 +233,7 @@ export class LiveStream {
       .stream(LiveService, Stream.fromEffectRepeat(nextRequest), options)
       .pipe(
         Stream.runForEach((frame) => this.#onFrame(frame)),
+        announcePatches,
         Effect.match({ onFailure: (end) => end, onSuccess: () => undefined }),
         Effect.catchDefect((defect) =>
           Effect.as(Effect.logError("the stream of live queries failed", defect), undefined)
@@ -306,15 +312,7 @@ export class LiveStream {
     this.#isServed.openUnsafe()
     const touched = new Set<Group>()
     for (const { synced, updates, version } of frames) {
-      for (const { ids, outcome } of updates)
-        for (const id of ids) {
-          const subscription = this.#subscriptions.get(id)
-          if (subscription === undefined) continue
-          if (outcome.ended) this.#repeatLater(subscription)
-          else subscription.refusals = 0
-          subscription.group.results.receive(subscription, outcome, version)
-          touched.add(subscription.group)
-        }
+      for (const update of updates) this.#receive(update, version, touched)
       for (const { group: id, token } of synced) {
         const group = this.groups.get(id)
         group?.results.acknowledge(token)
@@ -322,6 +320,21 @@ export class LiveStream {
       }
     }
     for (const group of touched) group.release()
+  }
+
+  #receive({ ids, outcome: sent }: Update, version: number, touched: Set<Group>): void {
+    // Subscriptions that share a patch also share its previous result.
+    let outcome = TextPatch.isPatch(sent.json) ? undefined : sent
+    for (const id of ids) {
+      const subscription = this.#subscriptions.get(id)
+      if (subscription === undefined) continue
+      outcome ??= { ...sent, json: TextPatch.apply(subscription.received!, sent.json) }
+      subscription.received = outcome.json
+      if (outcome.ended) this.#repeatLater(subscription)
+      else subscription.refusals = 0
+      subscription.group.results.receive(subscription, outcome, version)
+      touched.add(subscription.group)
+    }
   }
 
   #repeatLater(subscription: Subscription): void {
@@ -373,6 +386,14 @@ export class LiveStream {
     )
   }
 }
+
+const announcePatches = <A, E>(call: Effect.Effect<A, E>) =>
+  Effect.flatMap(Effect.serviceOption(CurrentHeaders), (headers) =>
+    Effect.provideService(call, CurrentHeaders, {
+      ...Option.getOrUndefined(headers),
+      [TextPatch.header]: "1"
+    })
+  )
 
 /** More than any number of streams. */
 const large = 1e6

@@ -71,11 +71,9 @@ export const serveLive = Effect.fnUntraced(function* (
 
 const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Stream.Stream<Request>) {
   const { failWhenBehind, host, limits, runs } = shared
-  const outbox = new LiveOutbox()
-  const caller = {
-    identity: yield* PeerIdentity,
-    isLocal: (yield* CurrentRequest).isLocal === true
-  }
+  const { headers, isLocal } = yield* CurrentRequest
+  const outbox = new LiveOutbox(headers)
+  const caller = { identity: yield* PeerIdentity, isLocal: isLocal === true }
   const { groupOf, subscribe, unsubscribe, unsubscribeAll } = makeSubscriptions(
     shared,
     outbox,
@@ -106,12 +104,9 @@ const serveStream = Effect.fnUntraced(function* (shared: Shared, requests: Strea
     }
     for (const { group, token } of request.sync) runs.sync(groupOf(group), token)
   })
-  return Stream.interruptWhen(
-    outbox.frames,
-    Effect.raceFirst(
-      Stream.runForEach(requests, onRequest),
-      failWhenBehind(/* graceMs */ 0).pipe(Effect.catch(({ message }) => redirect(message)))
-    )
+  return yield* outbox.framesWhile(
+    Stream.runForEach(requests, onRequest),
+    failWhenBehind(/* graceMs */ 0).pipe(Effect.catch(({ message }) => redirect(message)))
   )
 })
 

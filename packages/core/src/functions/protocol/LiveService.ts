@@ -51,7 +51,8 @@ export type Request = typeof Request.Type
 
 /**
  * `json` is the query's result, its typed error, or an `RpcError`. `ended`: the node has not accepted the
- * subscription, and sends nothing more unless the caller subscribes again.
+ * subscription, and sends nothing more unless the caller subscribes again. For a caller that has asked, a result may
+ * also be a patch to the previous one (`TextPatch.ts`).
  *
  * @category schemas
  */

@@ -58,15 +58,17 @@ export const liveForwarder = (
   return {
     service: LiveService,
     forward: (requests: Stream.Stream<Request>, _user, _options, latestUser, headersOf) =>
-      Effect.map(Effect.all([PeerIdentity, CurrentRequest]), ([connection, { party }]) => {
+      Effect.map(Effect.all([PeerIdentity, CurrentRequest]), ([connection, request]) => {
+        const { party } = request
         const usage = usages.get(connection) ?? { subscriptions: 0 }
         usages.set(connection, usage)
         const judgeNow = ({ headers, payload, query }: Asked) =>
           judge(pages, auth, { payload, query, headers: headersOf(headers) }, latestUser(), party)
         const startSync = (sync: () => void) => probes.start(connection, sync)
         const turn = subscribing.turn(party!)
-        const asked = Stream.tap(requests, () => Effect.sync(() => subscribing.ask(party!)))
-        return Stream.unwrap(servePage(pages, usage, { judgeNow, startSync, turn }, asked))
+        const ask = () => subscribing.ask(party!)
+        const page = { ask, headers: request.headers, judgeNow, startSync, turn }
+        return Stream.unwrap(servePage(pages, usage, page, requests))
       })
   }
 }
@@ -94,6 +96,10 @@ const judge = (
 }
 
 interface Connection {
+  /** Comes before each request. */
+  readonly ask: () => void
+  /** Those of the request that has opened the stream. */
+  readonly headers: Readonly<Record<string, string>> | undefined
   readonly judgeNow: (asked: Asked) => Judged
   readonly startSync: (sync: () => void) => void
   /** Comes before each new subscription. */
@@ -103,10 +109,10 @@ interface Connection {
 const servePage = Effect.fnUntraced(function* (
   pages: Pages,
   usage: Usage,
-  { judgeNow, startSync, turn }: Connection,
+  { ask, headers, judgeNow, startSync, turn }: Connection,
   requests: Stream.Stream<Request>
 ) {
-  const outbox = new LiveOutbox()
+  const outbox = new LiveOutbox(headers)
   const shown = { id: 0, version: 0 }
   const page = pages.open<readonly [id: number, ExposedQuery]>((changed, version) => {
     shown.version = version
@@ -140,6 +146,7 @@ const servePage = Effect.fnUntraced(function* (
     outbox.acknowledge(shown, token)
   }
   const onRequest = Effect.fnUntraced(function* (request: Request) {
+    ask()
     request.unsubscribe.forEach(unsubscribe)
     for (const sent of request.subscribe) yield* Effect.map(turn, () => subscribe(sent))
     const sync = request.sync.at(-1)
@@ -160,8 +167,5 @@ const servePage = Effect.fnUntraced(function* (
   })
 
   yield* Effect.addFinalizer(() => Effect.sync(() => open.forEach((_, id) => unsubscribe(id))))
-  return Stream.interruptWhen(
-    outbox.frames,
-    Effect.raceFirst(Stream.runForEach(requests, onRequest), untilRevoked(recheck))
-  )
+  return yield* outbox.framesWhile(Stream.runForEach(requests, onRequest), untilRevoked(recheck))
 })

@@ -1,0 +1,35 @@
+import { assert } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import { RpcClient } from "effect/rpc"
+import { LiveService } from "../../src/functions/protocol/LiveService.ts"
+import { type Cloud, follow, Odd, settle, test } from "./liveCloud.ts"
+
+/** The texts that a caller gets for `Odd("large")`, whose length is the count of the item `size`. */
+const rawResults = Effect.fnUntraced(function* ({ client }: Cloud, headers = {}) {
+  const texts: Array<string> = []
+  const subscribe = [{ id: 1, group: 1, query: "Odd", payload: '"large"' }]
+  const requests = Stream.concat(
+    Stream.make({ subscribe, unsubscribe: [], sync: [] }),
+    Stream.never
+  )
+  yield* client.stream(LiveService, requests).pipe(
+    Stream.runForEach(({ updates }) => Effect.sync(() => texts.push(updates[0]!.outcome.json))),
+    RpcClient.withHeaders(headers),
+    Effect.forkScoped
+  )
+  return texts
+})
+
+test("[FN63] only a caller that has asked gets patches, and a whole result after an error", function* (cloud) {
+  yield* cloud.set("size", 1000)
+  const whole = yield* rawResults(cloud)
+  const patched = yield* rawResults(cloud, { "distri-patches": "1" })
+  const shown = yield* follow(cloud.client, Odd, "large")
+  yield* settle
+  for (const size of [1001, 1_000_000, 1002, 1003])
+    yield* Effect.andThen(cloud.set("size", size), settle)
+  const kinds = (texts: Array<string>) => texts.map((text) => text[0]).join("")
+  assert.deepEqual([kinds(whole), kinds(patched)], ['""{""', '"~{"~'])
+  const lengths = shown.map((each) => (each === "BodyTooLarge" ? 0 : String(each).length))
+  assert.deepEqual(lengths, [1000, 1001, 0, 1002, 1003])
+})
