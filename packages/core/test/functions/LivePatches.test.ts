@@ -20,6 +20,8 @@ const rawResults = Effect.fnUntraced(function* ({ client }: Cloud, headers = {})
   return texts
 })
 
+const kinds = (texts: Array<string>) => texts.map((text) => text[0]).join("")
+
 test("[FN63] only a caller that has asked gets patches, and a whole result after an error", function* (cloud) {
   yield* cloud.set("size", 1000)
   const whole = yield* rawResults(cloud)
@@ -28,7 +30,6 @@ test("[FN63] only a caller that has asked gets patches, and a whole result after
   yield* settle
   for (const size of [1001, 1_000_000, 1002, 1003])
     yield* Effect.andThen(cloud.set("size", size), settle)
-  const kinds = (texts: Array<string>) => texts.map((text) => text[0]).join("")
   assert.deepEqual([kinds(whole), kinds(patched)], ['""{""', '"~{"~'])
   const lengths = shown.map((each) => (each === "BodyTooLarge" ? 0 : String(each).length))
   assert.deepEqual(lengths, [1000, 1001, 0, 1002, 1003])
