@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import { randomBytes } from "node:crypto"
-import { readFileSync, writeFileSync } from "node:fs"
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as Postgres from "../postgres.ts"
@@ -31,6 +31,7 @@ export interface Node {
   /** Since its last start. */
   readonly cpuMs: () => number
   readonly residentMb: () => number
+  readonly isWritingSnapshot: () => boolean
   readonly probe: (request: Probe.Request) => Promise<unknown>
   /** The sum of a metric's series. 0.2.0 shows them to any user, and so needs a cookie. */
   readonly gauge: (name: string, cookie: string) => Promise<number>
@@ -82,7 +83,7 @@ const program = [
   join(import.meta.dirname, "node.ts")
 ]
 
-const makeNode = (address: string, gateway: string, variables: object): Node => {
+const makeNode = (address: string, gateway: string, variables: { DISTRI_DATA?: string }): Node => {
   const env = { ...process.env, ...variables, DISTRI_SELF: address, DISTRI_HTTP: gateway }
   let running: Launched
   const get = async (path: string, headers = {}) => {
@@ -111,6 +112,9 @@ const makeNode = (address: string, gateway: string, variables: object): Node => 
       const status = readFileSync(`/proc/${running.child.pid}/status`, "utf8")
       return Number(/VmRSS:\s+(\d+)/.exec(status)![1]) / 1024
     },
+    isWritingSnapshot: () =>
+      variables.DISTRI_DATA !== undefined &&
+      readdirSync(variables.DISTRI_DATA).some((name) => /^(snapshot|new)-.*\.part$/.test(name)),
     probe: (request) => running.ask(request),
     gauge: async (name, cookie) => {
       const text =

@@ -130,10 +130,12 @@ export const deploy: Scene = async ({ cloud, heavy, pages }) => {
   return { ms, busiestPercent: (100 * Math.max(...counts)) / sum(counts) }
 }
 
-/** Closes the pages, so it comes last. It waits until the jobs of the last tickets are done, and V8 has shrunk its heap. */
+/** Closes the pages, so it comes last. It waits until the jobs of the last tickets and any snapshot are done. */
 export const idle: Scene = async ({ cloud, pages }) => {
   await Promise.all(pages.map((page) => page.close()))
   await sleep(60_000)
+  while (cloud.nodes.some((node) => node.isWritingSnapshot())) await sleep(1000)
+  await sleep(10_000)
   const percents = meter(cloud)
   await sleep(30_000)
   return { cpuPercent: Math.max(...percents()) }
