@@ -110,7 +110,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     const isStalled = yield* noteProgress(all.length)
     if (all.length === 0) noteEmptyAt(seenVersion)
     const own = all.filter(
-      (entry) => (isStalled || ownership.fence(entry.shard) !== undefined) && !isBusy(entry)
+      (entry) => isStalled || (ownership.fence(entry.shard) !== undefined && !isBusy(entry))
     )
     const next = byUrgency(own).slice(0, isStalled ? Infinity : runsPerPass)
     const results = yield* Effect.forEach(next, tryMove, { concurrency })

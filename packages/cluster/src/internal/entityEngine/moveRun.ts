@@ -136,10 +136,13 @@ export const make = Effect.fnUntraced(function* (options: Options) {
       const all = found.map((each) => storedOf(each, replies.get(each.document._id)))
       const isTorn = all.some(({ document, reply }) => document.lastReply !== reply?.id)
       if (all.length === 0 || isTorn) return false
-      const checks = all.some(isWorking) && !all.some(isHeld) ? proofOfRest(entry) : []
+      const hasRun = (yield* store.getRun(entry.entity)) !== undefined
+      // A second start was logged after the switch, so it begins no step. Effect's engine may never answer it, if its
+      // entity still waits for the reply to the first, which the import has deleted.
+      const mayWork = all.some((each) => isWorking(each) && !(hasRun && each.tag === "run"))
+      const checks = mayWork && !all.some(isHeld) ? proofOfRest(entry) : []
       if (checks === undefined) return false
       const own = all.find(({ tag }) => tag === "run")
-      const hasRun = (yield* store.getRun(entry.entity)) !== undefined
       const planned =
         own === undefined || hasRun ? mergeOf(entry, all, hasRun) : yield* importOf(entry, own, all)
       yield* write(planned, all, checks)
@@ -152,7 +155,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 
   return {
     move,
-    /** Whether the table shows that `move` would leave it. */
+    /** Whether the table shows that `move` would leave it, unless it is a second start. */
     isBusy: (entry: Entry) =>
       entry.run?.state === "running" && !entry.held?.size && proofOfRest(entry) === undefined
   }
