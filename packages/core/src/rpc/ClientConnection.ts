@@ -31,7 +31,8 @@ import { Duplex } from "./Duplex.ts"
 import * as Handshake from "./Handshake.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
-import { CurrentDenyList, nodeEntry, denialMessage } from "./DenyList.ts"
+import { nodeEntry, denialMessage } from "./DenyList.ts"
+import { ProvidedDenyList } from "./internal/providedDenyList.ts"
 import * as Wire from "./Wire.ts"
 
 /**
@@ -154,10 +155,10 @@ export const open = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
-  const denyList = yield* CurrentDenyList
+  const denyList = yield* ProvidedDenyList
   // With the two database versions, each end can ignore an outdated entry of its deny list (`DenyList.ts`).
   const localDatabaseVersion =
-    hello.node === undefined ? undefined : denyList.versionForHello(hello.node)
+    hello.node === undefined ? undefined : denyList?.versionForHello(hello.node)
   const negotiated = yield* Handshake.exchange(connection, {
     ...hello,
     ...(localDatabaseVersion !== undefined && { seen: localDatabaseVersion })
@@ -169,10 +170,10 @@ export const open = Effect.fnUntraced(function* (
     return yield* new Handshake.HandshakeFailed({ remote, issue })
   }
   const name = nodeEntry(node)
-  if (denyList.has(name, remoteDatabaseVersion))
+  if (denyList?.has(name, remoteDatabaseVersion))
     return yield* new Handshake.HelloRefused({ remote, reason: denialMessage(name) })
   // If this process is a node, it also disconnects when the remote node is denied later.
-  if (hello.node !== undefined)
+  if (hello.node !== undefined && denyList !== undefined)
     yield* Effect.forkScoped(
       Effect.andThen(denyList.awaitDenied(name, remoteDatabaseVersion), cut(connection))
     )

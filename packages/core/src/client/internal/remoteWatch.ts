@@ -24,7 +24,7 @@ import {
   startWatch
 } from "../../database/caller/internal/watchStart.ts"
 import { waitMaxMs, type WatchPoll, type WatchReply } from "../../database/protocol/WatchPoll.ts"
-import { Unavailable } from "../../log/ReplicatedLog.ts"
+import { Unavailable } from "../../log/requestErrors.ts"
 import { serviceFor as watchServiceFor } from "../../database/protocol/WatchService.ts"
 import * as Address from "../../transport/Address.ts"
 import type { CallError } from "../CallError.ts"

@@ -6,7 +6,7 @@ import {
   ReadRefusal,
   Refusal
 } from "@distri/store/command/Refusal"
-import { Ambiguous, TooLarge, Unavailable } from "../../log/ReplicatedLog.ts"
+import { Ambiguous, TooLarge, Unavailable } from "../../log/requestErrors.ts"
 import { Overloaded } from "../../rpc/RpcError.ts"
 
 /**

@@ -12,8 +12,9 @@ import {
   open as openConnection,
   type OpenError
 } from "../../rpc/ClientConnection.ts"
-import { CurrentDenyList, nodeEntry as denyListEntry } from "../../rpc/DenyList.ts"
+import { nodeEntry as denyListEntry } from "../../rpc/DenyList.ts"
 import type { Hello } from "../../rpc/Handshake.ts"
+import { ProvidedDenyList } from "../../rpc/internal/providedDenyList.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
 import type { NameRegistry } from "../NameRegistry.ts"
@@ -48,7 +49,7 @@ export const makeDial = Effect.fnUntraced(function* (
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
   // A latch that signals that another node has this node's name on its deny list.
-  const { selfDenied } = yield* CurrentDenyList
+  const selfDenied = (yield* ProvidedDenyList)?.selfDenied
   const isOwnNameRefused = (error: OpenError) =>
     error._tag === "HelloRefused" &&
     hello.node !== undefined &&
@@ -61,7 +62,7 @@ export const makeDial = Effect.fnUntraced(function* (
         Effect.suspend(() => {
           const wasMismatch = entry.lastError !== undefined && isMismatch(entry.lastError)
           book.recordFailure(entry, error, nowMs())
-          if (isOwnNameRefused(error)) selfDenied.openUnsafe()
+          if (isOwnNameRefused(error)) selfDenied?.openUnsafe()
           // Only nodes log the mismatch. A client gets it as the error of its calls.
           return hello.node !== undefined && isMismatch(error) && !wasMismatch
             ? Effect.logWarning(`this node cannot connect to ${entry.address}: ${error.message}`)
@@ -166,7 +167,7 @@ const makeOpen = Effect.fnUntraced(function* (
   /** Detects two processes with the same node name. Undefined in a client. */
   const nameRegistry = Option.getOrUndefined(yield* Effect.serviceOption(Names))
   const transport = yield* Transport
-  const denyList = yield* CurrentDenyList
+  const denyList = yield* ProvidedDenyList
   const scope = yield* Effect.scope
   const { releaseAndBackOff, onLost, release } = yield* makeDisconnect(book, nowMs)
 
@@ -211,7 +212,7 @@ const makeOpen = Effect.fnUntraced(function* (
       Effect.tap(() => Effect.timeoutOption(Deferred.await(firstReport), firstReportTimeout)),
       Scope.provide(connectionScope),
       Effect.provideService(Transport, transport),
-      Effect.provideService(CurrentDenyList, denyList),
+      Effect.provideService(ProvidedDenyList, denyList),
       Effect.onError(() => Scope.close(connectionScope, Exit.void))
     )
     if (rejectionError !== undefined)

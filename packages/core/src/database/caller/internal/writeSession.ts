@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Semaphore from "effect/Semaphore"
 import type { SessionExpired } from "@distri/store/command/Refusal"
-import { Unavailable } from "../../../log/ReplicatedLog.ts"
+import { Unavailable } from "../../../log/requestErrors.ts"
 import type { Overloaded } from "../../../rpc/RpcError.ts"
 
 /** Identifies a write in a session. `ack` acknowledges the results of all sequence numbers up to it. */
