@@ -1,9 +1,9 @@
 /**
  * Holds what a stream of live queries has yet to send, on a node or a gateway.
  *
- * It keeps only the latest outcome of each subscription, so a slow reader skips versions and takes no more
- * memory. An outcome that several subscriptions share is sent once, with their ids. A caller that reads patches gets
- * the difference from the result that was sent last (FN63).
+ * It queues only the latest outcome of each subscription, so a slow reader skips versions. An outcome that several
+ * subscriptions share is sent once, with their ids. For a caller that reads patches, it also keeps the result that
+ * was sent last, and sends the difference from that (FN63).
  */
 import type * as Arr from "effect/Array"
 import * as Cause from "effect/Cause"
