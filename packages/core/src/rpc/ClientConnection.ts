@@ -32,7 +32,7 @@ import * as Handshake from "./Handshake.ts"
 import { PendingRequests } from "./internal/pendingRequests.ts"
 import * as Keepalive from "./internal/keepalive.ts"
 import { nodeEntry, denialMessage } from "./DenyList.ts"
-import { ProvidedDenyList } from "./internal/providedDenyList.ts"
+import { byDefault, ProvidedDenyList } from "./internal/providedDenyList.ts"
 import * as Wire from "./Wire.ts"
 
 /**
@@ -155,7 +155,7 @@ export const open = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ClientConnection, OpenError, Transport | Scope.Scope> {
   const transport = yield* Transport
   const connection = yield* transport.dial(address)
-  const denyList = yield* ProvidedDenyList
+  const denyList = (yield* ProvidedDenyList) ?? byDefault.list
   // With the two database versions, each end can ignore an outdated entry of its deny list (`DenyList.ts`).
   const localDatabaseVersion =
     hello.node === undefined ? undefined : denyList?.versionForHello(hello.node)

@@ -15,7 +15,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Identity } from "./Access.ts"
-import { denyListKey } from "./internal/providedDenyList.ts"
+import { byDefault, denyListKey } from "./internal/providedDenyList.ts"
 
 /** A database version, and the id of the Raft log that it belongs to. @category models */
 export interface LogVersion {
@@ -90,7 +90,7 @@ export class DenyList {
 
 /** The deny list for this process's connections. Empty by default. @category references */
 export const CurrentDenyList = /* @__PURE__ */ Context.Reference<DenyList>(denyListKey, {
-  defaultValue: () => new DenyList()
+  defaultValue: () => (byDefault.list ??= new DenyList())
 })
 
 /** The name by which a caller can be denied, if it has one. @category getters */

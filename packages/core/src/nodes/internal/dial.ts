@@ -14,7 +14,7 @@ import {
 } from "../../rpc/ClientConnection.ts"
 import { nodeEntry as denyListEntry } from "../../rpc/DenyList.ts"
 import type { Hello } from "../../rpc/Handshake.ts"
-import { ProvidedDenyList } from "../../rpc/internal/providedDenyList.ts"
+import { byDefault, ProvidedDenyList } from "../../rpc/internal/providedDenyList.ts"
 import type { NodeId, UpdateInfo } from "../../rpc/UpdateInfo.ts"
 import { DialFailed, Transport } from "../../transport/Transport.ts"
 import type { NameRegistry } from "../NameRegistry.ts"
@@ -49,7 +49,7 @@ export const makeDial = Effect.fnUntraced(function* (
 ) {
   const open = yield* makeOpen(hello, book, nowMs)
   // A latch that signals that another node has this node's name on its deny list.
-  const selfDenied = (yield* ProvidedDenyList)?.selfDenied
+  const selfDenied = ((yield* ProvidedDenyList) ?? byDefault.list)?.selfDenied
   const isOwnNameRefused = (error: OpenError) =>
     error._tag === "HelloRefused" &&
     hello.node !== undefined &&

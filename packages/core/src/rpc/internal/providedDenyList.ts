@@ -7,3 +7,6 @@ export const denyListKey = "@distri/core/rpc/RefusedNames"
 export const ProvidedDenyList = Context.Reference<DenyList | undefined>(denyListKey, {
   defaultValue: () => undefined
 })
+
+/** The default of `CurrentDenyList`, once something has read it. */
+export const byDefault: { list?: DenyList } = {}
