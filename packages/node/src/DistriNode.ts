@@ -10,7 +10,7 @@ import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as CloudKeys from "./internal/cloudKeys.ts"
-import * as HeapGrowth from "./internal/heapGrowth.ts"
+import * as MajorCollections from "./internal/majorCollections.ts"
 import * as Shutdown from "./internal/shutdown.ts"
 import { Environment } from "./internal/machine.ts"
 import { warnOfMisspelt } from "./internal/misspeltVariables.ts"
@@ -127,7 +127,7 @@ export const runMain = <A, E>(program: Effect.Effect<A, E>): void => {
     )
   // Where stored documents were made, V8 would allocate all as old, and each write's garbage would outlive it.
   setFlag("no-allocation-site-pretenuring")
-  HeapGrowth.start()
+  MajorCollections.start()
   NodeRuntime.runMain(Shutdown.guard(Effect.andThen(Rejections.installListener, program)), {
     teardown: (exit, onExit) =>
       Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
