@@ -10,7 +10,7 @@ const kinds = new Set()
 new PerformanceObserver((list) => {
   for (const entry of list.getEntries()) kinds.add(entry.toJSON().detail.kind)
 }).observe({ type: "gc" })
-const kept = []
+const kept: Array<unknown> = []
 while (!kinds.has(constants.NODE_PERFORMANCE_GC_MAJOR)) {
   kept.push(Array.from({ length: 10_000 }, (_, at) => ({ at })))
   await new Promise(setImmediate)
