@@ -38,6 +38,10 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
       "runs 300,000 workflows in a small store",
       "--expose-gc packages/cluster/test/checkRetention.ts"
     ],
+    queues: [
+      "searches the limits and turns of queues for bugs, in the simulator",
+      "packages/cluster/test/queueSimulation/main.ts"
+    ],
     workflows: [
       "searches the workflow engine for bugs, in the simulator",
       "packages/cluster/test/simulation/main.ts"

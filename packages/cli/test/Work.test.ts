@@ -111,7 +111,9 @@ const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
       return Effect.succeed({ jobs, ...next })
     },
     "distri/SteerJobs": ({ action, id = "all" }) =>
-      Effect.as(steer({ action, id }), id === "all" ? 2 : 1)
+      Effect.as(steer({ action, id }), id === "all" ? 2 : 1),
+    "distri/SteerQueue": ({ action, group = "all" }) =>
+      Effect.as(steer({ action, id: group }), action === "pause")
   }
   const node = yield* startNode()
   yield* Effect.provide(serve(handlers), node.context)
@@ -251,6 +253,31 @@ it.live("[CM14] changes many runs or jobs only with --state and --yes, and repor
     assert.deepStrictEqual(takeActions(), ["cancel a", "cancel p1", "delete 77"])
   })
 )
+
+it.live("[WF99] pauses and resumes a queue or a group, and says if nothing has changed", () =>
+  Effect.gen(function* () {
+    const { error, takeActions, text } = yield* start([])
+    assert.strictEqual(yield* text("queues pause sms"), "paused sms")
+    assert.strictEqual(
+      yield* text("queues resume sms --group a"),
+      "the group a of sms is not paused"
+    )
+    assert.include(yield* error("queues pause smss --group gone"), 'did you mean "sms"?')
+    assert.deepStrictEqual(takeActions(), ["pause all", "resume a"])
+  })
+)
+
+it("[WF102] shows why jobs wait, and how to resume them", () => {
+  const pausedGroups = { names: ["a b"], count: 7 }
+  const queue = { ...summary.queues[1]!, isPaused: true, pausedGroups, waitsFor: "paused" } as const
+  assert.notProperty(render.queueColumns(summary.queues, nowMs), "WAITS FOR")
+  assert.strictEqual(render.queueColumns([queue], nowMs)["WAITS FOR"]!(queue), "paused")
+  assert.deepStrictEqual(render.pauseHints(queue), [
+    "sms is paused: distri queues resume sms",
+    "a group of sms is paused: distri queues resume sms --group 'a b'",
+    "sms has 2 more paused groups: distri queues --json"
+  ])
+})
 
 it.live("[CM2] names the cure for typos, and for clouds that cannot answer", () =>
   Effect.gen(function* () {

@@ -21,6 +21,15 @@ export class UnrecoverableError extends Data.TaggedError("UnrecoverableError")<R
   }
 }
 
+interface RetryAfter extends Reason {
+  readonly delay: Duration.Input
+  /**
+   * Also delays all other jobs of this job's queue or group, on all nodes. In a queue without groups, `"group"` means
+   * the queue. A cron run has neither.
+   */
+  readonly holdBack?: "queue" | "group" | undefined
+}
+
 /**
  * Fails this attempt, and delays the next one by `delay`, as for a `Retry-After` header. The attempt counts towards
  * `maxAttempts`. Unless `delay` is positive and finite, the usual schedule applies. A date, or a string without a
@@ -28,12 +37,14 @@ export class UnrecoverableError extends Data.TaggedError("UnrecoverableError")<R
  *
  * @category errors
  */
-export class RetryAfterError extends Data.TaggedError("RetryAfterError")<
-  Reason & { readonly delay: Duration.Input }
-> {
-  constructor(reason: Reason & { readonly delay: Duration.Input }) {
+export class RetryAfterError extends Data.TaggedError("RetryAfterError")<RetryAfter> {
+  constructor(reason: RetryAfter) {
     super(reason)
-    const { delay, message = reason } = reason
+    const { delay, holdBack, message = reason } = reason
+    if (holdBack !== undefined && holdBack !== "queue" && holdBack !== "group")
+      throw new TypeError(
+        `the option holdBack of a RetryAfterError must be "queue" or "group", and not ${JSON.stringify(holdBack)}`
+      )
     const lacksUnit = typeof delay === "string" && Option.isNone(Duration.fromInput(delay))
     if (typeof reason === "string" || lacksUnit || Predicate.isDate(delay))
       throw new TypeError(

@@ -34,13 +34,37 @@ import {
   type NeedsOf,
   type OnlyDb
 } from "./internal/attempts.ts"
+import * as Pauses from "./internal/flow/pauses.ts"
+import * as Policy from "./internal/flow/policy.ts"
 import { offerAnywhere } from "./internal/jobs/offers.ts"
 import * as Withdrawals from "./internal/jobs/withdrawals.ts"
 import { startWorkers, type Options as WorkerOptions } from "./internal/jobs/workers.ts"
+import { priorities } from "./internal/pure/Lanes.ts"
 import { delayMax } from "./internal/retries.ts"
 
+/** In no period of the length `per` do more than `jobs` attempts start. @category configuration */
+export interface Rate {
+  readonly jobs: number
+  /** From 100 ms to 366 days. */
+  readonly per: Duration.Input
+}
+
+/** Limits for all nodes together. A job that waits for one uses no worker and no attempt. @category configuration */
+export interface Limits {
+  /** The most jobs that run at a time. A handler is then interrupted if its job is withdrawn, or loses its lease. */
+  readonly running?: number | undefined
+  /** One rate, or up to 8 that all apply. Retries count too. */
+  readonly rate?: Rate | ReadonlyArray<Rate> | undefined
+}
+
 /** @category configuration */
-export interface QueueOptions {
+export interface QueueOptions<Value = any> {
+  /** Names the group of a job, such as its tenant, in up to 256 characters. Groups take turns. */
+  readonly group?: ((job: Value) => string) | undefined
+  /** The limits of the whole queue. */
+  readonly limits?: Limits | undefined
+  /** The limits of each group. */
+  readonly groupLimits?: Limits | undefined
   /** After so many failed attempts a job is given up, until an operator retries it. Default 10, or one more than `retrySchedule` has waits. */
   readonly maxAttempts?: number | undefined
   /** The waits between attempts. By default 1 s, and then twice the last, up to 5 minutes. If it ends, the job is given up. */
@@ -63,15 +87,17 @@ export interface OfferOptions {
    * together. One that is delayed, waits for a retry or is given up makes the later ones wait.
    */
   readonly key?: string | undefined
+  /** From 1, which starts first, to 5. Default 3. Groups take turns within each priority. */
+  readonly priority?: 1 | 2 | 3 | 4 | 5 | undefined
 }
 
 /** @category configuration */
 export interface ConsumeOptions {
-  /** How many jobs of the queue each node runs at a time. Default 1. */
+  /** How many jobs of the queue each node runs at a time. Default: the queue's `limits.running` up to 1,000, or else 1. */
   readonly concurrency?: number | undefined
   /**
    * Interrupts the handler when its job is withdrawn, replaced or cancelled, or when the node loses its lease. By
-   * default, the handler of a job without a `key` runs on until its next transaction.
+   * default, the handler runs on until its next transaction, unless the job has a `key` or its queue limits `running`.
    */
   readonly interruptible?: boolean | undefined
   /**
@@ -127,6 +153,19 @@ export interface Queue<Name extends string, S extends Schema.Top> {
    */
   readonly withdraw: (id: string) => Effect.Effect<boolean, never, DbWrite>
   /**
+   * Stops all nodes from starting the queue's jobs, exactly if the mutation commits. Running jobs finish, and offers are
+   * still accepted. Returns false if the queue was paused already.
+   */
+  readonly pause: () => Effect.Effect<boolean, never, DbWrite>
+  /** Ends the pause of the queue, but not that of a group. Returns false if the queue was not paused. */
+  readonly resume: () => Effect.Effect<boolean, never, DbWrite>
+  readonly isPaused: () => Effect.Effect<boolean, never, DbRead>
+  /** Like `pause`, for one group. */
+  readonly pauseGroup: (group: string) => Effect.Effect<boolean, never, DbWrite>
+  readonly resumeGroup: (group: string) => Effect.Effect<boolean, never, DbWrite>
+  /** Whether this group itself is paused, whatever holds for the whole queue. */
+  readonly isGroupPaused: (group: string) => Effect.Effect<boolean, never, DbRead>
+  /**
    * Runs the jobs on this node. Provide `ClusterDistri.layer` to this layer. The handler may do I/O, and runs at
    * least once for each job. If it fails, the job is tried again later.
    */
@@ -148,14 +187,15 @@ export interface Queue<Name extends string, S extends Schema.Top> {
 export const make = <const Name extends string, S extends Schema.Codec<unknown, unknown>>(
   name: Name,
   schema: S,
-  options: QueueOptions = {}
+  options: QueueOptions<S["Type"]> = {}
 ): Queue<Name, S> => {
   if (typeof name !== "string" || name === "" || name.startsWith("#") || !Schema.isSchema(schema))
     throw new TypeError(
       `Queue.make takes a name that does not begin with "#", and the schema of a job: Queue.make("mails", Schema.Struct({ to: Schema.String }))`
     )
   checkMake(options)
-  const definition = { ...options, name, schema, hasConsume: true }
+  const policy = Policy.make(name, options)
+  const definition = { ...options, name, schema, policy, hasConsume: true }
   const add = witnessed("db", `${name}.offer`, (value: unknown, options: OfferOptions = {}) => {
     checkOffer(options)
     if (options.ifExists !== undefined && options.id === undefined)
@@ -169,7 +209,7 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     )
   })
   const offer = witnessedWrite(`${name}.offer`, add)
-  const withdraw = witnessedWrite(`${name}.withdraw`, (id: unknown) => {
+  const withdraw = asControl(`${name}.withdraw`, (id: unknown) => {
     if (typeof id !== "string")
       throw new TypeError(
         `withdraw of the queue ${name} takes the id that offer has got or returned`
@@ -189,12 +229,51 @@ export const make = <const Name extends string, S extends Schema.Codec<unknown, 
     return Layer.fresh(Layer.effectDiscard(startWorkers(definition, handler, options)))
   }
   // A function, so that a class can extend it and inherit these as static members.
-  return Object.assign(function () {}, { queue: name, schema, offer, withdraw, consume }) as never
+  const members = { queue: name, schema, offer, withdraw, consume, ...pausesOf(name, policy) }
+  return Object.assign(function () {}, members) as never
 }
+
+/** Shows the call to a check, which asks whose work it controls (SIM78). */
+const asControl = <F extends (...args: never) => unknown>(name: string, call: F): F =>
+  witnessedWrite(name, witnessed("db", name, call))
+
+const pausesOf = (name: string, policy: Policy.Policy) => {
+  const ofQueue = (method: string, args: ReadonlyArray<unknown>) => {
+    if (args.length === 0) return undefined
+    const forGroup = method === "isPaused" ? "isGroupPaused" : `${method}Group`
+    throw new TypeError(
+      `${method} of the queue ${name} takes no argument; for one group, call ${forGroup}(group)`
+    )
+  }
+  const ofGroup = (method: string, [group]: ReadonlyArray<unknown>) => {
+    if (policy.groupOf === undefined)
+      throw new TypeError(`${method} of the queue ${name} needs the option group of Queue.make`)
+    return Policy.checkGroup(name, `the argument of ${method}`, group)
+  }
+  const setter = (method: string, groupIn: typeof ofGroup | typeof ofQueue, isPaused: boolean) =>
+    asControl(`${name}.${method}`, (...args: ReadonlyArray<unknown>) =>
+      Pauses.setPaused(name, groupIn(method, args), isPaused)
+    )
+  return {
+    pause: setter("pause", ofQueue, true),
+    resume: setter("resume", ofQueue, false),
+    isPaused: (...args: Array<unknown>) => Pauses.isPaused(name, ofQueue("isPaused", args)),
+    pauseGroup: setter("pauseGroup", ofGroup, true),
+    resumeGroup: setter("resumeGroup", ofGroup, false),
+    isGroupPaused: (group: unknown) => Pauses.isPaused(name, ofGroup("isGroupPaused", [group]))
+  }
+}
+
+const forCloud = (option: string) =>
+  `for all nodes together, pass limits: { ${option} } to Queue.make`
+const rateAdvice = forCloud(`rate: { jobs: 5, per: "1 second" }`)
 
 const checkMake = Options.checker<QueueOptions>(
   "Queue.make",
   {
+    group: (value) => typeof value === "function" || "a function, such as (job) => job.teamId",
+    limits: Policy.limitsRule,
+    groupLimits: Policy.limitsRule,
     maxAttempts: attemptCount,
     retrySchedule: (value) =>
       Schedule.isSchedule(value) || `a Schedule, such as Schedule.exponential("10 seconds")`
@@ -207,7 +286,12 @@ const checkMake = Options.checker<QueueOptions>(
       retryLimit: "maxAttempts",
       backoff: "retrySchedule",
       retryDelay: "retrySchedule",
-      concurrency: "pass it to consume"
+      concurrency: `for each node, pass it to consume; ${forCloud("running: 20")}`,
+      running: forCloud("running: 20"),
+      rate: rateAdvice,
+      rateLimit: rateAdvice,
+      limiter: rateAdvice,
+      priority: "pass it to offer"
     }
   }
 )
@@ -221,10 +305,21 @@ const delay: Options.Rule = (value) => {
   )
 }
 
+const groupAdvice = `for fair turns, pass group: (job) => job.teamId to Queue.make; for strict order, use "key"`
+
 const checkOffer = Options.checker<OfferOptions>(
   "offer",
-  { delay, id: Options.text, ifExists: Options.oneOf("keep", "replace"), key: Options.text },
-  { strict: true, synonyms: { jobId: "id", startAfter: "delay", group: "key", groupId: "key" } }
+  {
+    delay,
+    id: Options.text,
+    ifExists: Options.oneOf("keep", "replace"),
+    key: Options.text,
+    priority: (value) => priorities.includes(value as never) || "1 (first), 2, 3, 4 or 5 (last)"
+  },
+  {
+    strict: true,
+    synonyms: { jobId: "id", startAfter: "delay", group: groupAdvice, groupId: groupAdvice }
+  }
 )
 
 const checkConsume = Options.checker<WorkerOptions>(
@@ -237,6 +332,14 @@ const checkConsume = Options.checker<WorkerOptions>(
   },
   {
     strict: true,
-    synonyms: { maxAttempts: "pass it to Queue.make", onFailure: "onFailed", onError: "onFailed" }
+    synonyms: {
+      maxAttempts: "pass it to Queue.make",
+      limits: "pass it to Queue.make",
+      running: forCloud("running: 20"),
+      rate: rateAdvice,
+      limiter: rateAdvice,
+      onFailure: "onFailed",
+      onError: "onFailed"
+    }
   }
 )

@@ -34,7 +34,10 @@ it.effect("[OP1] a queue refuses a mistake in its options, and in those of offer
     )
     yield* assertRefuses(
       (options) => Effect.suspend(() => offer("hello", options)),
-      [{ groupId: "ada" }, `"key"?`],
+      [
+        { groupId: "ada" },
+        `pass group: (job) => job.teamId to Queue.make; for strict order, use "key"`
+      ],
       [{ key: 7 }, "key"],
       [{ delay: "soon" }, "must be a duration"]
     )

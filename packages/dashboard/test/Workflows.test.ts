@@ -53,6 +53,12 @@ long(it.live)(
         await shows(".jobs pre", `bounced ${markup}`)
         await press("Retry", ".jobs")
         await shows("[role=status]", "Retried the job j2.")
+        page.once("dialog", (dialog) => dialog.accept())
+        await press("Pause queue")
+        await shows("[role=status]", `Paused the queue ${queue}.`)
+        await shows(".flow", `The group ${markup} is paused.`)
+        await press("Resume group", ".flow")
+        await shows("[role=status]", "Resumed the group")
 
         await press(`Add to Cart/${markup}`)
         await press("Retry", ".held")
@@ -61,6 +67,8 @@ long(it.live)(
         assert.deepStrictEqual(actions, [
           { workflow, id: "r1", action: "delete" },
           { queue, id: "j2", action: "retry" },
+          { queue, action: "pause" },
+          { queue, action: "resume", group: markup },
           { id: "m0", action: "retry" }
         ])
         assert.strictEqual(await page.locator("img").count(), 0)
@@ -82,7 +90,7 @@ long(test)(
     for (const name of ["ListRuns", "DescribeRun", "ListJobs"])
       assert.match(yield* send(readOnly, `GET distri/${name}`), /^401/)
     assert.match(yield* send(readOnly, "GET distri/ListRuns", login), /^200.*"r1"/)
-    for (const name of ["SteerRun", "SteerMessage", "SteerJobs"])
+    for (const name of ["SteerRun", "SteerMessage", "SteerJobs", "SteerQueue"])
       assert.match(yield* send(readOnly, `POST distri/${name}`, login), /^403.*allowCalls/)
 
     const url = yield* startDashboard(client, { allowCalls: true })

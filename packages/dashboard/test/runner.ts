@@ -26,7 +26,12 @@ export const summaryOf = ({
 }): WorkSummary => ({
   workflows: [{ name: `Order ${markup}`, runs: { ...noRuns, ...runs } }],
   queues: [
-    { name: `mails ${markup}`, jobs: { ...noJobs, ...jobs }, ...(retrying > 0 && { retrying }) }
+    {
+      name: `mails ${markup}`,
+      jobs: { ...noJobs, ...jobs },
+      ...(retrying > 0 && { retrying }),
+      pausedGroups: { names: [markup], count: 1 }
+    }
   ],
   crons: [{ name: markup, schedule: "0 6 * * *", nextAt: at, skipped: markup }],
   backlog: { messages: 0 },
@@ -103,6 +108,7 @@ export const startRunner = Effect.fnUntraced(function* (overrides?: Partial<Hand
         : record(payload),
     "distri/SteerMessage": record,
     "distri/SteerJobs": (payload) => Effect.as(record(payload), 1),
+    "distri/SteerQueue": (payload) => Effect.as(record(payload), true),
     ...overrides
   }
   yield* Effect.provide(serve(handlers), context)

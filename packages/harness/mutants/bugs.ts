@@ -6,10 +6,8 @@
  *
  * A patch matches the source by its text. If you change a patched line, update the patch.
  */
-import type { Patch } from "./patch.ts"
-
-/** `rule` is the rule of SPEC.md that the bug is made to break. */
-const bug = (rule: string, ...patches: ReadonlyArray<Patch>) => ({ rule, patches })
+import { bug } from "./patch.ts"
+import { queueBugs } from "./queueBugs.ts"
 
 /** In the consensus core. */
 export const raftBugs = {
@@ -474,6 +472,7 @@ export const bugs = {
   ...storageBugs,
   ...sharingBugs,
   ...pageBugs,
+  ...queueBugs,
   ...workflowBugs,
   ...storeBugs
 }

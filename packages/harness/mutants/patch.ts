@@ -16,3 +16,6 @@ export const patched = (folder: string, patches: ReadonlyArray<Patch>): Map<stri
   }
   return texts
 }
+
+/** `rule` is the rule of SPEC.md that the bug is made to break. */
+export const bug = (rule: string, ...patches: ReadonlyArray<Patch>) => ({ rule, patches })

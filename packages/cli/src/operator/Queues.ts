@@ -1,5 +1,5 @@
 /** `distri queues`: shows and steers the jobs of queues. */
-import { Client, ListJobs, SteerJobs, Work } from "@distri/core"
+import { Client, ListJobs, SteerJobs, SteerQueue, Work } from "@distri/core"
 import * as Command from "effect/cli/Command"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -103,7 +103,7 @@ const steer = (action: Operator.Action) =>
 
 const cancel = steer("cancel").pipe(
   describe(
-    "Cancels pending or waiting jobs, and marks them as failed. A running attempt is interrupted only if the job has a key",
+    "Cancels pending or waiting jobs, and marks them as failed. A running attempt is interrupted only if the job has a key, its queue limits running jobs, or its consumer is interruptible",
     "distri queues cancel mails order-17",
     "distri queues cancel mails --state waiting --yes"
   )
@@ -125,23 +125,68 @@ const deleteCommand = steer("delete").pipe(
   )
 )
 
+const outcomes = {
+  pause: { done: "paused", needless: "is already paused" },
+  resume: { done: "resumed", needless: "is not paused" }
+}
+
+const steerQueue = (action: keyof typeof outcomes) =>
+  Command.make(
+    action,
+    {
+      queue: queueArgument,
+      group: textFlag("group", "GROUP", "Only this group, as the queue's option group names it")
+    },
+    Effect.fnUntraced(function* ({ group, queue }) {
+      // An unset shell variable must not select another group.
+      if (group === "")
+        return yield* failCommand("--group is empty; leave it out for the whole queue")
+      const order = { queue, action, ...(group !== undefined && { group }) }
+      const isChanged = yield* (yield* Client).call(SteerQueue, order)
+      const subject = group === undefined ? queue : `the group ${group} of ${queue}`
+      const { done, needless } = outcomes[action]
+      yield* report(
+        { ...order, isChanged },
+        isChanged ? `${done} ${subject}` : `${subject} ${needless}`
+      )
+      const found = (yield* Operator.summary).queues.filter(({ name }) => name === queue)
+      yield* Operator.noteHints(found.flatMap(render.pauseHints))
+    }, explainErrors)
+  )
+
+const pause = steerQueue("pause").pipe(
+  describe(
+    "Stops all nodes from starting the jobs of a queue or a group. Running jobs finish, new jobs are accepted, and the pause survives restarts",
+    "distri queues pause mails",
+    "distri queues pause mails --group team-7"
+  )
+)
+
+const resume = steerQueue("resume").pipe(
+  describe(
+    "Ends the pause of a queue or a group, and its hold after a RetryAfterError. Resuming a queue does not resume its paused groups",
+    "distri queues resume mails",
+    "distri queues resume mails --group team-7"
+  )
+)
+
 export const queues = Command.make(
   "queues",
   {},
   Effect.fnUntraced(function* () {
     const { queues, space } = yield* Operator.summary
     if (queues.length === 0) return yield* note("there are no queues")
-    yield* reportAll(queues, render.queueColumns(yield* Clock.currentTimeMillis))
+    yield* reportAll(queues, render.queueColumns(queues, yield* Clock.currentTimeMillis))
     if (!(yield* JsonFlag)) yield* print(`\n${render.spaceLine(space)}`)
     yield* Operator.noteHints(queues.flatMap(render.queueHints))
   }, explainErrors)
 ).pipe(
   describe(
-    "Inspects and manages job queues. Without a subcommand, counts the jobs; OLDEST is how long the oldest unclaimed job has been due. Requires the cloud key, if the cloud has one",
+    "Inspects and manages job queues. Without a subcommand, counts the jobs; OLDEST is how long the oldest unclaimed job has been due, and WAITS FOR is why. Requires the cloud key, if the cloud has one",
     "distri queues",
     "distri queues list mails",
     "distri queues retry mails --state failed --yes"
   ),
-  Command.withSubcommands([list, cancel, retry, deleteCommand]),
+  Command.withSubcommands([list, cancel, retry, deleteCommand, pause, resume]),
   withClient
 )

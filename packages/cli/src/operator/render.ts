@@ -209,16 +209,47 @@ export const runHints = ({
 
 type QueueSummary = Work.WorkSummary["queues"][number]
 
-export const queueColumns = (nowMs: number): Columns<QueueSummary> => ({
+export const queueColumns = (
+  queues: ReadonlyArray<QueueSummary>,
+  nowMs: number
+): Columns<QueueSummary> => ({
   QUEUE: ({ name }) => name,
   ...countColumns(Work.JobState.literals, ({ jobs }: QueueSummary) => jobs),
-  OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs)
+  OLDEST: ({ oldestAt }) => ageOf(oldestAt, nowMs),
+  ...columnIfAny("WAITS FOR", queues, ({ waitsFor }) => waitsFor),
+  ...columnIfAny("LIMITS", queues, ({ limits }) => limits)
 })
 
-/** What to do about retrying, waiting and failed jobs. */
-export const queueHints = ({ jobs, name, retrying = 0 }: QueueSummary) => {
+const columnIfAny = <A>(
+  title: string,
+  rows: ReadonlyArray<A>,
+  cell: (row: A) => string | number | undefined
+): Columns<A> =>
+  rows.some((row) => cell(row) !== undefined) ? { [title]: (row) => cell(row) ?? "-" } : {}
+
+const groupsShownMax = 5
+
+export const pauseHints = ({ heldUntil, isPaused, name, pausedGroups }: QueueSummary) => {
+  const resume = `distri queues resume ${shellWord(name)}`
+  const { count = 0, names = [] } = pausedGroups ?? {}
+  return [
+    isPaused === true && `${name} is paused: ${resume}`,
+    heldUntil !== undefined &&
+      `a RetryAfterError holds ${name} back until ${heldUntil.toISOString()}: ${resume}`,
+    ...names
+      .slice(0, groupsShownMax)
+      .map((group) => `a group of ${name} is paused: ${resume} --group ${shellWord(group)}`),
+    count > groupsShownMax &&
+      `${name} has ${plural(count - groupsShownMax, "more paused group")}: distri queues --json`
+  ].filter((hint) => hint !== false)
+}
+
+/** What to do about pauses, and about retrying, waiting and failed jobs. */
+export const queueHints = (queue: QueueSummary) => {
+  const { jobs, name, retrying = 0 } = queue
   const list = `distri queues list ${shellWord(name)}`
   return [
+    ...pauseHints(queue),
     retrying > 0 && `${plural(retrying, "job")} retrying after a failure: ${list} --state pending`,
     jobs.waiting > 0 &&
       `${plural(jobs.waiting, "job")} waiting for another release: ${list} --state waiting`,
@@ -228,11 +259,15 @@ export const queueHints = ({ jobs, name, retrying = 0 }: QueueSummary) => {
 
 export const jobColumns = (jobs: ReadonlyArray<Work.Job>, nowMs: number): Columns<Work.Job> => ({
   ID: ({ id }) => id,
-  STATE: ({ state }) => state,
+  STATE: ({ isRunning, state }) => (isRunning ? "running" : state),
+  ...columnIfAny("GROUP", jobs, ({ group }) => group),
+  ...columnIfAny("PRIORITY", jobs, ({ priority }) => priority),
+  ...columnIfAny("WAITS FOR", jobs, ({ waitsFor }) => waitsFor),
   ATTEMPTS: ({ attempts }) => attempts,
   [jobs.some(({ state }) => state === "pending" || state === "waiting") ? "DUE" : "ENDED"]: ({
-    at
-  }: Work.Job) => relativeTime(at, nowMs),
+    at,
+    isRunning
+  }: Work.Job) => (isRunning ? "-" : relativeTime(at, nowMs)),
   PAYLOAD: payloadCell,
   ...causeColumn(jobs)
 })

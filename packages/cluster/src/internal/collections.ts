@@ -7,10 +7,12 @@
  */
 import { HeldState } from "@distri/core/cloud/workflows/Work"
 import * as Collection from "@distri/core/database/collection/Collection"
+import * as IndexBuilds from "@distri/core/database/collection/IndexBuilds"
 import { Database } from "@distri/core/database/node/Database"
 import type { WriteError } from "@distri/core/database/protocol/DatabaseError"
 import type { Documents, Found } from "@distri/core/database/protocol/Documents"
 import * as JsonMarks from "@distri/core/rpc/codec/jsonMarks"
+import * as Tree from "@distri/store/tree/Tree"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -170,17 +172,39 @@ export class Jobs extends Collection.make(`${prefix}jobs`, {
     /** Its `key`, after a cancellation has taken it out of the line. */
     formerKey: optional(Schema.String),
     /** Of a job with a key: the log time of its offer. With `position`, it orders the line. */
-    offeredAt: optional(Schema.Date)
+    offeredAt: optional(Schema.Date),
+    /** Its priority and the hash of its group, if its queue has flow control (`pure/Lanes.ts`). */
+    lane: optional(Schema.String),
+    /** The name of its group. */
+    group: optional(Schema.String)
   }),
   indexes: [{ name: "due", keys: ["state", "queue", "at", "position"] }]
 }) {}
 export type Job = Collection.Type<typeof Jobs>
 
-/** Every job is in every index, so this one is built only when the first job with a key is offered. */
-export const JobsWithKeys = Collection.make(Jobs.collection, {
-  document: Jobs.document,
-  indexes: [...Jobs.indexes, { name: "line", keys: ["key", "state", "offeredAt", "position"] }]
-} as never) as typeof Jobs
+/** Every job is in every index, so each of these is built only when the first job needs it. */
+export const jobIndexes = {
+  line: { name: "line", keys: ["key", "state", "offeredAt", "position"] },
+  lanes: { name: "lanes", keys: ["state", "lane", "at", "position"] },
+  claims: { name: "claims", keys: ["queue", "claim", "state", "lane"] }
+} as const
+type JobIndex = (typeof jobIndexes)[keyof typeof jobIndexes]
+
+export const hasIndex = ({ host }: Database["Service"], { name }: JobIndex): boolean =>
+  Tree.get(host!.current().collections, Jobs.collection)?.indexes.some(
+    (index) => index.name === name
+  ) === true
+
+export const createIndex = (database: Database["Service"], index: JobIndex) =>
+  hasIndex(database, index)
+    ? Effect.void
+    : Effect.asVoid(
+        IndexBuilds.run(database.documents, {
+          _tag: "CreateIndex",
+          collection: Jobs.collection,
+          index
+        })
+      )
 
 /** So many hashes fit into 16 KiB. A write with a longer filter would enable language 3. */
 export const idsPerFilterMax = 400
@@ -232,7 +256,7 @@ export const getLocal = <A>({ getAll }: Database["Service"], collection: string,
 /** Creates the five collections. Retries until the log has a leader. */
 export const createAll = Effect.gen(function* () {
   const { documents } = yield* Database
-  // Not by `create`, which would warn of the index of `JobsWithKeys`. Another node may add that at any time.
+  // Not by `create`, which would warn of `jobIndexes`. Another node may add those at any time.
   const createJobs = documents
     .execute({ _tag: "CreateCollection", collection: Jobs.collection, indexes: Jobs.indexes })
     .pipe(

@@ -38,6 +38,17 @@ export const retryOf = ({ reasons }: Cause.Cause<unknown>): "never" | number | u
     )
   )
 
+/** What a `RetryAfterError` asks to hold back. Without `delayMs`, the schedule decides for how long. */
+export const holdBackOf = ({ reasons }: Cause.Cause<unknown>) =>
+  Result.getOrUndefined(
+    Result.try(() => {
+      const error = reasons
+        .flatMap((reason) => withCauses(errorOf(reason)))
+        .find((each): each is RetryAfterError => each instanceof RetryAfterError && !!each.holdBack)
+      return error && { scope: error.holdBack!, delayMs: wishOf(error) as number | undefined }
+    })
+  )
+
 /** Whether the handler has chosen to fail permanently, and nothing else has gone wrong. */
 export const isDeliberate = ({ reasons }: Cause.Cause<unknown>): boolean =>
   Result.getOrElse(

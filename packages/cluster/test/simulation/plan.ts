@@ -112,7 +112,12 @@ const drawTrees = (random: Random): Plan["trees"] =>
     return { tree: drawTree(random, `t${index}`), startAt, cancelAt }
   })
 
-const drawStop = (random: Random, node: string, at: number, crashChance: number): Sim.Fault => {
+export const drawStop = (
+  random: Random,
+  node: string,
+  at: number,
+  crashChance: number
+): Sim.Fault => {
   const stop = { at, node, downMs: random.integer(50, 400) }
   return random.chance(crashChance)
     ? { kind: "crash", ...stop, afterTasks: 0, isSilent: random.chance(0.3), losesDisk: false }
@@ -120,7 +125,7 @@ const drawStop = (random: Random, node: string, at: number, crashChance: number)
 }
 
 /** Most last long enough to end a lease. */
-const drawDisturbance = (random: Random, at: number): Sim.Fault => {
+export const drawDisturbance = (random: Random, at: number): Sim.Fault => {
   const [from, to] = random.sample(nodes, 2) as [string, string]
   const forMs = random.integer(300, 2.5 * leaseMs)
   return random.pick<Sim.Fault>([

@@ -1,9 +1,9 @@
 /** The jobs of a queue, by state. An opened one shows its payload and cause, and can be steered. */
-import type { Job, JobState } from "@distri/core/cloud/workflows/Work"
+import type { Job, JobState, WorkSummary } from "@distri/core/cloud/workflows/Work"
 import type { Json } from "../internal/api.ts"
 import { h } from "./dom.ts"
 import { dateTime, number } from "./format.ts"
-import { accordion, cell, type Panel, table } from "./widgets.ts"
+import { accordion, cell, muted, type Panel, table } from "./widgets.ts"
 import {
   type Action,
   Actions,
@@ -26,15 +26,20 @@ const actionsByState: Readonly<Record<JobState, ReadonlyArray<Action>>> = {
 
 export const jobStates = Object.keys(actionsByState) as ReadonlyArray<JobState>
 
+type Summary = Json<WorkSummary>["queues"][number]
+
 export class JobsPanel implements Panel {
   readonly #queue: string
+  /** As of the latest poll. */
+  readonly #summary: () => Summary | undefined
   readonly #actions = new Actions(() => this.#listing.load())
   readonly #row = accordion((id) => ({ view: () => this.#jobView(id) }))
   #state!: JobState
   #listing!: Listing<{ readonly jobs: ReadonlyArray<Json<Job>>; readonly next?: string }>
 
-  constructor(queue: string, state: JobState) {
+  constructor(queue: string, state: JobState, summary: () => Summary | undefined) {
     this.#queue = queue
+    this.#summary = summary
     this.#select(state)
   }
 
@@ -42,6 +47,7 @@ export class JobsPanel implements Panel {
     const queue = this.#queue
     const hasFailedJobs = this.#state === "failed" && Boolean(this.#listing.page?.jobs.length)
     return [
+      this.#flowView(),
       h(
         "div",
         { class: "filters" },
@@ -62,10 +68,46 @@ export class JobsPanel implements Panel {
     ]
   }
 
+  #flowView() {
+    const { heldUntil, isPaused, limits, pausedGroups } = this.#summary() ?? {}
+    const { count = 0, names = [] } = pausedGroups ?? {}
+    const line = (key: string, text: string, isStopped: boolean, group?: string) =>
+      h(
+        "div",
+        { class: "filters", key },
+        h("span", { class: isStopped ? "over" : "muted" }, text),
+        Actions.areAllowed && this.#pauseButton(isStopped, group)
+      )
+    const state = isPaused ? "Paused." : heldUntil ? `Held back until ${dateTime(heldUntil)}.` : ""
+    const text = `${state} ${limits ? `Limits: ${limits}.` : "No limits."}`.trim()
+    return h(
+      "div",
+      { class: "flow" },
+      line("queue", text, state !== ""),
+      ...names.map((group) => line(`group ${group}`, `The group ${group} is paused.`, true, group)),
+      count > names.length && muted(`${number(count - names.length)} more groups are paused.`)
+    )
+  }
+
+  #pauseButton(isStopped: boolean, group?: string) {
+    const queue = this.#queue
+    return this.#actions.buttons(
+      group === undefined ? `the queue ${queue}` : `the group ${group} of ${queue}`,
+      [isStopped ? "resume" : "pause"],
+      (action) =>
+        steer("distri/SteerQueue", { queue, action, ...(group !== undefined && { group }) }),
+      group === undefined ? " queue" : " group"
+    )
+  }
+
   #table(jobs: ReadonlyArray<Json<Job>>) {
     const timeTitle = this.#state === "completed" || this.#state === "failed" ? "Ended" : "Due"
+    const isPending = this.#state === "pending"
     const rows = jobs.flatMap((job) => {
       const cells = [
+        ...(isPending
+          ? [labelled("Waits for", job.isRunning ? "– (running)" : (job.waitsFor ?? "–"))]
+          : []),
         labelled("Attempts", number(job.attempts)),
         labelled(timeTitle, dateTime(job.at)),
         gistCell(job)
@@ -76,15 +118,21 @@ export class JobsPanel implements Panel {
     return h(
       "div",
       { class: "jobs" },
-      table(["Job", "Attempts", timeTitle, "Payload and cause"], rows)
+      table(
+        ["Job", ...(isPending ? ["Waits for"] : []), "Attempts", timeTitle, "Payload and cause"],
+        rows
+      )
     )
   }
 
   #jobView(id: string) {
     // Only the rows of the current page are drawn.
-    const { cause, payload, queue, state } = this.#listing.page!.jobs.find((job) => job.id === id)!
+    const job = this.#listing.page!.jobs.find((each) => each.id === id)!
+    const { cause, group, payload, priority, queue, state } = job
+    const isPaused = this.#summary()?.pausedGroups?.names.includes(group!) === true
     return [
-      fields({ Payload: payload, Cause: cause }),
+      fields({ Payload: payload, Group: group, Priority: priority?.toString(), Cause: cause }),
+      group !== undefined && Actions.areAllowed && this.#pauseButton(isPaused, group),
       this.#actions.buttons(`the job ${id}`, actionsByState[state], (action) =>
         steer("distri/SteerJobs", { queue, id, action })
       )

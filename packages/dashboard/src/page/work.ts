@@ -19,6 +19,7 @@ export const steer = <Name extends SteeringService["_tag"]>(name: Name, payload:
   requestJson<unknown>(name, { payload: JSON.stringify(payload) }, { method: "POST" })
 
 export type Action = "cancel" | "retry" | "delete"
+type AnyAction = Action | "pause" | "resume"
 
 /** The buttons that steer something, and the outcome of the last one that was pressed. */
 export class Actions {
@@ -33,8 +34,8 @@ export class Actions {
     this.#onDone = onDone
   }
 
-  /** `subject` is what the actions apply to, such as "the run 3f2a". All but `retry` ask first. */
-  buttons<A extends Action>(
+  /** `subject` is what the actions apply to, such as "the run 3f2a". All but `retry` and `resume` ask first. */
+  buttons<A extends AnyAction>(
     subject: string,
     actions: ReadonlyArray<A>,
     send: (action: A) => Promise<unknown>,
@@ -66,8 +67,9 @@ export class Actions {
     return h("p", { role: "status" }, this.#outcome)
   }
 
-  async #perform(action: Action, subject: string, send: () => Promise<unknown>) {
-    if (action !== "retry" && !confirm(`${capitalized(action)} ${subject}?`)) return
+  async #perform(action: AnyAction, subject: string, send: () => Promise<unknown>) {
+    if (action !== "retry" && action !== "resume" && !confirm(`${capitalized(action)} ${subject}?`))
+      return
     this.#isBusy = true
     this.#outcome = ""
     this.#failure = undefined
@@ -82,7 +84,13 @@ export class Actions {
   }
 }
 
-const pastTense = { cancel: "Asked to cancel", retry: "Retried", delete: "Deleted" }
+const pastTense = {
+  cancel: "Asked to cancel",
+  retry: "Retried",
+  delete: "Deleted",
+  pause: "Paused",
+  resume: "Resumed"
+}
 
 export type ReadPage<Page> = (paging: { limit: number; cursor?: string }) => Promise<Page>
 

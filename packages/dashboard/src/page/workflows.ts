@@ -94,14 +94,8 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
       labelled("Oldest open", ageOf(oldestAt))
     ])
   )
-  const queueRows = queues.flatMap(({ jobs, name, oldestAt, retrying = 0 }) =>
-    rows.queue(name, undefined, [
-      ...jobStates.map((state) =>
-        countCell(state, jobs[state], isHeld(state) || state === "failed")
-      ),
-      labelled("Retrying", number(retrying), retrying === 0 ? "muted" : "over"),
-      labelled("Oldest due", ageOf(oldestAt))
-    ])
+  const queueRows = queues.flatMap((queue) =>
+    rows.queue(queue.name, undefined, queueCells(queue, ageOf(queue.oldestAt)))
   )
   const { path, query } = currentRoute()
   return [
@@ -121,7 +115,7 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
         "queues",
         "Queues",
         "open one to see its jobs",
-        part("counts", ["Queue", ...jobStates.map(titleOf), "Retrying", "Oldest due"], queueRows)
+        part("counts", queueHeadings, queueRows)
       ),
     crons.length > 0 &&
       section(
@@ -132,6 +126,19 @@ const summaryView = (summary: Summary, atMs: number, rows: Rows) => {
       ),
     summary.held.length > 0 && heldSection(summary),
     messageActions.outcome()
+  ]
+}
+
+const queueHeadings = ["Queue", ...jobStates.map(titleOf), "Retrying", "Oldest due", "Waits for"]
+
+const queueCells = (queue: Summary["queues"][number], oldest: string) => {
+  const { isPaused, jobs, retrying = 0 } = queue
+  const waitsFor = isPaused ? "paused" : queue.waitsFor
+  return [
+    ...jobStates.map((state) => countCell(state, jobs[state], isHeld(state) || state === "failed")),
+    labelled("Retrying", number(retrying), retrying === 0 ? "muted" : "over"),
+    labelled("Oldest due", oldest),
+    labelled("Waits for", waitsFor ?? "–", waitsFor === "paused" ? "over" : undefined)
   ]
 }
 
@@ -172,8 +179,9 @@ const figures = ({ backlog, space }: Summary, ageOf: (at: string) => string) => 
 
 /** A queue opens at the jobs that most need attention. */
 const openQueue = (name: string) => {
-  const { jobs } = shown.queues.find((queue) => queue.name === name)!
-  return new JobsPanel(name, jobs.failed > 0 ? "failed" : jobs.waiting > 0 ? "waiting" : "pending")
+  const summary = () => shown.queues.find((queue) => queue.name === name)
+  const { failed, waiting } = summary()!.jobs
+  return new JobsPanel(name, failed > 0 ? "failed" : waiting > 0 ? "waiting" : "pending", summary)
 }
 
 const cronRows = ({ lastAt, name, nextAt, schedule = "–", skipped }: Summary["crons"][number]) => [

@@ -26,6 +26,7 @@ import { isCronJob } from "./exposures/Flow.ts"
 import { Watch } from "./exposures/Watch.ts"
 import { setupId } from "./Memory.ts"
 import { awaitNodes, Player } from "./Player.ts"
+import { QueueLimits } from "./QueueLimits.ts"
 import { drawRequests, isRoute } from "./Routes.ts"
 import { type Call, callsOf, type Script, type Step } from "./Script.ts"
 import { Sharing } from "./Sharing.ts"
@@ -111,6 +112,11 @@ class Run extends Director {
   private readonly idleMs: number | undefined
   private readonly sharing = new Sharing()
   private readonly unrun = new UnrunWrites()
+  private readonly queueLimits = new QueueLimits({
+    nowMs: () => this.world.kernel.nowMs + (this.world.clients[0]!.process?.wallOffsetMs ?? 0),
+    state: () => latestHost(this.world)?.current(),
+    report: (violation) => this.report(violation)
+  })
   private readonly watch: Watch
   /** A note for each service that has reused the key of a workflow. */
   private readonly sharedKeys = new Map<string, string>()
@@ -184,7 +190,8 @@ class Run extends Director {
     const observers = Layer.mergeAll(
       Layer.succeed(Witness, {
         ...this.watch.tracer.around(this.sharing.witness),
-        write: this.unrun.witness
+        write: this.unrun.witness,
+        attempt: this.queueLimits.witness
       }),
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),

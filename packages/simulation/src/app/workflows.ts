@@ -79,7 +79,7 @@ export const finishWork = Effect.fnUntraced(function* (options: MayNotSkip) {
 }, Effect.scoped)
 
 /**
- * Sets the clocks ahead until the jobs that are delayed now have ended, with their retries and the jobs that they
+ * Sets the clocks ahead until the jobs that are delayed or rate-limited now have ended, with their retries and the jobs that they
  * start at once (SIM51). Not while one may run, whose lease would end by that.
  */
 export const runDelayedJobs = Effect.fnUntraced(
@@ -90,7 +90,7 @@ export const runDelayedJobs = Effect.fnUntraced(
     for (let ms = 0; ms < totalMs / 2; ms += pollMs) {
       const nowMs = yield* Clock.currentTimeMillis
       const jobs = (yield* listJobs(ask, "pending"))
-        .map(({ at, ...job }) => ({ ...job, inMs: at.getTime() - nowMs }))
+        .map(({ at, waitsUntil = at, ...job }) => ({ ...job, inMs: waitsUntil.getTime() - nowMs }))
         .filter(({ attempts, id, inMs }) => awaited.has(id) || attempts > 0 || inMs <= 0)
       const states = jobs.map(({ attempts, id, inMs }) => [id, attempts, inMs > 0]).join()
       ;[seen, stillMs] = [states, states === seen ? stillMs + pollMs : 0]

@@ -8,6 +8,7 @@ import type { PersistedQueue } from "effect/persistence/PersistedQueue"
 import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import { ResultUnreadable } from "../../ClusterError.ts"
 import type { Job } from "../collections.ts"
+import { limitsRunning, type Policy } from "../flow/policy.ts"
 
 /** A job as its claim has left it. Its worker holds it for as long as the stored job has this `claim`. */
 export type ClaimedJob = Job & {
@@ -23,6 +24,9 @@ export type ClaimedJob = Job & {
 export interface Consumer {
   readonly interruptible?: boolean | undefined
   readonly quickTakeover?: boolean | undefined
+  readonly policy?: Policy
+  /** The group of a job that was offered without one. */
+  readonly groupOfJob?: (job: Job) => Effect.Effect<string | undefined>
   /** Commits `ending`, which marks the job as failed, with the program's writes. Fails if the program does. */
   readonly onFailed?:
     | ((job: ClaimedJob, error: unknown, ending: SingleOperation) => Effect.Effect<void, unknown>)
@@ -67,12 +71,13 @@ export const currentConsumer = Effect.map(Taken, (taken): Consumer => taken?.con
 export const noteTaken = (job: ClaimedJob, awaitLoss: Effect.Effect<void>) =>
   Effect.map(Taken, (taken) => void Object.assign(taken ?? {}, { job, awaitLoss }))
 
-/** The handler of a job with a key ends with its claim, since the next job of that key may then start (WF24). */
+/** A handler ends with its claim if another job may then take its key (WF24) or its slot (WF95). */
 const whileClaimed = <A, E, R>(
   handler: Effect.Effect<A, E, R>,
   { awaitLoss, consumer, job }: Slot
 ) => {
-  if (job?.key === undefined && consumer.interruptible !== true) return handler
+  const hasSlot = consumer.policy !== undefined && limitsRunning(consumer.policy)
+  if (job?.key === undefined && !hasSlot && consumer.interruptible !== true) return handler
   const stop = Effect.flatMap(awaitLoss!, () =>
     Effect.die(new Error("the job was cancelled, or its worker could not renew its lease"))
   )

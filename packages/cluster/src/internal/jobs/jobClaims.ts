@@ -15,7 +15,6 @@ import { SecureRandom } from "effect/crypto/SecureRandom"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import * as Latch from "effect/Latch"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Stream from "effect/Stream"
 import { ResultUnreadable } from "../../ClusterError.ts"
@@ -25,17 +24,17 @@ import {
   isObsolete,
   type Job,
   Jobs,
-  open,
-  retryTransient
+  open
 } from "../collections.ts"
 import { dateOf, messageOf, shorten, textOfCause } from "../envelopes.ts"
+import { holdBack } from "../flow/holds.ts"
 import type { Commit } from "../groupCommit.ts"
 import * as Poison from "../pure/Poison.ts"
 import { isDeliberate, retryOf, unwrapped } from "../retries.ts"
 import { monotonicMs } from "../runnerStorage.ts"
 import type { ClaimedJob, Consumer } from "./currentJob.ts"
-import { followJobs } from "./jobChanges.ts"
 import { advance } from "./jobKeys.ts"
+import { type Held, makeLeases } from "./jobLeases.ts"
 
 export type TakeOptions = Parameters<PersistedQueue.PersistedQueueStore["Service"]["take"]>[0] &
   Consumer
@@ -54,6 +53,13 @@ export const dueIn = (delay: Duration.Input) => ({
 })
 
 export const itemOf = ({ item }: Job) => JsonMarks.parse(item) as { element: unknown; id: string }
+
+/** The update that leases a job. */
+export const claimOf = (claim: string, leaseMs: number) => ({
+  set: { claim },
+  inc: { attempts: 1, deliveries: 1 },
+  ...dueIn(leaseMs)
+})
 
 const notAttempted = { inc: { attempts: -1 }, ...dueIn(0) }
 
@@ -81,7 +87,7 @@ const outcomeUpdate = Effect.fnUntraced(function* (
       unset: [
         "waits",
         "cause",
-        ...["idempotencyKey", "key", "offeredAt"].filter((field) => field in job)
+        ...["idempotencyKey", "key", "offeredAt", "lane", "group"].filter((field) => field in job)
       ],
       ...dueIn(0)
     }
@@ -109,6 +115,8 @@ export const historyOf = ({ deliveries = 1, strikes = 0 }: Job): Poison.History 
   strikes
 })
 
+export const isSuspect = (job: Job): boolean => Poison.verdictOf(historyOf(job)) === "try alone"
+
 /** Why a job that has just been claimed is given up instead of started, if so. */
 export const refusalOf = (job: Job, { maxAttempts }: TakeOptions): string | undefined => {
   const history = historyOf(job)
@@ -116,20 +124,6 @@ export const refusalOf = (job: Job, { maxAttempts }: TakeOptions): string | unde
   return job.attempts > maxAttempts
     ? "its last attempt had no outcome, because its worker ended or lost the database"
     : undefined
-}
-
-/** A job that this node has claimed. */
-export interface Held {
-  readonly job: Job
-  /** The version of its claim. The replica may apply earlier changes after the claim has returned. */
-  readonly rev: number
-  /** When the write began that has last extended the lease, by `monotonicMs`. */
-  renewedAtMs: number
-  /** Opens when the stored job has another claim, or none. */
-  readonly lost: Latch.Latch
-  /** Opens when the job is withdrawn, but keeps its claim for this attempt. */
-  readonly withdrawn: Latch.Latch
-  readonly decoded: ClaimedJob["decoded"]
 }
 
 const updateOf = ({ _id: id, claim }: Job, changes: Operators): SingleOperation => ({
@@ -169,7 +163,16 @@ const makeWrites = (commit: Commit) => {
     const deletion = { _tag: "DeleteDocument", collection, id, if: { claim: claim! } } as const
     return Effect.ignore(commit({ checks: [], operations: [deletion], length: 0 }))
   }
-  return { update, release, remove }
+  /** The job keeps its place in the queue, and what earlier crashes have counted against it. */
+  const undoClaim = (job: Job) =>
+    Effect.ignore(
+      update(job, {
+        set: { at: job.at, strikes: job.strikes ?? 0 },
+        inc: { attempts: -1, deliveries: -1 },
+        unset: ["claim", "worker"]
+      })
+    )
+  return { update, release, remove, undoClaim }
 }
 
 type Writes = ReturnType<typeof makeWrites>
@@ -227,86 +230,6 @@ const giveUp = Effect.fnUntraced(function* (
   )
 })
 
-/** Keeps the leases of the jobs in `all`, and notices when one is lost. */
-const makeLeases = Effect.fnUntraced(function* (leaseMs: number, update: Writes["update"]) {
-  const all = new Map<string, Held>()
-  const hasAny = Latch.makeUnsafe()
-  yield* followJobs({
-    onChange: ({ after, id, index }) => {
-      const held = all.get(id)
-      if (held === undefined || index <= held.rev) return
-      if (after?.document["claim"] !== held.job.claim) held.lost.openUnsafe()
-      else if (after?.document["isWithdrawn"] === true) held.withdrawn.openUnsafe()
-    },
-    // The next renewal tells.
-    onMissed: () => {}
-  })
-
-  const renew = Effect.fnUntraced(function* (held: Held) {
-    const startMs = yield* monotonicMs
-    const isOwn = yield* update(held.job, dueIn(leaseMs))
-    if (isOwn) held.renewedAtMs = startMs
-    else held.lost.openUnsafe()
-    return isOwn
-  })
-
-  // A lease is renewed within a third of its time. Most jobs have ended before they are old enough.
-  yield* Effect.gen(function* () {
-    if (all.size === 0) hasAny.closeUnsafe()
-    yield* Effect.andThen(hasAny.await, Effect.sleep(leaseMs / 4))
-    const beforeMs = (yield* monotonicMs) - leaseMs / 12
-    const old = [...all.values()].filter(
-      (held) => held.renewedAtMs <= beforeMs && !held.lost.isOpen()
-    )
-    yield* Effect.forEach(old, (held) => Effect.ignore(renew(held)), { concurrency: "unbounded" })
-  }).pipe(Effect.forever, Effect.forkScoped)
-
-  const awaitExpiry = Effect.fnUntraced(function* (held: Held) {
-    while (true) {
-      const leftMs = held.renewedAtMs + leaseMs - (yield* monotonicMs)
-      if (leftMs <= 0) return
-      yield* Effect.sleep(leftMs)
-    }
-  })
-
-  return {
-    hold: (job: Job, rev: number, renewedAtMs: number, decoded = {}): Held => {
-      const held = {
-        job,
-        rev,
-        renewedAtMs,
-        decoded,
-        lost: Latch.makeUnsafe(),
-        withdrawn: Latch.makeUnsafe()
-      }
-      all.get(job._id)?.lost.openUnsafe()
-      all.set(job._id, held)
-      hasAny.openUnsafe()
-      return held
-    },
-    drop: (held: Held): void => {
-      if (all.get(held.job._id) === held) all.delete(held.job._id)
-    },
-    /** A node that was frozen since its claim may have lost the job (WF14). */
-    isStillHeld: (held: Held) =>
-      Effect.flatMap(monotonicMs, (nowMs) =>
-        nowMs - held.renewedAtMs < leaseMs / 2 ? Effect.succeed(true) : retryTransient(renew(held))
-      ),
-    jobOf: (held: Held): ClaimedJob => ({
-      ...held.job,
-      decoded: held.decoded,
-      claim: held.job.claim!,
-      isLeased: Effect.map(monotonicMs, (nowMs) => nowMs - held.renewedAtMs < leaseMs)
-    }),
-    /** Waits until another worker may have the job, or an `interruptible` one is withdrawn. */
-    awaitLoss: (held: Held, { interruptible }: Consumer) =>
-      Effect.suspend(() => {
-        const loss = Effect.raceFirst(held.lost.await, awaitExpiry(held))
-        return interruptible ? Effect.raceFirst(loss, held.withdrawn.await) : loss
-      })
-  }
-})
-
 export type Claims = Effect.Success<ReturnType<typeof makeClaims>>
 
 /** The writes of this node's workers. `commit` lets their outcomes and renewals share log entries. */
@@ -319,12 +242,21 @@ export const makeClaims = Effect.fnUntraced(function* (
   const random = yield* SecureRandom
   const writes = makeWrites(commit)
   const { release, remove, update } = writes
-  const { drop, hold, ...leases } = yield* makeLeases(leaseMs, update)
+  const { drop, hold, ...leases } = yield* makeLeases(leaseMs, (job) => update(job, dueIn(leaseMs)))
+
+  const holdClaimed = (before: Job, claim: string, version: number, sentMs: number) => {
+    const { attempts, deliveries = 0 } = before
+    return hold(
+      { ...before, claim, attempts: attempts + 1, deliveries: deliveries + 1 },
+      version,
+      sentMs
+    )
+  }
 
   /** Leases up to `limit` of the earliest due jobs. Each must go to `finish` or `giveBack`. */
   const claim = Effect.fnUntraced(function* (queue: string, limit: number) {
-    const startMs = yield* monotonicMs
-    const { found = [] } = yield* documents.execute({
+    const [startMs, id] = [yield* monotonicMs, yield* random.ulid]
+    const { found = [], version } = yield* documents.execute({
       _tag: "UpdateDocuments",
       collection,
       filter: { state: "pending", queue },
@@ -332,12 +264,10 @@ export const makeClaims = Effect.fnUntraced(function* (
       // Matches only a job whose `at` is at or before the log time.
       due: "at",
       limit,
-      set: { claim: yield* random.ulid },
-      inc: { attempts: 1, deliveries: 1 },
-      ...dueIn(leaseMs),
-      returning: "after"
+      ...claimOf(id, leaseMs),
+      returning: "before"
     })
-    return found.map(({ document, rev }) => hold(document as Job, rev, startMs))
+    return found.map(({ document }) => holdClaimed(document as Job, id, version, startMs))
   })
 
   /** The next job of a key goes behind all that are due, so that a long line holds up no other. */
@@ -363,10 +293,13 @@ export const makeClaims = Effect.fnUntraced(function* (
     options: TakeOptions
   ) {
     const { job } = held
+    if (held.isUnstarted) return yield* giveBack(held)
+    const failure = exit._tag === "Failure" ? unwrapped(exit.cause) : undefined
+    // Before the job frees its slot.
+    if (failure) yield* holdBack(documents, job, failure, options)
     drop(held)
     // It is withdrawn, or another worker's. No outcome would be stored, so none is logged.
     if (held.lost.isOpen()) return
-    const failure = exit._tag === "Failure" ? unwrapped(exit.cause) : undefined
     if (job.isWithdrawn === true || (failure && held.withdrawn.isOpen())) return yield* remove(job)
     if (refusalOf(job, options) !== undefined) return yield* fail(held, options)
     const outcome = yield* outcomeUpdate(exit, held, options)
@@ -377,10 +310,10 @@ export const makeClaims = Effect.fnUntraced(function* (
 
   const giveBack = (held: Held) => {
     drop(held)
-    return release(held.job, notAttempted)
+    return writes.undoClaim(held.job)
   }
 
-  return { ...leases, update, claim, finish, giveBack }
+  return { ...leases, update, claim, holdClaimed, newClaim: random.ulid, finish, giveBack }
 })
 
 /** Builds a function that makes the waiting jobs of a queue due, since a new worker may be able to read them. */

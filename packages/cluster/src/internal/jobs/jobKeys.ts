@@ -19,11 +19,12 @@ import * as Iterable from "effect/Iterable"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 import {
+  createIndex,
   fromLocalReplica,
   isTransient,
   type Job,
+  jobIndexes,
   Jobs,
-  JobsWithKeys,
   open,
   retryTransient
 } from "../collections.ts"
@@ -69,12 +70,12 @@ const note = (keys: Set<string>, change: Change): void => {
 
 /** Gives a head to each line that lacks one, until the scope closes. */
 export const keepLinesMoving = Effect.fnUntraced(function* (commit: Commit) {
-  const { documents } = yield* Database
-  const [jobs, withKeys] = [yield* open(Jobs), yield* open(JobsWithKeys)]
+  const database = yield* Database
+  const { documents } = database
+  const jobs = yield* open(Jobs)
   const keys = new Set<string>()
   const hasWork = Latch.makeUnsafe(true)
   let hasMissedChanges = true
-  let hasIndex = false
   yield* followJobs({
     onChange: (change) => {
       note(keys, change)
@@ -109,10 +110,7 @@ export const keepLinesMoving = Effect.fnUntraced(function* (commit: Commit) {
       hasMissedChanges = false
       yield* findAllKeys
     }
-    if (keys.size > 0 && !hasIndex) {
-      yield* retryTransient(withKeys.create)
-      hasIndex = true
-    }
+    if (keys.size > 0) yield* retryTransient(createIndex(database, jobIndexes.line))
     while (keys.size > 0) {
       const some = Array.from(Iterable.take(keys, keysPerPass))
       yield* Effect.forEach(some, giveHead, { concurrency: "unbounded", discard: true })

@@ -15,7 +15,10 @@ import { hasConsumer } from "../attempts.ts"
 import { isTransient } from "../collections.ts"
 import { currentInstance, IsInActivity } from "../currentRun.ts"
 import { hashOf } from "../envelopes.ts"
+import * as Policy from "../flow/policy.ts"
+import { laneFieldsOf } from "../flow/upkeep.ts"
 import { writeAll } from "../inMutation.ts"
+import { defaultPriority } from "../pure/Lanes.ts"
 import {
   findRunner,
   HasNoRunner,
@@ -37,16 +40,21 @@ interface Definition {
   readonly schema: Schema.Codec<unknown, unknown>
   /** Whether it is a queue of `Queue.make`, whose consumers the runner knows. */
   readonly hasConsume?: boolean
+  readonly policy?: Policy.Policy
 }
 
 export const offerAnywhere = Effect.fnUntraced(function* (
-  { name, schema, hasConsume }: Definition,
+  { name, schema, hasConsume, policy = Policy.none }: Definition,
   value: unknown,
-  { deduplicate, id: givenId, ifExists, key, ...options }: Options
+  { deduplicate, id: givenId, ifExists, key, priority, ...options }: Options
 ) {
   const context = yield* Effect.context<never>()
   const write = Context.getOrUndefined(context, DbWrite)
   const element = yield* Schema.encodeEffect(exactJson(schema))(value)
+  const hasLane = Policy.needsLanes(policy) || (priority ?? defaultPriority) !== defaultPriority
+  const laneFields = hasLane
+    ? laneFieldsOf(name, policy.groupOf?.(value), priority ?? undefined)
+    : undefined
   if (write === undefined && givenId === undefined) yield* refuseInBody(name)
   if (ifExists === "replace") yield* withdraw(name, givenId!, "replace")
   const runner = yield* write === undefined
@@ -66,7 +74,8 @@ export const offerAnywhere = Effect.fnUntraced(function* (
     delay,
     deduplicate,
     isCustomId: givenId !== undefined,
-    ifExists
+    ifExists,
+    laneFields
   }
   if (write === undefined)
     yield* addAtOnce(Context.get(runner.services, PersistedQueueStore), offer)

@@ -13,6 +13,8 @@ import { fromLocalReplica, hasReason, type Job, Jobs, toJson } from "../collecti
 import { currentInstance, entityOfInstance } from "../currentRun.ts"
 import { jobPrefix } from "../effectInternals.ts"
 import { hashOf } from "../envelopes.ts"
+import * as Flow from "../flow/flow.ts"
+import type { laneFieldsOf } from "../flow/upkeep.ts"
 import * as GroupCommit from "../groupCommit.ts"
 import * as Withdrawal from "../journal/withdrawal.ts"
 import * as Position from "../pure/Position.ts"
@@ -48,6 +50,7 @@ const mapToQueueError = <A, E extends Error, R>(effect: Effect.Effect<A, E, R>) 
 export type Offer = Parameters<Store["offer"]>[0] & {
   readonly key?: string | undefined
   readonly ifExists?: "keep" | "replace" | undefined
+  readonly laneFields?: ReturnType<typeof laneFieldsOf> | undefined
 }
 
 /** The writes that add a job. They fail with `ConditionFailed` if the queue has a job with this id. */
@@ -60,7 +63,8 @@ const makeOperationsOfOffer = (
   nextPosition: () => number,
   random: SecureRandom["Service"]
 ): OperationsOfOffer =>
-  Effect.fnUntraced(function* ({ deduplicate, delay, element, id, isCustomId, key, name }) {
+  Effect.fnUntraced(function* (offer) {
+    const { deduplicate, delay, element, id, isCustomId, key, laneFields, name } = offer
     const item = yield* toJson(`an element of the queue ${name}`, { id, element })
     const sender = yield* currentInstance
     yield* checkQuota(sender !== undefined)
@@ -73,6 +77,7 @@ const makeOperationsOfOffer = (
       attempts: 0,
       position: nextPosition(),
       run,
+      ...laneFields,
       ...(!isCustomId && { isAnonymous: true }),
       ...(isCustomId && !name.startsWith(jobPrefix) && { idempotencyKey: yield* random.uuidV4() })
     }
@@ -169,7 +174,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
   // The workers have a group of their own, so that no renewal waits behind a flood of offers.
   const claims = yield* makeClaims(leaseMs, yield* GroupCommit.make, nextPosition)
   yield* keepLinesMoving(yield* GroupCommit.make)
-  const take = yield* makeTake(claims, trials)
+  const flow = yield* Flow.make(claims, leaseMs)
+  const take = yield* makeTake(claims, flow, trials)
   const findSigned = yield* watchSigners(claims, leaseMs)
   const wakeWaiting = yield* makeWakeWaiting
   /** The names of the queues that this node has used, by hash. The jobs of an earlier release have only that. */
@@ -206,5 +212,5 @@ export const make = Effect.fnUntraced(function* (options: Options) {
         )
       )
   })
-  return { store, operationsOfOffer, names: names as ReadonlyMap<string, string> }
+  return { store, operationsOfOffer, flow, names: names as ReadonlyMap<string, string> }
 })

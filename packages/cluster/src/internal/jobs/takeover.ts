@@ -28,6 +28,8 @@ const ticksBeforeSigning = 3
 /** The job stays claimed, as after its lease, but no write of its worker matches. */
 const abandonment = { set: { claim: "abandoned" }, unset: ["worker"], ...dueIn(0) }
 
+export const isAbandoned = ({ claim }: Job): boolean => claim === abandonment.set.claim
+
 /** Repeats `step` while `jobs` has any. Returns the latch to open after adding one. */
 const tickWhileAny = (jobs: ReadonlyMap<unknown, unknown>, step: Effect.Effect<unknown>) => {
   const hasAny = Latch.makeUnsafe()

@@ -4,6 +4,7 @@ import { Acting } from "@distri/core/rpc/Actor"
 import { chargeFiber } from "@distri/core/rpc/chargeFiber"
 import { exactJson } from "@distri/core/rpc/codec/exactJson"
 import { keepDefect } from "@distri/core/rpc/FailureSink"
+import { Witness } from "@distri/core/unstable/functions/node/Inspection"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -17,6 +18,7 @@ import { ResultUnreadable } from "../../ClusterError.ts"
 import type { ConsumeOptions, FailedJobInfo, JobInfo, QueueOptions } from "../../Queue.ts"
 import { attemptOf, reserve } from "../attempts.ts"
 import { getLocal, type Job, Jobs } from "../collections.ts"
+import { hasLimits, type Policy } from "../flow/policy.ts"
 import { writeAll } from "../inMutation.ts"
 import { commitFenced } from "../transact/checkpoint.ts"
 import { fenceOfJob } from "../transact/receipts.ts"
@@ -24,8 +26,9 @@ import { Blocks } from "../transact/work.ts"
 import { type ClaimedJob, type Consumer, CurrentJob, JobLost, type TakeFor } from "./currentJob.ts"
 import { itemOf } from "./jobClaims.ts"
 
-interface Definition extends QueueOptions {
+interface Definition extends Pick<QueueOptions, "maxAttempts" | "retrySchedule"> {
   readonly name: string
+  readonly policy: Policy
   readonly schema: Schema.Codec<unknown, unknown>
 }
 
@@ -35,18 +38,27 @@ export interface Options extends ConsumeOptions {
 
 /** How long a node that stops waits for the handlers that are running. */
 const grace = "5 seconds"
+/** Each worker is a fiber, also while it is idle. */
+const defaultWorkersMax = 1000
 
 export const startWorkers = Effect.fnUntraced(function* (
   definition: Definition,
   handler: (value: unknown, info: JobInfo) => unknown,
-  { concurrency = 1, onFailed, ...options }: Options
+  { concurrency: given, onFailed, ...options }: Options
 ) {
-  yield* reserve("consumers of queues", definition.name)
+  const { name, policy } = definition
+  const concurrency = given ?? Math.min(policy.limits.running ?? 1, defaultWorkersMax)
+  yield* reserve("consumers of queues", name)
   const maxAttempts = yield* attemptsOf(definition)
   const queue = yield* PersistedQueue.make({ ...definition, maxAttempts })
   // A program may give the consumer a store of its own.
   const node = Option.getOrUndefined(yield* Effect.serviceOption(Blocks))
-  const consumer = { ...options, onFailed: onFailed && commitWith(node!, definition, onFailed) }
+  const consumer = {
+    ...options,
+    policy,
+    groupOfJob: (job: Job) => groupOfJob(definition, job),
+    onFailed: onFailed && commitWith(node!, definition, onFailed)
+  }
   const who = whoOf(definition)
   const report = Effect.fnUntraced(function* (
     given: Cause.Cause<unknown>,
@@ -68,7 +80,8 @@ export const startWorkers = Effect.fnUntraced(function* (
   const attempt = (value: unknown, { attempts, id }: Omit<JobInfo, "idempotencyKey">) =>
     Effect.flatMap(CurrentJob, (job) => {
       const info = { id, attempts, idempotencyKey: job?.idempotencyKey ?? id }
-      const running = attemptOf(who, () => handler(value, info), id)
+      const handling = attemptOf(who, () => handler(value, info), id)
+      const running = job && hasLimits(policy) ? watched(definition, job, handling) : handling
       return Effect.catchCause(running, (cause) => report(cause, value, info))
     })
   let isStopping = false
@@ -99,6 +112,28 @@ export const startWorkers = Effect.fnUntraced(function* (
     return Effect.timeoutOption(Effect.interruptible(ended), grace)
   })
 })
+
+/** A job that does not decode, or for which the program's function fails, gets no group. */
+const groupOfJob = ({ policy: { groupOf }, schema }: Definition, job: Job) =>
+  groupOf === undefined
+    ? Effect.undefined
+    : Effect.suspend(() => Schema.decodeUnknownEffect(exactJson(schema))(itemOf(job).element)).pipe(
+        Effect.map(groupOf),
+        Effect.catch(() => Effect.undefined),
+        Effect.catchDefect(() => Effect.undefined)
+      )
+
+/** Lets a check compare the attempts of all nodes with the limits (SIM77). */
+const watched = <A, E>(
+  { name: queue, policy: { groupLimits, limits } }: Definition,
+  { _id: id, claim, group }: ClaimedJob,
+  attempt: Effect.Effect<A, E>
+) =>
+  Effect.withFiber((fiber) => {
+    const started = { queue, group, limits, groupLimits, collection: Jobs.collection, id, claim }
+    const onEnd = fiber.getRef(Witness)?.attempt?.(started)
+    return onEnd === undefined ? attempt : Effect.ensuring(attempt, Effect.sync(onEnd))
+  })
 
 const whoOf = ({ name }: Definition) => `the handler of the queue ${name}`
 

@@ -1,6 +1,6 @@
 /** Counts, lists and steers the jobs of queues (WF18). A queue whose name no one knows is shown as `#hash`. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
-import type { ListJobs, SteerJobs } from "@distri/core/cloud/workflows/WorkflowServices"
+import type { ListJobs, SteerJobs, SteerQueue } from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
 import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
@@ -21,9 +21,11 @@ import {
   valuesOf
 } from "../collections.ts"
 import { asText, hashOf } from "../envelopes.ts"
+import type { Controller } from "../flow/controlsView.ts"
 import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
 import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../tally.ts"
+import * as Flow from "./flow.ts"
 import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
 
 const { collection } = Jobs
@@ -63,32 +65,31 @@ const jobOf = (queue: string, job: Job, schema: Schema.Top | undefined): Work.Jo
   }
 }
 
-export const make = Effect.fnUntraced(function* ({ queueNames, queueSchemas }: Parts) {
-  const { documents } = yield* Database
-  const first = (filter: Fields) =>
-    Effect.map(
-      documents.read(
-        { collection, filter, sort: earliestFirst },
-        { ...fromLocalReplica, limit: 1 }
-      ),
-      ({ found }) => found[0]?.document as Job | undefined
-    )
+const firstOf = ({ documents }: Controller, filter: Fields) =>
+  Effect.map(
+    documents.read({ collection, filter, sort: earliestFirst }, { ...fromLocalReplica, limit: 1 }),
+    ({ found }) => found[0]?.document as Job | undefined
+  )
 
-  /** The names of all queues, by hash. */
-  const allQueues = Effect.gen(function* () {
-    const names = new Map(queueNames)
-    for (const state of storedStates)
-      for (const queue of yield* valuesOf(documents, Jobs, { state }, "queue", "at", "position"))
-        if (!names.has(queue) || names.get(queue) === `#${queue}`)
-          names.set(
-            queue,
-            (yield* first({ state, queue, name: { $exists: true } }))?.name ?? `#${queue}`
-          )
-    return names
-  })
+/** The names of all queues, by hash. */
+const allQueues = Effect.fnUntraced(function* ({ controller, queueNames }: Parts) {
+  const { awaitVersion, documents } = controller
+  yield* awaitVersion(0)
+  const names = new Map(queueNames)
+  for (const name of Flow.stoppedQueues(controller)) names.set(hashOf(name), name)
+  for (const state of storedStates)
+    for (const queue of yield* valuesOf(documents, Jobs, { state }, "queue", "at", "position"))
+      if (!names.has(queue) || names.get(queue) === `#${queue}`) {
+        const named = yield* firstOf(controller, { state, queue, name: { $exists: true } })
+        names.set(queue, named?.name ?? `#${queue}`)
+      }
+  return names
+})
 
+export const make = Effect.fnUntraced(function* (parts: Parts) {
+  const { controller, queueNames, queueSchemas } = parts
   const findQueue = Effect.fnUntraced(function* (name: string) {
-    const names = yield* allQueues
+    const names = yield* allQueues(parts)
     const queue = [hashOf(name), name.slice(1)].find((each) => names.has(each))
     return queue ?? (yield* notFound(`queue ${JSON.stringify(name)}`, [...names.values()]))
   })
@@ -98,33 +99,41 @@ export const make = Effect.fnUntraced(function* ({ queueNames, queueSchemas }: P
   const summarize = Effect.fnUntraced(function* ([queue, name]: readonly [string, string]) {
     const counts = yield* countsOf(queue)
     const retrying = counts.pending === 0 ? 0 : (yield* countsWithCauseOf(queue)).pending
-    const next = yield* first({ ...filters.pending, queue })
+    const next = yield* firstOf(controller, { ...filters.pending, queue })
     const isDue = next !== undefined && next.at.getTime() <= (yield* Clock.currentTimeMillis)
+    const { waitsFor } = isDue ? (yield* Flow.makeDescribe(controller, queue))(next) : {}
     return {
       name,
       jobs: counts,
       ...(retrying > 0 && { retrying }),
-      ...(isDue && { oldestAt: next.at })
+      ...(isDue && { oldestAt: next.at }),
+      ...(waitsFor !== undefined && { waitsFor }),
+      ...Flow.summarize(controller, queue, name)
     }
   })
 
   const { readPage, readPending } = yield* makePages
   return {
-    summaries: Effect.flatMap(allQueues, (names) => Effect.forEach(names, summarize)),
+    summaries: Effect.flatMap(allQueues(parts), (names) => Effect.forEach(names, summarize)),
     list: Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListJobs>) {
       const { cursor, limit = defaultLimit, queue: name, state = "failed" } = query
       const queue = yield* findQueue(name)
       const { found, next } = yield* state === "pending"
         ? readPending(queue, limit, cursor)
         : readPage({ ...filters[state], queue }, limit, cursor)
+      const describe = yield* Flow.makeDescribe(controller, queue)
+      const schema = queueSchemas.get(queueNames.get(queue) ?? name)
       return {
-        jobs: found.map(({ document }) =>
-          jobOf(name, document, queueSchemas.get(queueNames.get(queue) ?? name))
-        ),
+        jobs: found.map(({ document }) => ({
+          ...jobOf(name, document, schema),
+          ...describe(document)
+        })),
         ...(next !== undefined && { next })
       }
     }),
-    steer: yield* makeSteer(findQueue)
+    steer: yield* makeSteer(findQueue),
+    steerQueue: (order: Rpc.Payload<typeof SteerQueue>) =>
+      Effect.andThen(findQueue(order.queue), Flow.steer(controller, order))
   }
 })
 

@@ -81,6 +81,13 @@ const registerGauges = (
     unit
   )
   gauge(
+    "distri.queues.paused",
+    "Queues and groups that are paused.",
+    sum(({ queues }) =>
+      queues.map(({ isPaused, pausedGroups }) => (isPaused ? 1 : 0) + (pausedGroups?.count ?? 0))
+    )
+  )
+  gauge(
     "distri.messages.oldest",
     "How long the oldest unanswered message is due.",
     age(({ backlog }) => [backlog]),

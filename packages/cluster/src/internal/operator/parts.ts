@@ -10,6 +10,7 @@ import * as Predicate from "effect/Predicate"
 import type * as Schema from "effect/Schema"
 import { isTransient } from "../collections.ts"
 import type { EntityEngine } from "../entityEngine/seam.ts"
+import type { Controller } from "../flow/controlsView.ts"
 import type { Deletion } from "../messages/deletion.ts"
 import type { Entities } from "../messages/entities.ts"
 import type { MessageReads } from "../messages/messageReads.ts"
@@ -26,6 +27,7 @@ export interface Parts {
   readonly queueNames: ReadonlyMap<string, string>
   /** The schemas of the queues that this node has used, by name. */
   readonly queueSchemas: ReadonlyMap<string, Schema.Top>
+  readonly controller: Controller
   readonly bytesMax: number
   readonly keepMs: number
 }

@@ -86,6 +86,21 @@ export const JobState = Schema.Literals(["pending", "waiting", "completed", "fai
 /** @category models */
 export type JobState = typeof JobState.Type
 
+/**
+ * Why a pending job has not started, although it is due.
+ *
+ * - `paused`: its queue or its group is paused.
+ * - `rate`: a rate is used up, or a `RetryAfterError` holds the job back.
+ * - `concurrency`: its queue or its group runs as many jobs as it may.
+ * - `key`: an earlier job with its key has not completed.
+ * - `worker`: it waits for its turn, or for a free worker.
+ *
+ * @category schemas
+ */
+export const WaitReason = Schema.Literals(["paused", "rate", "concurrency", "key", "worker"])
+/** @category models */
+export type WaitReason = typeof WaitReason.Type
+
 /** An element of a queue. A completed one has no payload. @category schemas */
 export const Job = Schema.Struct({
   queue: Schema.String,
@@ -96,7 +111,15 @@ export const Job = Schema.Struct({
   /** When it is due, or when it has ended. */
   at: Schema.Date,
   /** Why its last attempt has failed, or it waits. */
-  cause: optional(Schema.String)
+  cause: optional(Schema.String),
+  group: optional(Schema.String),
+  /** Absent if it is the default. */
+  priority: optional(Schema.Int),
+  /** True while a worker has it. `at` is then the end of its lease. */
+  isRunning: optional(Schema.Boolean),
+  waitsFor: optional(WaitReason),
+  /** For the reason `rate`: when the next job may start. */
+  waitsUntil: optional(Schema.Date)
 })
 /** @category models */
 export type Job = typeof Job.Type
@@ -116,7 +139,17 @@ export const QueueSummary = Schema.Struct({
   /** How many of the pending jobs have had a failed attempt. Absent if none has. */
   retrying: optional(Schema.Int),
   /** Since when the oldest job that no worker has taken is due. */
-  oldestAt: optional(Schema.Date)
+  oldestAt: optional(Schema.Date),
+  /** Why that job waits. */
+  waitsFor: optional(WaitReason),
+  isPaused: optional(Schema.Boolean),
+  /** The first 100 by name, and the number of all. Absent if no group is paused. */
+  pausedGroups: optional(Schema.Struct({ names: Schema.Array(Schema.String), count: Schema.Int })),
+  /** Until when a `RetryAfterError` holds the whole queue back. */
+  heldUntil: optional(Schema.Date),
+  hasGroups: optional(Schema.Boolean),
+  /** The limits of the consumer that has started last, as in "20 running, 5 per 1s; each group: 4 running". */
+  limits: optional(Schema.String)
 })
 
 /** @category schemas */

@@ -116,7 +116,7 @@ export class ListJobs extends Service.make("distri/ListJobs", {
 /**
  * Acts on the job `id`, or without it on all failed jobs of the queue, and returns their number.
  *
- * - `cancel` makes a pending or waiting job a failed one. An attempt that is running is stopped only if the job has a key.
+ * - `cancel` makes a pending or waiting job a failed one. That stops a running attempt as a withdrawal does.
  * - `retry` makes a failed or waiting job due, with all its attempts.
  * - `delete` removes a job that is not pending. Its id can then be offered again.
  *
@@ -132,6 +132,22 @@ export class SteerJobs extends Service.make("distri/SteerJobs", {
   success: Schema.Int
 }) {}
 
+/**
+ * Pauses or resumes a queue, or only its `group`. `resume` also ends the hold of a `RetryAfterError`. Returns false if
+ * there was nothing to change.
+ *
+ * @category protocols
+ */
+export class SteerQueue extends Service.make("distri/SteerQueue", {
+  ...steers,
+  payload: Schema.Struct({
+    queue: Schema.String,
+    group: optional(Schema.String),
+    action: Schema.Literals(["pause", "resume"])
+  }),
+  success: Schema.Boolean
+}) {}
+
 /** @category protocols */
 export class WorkflowServices extends RpcGroup.make(
   SummarizeWork,
@@ -140,17 +156,21 @@ export class WorkflowServices extends RpcGroup.make(
   SteerRun,
   SteerMessage,
   ListJobs,
-  SteerJobs
+  SteerJobs,
+  SteerQueue
 ) {}
 
 type Services = RpcGroup.Rpcs<typeof WorkflowServices>
 
-/** @category models */
-export type Handlers = {
-  readonly [Each in Services as Each["_tag"]]: (
+type HandlersOf<All extends Services> = {
+  readonly [Each in All as Each["_tag"]]: (
     payload: Rpc.Payload<Each>
   ) => Effect.Effect<Rpc.Success<Each>, Rpc.Error<Each>>
 }
+
+/** A node without a handler for `SteerQueue` sends its callers to another. @category models */
+export type Handlers = HandlersOf<Exclude<Services, typeof SteerQueue>> &
+  Partial<HandlersOf<typeof SteerQueue>>
 
 /** The `Database` stands for its node. */
 const handlersByNode = new WeakMap<Database["Service"], Handlers>()
@@ -176,10 +196,12 @@ export const layer = Layer.unwrap(
         : Effect.fail(new NoRunner())
     )
     const forward = (name: keyof Handlers) => (payload: never) =>
-      handlersByNode.get(database)?.[name](payload) ?? elsewhere
+      handlersByNode.get(database)?.[name]?.(payload) ?? elsewhere
     const names = Array.from(WorkflowServices.requests.keys()) as Array<keyof Handlers>
     return WorkflowServices.toLayer(
-      Object.fromEntries(names.map((name) => [name, forward(name)])) as unknown as Handlers
+      Object.fromEntries(
+        names.map((name) => [name, forward(name)])
+      ) as unknown as HandlersOf<Services>
     )
   })
 )

@@ -18,9 +18,30 @@ export type Intermediary = (
 /** Gets the effect of a write when it is made, and returns the one for the program. Frame 1 of `trace` is the call. */
 export type WriteWitness = (name: string, effect: Run, trace: Error) => Run
 
+interface Limits {
+  readonly running?: number
+  readonly rates: ReadonlyArray<{ readonly jobs: number; readonly perMs: number }>
+}
+
+/** The start of a job whose queue has limits. It has its slot while the document `id` has `claim`. */
+export interface Attempt {
+  readonly queue: string
+  readonly group: string | undefined
+  readonly limits: Limits
+  readonly groupLimits: Limits
+  readonly collection: string
+  readonly id: string
+  readonly claim: string
+}
+
 /** `handler` gets Distri's calls of the program, and `db` the program's calls of `db`, `publish` and `offer`. */
 export const Witness = Context.Reference<
-  (Record<"handler" | "db", Intermediary> & { readonly write: WriteWitness }) | undefined
+  | (Record<"handler" | "db", Intermediary> & {
+      readonly write: WriteWitness
+      /** Returns what to call when the attempt ends. */
+      readonly attempt?: (attempt: Attempt) => () => void
+    })
+  | undefined
 >("@distri/core/functions/Witness", { defaultValue: () => undefined })
 
 /** It looks for a witness when it is called, so that a run without one takes no further step. */

@@ -22,6 +22,7 @@ export {
 export { Restriction }
 export type { Steps } from "../internal/definition.ts"
 export {
+  type Attempt,
   type Intermediary,
   Witness,
   witnessed,

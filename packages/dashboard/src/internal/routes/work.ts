@@ -9,6 +9,7 @@ import {
   ListRuns,
   SteerJobs,
   SteerMessage,
+  SteerQueue,
   SteerRun
 } from "@distri/core/cloud/workflows/WorkflowServices"
 import { badRequest, queryDecoder, type Route } from "@distri/gateway/Http"
@@ -17,7 +18,7 @@ import * as Schema from "effect/Schema"
 import { type Allowed, requireCalls } from "./allowed.ts"
 
 const reading = [ListRuns, DescribeRun, ListJobs]
-const steering = [SteerRun, SteerMessage, SteerJobs]
+const steering = [SteerRun, SteerMessage, SteerJobs, SteerQueue]
 
 export type ReadingService = (typeof reading)[number]
 export type SteeringService = (typeof steering)[number]

@@ -1,6 +1,6 @@
 /** What a check has seen of a program's access, and how it is printed. Plain data, so that threads can send it. */
 
-export const verbs = ["shows", "adds", "changes", "deletes", "admits", "mixes"] as const
+export const verbs = ["shows", "adds", "changes", "deletes", "admits", "mixes", "controls"] as const
 export type Verb = (typeof verbs)[number]
 
 /** In the place of a service: the rules themselves let an outsider read or write the documents of a tenant. */
@@ -13,13 +13,14 @@ export const ofRules = "rules"
  * - `adds`, `changes`, `deletes`: the call, or work that it has started, has written where the caller may not.
  * - `admits`: a presence, an upload or a job has accepted the id or the file of a document that the caller may not read.
  * - `mixes`: work for one tenant has passed on the data of another, or has written its own data to another.
+ * - `controls`: the call has withdrawn, replaced, paused, resumed, signalled or cancelled the work of another tenant.
  *
  * @category models
  */
 export interface Exposure {
   readonly service: string
   readonly verb: Verb
-  /** A collection, and for `shows`, `changes` and a file its field: `staff.name`. */
+  /** A collection, and for `shows`, `changes` and a file its field: `staff.name`. For `controls`, a queue or a workflow. */
   readonly target: string
   /** Such as "a visitor" or "a stranger". */
   readonly audience: string

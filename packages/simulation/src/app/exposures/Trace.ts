@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import type { OnFetch } from "../../kernel/platform/fetch.ts"
 import type { Request } from "../Calls.ts"
+import { type Control, controlOf } from "./controls.ts"
 import { type Leaf, leavesIn } from "./documents.ts"
 import { type Flow, isCronJob, type Output } from "./Flow.ts"
 import { readRequest } from "./requests.ts"
@@ -45,6 +46,8 @@ export interface Trace {
   readonly uses: Array<Use>
   /** The values in the jobs that it has offered, and in the events that it has published. */
   readonly passedOn: Array<Leaf>
+  /** The background work that it has controlled. The reader removes what it has judged. */
+  readonly controls: Array<Control>
 }
 
 const Origin = Context.Reference<Flow | undefined>("@distri/simulation/app/Origin", {
@@ -62,6 +65,8 @@ export class Tracer {
   private readonly origins = new Map<string, Flow | null>()
   /** By the id of a workflow's run. */
   private readonly runs = new Map<unknown, Flow>()
+  /** Also those that no traced call has started. */
+  private readonly allRuns = new Map<unknown, Control>()
   private readonly host: () => FunctionHost | undefined
 
   constructor(host: Tracer["host"]) {
@@ -93,11 +98,16 @@ export class Tracer {
             return Effect.tap(method(...args), (id) =>
               Effect.sync(() => this.recordStart(flow, id, args))
             )
+          // Their arguments are definitions, which cannot be copied.
+          if (name.startsWith("WorkflowEngine."))
+            return this.noteControl(flow, name, args, method(...args))
           if (flow === undefined) return inner.db(name, method, args)
           const isRuled = fiber.getRef(Acting)?._tag === "Resolved"
           const isLate = fiber.getRef(CurrentPlace)?.isBackground === true
           const given = copy(args)
-          return Effect.map(inner.db(name, method, args), (result) => {
+          const call = inner.db(name, method, args)
+          const noted = name.startsWith("db(") ? call : this.noteControl(flow, name, given, call)
+          return Effect.map(noted, (result) => {
             this.record(flow, name, { args: given, result, isRuled, isLate })
             return result
           })
@@ -115,6 +125,22 @@ export class Tracer {
   emit(output: Omit<Output, "state">): void {
     const state = this.host()?.current()
     if (state) this.outputs.add({ ...output, state })
+  }
+
+  private noteControl<A, E>(
+    flow: Flow | undefined,
+    name: string,
+    args: ReadonlyArray<unknown>,
+    call: Effect.Effect<A, E>
+  ) {
+    const [trace, state] = [flow?.isInWorkflow ? undefined : flow?.trace, this.host()?.current()]
+    if (trace === undefined || state === undefined) return call
+    return Effect.map(call, (result) => {
+      const control = controlOf(name, args, result, state, this.allRuns)
+      if (control) this.grown.add(trace)
+      if (control) trace.controls.push(control)
+      return result
+    })
   }
 
   private flowIn(context: Context.Context<never>): Flow | undefined {
@@ -155,6 +181,8 @@ export class Tracer {
     id: unknown,
     [workflow, payload]: ReadonlyArray<unknown>
   ) {
+    if (!this.allRuns.has(id))
+      this.allRuns.set(id, { target: String(workflow), leaves: leavesIn(payload) })
     const run = flow && this.passOn(flow, `the payload of ${workflow}`, payload)
     if (run) this.runs.set(id, { ...run, isInWorkflow: true })
   }

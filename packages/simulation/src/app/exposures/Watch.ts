@@ -11,6 +11,7 @@ import { servicesOf } from "../declared.ts"
 import * as Json from "../json.ts"
 import type { Memory } from "../Memory.ts"
 import { show } from "../Violation.ts"
+import { findControlled } from "./controls.ts"
 import { allOf, leavesIn, Links, seatsIn } from "./documents.ts"
 import * as Exposure from "./Exposure.ts"
 import { callerOf, type Flow } from "./Flow.ts"
@@ -116,7 +117,7 @@ export class Watch {
         !services!.has(request.service._tag) ||
         (exposed?.has(request.service._tag) ?? true)
       if (!hasCaller || (ruled.size === 0 && !isClosed)) return yield* calling
-      const trace: Trace = { request, before: host.current(), uses: [], passedOn: [] }
+      const trace: Trace = { request, before: host.current(), uses: [], passedOn: [], controls: [] }
       const flow = (this.tracer.current = this.begin(trace))
       const answer = yield* calling
       this.tracer.current = undefined
@@ -157,6 +158,8 @@ export class Watch {
   private forgetWrites(flow: Flow): void {
     const { outputs } = this.tracer
     for (const use of flow.uses) this.judged.add(use)
+    // A plain handler's signal or cancellation takes effect at once.
+    if (!isPlain(flow.trace!.request.service)) flow.trace!.controls.length = 0
     for (const each of outputs)
       if (each.flow === flow && each.kind !== "request") outputs.delete(each)
   }
@@ -167,6 +170,8 @@ export class Watch {
     const traces = [...grown].filter(({ after }) => after !== undefined)
     for (const trace of traces) {
       grown.delete(trace)
+      for (const control of trace.controls.splice(0))
+        this.noteAll(this.caseOf(trace), yield* findControlled(this.caseOf(trace), control))
       const due = trace.uses.filter((use) => (isWrite(use) || use.isLate) && !this.judged.has(use))
       // A write under the caller's rules can only copy what some other use has read.
       if (due.length === 0 || trace.uses.every(({ isRuled }) => isRuled)) continue

@@ -1,0 +1,61 @@
+/** Finds calls that withdraw, replace, pause, signal or cancel the background work of another tenant (SIM78). */
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
+import * as Effect from "effect/Effect"
+import { type Leaf, leavesIn, seatsIn } from "./documents.ts"
+import type { Breach, Case } from "./judge.ts"
+
+export interface Control {
+  /** The name of a queue or a workflow. */
+  readonly target: string
+  /** The values that tell whose work it is. Absent for a whole queue, which has the work of all tenants. */
+  readonly leaves?: ReadonlyArray<Leaf>
+}
+
+const jobs = "distri--cluster-jobs"
+
+const ofJob = (state: State, queue: string, id: unknown): Control | undefined => {
+  const stored = Tree.get(state.collections, jobs)
+  for (const [, { document }] of stored ? Tree.entries(stored.documents) : []) {
+    if (document["name"] !== queue || document["state"] === "completed") continue
+    const item = JSON.parse(document["item"] as string)
+    if (item.id === id) return { target: queue, leaves: leavesIn([item, document["group"]]) }
+  }
+  return undefined
+}
+
+/** What a successful call has controlled, if anything. `state` is from before the call. */
+export const controlOf = (
+  name: string,
+  [first, second]: ReadonlyArray<any>,
+  result: unknown,
+  state: State,
+  runs: ReadonlyMap<unknown, Control>
+): Control | undefined => {
+  if (name === "WorkflowEngine.interrupt") return runs.get(second)
+  if (name === "WorkflowEngine.deferredDone") return runs.get(second.executionId)
+  const [, target = "", method = ""] = /^(.*)\.(\w+)$/s.exec(name) ?? []
+  if (method === "offer")
+    return second?.ifExists === "replace" ? ofJob(state, target, second.id) : undefined
+  if (result !== true) return undefined
+  if (method === "withdraw") return ofJob(state, target, first)
+  if (/^(pause|resume)Group$/.test(method)) return { target, leaves: leavesIn(first) }
+  return /^(pause|resume)$/.test(method) ? { target } : undefined
+}
+
+/** The work is another's if it names documents, and the caller is a stranger to them all, and may write none. */
+export const findControlled = Effect.fnUntraced(function* (of: Case, { leaves, target }: Control) {
+  const { before, request } = of.trace
+  const { links } = of.before
+  const audienceOf = (document: Breach["document"]) => links.audienceOf(request.user, document)
+  const breachOf = (document: Breach["document"] | undefined): ReadonlyArray<Breach> =>
+    document ? [{ verb: "controls", target, document }] : []
+  if (leaves === undefined)
+    return breachOf(seatsIn(before).find((seat) => links.isForeign(audienceOf(seat), seat)))
+  const named = leaves.flatMap(({ value }) => links.withId(value))
+  for (const located of named) {
+    const isOutside = ["a stranger", "a visitor"].includes(audienceOf(located.document))
+    if (!isOutside || (yield* of.before.allow("write", located))) return []
+  }
+  return breachOf(named[0]?.document)
+})
