@@ -134,9 +134,12 @@ export const deploy: Scene = async ({ cloud, heavy, pages }) => {
 export const idle: Scene = async ({ cloud, pages }) => {
   await Promise.all(pages.map((page) => page.close()))
   await sleep(60_000)
-  while (cloud.nodes.some((node) => node.isWritingSnapshot())) await sleep(1000)
-  await sleep(10_000)
-  const percents = meter(cloud)
-  await sleep(30_000)
+  // A snapshot may also begin during the measurement, which then starts again.
+  let [percents, quietSeconds] = [meter(cloud), 0]
+  for (; quietSeconds < 30; quietSeconds += 1) {
+    await sleep(1000)
+    if (cloud.nodes.some((node) => node.isWritingSnapshot()))
+      [percents, quietSeconds] = [meter(cloud), -1]
+  }
   return { cpuPercent: Math.max(...percents()) }
 }
