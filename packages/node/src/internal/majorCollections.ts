@@ -10,6 +10,9 @@
  * seed. V8 applies implications only when it starts. Later, the flag's only other notable effect is that the young
  * generation does not shrink, so an idle process turns it off.
  */
+import * as Result from "effect/Result"
+import * as fs from "node:fs"
+import * as os from "node:os"
 import * as v8 from "node:v8"
 import { setFlag } from "./v8Flags.ts"
 
@@ -20,11 +23,14 @@ const idleMiBPerSecond = 0.02
 /** Above this rate, V8 by itself lets the heap grow by about `percentMax` or more. */
 const rateMaxMiBPerSecond = 10
 /** V8 accepts 3 % of the time in collections, and this aims at 1 %. Their duration and interval both grow with the heap. */
-const percentPerMiBPerSecond = 20
+const percentPerMiBPerSecond = 30
 const [percentMin, percentMax] = [10, 75]
 const periodSeconds = 10
 /** The memory reducer does not run before this. */
 const reducerDelaySeconds = 8
+
+/** Below the main threads of the machine, and above the workers of thread pools, since a pause waits for V8's threads. */
+const helperNiceness = 5
 
 export interface Settings {
   /** Whether short pauses matter more than memory. */
@@ -50,6 +56,15 @@ export const apply = ({ growthPercent, isBusy }: Settings): void => {
   setFlag(`${isBusy ? "no-" : ""}memory-reducer-favors-memory`)
 }
 
+/** Four marking threads would otherwise take most of two cores. Only Linux has a priority for each thread. */
+export const lowerHelperThreads = (): void =>
+  void Result.try(() => {
+    const priority = Math.min(os.getPriority() + helperNiceness, os.constants.priority.PRIORITY_LOW)
+    for (const id of fs.readdirSync("/proc/self/task"))
+      if (fs.readFileSync(`/proc/self/task/${id}/comm`, "latin1").includes("V8Worker"))
+        os.setPriority(Number(id), priority)
+  })
+
 const oldGenerationBytes = () =>
   v8
     .getHeapSpaceStatistics()
@@ -61,11 +76,16 @@ export const start = (): void => {
   // V8's memory reducer adds two collections to most others. V8 aborts if the count is lowered during the second.
   if (process.uptime() < reducerDelaySeconds) setFlag("memory-reducer-gc-count=1")
   let bytesBefore = oldGenerationBytes()
+  let wasBusy = false
   setInterval(() => {
     const bytes = oldGenerationBytes()
     const rate = (bytes - bytesBefore) / periodSeconds
     bytesBefore = bytes
     // A period with a major collection does not show the rate.
-    if (rate >= 0) apply(settingsFor(bytes, rate))
+    if (rate < 0) return
+    const settings = settingsFor(bytes, rate)
+    apply(settings)
+    if (settings.isBusy && !wasBusy) lowerHelperThreads()
+    wasBusy ||= settings.isBusy
   }, periodSeconds * 1000).unref()
 }
