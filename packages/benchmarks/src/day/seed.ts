@@ -38,7 +38,12 @@ export const seed = (orgs: number) =>
         )
         yield* Effect.forEach(
           batches,
-          (operations) => documents.execute({ _tag: "Batch", operations } as never),
+          (operations) =>
+            // The log can fill while a large snapshot is written. Such a write has had no effect.
+            Effect.retry(documents.execute({ _tag: "Batch", operations } as never), {
+              while: ({ _tag }) => _tag === "Overloaded",
+              times: 12
+            }),
           { concurrency: 4 }
         )
       }
