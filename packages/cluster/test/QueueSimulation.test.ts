@@ -17,7 +17,7 @@ it.effect.each([1, 2, 3, 4])(
 /** With what the check says, and a seed to try first. A change of the code may move it to another seed. */
 const planted: Record<QueueBug, readonly [RegExp, number]> = {
   slotsForEachPriority: [/the group .* and allows/, 4],
-  startAfterWindow: [/started within/, 14],
+  startAfterWindow: [/started within/, 17],
   turnsForgotten: [/two turns/, 3]
 }
 

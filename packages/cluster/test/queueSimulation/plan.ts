@@ -43,6 +43,17 @@ const drawTasks = (random: Random, group: string, name: string, count: number) =
     }
   })
 
+/** A claim that is sent during a spike returns late, and the next one in time. */
+const drawLatencySpikes = (random: Random) =>
+  [2000, 4000, 6000, 8000, 10_000].flatMap((fromMs) => {
+    const at = fromMs + random.integer(0, 500)
+    return nodes.flatMap((from) =>
+      nodes
+        .filter((to) => to !== from)
+        .map((to): Sim.Fault => ({ kind: "slowLink", at, forMs: 600, from, to, extraMs: 300 }))
+    )
+  })
+
 export const planOf = (seed: number) => {
   const random = new Random(seed, "queues")
   const moment = () => random.integer(1000, 6000)
@@ -66,7 +77,7 @@ export const planOf = (seed: number) => {
     ...Array.from({ length: random.integer(1, 3) }, () => drawDisturbance(random, moment())),
     ...(random.chance(0.4) ? [clockJump] : [])
   ]
-  return {
+  const plan = {
     limits: drawLimits(random, 2),
     // With limits, a group may miss turns. So half of the seeds have none.
     groupLimits: seed % 2 === 0 ? drawLimits(random, 1) : undefined,
@@ -75,6 +86,10 @@ export const planOf = (seed: number) => {
     pause: { atMs: moment(), forMs: 1500, tasks: drawTasks(random, stoppedGroup, "paused", 2) },
     faults
   }
+  if (seed % 6 !== 5) return plan
+  // Only the rate holds the backlog, so one late start exceeds it.
+  const limits: Limits = { running: undefined, rate: [{ jobs: 3, per: 1000 }] }
+  return { ...plan, limits, concurrency: 8, faults: [...faults, ...drawLatencySpikes(random)] }
 }
 
 export type Plan = ReturnType<typeof planOf>
