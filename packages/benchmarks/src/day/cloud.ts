@@ -64,7 +64,9 @@ export const start = async ({ checkout, isOnPostgres, nodes: count }: Options): 
   }
   const url = isOnPostgres && Postgres.urlOf(await Postgres.servePostgres("disk"))
   const storageOf = (at: number) =>
-    url ? { BENCH_POSTGRES: url } : { DISTRI_DATA: join(folder, `data-${at}`) }
+    url
+      ? { BENCH_POSTGRES: url, DISTRI_DATA: undefined }
+      : { DISTRI_DATA: join(folder, `data-${at}`) }
   const nodes = addresses.map((address, at) =>
     makeNode(address, gateways[at]!, { ...shared, ...storageOf(at) })
   )
@@ -83,7 +85,11 @@ const program = [
   join(import.meta.dirname, "node.ts")
 ]
 
-const makeNode = (address: string, gateway: string, variables: { DISTRI_DATA?: string }): Node => {
+const makeNode = (
+  address: string,
+  gateway: string,
+  variables: { DISTRI_DATA: string | undefined }
+): Node => {
   const env = { ...process.env, ...variables, DISTRI_SELF: address, DISTRI_HTTP: gateway }
   let running: Launched
   const get = async (path: string, headers = {}) => {

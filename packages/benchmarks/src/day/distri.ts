@@ -61,6 +61,8 @@ const runDay = async (tickets: number): Promise<Figures> => {
     return figures
   } finally {
     await Promise.all(stage.pages.map((page) => page.close()))
+    // Otherwise, they would report that PostgreSQL stops.
+    if (isOnPostgres) await Promise.all(stage.cloud.nodes.map((node) => node.stop("SIGKILL")))
   }
 }
 

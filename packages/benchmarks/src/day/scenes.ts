@@ -53,7 +53,8 @@ export const steady =
       runs: (await countRuns()) - before.runs,
       frames: received.frames - before.frames,
       bytes: received.bytes - before.bytes,
-      ticketsMax: (orgs * ticketsPerOrg) / utilization
+      // PostgreSQL has no such limit.
+      ...(utilization > 0 && { ticketsMax: (orgs * ticketsPerOrg) / utilization })
     }
   }
 
