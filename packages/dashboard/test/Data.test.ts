@@ -88,7 +88,8 @@ long(test)(
     }
     const filters = [
       { $or: [{ password: { $prefix: "s" } }] },
-      { $search: { text: "scrypt", fields: ["password"] } }
+      { $search: { text: "scrypt", fields: ["password"] } },
+      { $near: { field: "password", vector: [1] } }
     ].map((filter) => `filter=${encodeURIComponent(JSON.stringify(filter))}`)
     for (const query of [...filters, "sort=-password"])
       for (const route of ["documents", "explain", "changes"])

@@ -12,7 +12,7 @@ const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/inter
 it.each([
   { page: "hooks", kilobytesMax: 149, hasDatabase: false },
   { page: "promises", kilobytesMax: 155, hasDatabase: false },
-  { page: "effect", kilobytesMax: 220, hasDatabase: true }
+  { page: "effect", kilobytesMax: 222, hasDatabase: true }
 ])(
   "a page with $page downloads at most $kilobytesMax kB, and no code of a node",
   async ({ hasDatabase, kilobytesMax, page }) => {

@@ -129,6 +129,7 @@ test("[GW14] no request of a page names a hidden field, and no reply has one", f
   const refused: ReadonlyArray<Effect.Effect<unknown, { readonly message: string }>> = [
     documents.count(collection, filter),
     documents.count(collection, searchIn("role")),
+    documents.count(collection, { $near: { field: "role", vector: Uint8Array.of(1) } }),
     documents.read({ collection, sort: [["role.$folded", 1]] }),
     documents.explain({ collection, filter }),
     documents.read({ collection, projection: { include: ["role"] } }),

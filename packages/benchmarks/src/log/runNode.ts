@@ -30,7 +30,10 @@ export const serveUntilStopped = Effect.fnUntraced(function* (greeting = "ready"
 export const runNode = <Rpcs extends Rpc.Any>(
   group: RpcGroup.RpcGroup<Rpcs>,
   handlers: Layer.Layer<Rpc.ToHandler<Rpcs> | MiddlewareOf<Rpcs>>,
-  moreOptions: Pick<CloudNodeOptions, "backup" | "databaseLimits" | "storage"> = {}
+  moreOptions: Pick<
+    CloudNodeOptions<unknown>,
+    "backup" | "databaseLimits" | "engine" | "storage"
+  > = {}
 ) => {
   const node = Layer.provide(
     CloudNode.layer(group, { ...options, ...moreOptions }),

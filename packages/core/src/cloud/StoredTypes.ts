@@ -14,6 +14,8 @@ export interface Form {
   readonly kind: string
   /** The only value. */
   readonly literal?: string | number | boolean
+  /** Of `bytes` that are a vector. */
+  readonly dimensions?: number
   /** Of an object, or by position of a tuple. */
   readonly fields?: ReadonlyArray<{
     readonly name: string
@@ -29,6 +31,7 @@ const StoredType: Schema.Codec<StoredType> = Schema.Array(Schema.suspend(() => F
 const Form: Schema.Codec<Form> = Schema.Struct({
   kind: Schema.String,
   literal: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])),
+  dimensions: Schema.optionalKey(Schema.Natural),
   fields: Schema.optionalKey(
     Schema.Array(
       Schema.Struct({ name: Schema.String, isOptional: Schema.Boolean, type: StoredType })

@@ -40,6 +40,6 @@ export const namesIn = (filter: Value, isSearch = false): ReadonlyArray<string> 
   if (!isObject(filter)) return isSearch && typeof filter === "string" ? [filter] : []
   return Object.entries(filter).flatMap(([name, member]) => [
     name,
-    ...namesIn(member, isSearch || name === "$search")
+    ...namesIn(member, isSearch || name === "$search" || name === "$near")
   ])
 }

@@ -1,7 +1,7 @@
 /** Shows the value of a field: a date in local time, a reference as a link, a file as a download. */
 import type { ReferenceInfo } from "@distri/core/cloud/DataServices"
 import { h, type View } from "./dom.ts"
-import { bytes } from "./format.ts"
+import { bytes, counted } from "./format.ts"
 import { isoOf, localTime } from "./formControls.ts"
 import { request } from "./http.ts"
 import { href } from "./router.ts"
@@ -33,6 +33,8 @@ export const preview = (value: unknown, reference: ReferenceInfo | undefined): V
       : value.slice(0, previewMaxLength)
   const iso = isoOf(value)
   if (iso !== undefined) return h("time", { datetime: iso, title: iso }, localTime(iso))
+  const base64: unknown = Object(value).$bytes
+  if (typeof base64 === "string") return muted(counted(atob(base64).length, "byte"))
   return isFile(value) ? download(value) : JSON.stringify(value).slice(0, previewMaxLength)
 }
 

@@ -143,8 +143,8 @@ const mapText = (
   if (!isObject(json)) return json
   return Record.map(json, (child, name) => {
     const declared = name.startsWith("$") ? [] : typesAt(types, name)
-    // The operands of these two are no values of a field.
-    if (name === "$type" || name === "$search") return child
+    // The operands of these are no values of a field.
+    if (name === "$type" || name === "$search" || name === "$near") return child
     return mapText(child, declared.length > 0 ? declared : types, convert)
   })
 }

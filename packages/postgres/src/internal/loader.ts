@@ -94,4 +94,8 @@ const isLong = ({ kind, limit }: Requests.Request) =>
   (kind === Kind.count || kind === Kind.skip) && Math.abs(limit) > quickCountMax
 
 const weightOf = (requests: ReadonlyArray<Requests.Request>) =>
-  requests.reduce((sum, { kind, limit }) => sum + (kind === Kind.page ? Math.abs(limit) : 4), 0)
+  requests.reduce(
+    (sum, { kind, limit }) =>
+      sum + (kind === Kind.page || kind === Kind.vectors ? Math.abs(limit) : 4),
+    0
+  )

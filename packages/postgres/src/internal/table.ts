@@ -1,14 +1,16 @@
 /** The rows of one collection or index at one version, as the store reads them (`@distri/store/state/Base`). */
+import type { Path } from "@distri/store/filter/Path"
 import * as Base from "@distri/store/state/Base"
 import { keysOf } from "@distri/store/state/IndexKeys"
 import * as KeyRange from "@distri/store/state/KeyRange"
 import type { IndexDefinition, Stored } from "@distri/store/state/State"
 import * as Work from "@distri/store/Work"
 import type { Cache, Known } from "./cache.ts"
-import { type Answer, latest, type Request, type Row } from "./requests.ts"
+import { type Answer, bytesOfVectors, latest, type Request, type Row } from "./requests.ts"
 import { decodeKey, toStored } from "./rows.ts"
 import { type Run, running } from "./run.ts"
 import { Kind, Part } from "./sql/read.ts"
+import { idEnd } from "./sql/vectors.ts"
 
 export interface Limits {
   /** The entries of one page of a scan. */
@@ -51,6 +53,10 @@ interface Page {
   readonly last: string | undefined
   readonly head: number
 }
+
+type VectorPage = Base.VectorPage & Pick<Page, "last" | "undo">
+
+const vectorPageMaxBytes = 2 * 1024 * 1024
 
 /** A count up to here is quick. A longer one must not delay other requests (`loader.ts`). */
 export const quickCountMax = 10_000
@@ -148,6 +154,26 @@ export class Table implements Base.Source {
     }
   }
 
+  /** Each page asks for all undo rows, so that it stands alone and can be cached. */
+  vectors(range: KeyRange.KeyRange, { segments }: Path, dimensions: number) {
+    const { pageMax } = this.edition.node.limits
+    const limit = Math.min(4 * pageMax, Math.floor(vectorPageMaxBytes / dimensions))
+    const path = segments.map(({ name }) => name)
+    let rest: KeyRange.KeyRange | undefined = range
+    let load: (() => VectorPage | undefined) | undefined
+    return () => {
+      if (rest === undefined) return null
+      const within = rest
+      const decode = (answer: Answer) => this.#toVectorPage(within, answer)
+      const page = (load ??= this.#load(Kind.vectors, within, limit, 0, decode, path))()
+      if (page === undefined) return undefined
+      load = undefined
+      rest =
+        page.last === undefined ? undefined : { from: KeyRange.only(page.last).to!, to: range.to }
+      return page
+    }
+  }
+
   count(range: KeyRange.KeyRange, max: number): number | undefined {
     const run = running()
     const { scanMax } = this.edition.node.limits
@@ -196,7 +222,8 @@ export class Table implements Base.Source {
     range: KeyRange.KeyRange,
     limit: number,
     seen: number,
-    decode: (answer: Answer) => A
+    decode: (answer: Answer) => A,
+    path?: ReadonlyArray<string>
   ): () => A | undefined {
     const run = running()
     const { cache } = this.edition.node
@@ -206,16 +233,19 @@ export class Table implements Base.Source {
     const earlier = run.find(key)
     const cached = cacheKey === undefined || earlier?.answer ? undefined : cache.get<A>(cacheKey)
     if (cached !== undefined) return () => cached
-    const asked = earlier ?? run.add(key, this.#ask(run, kind, range, limit, seen))
+    const asked =
+      earlier ??
+      run.add(key, { ...this.#ask(run, kind, range, limit, seen), ...(path && { path }) })
     return () => {
       const answer = run.answerTo(asked)
       if (answer === undefined) return undefined
       return this.#decode(asked, () => {
         const decoded = decode(answer)
         const { entries = [], undo = [] } = decoded as Partial<Page>
-        const bytes = footprintOf(entries) + footprintOf(undo)
-        Work.spend(bytes / 4)
-        if (kind === Kind.keys) run.decoded(bytes)
+        const ofEntries = footprintOf(entries) + footprintOf(undo)
+        const bytes = ofEntries + bytesOfVectors(answer.vectors)
+        Work.spend(ofEntries / 4)
+        if (kind === Kind.keys || kind === Kind.vectors) run.decoded(bytes)
         if (cacheKey !== undefined && !run.isLocked) cache.offer(cacheKey, decoded, bytes)
         return decoded
       })
@@ -268,6 +298,14 @@ export class Table implements Base.Source {
     return { entries, undo: this.#undo(range, answer), last, head }
   }
 
+  #toVectorPage(range: KeyRange.KeyRange, answer: Answer): VectorPage {
+    const { ids, last: lastKey, rows } = answer.vectors!
+    const last = lastKey === null ? undefined : decodeKey(lastKey)
+    const undo = this.#undo(range, answer).filter(([key]) => last === undefined || key <= last)
+    const documents = undo.map(([, stored]) => stored!)
+    return { rows: rows ?? new Uint8Array(), idAt: idFinder(ids), documents, undo, last }
+  }
+
   #undo(range: KeyRange.KeyRange, { undo }: Answer): ReadonlyArray<Base.Entry> {
     if (undo.length === 0) return []
     const undone = (this.#undone ??= new WeakMap())
@@ -284,6 +322,15 @@ export class Table implements Base.Source {
     const computed = keysOf(this.#index, stored.document)
     if (computed._tag !== "Keys") throw new Error("ST12: a stored document has keys in every index")
     return computed.keys.map((key) => [key, stored])
+  }
+}
+
+/** A search needs few of the ids, so each is decoded on demand. */
+const idFinder = (ids: Uint8Array | null) => {
+  const starts = [0]
+  return (row: number): string => {
+    while (starts.length < row + 2) starts.push(ids!.indexOf(idEnd, starts.at(-1)) + 1)
+    return decodeKey(ids!.subarray(starts[row], starts[row + 1]! - 1))
   }
 }
 

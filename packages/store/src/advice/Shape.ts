@@ -46,6 +46,7 @@ export const formatPath = (path: string): string => (/^\w+$/.test(path) ? path :
 export const formatCondition = (node: Expression): string => {
   if (node._tag === "Search")
     return `$search: { text: ?, fields: [${node.paths.map(({ text }) => quote(text)).join(", ")}] }`
+  if (node._tag === "Near") return `$near: { field: ${quote(node.path.text)}, vector: ? }`
   if (node._tag !== "Field")
     return `$${node._tag.toLowerCase()}: [${sortedSet(node.nodes.map(formatFilter)).join(", ")}]`
   const { path, test } = node

@@ -14,7 +14,7 @@ import { indexesMax, indexPathsMax } from "../command/Limits.ts"
 import { conjuncts } from "../filter/conjuncts.ts"
 import type { Expression } from "../filter/Filter.ts"
 import * as Clauses from "../query/Clauses.ts"
-import { wordIndexOf } from "../query/plan.ts"
+import { vectorIndexOf, wordIndexOf } from "../query/plan.ts"
 import { userIndexes } from "../state/Collections.ts"
 import { keysOf } from "../state/IndexKeys.ts"
 import type { Collection } from "../state/State.ts"
@@ -39,7 +39,8 @@ type Paths = ReadonlyArray<string>
 export const advise = (scan: Scan, collection: Collection): Advice => {
   const sample = sampleOf(collection)
   const needs = needsOf(scan, sample)
-  const choose = needs.words.length > 0 ? chooseWords : chooseKeys
+  const choose =
+    needs.words.length > 0 ? chooseWords : needs.vector.length > 0 ? chooseVector : chooseKeys
   const chosen = needs.isLookup ? undefined : choose(scan, needs, collection, sample)
   const keys = chosen && [...chosen.first, ...chosen.last]
   const isFull = keys !== undefined && userIndexes(collection).length >= indexesMax
@@ -68,6 +69,8 @@ interface Needs {
   readonly ranges: Paths
   /** The `$words` paths of its `$search`, if it has one. */
   readonly words: Paths
+  /** The `$vector` path of its `$near`, if it has one. */
+  readonly vector: Paths
   /** The paths by which an index would have to be ordered. Undefined if no index can have that order. */
   readonly order: Paths | undefined
   /** The paths of the filter that no index can hold, each because of a document of the sample. */
@@ -85,8 +88,9 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
     .toSorted((a, b) => valueCount(a)! - valueCount(b)!)
   const { groupBy = [], sort } = scan
   const words = clauses.search?.paths.map(({ text }) => `${text}.$words`) ?? []
+  const vector = clauses.near ? [`${clauses.near.path.text}.$vector`] : []
   // The matches of a search are sorted in memory.
-  const sortKeys = words.length > 0 ? [] : sort.keys
+  const sortKeys = words.length + vector.length > 0 ? [] : sort.keys
   const sorted = sortKeys.map(({ path }) => path.text)
   const isSortable =
     sortKeys.every(({ sign }) => sign === sort.idSign) && !sorted.some(isArrayIn(sample))
@@ -105,12 +109,13 @@ const needsOf = (scan: Scan, sample: Sample): Needs => {
     conditions: conjuncts(scan.filter).map(decidingPathOf),
     equal,
     words,
+    vector,
     ranges: usable
       .filter((path) => valueCount(path) === undefined)
       .toSorted((a, b) => promise(b) - promise(a)),
     order: isSortable && order.length <= indexPathsMax ? order : undefined,
     refused: filtered.filter((path) => !usable.includes(path)),
-    paths: [...filtered, ...words, ...sorted, ...groupBy]
+    paths: [...filtered, ...words, ...vector, ...sorted, ...groupBy]
   }
 }
 
@@ -162,6 +167,9 @@ const chooseKeys = (
 const chooseWords: typeof chooseKeys = ({ filter }, { equal, words }, collection, sample) =>
   wordIndexOf(collection, Clauses.of(filter)) ? undefined : endingIn(words, equal, sample)
 
+const chooseVector: typeof chooseKeys = ({ filter }, { equal, vector }, collection, sample) =>
+  vectorIndexOf(collection, Clauses.of(filter)) ? undefined : endingIn(vector, equal, sample)
+
 /** `last`, after as many of the paths `equal` as fit. */
 const endingIn = (last: Paths, equal: Paths, sample: Sample): Keys | undefined => {
   if (!accepts(last, sample)) return undefined
@@ -187,7 +195,10 @@ const keepsAll = (a: Keys | undefined, b: Keys) => b.first.every((path) => a?.fi
 /** A part of the query that no index serves. */
 const obstacleOf = ({ filter, sort }: Scan, { order, refused }: Needs): string | undefined => {
   const unserved = conjuncts(filter).find(
-    (node) => node._tag !== "Search" && (node._tag !== "Field" || Clauses.of(node).size === 0)
+    (node) =>
+      node._tag !== "Search" &&
+      node._tag !== "Near" &&
+      (node._tag !== "Field" || Clauses.of(node).size === 0)
   )
   if (unserved?._tag === "Or")
     return "No index serves $or. Use $in, or make one query for each alternative."
@@ -207,6 +218,8 @@ const remedyOf = ({ action, examined, skip = 0 }: Scan, needs: Needs): string =>
   if (isLookup) return "It reads every document whose id it names. Name fewer."
   if (needs.words.length > 0)
     return "A search reads every document that has its words. Search for a longer text, or begin its index with an equality."
+  if (needs.vector.length > 0)
+    return "A vector search reads documents until enough of them match. Add a limit or a minScore, or put the filter's paths before the vector in its index."
   if (action === "aggregate")
     return "No index holds sums, averages or extremes, so every match is read. Narrow the filter, or keep the result in a document."
   if (action === "find" && 2 * skip > examined)

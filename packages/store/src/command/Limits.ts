@@ -112,6 +112,8 @@ export const longFilterMaxBytes = 512 * 1024
 export const containsMax = 250
 /** `$search` uses so many words, from the first `containsMax` code units of its text. @category configuration */
 export const searchWordsMax = 32
+/** Dimensions of a vector. @category configuration */
+export const dimensionsMax = 4096
 /** Segments of a dotted path. @category configuration */
 export const pathMax = 16
 /** Documents on a page. @category configuration */

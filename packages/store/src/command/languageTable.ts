@@ -130,8 +130,10 @@ const language4: Row = {
   }
 }
 
+const language5: Row = { keywords: { filter: words("$near"), index: words("$vector") } }
+
 /** The row of language `n` is at index `n - 1`. @category configuration */
-export const rows: ReadonlyArray<Row> = [language1, language2, language3, language4]
+export const rows: ReadonlyArray<Row> = [language1, language2, language3, language4, language5]
 
 /**
  * The fields around the operation, which are the same in all languages: a command's language follows from

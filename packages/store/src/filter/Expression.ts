@@ -2,6 +2,7 @@
 import type { Search } from "../text/Search.ts"
 import type { TypeName } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
+import type { Near } from "../vector/Near.ts"
 import type { Path } from "./Path.ts"
 
 /**
@@ -13,6 +14,7 @@ export type Expression =
   | { readonly _tag: "And" | "Or" | "Nor"; readonly nodes: ReadonlyArray<Expression> }
   | Field
   | Search
+  | Near
 
 /** @category models */
 export interface Field {

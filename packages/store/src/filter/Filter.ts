@@ -25,6 +25,7 @@ import { isObject, sortedNames } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import { normalizeValue } from "../value/Normal.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import * as Near from "../vector/Near.ts"
 import type { Expression, Test } from "./Expression.ts"
 import { checkLongFilter, mayHaveList } from "./lists.ts"
 import * as Operand from "./Operand.ts"
@@ -151,6 +152,7 @@ const logicalOperatorTags = new Map<string, "And" | "Or" | "Nor">([
 ])
 
 const allowsSearch = ({ language = 4 }: Context) => language >= 4
+const allowsNear = ({ language = 5 }: Context) => language >= 5
 
 const readLogicalOperator = (
   name: string,
@@ -160,6 +162,7 @@ const readLogicalOperator = (
 ): Expression | Issue.Issue => {
   if (name === "$search" && allowsSearch(context))
     return countClause(context) ?? Search.parse(filters, context.hasVariants)
+  if (name === "$near" && allowsNear(context)) return countClause(context) ?? Near.parse(filters)
   const tag = logicalOperatorTags.get(name)
   if (tag === undefined) return Issue.make("it is not an operator on filters")
   if (!Array.isArray(filters) || filters.length === 0)
@@ -229,6 +232,8 @@ const readTest = (
   if (name === "$folded" && !allowsSearch(context)) return Operand.unknownOperator
   if (name === "$search" && allowsSearch(context))
     return Issue.make(`it stands beside the fields: { $search: { text, fields: ["title"] } }`)
+  if (name === "$near" && allowsNear(context))
+    return Issue.make(`it stands beside the fields: { $near: { field: "embedding", vector } }`)
   switch (name) {
     case "$not":
       return readNot(operand, depth, context)

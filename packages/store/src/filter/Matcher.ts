@@ -81,7 +81,7 @@ type Select = (values: Values, bytes: number) => Work.Work<Values>
 
 const compileSelect = (node: Expression): Select => {
   if (node._tag === "Field") return compileFieldSelect(node.path.segments, node.test)
-  if (node._tag === "Search") {
+  if (node._tag === "Search" || node._tag === "Near") {
     const select = where(compile(node) as (value: Value) => boolean)
     return (values, bytes) => select(values, walksOf(node) * bytes)
   }

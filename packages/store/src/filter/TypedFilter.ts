@@ -31,10 +31,25 @@ export type FilterOf<Doc> = {
   readonly $nor?: ReadonlyArray<FilterOf<Doc>>
   /** Matches if each word of `text`, the last as a prefix, is in one of the `fields`. Without words, matches nothing. */
   readonly $search?: { readonly text: string; readonly fields: ReadonlyArray<TextPathOf<Doc>> }
+  /** Matches the documents that have a vector in `field`. Without a sort, the most similar come first. */
+  readonly $near?: {
+    readonly field: VectorPathOf<Doc>
+    /** The result of `Vector.from`, or a stored vector. */
+    readonly vector: Uint8Array
+    /** The lowest cosine that matches, from -1 to 1. */
+    readonly minScore?: number
+  }
 }
 
+/** The paths that may have a vector. @category models */
+export type VectorPathOf<Doc, Path = PathOf<Doc>> = Path extends string
+  ? [Extract<ValueAt<Doc, Path>, Uint8Array>] extends [never]
+    ? never
+    : Path
+  : never
+
 /**
- * What a query sorts by: a path, its text without case and accents, or how well a document matches `$search`.
+ * What a query sorts by: a path, its text without case and accents, or how well a document matches `$search` or `$near`.
  *
  * @category models
  */

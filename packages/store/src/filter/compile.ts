@@ -9,6 +9,7 @@
  */
 import { matches } from "../text/Search.ts"
 import type { Fields, Value } from "../value/Value.ts"
+import * as Near from "../vector/Near.ts"
 import * as Check from "./Check.ts"
 import type { Expression, Test } from "./Expression.ts"
 import { member, own, some as someValueAt, step, type Segment } from "./Path.ts"
@@ -29,6 +30,8 @@ const compileNode = (node: Expression): Check.Predicate => {
       return ofTests(node.path.segments, [node.test])
     case "Search":
       return (document) => matches(node, document as Fields)
+    case "Near":
+      return (document) => Near.matches(node, document as Fields)
   }
 }
 

@@ -18,6 +18,7 @@ export const conjuncts = (node: Expression): ReadonlyArray<Expression> => {
       return ofAlternatives(node, node.nodes.map(conjuncts))
     case "Nor":
     case "Search":
+    case "Near":
       return [node]
   }
 }

@@ -7,6 +7,7 @@ import type { Collection, Index, Stored } from "../state/State.ts"
 import * as Rank from "../tree/Rank.ts"
 import type { RangeComparator, Tree } from "../tree/Tree.ts"
 import type { Value } from "../value/Value.ts"
+import type { Near } from "../vector/Near.ts"
 import * as Work from "../Work.ts"
 import * as Clauses from "./Clauses.ts"
 import { rangeOf } from "./keyRanges.ts"
@@ -40,6 +41,8 @@ export interface AccessPath {
   readonly word?: Pick<AccessPath, "points"> & Omit<Postings.Range, "group">
   /** For `$search`, whose rarest word these ranges have (`wordAccess.ts`). */
   readonly words?: { readonly lookup: Lookup; readonly overflow: AccessPath }
+  /** In an index on `$vector`: the search that scores the ranges (`vectorAccess.ts`). */
+  readonly near?: Near
 }
 
 /** The documents of a word's ranges, of all parts with the rarer first, or of any part. @category models */

@@ -18,6 +18,7 @@ import { suffixAt } from "../text/TextIndex.ts"
 import * as Canonical from "../value/Canonical.ts"
 import { compare, rank } from "../value/Compare.ts"
 import type { Value } from "../value/Value.ts"
+import type { Near } from "../vector/Near.ts"
 
 /** The values that pass `test`. All have the type of its operand. @category models */
 export interface Interval {
@@ -47,6 +48,8 @@ export interface Clauses extends ReadonlyMap<string, PathConditions> {
   readonly conditions: number
   /** The first `$search` among them. */
   readonly search?: Search
+  /** The first `$near` among them. */
+  readonly near?: Near
 }
 
 /** The clauses of the empty filter. @category constructors */
@@ -77,7 +80,8 @@ export const of = (filter: Expression): Clauses => {
       add(`${path.text}.$suffixes`, { _tag: "Prefix", prefix: suffixAt(test.folded, 0) })
   }
   const search = all.find((conjunct) => conjunct._tag === "Search")
-  return search === undefined ? clauses : Object.assign(clauses, { search })
+  const near = all.find((conjunct) => conjunct._tag === "Near")
+  return (search ?? near) ? Object.assign(clauses, search && { search }, near && { near }) : clauses
 }
 
 /** Builds the interval for `$gt`, `$gte`, `$lt` or `$lte`. @category constructors */

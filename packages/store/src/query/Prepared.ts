@@ -36,7 +36,7 @@ export const prepareForLog = (query: Query): Prepared | ReadRefused =>
 const prepareWith = (parse: typeof Filter.parse, query: Query): Prepared | ReadRefused => {
   const filter = query.filter === undefined ? undefined : parse(query.filter)
   if (filter?._tag === "FilterError") return filter
-  const sort = query.sort === undefined ? Sort.byId : Sort.parse(query.sort, filter?.node)
+  const sort = Sort.parse(query.sort ?? [], filter?.node)
   if (sort._tag !== "Sort") return sort
   const projection = query.projection === undefined ? undefined : Projection.parse(query.projection)
   if (projection?._tag === "InvalidQuery") return projection

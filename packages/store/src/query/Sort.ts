@@ -4,7 +4,8 @@
  * A document's sort values are its values at the sort's paths. `_id` breaks ties in the direction of the last
  * path (ascending if there is none), so that an index read backwards gives a descending sort.
  *
- * Two paths are computed: `name.$folded`, as in an index, and `$score` (`text/Search.ts`).
+ * Two paths are computed: `name.$folded`, as in an index, and `$score` (`text/Search.ts`, `vector/Near.ts`). A
+ * filter with `$near` has the default sort `[["$score", -1]]`.
  *
  * **Gotchas**
  *
@@ -21,6 +22,7 @@ import { score, type Search } from "../text/Search.ts"
 import { fieldOf, foldValue, kindOf } from "../text/TextIndex.ts"
 import { compare as compareValues, isDate, isObject } from "../value/Compare.ts"
 import type { Document, Value } from "../value/Value.ts"
+import * as Near from "../vector/Near.ts"
 import * as Work from "../Work.ts"
 import { invalidQuery, type QueryRefused } from "./invalidQuery.ts"
 import type { Position } from "./Query.ts"
@@ -34,8 +36,9 @@ export interface SortKey {
   readonly path: Path
   readonly sign: Direction
   readonly isFolded?: boolean
-  /** For `$score`: the first `$search` of the filter. */
+  /** For `$score`: the `$near` of the filter, or else its first `$search`. */
   readonly search?: Search
+  readonly near?: Near.Near
 }
 
 /** @category models */
@@ -59,6 +62,8 @@ export const parse = (
   filter?: Expression,
   language = Infinity
 ): Sort | QueryRefused => {
+  if (sort.length === 0)
+    return conditionsOf(filter).some(isNear) ? parse([["$score", -1]], filter) : byId
   if (sort.length > keysMax) return invalidQuery("sort", `a sort has at most ${keysMax} paths`)
   const keys: Array<SortKey> = []
   let idSign: Direction | undefined
@@ -79,15 +84,25 @@ const parsePlainKey = (text: string, sign: Direction): SortKey | string => {
   return path._tag === "Issue" ? path.issue : { path, sign }
 }
 
+/** A rule's filter stands under `$or`, so it plays no part in `$score`. */
+const conditionsOf = (filter: Expression | undefined) =>
+  filter?._tag === "And" ? filter.nodes : [filter]
+
+const isNear = (node: Expression | undefined) => node?._tag === "Near"
+
+const parseScore = (sign: Direction, filter: Expression | undefined): SortKey | string => {
+  const path: Path = { _tag: "Path", text: "$score", segments: [] }
+  const [near, other] = conditionsOf(filter).filter(isNear)
+  if (near !== undefined)
+    return other ? "$score is ambiguous, because the filter has $near twice" : { path, sign, near }
+  const search = conditionsOf(filter).find((node) => node?._tag === "Search")
+  return search === undefined
+    ? "$score needs a $search in the filter, outside $or and $nor"
+    : { path, sign, search }
+}
+
 const parseKey = (text: string, sign: Direction, filter?: Expression): SortKey | string => {
-  if (text === "$score") {
-    // A rule's filter stands under `$or`, so it plays no part.
-    const nodes = filter?._tag === "And" ? filter.nodes : [filter]
-    const search = nodes.find((node) => node?._tag === "Search")
-    return search === undefined
-      ? "$score needs a $search in the filter, outside $or and $nor"
-      : { path: { _tag: "Path", text, segments: [] }, sign, search }
-  }
+  if (text === "$score") return parseScore(sign, filter)
   if (!text.startsWith("$") && !text.includes(".$")) return parsePlainKey(text, sign)
   if (kindOf(text) !== "$folded")
     return "no field has a name that begins with $; sort by a path, <path>.$folded or $score"
@@ -118,7 +133,7 @@ export const positionOf = (
 export const shortPositionOf = ({ keys }: Sort, document: Document): Position | undefined => {
   const { _id: id } = document
   const sortValues = keys.map((key) =>
-    key.isFolded || key.search
+    key.isFolded || key.search || key.near
       ? sortValueOf(document, key)
       : (singleValueAt(document, key.path) ?? null)
   )
@@ -161,7 +176,9 @@ export const compareInSteps = (
 }
 
 /** The smallest value at `path` if the key is ascending, else the largest. A missing value counts as null. */
-const sortValueOf = (document: Document, { isFolded, path, search, sign }: SortKey): Value => {
+const sortValueOf = (document: Document, key: SortKey): Value => {
+  const { isFolded, near, path, search, sign } = key
+  if (near !== undefined) return Near.score(near, document)
   if (search !== undefined) return score(search, document)
   let best: Value | undefined
   /**

@@ -27,7 +27,7 @@ export class TopK {
   private readonly sort: Sort.Sort
   private readonly limit: number
   /** Where the previous page ended. A position holds the sort values and the id of a document. */
-  private readonly after: Position | undefined
+  readonly after: Position | undefined
   /** The size of `after`, for estimating the cost of a comparison with it. */
   private readonly afterBytes: number
   private readonly compareEntries: (a: Entry, b: Entry) => number
@@ -36,7 +36,7 @@ export class TopK {
   /** The documents with long sort values: sorted, and at most `limit`. */
   private readonly longEntries: Array<Entry> = []
   /** The position of the last document that the latest truncation kept. Undefined before the first one. */
-  private cutoff: Position | undefined
+  cutoff: Position | undefined
 
   /** `limit` must be at least 1. Documents at or before the position `after` are ignored. */
   constructor(sort: Sort.Sort, limit: number, after?: Position) {

@@ -5,7 +5,8 @@
  * the most leading field paths that have points (equality conditions).
  * Ties go to an index with a range on the next path, then to one that provides the sort order,
  * then to one that repeats no document, then to the primary index (by id), then to the first by name. If the
- * winner does not decide the whole filter, an index with far fewer entries in its ranges replaces it.
+ * winner does not decide the whole filter, an index with far fewer entries in its ranges replaces it. An index
+ * on `$vector` that serves a `$near` replaces the result, unless that is in sort order or reads far fewer documents.
  *
  * An index provides the sort order if, ignoring paths fixed to one value, its paths equal the sort's paths
  * and these all have the same direction. `_id` counts as the last path of both, because it breaks ties. Paths
@@ -25,6 +26,7 @@ import { hasWords } from "../text/TextIndex.ts"
 import { estimateCost, isLookupById, type AccessPath } from "./AccessPath.ts"
 import type * as Clauses from "./Clauses.ts"
 import type { Sort } from "./Sort.ts"
+import * as VectorAccess from "./vectorAccess.ts"
 import * as WordAccess from "./wordAccess.ts"
 
 /** @category models */
@@ -51,9 +53,10 @@ export const plan = (collection: Collection, clauses: Clauses.Clauses, sort?: So
   for (const index of collection.indexes)
     if (mayServe(index, clauses, sort)) candidates.push(secondaryAccess(index, clauses, sort))
   const best = bestOf(candidates)!
-  const access = best.exact
+  const plain = best.exact
     ? best
     : (searchAccess(collection, clauses, candidates) ?? narrowest(collection, best, candidates))
+  const access = clauses.near === undefined ? plain : orVectors(collection, clauses, plain)
   if (sort === undefined)
     return { access, fallback: access.repeats === "anywhere" ? primary : undefined }
   const fallback = access.ordered ? undefined : bestOf(candidates.filter(({ ordered }) => ordered))
@@ -84,12 +87,37 @@ const searchAccess = (
 ): AccessPath | undefined => {
   const leading = wordIndexOf(collection, clauses)
   if (leading === undefined) return undefined
-  const rivals = candidates.filter(
-    ({ bounds, index, points }) =>
-      bounds.length > 0 ||
-      points.some((_, at) => !leading.index!.columns.includes(index!.columns[at]!))
-  )
+  const rivals = candidates.filter((each) => usesMoreThan(leading, each))
   return narrowest(collection, WordAccess.make(collection, leading, clauses.search!), rivals)
+}
+
+const usesMoreThan = (leading: AccessPath, { bounds, index, points }: AccessPath) =>
+  bounds.length > 0 || points.some((_, at) => !leading.index!.columns.includes(index!.columns[at]!))
+
+/** The index that serves the filter's `$near` with the most points, if any does. @category getters */
+export const vectorIndexOf = (
+  { indexes }: Collection,
+  clauses: Clauses.Clauses
+): AccessPath | undefined =>
+  clauses.near &&
+  bestOf(
+    indexes
+      .map((index) => ({ ...unordered, index, points: pointsOf(index, clauses) }))
+      .filter((leading) => VectorAccess.serves(leading, clauses.near!))
+  )
+
+/** Testing and scoring one document costs about as much as scoring this many vectors of the index. */
+const vectorsPerDocument = 16
+
+const orVectors = (collection: Collection, clauses: Clauses.Clauses, plain: AccessPath) => {
+  const leading = vectorIndexOf(collection, clauses)
+  if (leading === undefined || plain.ordered) return plain
+  const vectors = VectorAccess.make(leading, clauses.near!)
+  if (!usesMoreThan(leading, plain)) return vectors
+  const plainCost =
+    vectorsPerDocument * estimateCost(collection, plain, manyEntries / vectorsPerDocument)
+  const isFewer = plainCost < estimateCost(collection, vectors, plainCost + 1)
+  return isFewer && (collection.base === undefined || plainCost < manyEntries) ? plain : vectors
 }
 
 /** Whether the access path leaves out a part of its index. @category predicates */

@@ -9,6 +9,8 @@
  * `$suffixes`, which adds a key for each suffix of that text (see `TextIndex.ts`). The first path that ends in
  * `$words` has a key for each word of all such paths, and the others have null.
  *
+ * A path that ends in `$vector` has the number of dimensions of the vector there, and otherwise null.
+ *
  * A last segment `$sparse` changes no key. A unique index then exempts the documents that lack that path.
  *
  * A key is the encoded values at the indexed paths (`KeyText.ts`), then the document's id. The field `keys`
@@ -25,6 +27,7 @@ import * as Canonical from "../value/Canonical.ts"
 import { equals } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Document, Value } from "../value/Value.ts"
+import { vectorAt } from "../vector/Near.ts"
 import * as KeyText from "./KeyText.ts"
 import * as Shapes from "./Shapes.ts"
 import type { IndexDefinition, IndexKey } from "./State.ts"
@@ -55,9 +58,8 @@ export const checkDefinition = (
   for (let at = 0; at < paths.length; at += 1) {
     const text = paths[at]!
     // An earlier language takes the last segment for the name of a field, and rejects it.
-    const since = isSparse(text) || TextIndex.kindOf(text) === "$words" ? 4 : 2
-    const path = parsePath(language < since ? text : TextIndex.fieldOf(columns[at]!))
-    const cure = language >= 4 && text.includes(".$") ? endings : ""
+    const path = parsePath(language < languageOf(text) ? text : TextIndex.fieldOf(columns[at]!))
+    const cure = language >= 4 && text.includes(".$") ? endingsIn(language) : ""
     if (path._tag === "Issue") return invalid(`keys[${at}]`, path.issue + cure)
     if (columns.indexOf(columns[at]!) < at)
       return invalid(`keys[${at}]`, "the index has this path twice")
@@ -73,6 +75,13 @@ export const checkDefinition = (
     return invalid("unique", "an index on $suffixes cannot be unique; use $folded")
   if (!unique && paths.some(isSparse))
     return invalid("unique", "$sparse exempts documents from a unique index; add unique: true")
+  const vectorPathAt = columns.findIndex(TextIndex.isVectorPath)
+  if (vectorPathAt >= 0 && (vectorPathAt < paths.length - 1 || kinds.some(hasSeveralKeys)))
+    return invalid(
+      "keys",
+      "an index has one $vector path, which comes last, and no $words or $suffixes"
+    )
+  if (vectorPathAt >= 0 && unique) return invalid("unique", "an index on $vector cannot be unique")
   const wordsAt = kinds.indexOf("$words")
   if (wordsAt < 0) return undefined
   if (suffixPathCount > 0 || kinds.slice(wordsAt).some((kind) => kind !== "$words"))
@@ -80,7 +89,17 @@ export const checkDefinition = (
   return unique ? invalid("unique", "an index on $words cannot be unique; use $folded") : undefined
 }
 
-const endings = "; a path may end in .$words, .$suffixes, .$folded, .$sparse or .$folded.$sparse"
+/** The language that has added the last segment of the path. */
+const languageOf = (path: string) => {
+  if (TextIndex.isVectorPath(columnOf(path))) return 5
+  return isSparse(path) || TextIndex.kindOf(path) === "$words" ? 4 : 2
+}
+
+const endingsIn = (language: number) =>
+  `; a path may end in .$words, ${language >= 5 ? ".$vector, " : ""}.$suffixes, .$folded, .$sparse or .$folded.$sparse`
+
+const hasSeveralKeys = (kind: TextIndex.Kind | undefined) =>
+  kind === "$words" || kind === "$suffixes"
 
 /** @category predicates */
 export const isSparse = (path: string): boolean => path.endsWith(".$sparse")
@@ -239,13 +258,14 @@ export const multiValued: unique symbol = Symbol("multiValued")
 
 /** The path of a field, and how the index transforms its text, if at all. */
 interface IndexPath extends Path {
-  readonly kind: TextIndex.Kind | undefined
+  readonly kind: TextIndex.Kind | "$vector" | undefined
   /** At the first `$words` path: all of them. */
   readonly words?: ReadonlyArray<Path>
 }
 
 const indexedValueAt = (document: Document, path: IndexPath): ReturnType<typeof singleValueAt> => {
   if (path.kind === "$words") return path.words && multiValued
+  if (path.kind === "$vector") return vectorAt(document, path)?.length
   const value = path.kind === "$suffixes" ? multiValued : singleValueAt(document, path)
   return path.kind === "$folded" && value !== multiValued ? TextIndex.foldValue(value) : value
 }
@@ -268,7 +288,7 @@ const pathsOf = (texts: ReadonlyArray<string>): ReadonlyArray<IndexPath> => {
   const paths = texts.map(columnOf).map((text): IndexPath => {
     const path = parsePath(TextIndex.fieldOf(text))
     invariant(path._tag === "Path", "ST2: the definition of an index was checked")
-    return { ...path, kind: TextIndex.kindOf(text) }
+    return { ...path, kind: TextIndex.isVectorPath(text) ? "$vector" : TextIndex.kindOf(text) }
   })
   const wordsAt = paths.findIndex(({ kind }) => kind === "$words")
   if (wordsAt >= 0) paths[wordsAt] = { ...paths[wordsAt]!, words: paths.slice(wordsAt) }

@@ -6,6 +6,8 @@
  *   substring is a prefix of some suffix, so `$contains` is a range scan on it.
  * - `name.$words` holds its words (`Words.ts`), for `$search`. Several such paths make one set of words.
  *
+ * `name.$vector` has the same form. It holds the dimensions of a vector, for `$near` (`query/vectorAccess.ts`).
+ *
  * No field name begins with `$`, so the path alone identifies a text index. Commands and snapshots store it
  * like any other index path.
  */
@@ -32,9 +34,12 @@ export const kindOf = (path: string): Kind | undefined =>
 export const hasWords = (paths: ReadonlyArray<string>): boolean =>
   paths[paths.length - 1]!.endsWith(".$words")
 
+/** @category predicates */
+export const isVectorPath = (path: string): boolean => path.endsWith(".$vector")
+
 /** The path of the indexed field. @category getters */
 export const fieldOf = (path: string): string =>
-  kindOf(path) === undefined ? path : path.slice(0, path.lastIndexOf("."))
+  kindOf(path) === undefined && !isVectorPath(path) ? path : path.slice(0, path.lastIndexOf("."))
 
 /** The value as a `$folded` index stores it. A missing value counts as null. @category getters */
 export const foldValue = (value: Value = null): Value =>

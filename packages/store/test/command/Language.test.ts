@@ -35,7 +35,9 @@ describe("the table", () => {
       $type: typeNames,
       push: modifiersOf(push),
       addToSet: modifiersOf(addToSet),
-      index: candidates.filter((name) => TextIndex.kindOf(`a.${name}`) ?? isSparse(`a.${name}`)),
+      index: candidates.filter(
+        (name) => TextIndex.fieldOf(`a.${name}`) === "a" || isSparse(`a.${name}`)
+      ),
       sort: candidates.filter(isSortKeyword)
     })
     assertSame(

@@ -2,10 +2,11 @@
  * Gives a document of a file the names and types of its collection's schema (CM19).
  *
  * Nothing is guessed: what cannot be converted without loss stays, and a node refuses it. A name or a value that an
- * earlier schema accepts stays too, because only its upgrade knows what it means.
+ * earlier schema accepts stays too, because only its upgrade knows what it means. Only a vector is stored with loss.
  */
 import type { Form, StoredType, StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import { own } from "@distri/store/filter/Path"
+import { quantize } from "@distri/store/unstable/vector/Vector"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { parseDate } from "../../formats/dates.ts"
@@ -45,6 +46,11 @@ const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Ob
   const { current, earlier } = types
   const forms = earlier.length === 0 ? current : [...current, ...earlier]
   if (has(forms, "any")) return value
+  if (Array.isArray(value) && !has(forms, "list") && forms.some(({ dimensions }) => dimensions)) {
+    const vector = quantize(value)
+    if (typeof vector !== "string") return vector
+    observer?.invalid?.(`${prefix.slice(0, -1)}: ${vector}`)
+  }
   if (Array.isArray(value))
     return value.map((item, at) => convert(item, typesAt(types, String(at)), prefix, observer))
   if (isObject(value))

@@ -26,11 +26,23 @@ const inCondition = (type: StoredType, path: Path, condition: Value): Array<Mist
   Object.entries(isObject(condition) ? condition : {}).flatMap(([key, operand]) => {
     const listed = (Array.isArray(operand) ? operand : [operand]) as ReadonlyArray<Value>
     if (!key.startsWith("$")) return inField(type, path, key.split("."), operand)
+    if (key === "$near") return inNear(type, path, operand as Fields)
     if (/^\$(and|or|nor|not|elemMatch)$/.test(key))
       return listed.flatMap((each) => inCondition(type, path, each))
     if (/^\$(in|nin|all)$/.test(key)) return listed.flatMap((each) => inOperand(type, path, each))
     return /^\$(eq|ne|[gl]te?)$/.test(key) ? inOperand(type, path, operand) : []
   })
+
+const inNear = (type: StoredType, path: Path, { field, vector }: Fields): Array<Mistake> => {
+  const names = (field as string).split(".")
+  const forms = names.reduce((parent, name) => typeAt(parent, name), type)
+  if (forms.length === 0) return inField(type, path, names, null)
+  const { length } = vector as ArrayLike<unknown>
+  if (forms.some(({ dimensions, kind }) => kind === "any" || dimensions === length)) return []
+  const declared = forms.find(({ dimensions }) => dimensions)?.dimensions
+  const stored = declared ? `has ${declared}` : "is no vector"
+  return [{ message: `$near has a vector of ${length} dimensions, but "${field}" ${stored}` }]
+}
 
 const inField = (type: StoredType, path: Path, names: Path, operand: Value): Array<Mistake> => {
   const [name, ...rest] = names

@@ -19,15 +19,19 @@ import {
   Aggregate,
   Aggregate2,
   Aggregate3,
+  Aggregate4,
   Distinct,
   Distinct2,
   Distinct3,
+  Distinct4,
   Explain,
   Explain2,
   Explain3,
+  Explain4,
   Find,
   Find2,
-  Find3
+  Find3,
+  Find4
 } from "../../database/protocol/QueryServices.ts"
 import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
 import { millisOf } from "../../millisOf.ts"
@@ -57,9 +61,10 @@ export type CallDetailed = <S extends Service.Any>(
   options?: CallOptions
 ) => Effect.Effect<DetailedReply<S>, Service.Error<S> | CallError>
 
-const aggregates = [Aggregate, Aggregate2, Aggregate3] as const
-const distincts = [Distinct, Distinct2, Distinct3] as const
-const explains = [Explain, Explain2, Explain3] as const
+const finds = [Find2, Find2, Find3, Find4] as const
+const aggregates = [Aggregate, Aggregate2, Aggregate3, Aggregate4] as const
+const distincts = [Distinct, Distinct2, Distinct3, Distinct4] as const
+const explains = [Explain, Explain2, Explain3, Explain4] as const
 
 export const make = Effect.fnUntraced(function* (
   call: Call,
@@ -68,7 +73,8 @@ export const make = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   // Reads prefer the services that earlier releases offer too. `skip` and text search need the newer
-  // `Find`, `Aggregate` and `Explain`, `total` and long lists their second names, and `$search` their third (QA10).
+  // `Find`, `Aggregate` and `Explain`, `total` and long lists their second names, `$search` their third, and
+  // `$near` their fourth (QA10).
   const documents: Omit<Documents<CallError> & Queries<CallError>, "execute" | "watch" | "live"> = {
     read: makeRead(call, isKnownAddress, nowMs),
     get: ReadBatcher.make(call, nowMs),
@@ -171,11 +177,7 @@ const makeRead = (
     return withValidFilter(query, (level) =>
       followingCursor(timeout, (options) => {
         if (total || level > 0)
-          return call(
-            level === 2 ? Find3 : Find2,
-            { ...queryFields, ...pageOptions, skip, total },
-            options
-          )
+          return call(finds[level], { ...queryFields, ...pageOptions, skip, total }, options)
         return skip === 0 && !searchesText(query.filter)
           ? call(ReadCollection, { query: queryFields, ...pageOptions }, options)
           : call(Find, { ...queryFields, ...pageOptions, skip }, options)
@@ -186,17 +188,17 @@ const makeRead = (
 
 /**
  * Rejects an invalid filter before it is sent: encoding might drop the invalid part, such as an `undefined`.
- * `level` selects the first, second or third name of a service.
+ * `level` selects one of the four names of a service.
  */
 const withValidFilter = <A, E>(
   query: { readonly filter?: unknown; readonly sort?: unknown },
-  read: (level: 0 | 1 | 2) => Effect.Effect<A, E>
+  read: (level: 0 | 1 | 2 | 3) => Effect.Effect<A, E>
 ): Effect.Effect<A, E | FilterError> => {
   const { filter } = query
   const parsed = filter === undefined ? undefined : parseFilter(filter)
-  return parsed === undefined || parsed._tag === "Filter"
-    ? read(isNewRead(query, 3) ? 2 : parsed?.hasLongLists ? 1 : 0)
-    : Effect.fail(new FilterError(parsed))
+  if (parsed !== undefined && parsed._tag !== "Filter") return Effect.fail(new FilterError(parsed))
+  if (isNewRead(query, 3)) return read(isNewRead(query, 4) ? 3 : 2)
+  return read(parsed?.hasLongLists ? 1 : 0)
 }
 
 /**

@@ -23,7 +23,7 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { IndexSchema } from "@distri/store/command/Command"
 import type { DocumentNotFound } from "@distri/store/command/Refusal"
-import type { FilterOf, PathOf } from "@distri/store/filter/TypedFilter"
+import type { FilterOf, PathOf, VectorPathOf } from "@distri/store/filter/TypedFilter"
 import type * as TextIndex from "@distri/store/text/TextIndex"
 import * as Canonical from "@distri/store/value/Canonical"
 import type { Fields } from "@distri/store/value/Value"
@@ -38,6 +38,7 @@ import { make as makeClient } from "./internal/collectionClient.ts"
 import { pickDefined } from "../protocol/internal/pickDefined.ts"
 import { makeUpgrade } from "./internal/upgrades/chain.ts"
 import { chainOf } from "./internal/upgrades/Step.ts"
+import { checkVectorIndexes } from "./internal/vectorFields.ts"
 import { indexFields } from "./internal/writeOptions.ts"
 import { withReferences } from "./internal/referenceIndexes.ts"
 import type { PathTo } from "./TypedPath.ts"
@@ -77,7 +78,7 @@ export type DocumentSchema = Schema.Codec<
  * which is written `<path>.$sparse`.
  *
  * For text search, the key `<path>.$folded` speeds up `$startsWith` and a sort by that key, and `<path>.$suffixes`
- * `$contains`. Keys `<path>.$words`, which come last, speed up `$search`.
+ * `$contains`. Keys `<path>.$words`, which come last, speed up `$search`. A last key `<path>.$vector` speeds up `$near`.
  *
  * @category models
  * @since 0.1.0
@@ -91,6 +92,7 @@ export interface IndexOf<Encoded> {
 type KeyOf<Encoded> =
   | PathOf<Encoded>
   | `${PathOf<Encoded>}.${TextIndex.Kind | "$sparse" | "$folded.$sparse"}`
+  | `${VectorPathOf<Encoded>}.$vector`
 
 /**
  * Says that a field has the `_id` of a document of `to`, or a list of such ids.
@@ -316,6 +318,7 @@ export const make = <
     ...(references && withReferences(references, indexes as never))
   }) as never
   chainOf(definition).check(definition)
+  checkVectorIndexes(definition)
   const rules = (user: unknown, body: unknown) =>
     Policy.declare(definition, { collection: definition, user, body })
   return Object.defineProperty(definition, "rules", { value: rules, writable: true })

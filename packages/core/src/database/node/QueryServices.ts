@@ -41,18 +41,23 @@ export const makeHandlers = ({ documents, poll: pollWatch }: Database["Service"]
       "distri/Find": find,
       "distri/Find2": find,
       "distri/Find3": find,
+      "distri/Find4": find,
       "distri/Explain": explain,
       "distri/Explain2": explain,
       "distri/Explain3": explain,
+      "distri/Explain4": explain,
       "distri/Aggregate": aggregate,
       "distri/Aggregate2": aggregate,
       "distri/Aggregate3": aggregate,
+      "distri/Aggregate4": aggregate,
       "distri/Distinct": distinct,
       "distri/Distinct2": distinct,
       "distri/Distinct3": distinct,
+      "distri/Distinct4": distinct,
       "distri/Watch": watch,
       "distri/Watch2": watch,
       "distri/Watch3": watch,
+      "distri/Watch4": watch,
       "distri/LiveQuery": ({ collection, filter, projection, sort, ...options }) => {
         const query = { collection, ...pickDefined({ filter, projection, sort }) }
         return serveRead(({ timeout }) => livePoll(source, query, { ...options, timeout }))

@@ -7,7 +7,7 @@
  *
  * A node of an earlier release does not offer these services, so a client routes around that node (QA10). For
  * the same reason some have a second name, which ends in 2: only nodes that know `total` and long `$in` lists
- * offer it. A name that ends in 3 is for `$search`, `$score` and `$folded`.
+ * offer it. A name that ends in 3 is for `$search`, `$score` and `$folded`, and one that ends in 4 for `$near`.
  */
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
@@ -25,7 +25,7 @@ import {
   readServiceOptions
 } from "./internal/readSchemas.ts"
 import { packed } from "./Packed.ts"
-import { Watch2, Watch3, WatchText } from "./WatchService.ts"
+import { Watch2, Watch3, Watch4, WatchText } from "./WatchService.ts"
 
 const { collection, filter, limit, skip } = Aggregation.fields
 
@@ -49,6 +49,8 @@ export class Find extends Service.make("distri/Find", findOptions) {}
 export class Find2 extends Service.make("distri/Find2", findOptions) {}
 /** @category protocols */
 export class Find3 extends Service.make("distri/Find3", findOptions) {}
+/** @category protocols */
+export class Find4 extends Service.make("distri/Find4", findOptions) {}
 
 const ExplainRequest = Schema.Struct({ ...Query.fields, ...consistencyFields })
 
@@ -65,6 +67,8 @@ export class Explain extends Service.make("distri/Explain", explainOptions) {}
 export class Explain2 extends Service.make("distri/Explain2", explainOptions) {}
 /** @category protocols */
 export class Explain3 extends Service.make("distri/Explain3", explainOptions) {}
+/** @category protocols */
+export class Explain4 extends Service.make("distri/Explain4", explainOptions) {}
 
 const AggregateRequest = Schema.Struct({ ...Aggregation.fields, ...consistencyFields })
 
@@ -81,6 +85,8 @@ export class Aggregate extends Service.make("distri/Aggregate", aggregateOptions
 export class Aggregate2 extends Service.make("distri/Aggregate2", aggregateOptions) {}
 /** @category protocols */
 export class Aggregate3 extends Service.make("distri/Aggregate3", aggregateOptions) {}
+/** @category protocols */
+export class Aggregate4 extends Service.make("distri/Aggregate4", aggregateOptions) {}
 
 const DistinctRequest = Schema.Struct({
   collection,
@@ -104,6 +110,8 @@ export class Distinct extends Service.make("distri/Distinct", distinctOptions) {
 export class Distinct2 extends Service.make("distri/Distinct2", distinctOptions) {}
 /** @category protocols */
 export class Distinct3 extends Service.make("distri/Distinct3", distinctOptions) {}
+/** @category protocols */
+export class Distinct4 extends Service.make("distri/Distinct4", distinctOptions) {}
 
 const LiveRequest = Schema.Struct({
   ...Query.fields,
@@ -155,5 +163,10 @@ export class QueryServices extends RpcGroup.make(
   Explain3,
   Aggregate3,
   Distinct3,
-  Watch3
+  Watch3,
+  Find4,
+  Explain4,
+  Aggregate4,
+  Distinct4,
+  Watch4
 ) {}

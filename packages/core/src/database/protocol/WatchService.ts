@@ -77,11 +77,14 @@ export class Watch2 extends Service.make("distri/Watch2", options) {}
 /** `Watch` under a name that only nodes with `$search` offer (QA10). @category protocols */
 export class Watch3 extends Service.make("distri/Watch3", options) {}
 
+/** `Watch` under a name that only nodes with `$near` offer (QA10). @category protocols */
+export class Watch4 extends Service.make("distri/Watch4", options) {}
+
 /** @category protocols */
-export const watchServices = [Watch, WatchText, Watch2, Watch3] as const
+export const watchServices = [Watch, WatchText, Watch2, Watch3, Watch4] as const
 
 /** Picks the service for a poll, so that it reaches a node that supports its filter. @category getters */
 export const serviceFor = ({ filter }: Pick<WatchPoll, "filter">) => {
-  if (isNewRead({ filter }, 3)) return Watch3
+  if (isNewRead({ filter }, 3)) return isNewRead({ filter }, 4) ? Watch4 : Watch3
   return needsLongLists(filter) ? Watch2 : searchesText(filter) ? WatchText : Watch
 }

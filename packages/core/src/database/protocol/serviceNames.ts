@@ -6,7 +6,7 @@
 type Kind = "write" | "transaction" | "read" | "poll"
 
 /** A name in each language from 2 on (`DatabaseServicesV2.ts`). */
-const inLanguages = (name: string) => [name, `${name}/3`, `${name}/4`]
+const inLanguages = (name: string) => [name, `${name}/3`, `${name}/4`, `${name}/5`]
 
 const names: Record<Kind, ReadonlyArray<string>> = {
   write: [
@@ -33,10 +33,18 @@ const names: Record<Kind, ReadonlyArray<string>> = {
     ...["Find", "Explain", "Aggregate", "Distinct"].flatMap((name) => [
       `distri/${name}`,
       `distri/${name}2`,
-      `distri/${name}3`
+      `distri/${name}3`,
+      `distri/${name}4`
     ])
   ],
-  poll: ["Watch", "distri/Watch", "distri/Watch2", "distri/Watch3", "distri/LiveQuery"]
+  poll: [
+    "Watch",
+    "distri/Watch",
+    "distri/Watch2",
+    "distri/Watch3",
+    "distri/Watch4",
+    "distri/LiveQuery"
+  ]
 }
 
 const kinds = new Map(

@@ -108,6 +108,7 @@ const inFilter = (filter: unknown, types: Types): string | undefined =>
   first(Object.entries(Object(filter)), ([path, operand]) => {
     if (path === "$search")
       return first([Object(operand).fields ?? []].flat(), (name) => inField(name, {}, types))
+    if (path === "$near") return inField(String(Object(operand).field), {}, types)
     if (!path.startsWith("$")) return inField(path, operand, types)
     return first([operand].flat(), (each) => inFilter(each, types))
   })

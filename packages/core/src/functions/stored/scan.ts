@@ -20,7 +20,8 @@ import {
   type Differences,
   fieldOf,
   fieldsIn,
-  loosen
+  loosen,
+  sortsByScore
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { die } from "../internal/die.ts"
@@ -69,9 +70,10 @@ export type Visit = (match: Stored, stored: Stored) => void
 const [firstPageMin, pageMaxInMemory] = [16, 16_384]
 
 /** The paths whose values decide the order and the window of a read. */
-export const pathsOf = ({ due, filter, sort = [] }: Read): Array<string> => [
-  ...sort.flatMap(([path]) => (path === "$score" ? fieldsIn(filter) : path)),
-  ...(due === undefined ? [] : [due])
+export const pathsOf = (read: Read): Array<string> => [
+  ...(read.sort ?? []).flatMap(([path]) => (path === "$score" ? [] : path)),
+  ...(sortsByScore(read) ? fieldsIn(read.filter) : []),
+  ...(read.due === undefined ? [] : [read.due])
 ]
 
 /** Visits at least the first `read.limit` matches after its cursor. If its order is affected, it visits all. */

@@ -47,6 +47,8 @@ const undeclaredIn = (value: Value, types: Types): string | undefined => {
     if (name === "$sort" && Array.isArray(member)) return sort(member, types)?.path
     if (name === "$search")
       return isObject(member) ? paths([member["fields"]].flat(), types)?.path : undefined
+    if (name === "$near")
+      return isObject(member) ? paths([member["field"]], types)?.path : undefined
     // An operator, such as `$in`, applies to the same value.
     const memberTypes = name.startsWith("$") ? types : typesAt(types, name)
     if (memberTypes.length === 0) return name

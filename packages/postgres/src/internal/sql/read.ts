@@ -7,8 +7,11 @@
  * A statement returns about `statementMaxBytes`, and leaves later requests unanswered.
  */
 
-/** What a request asks for. Its limit is negative if it goes backwards, and its index is 0 for that of the ids. */
-export const Kind = { document: 0, page: 1, keys: 2, count: 3, skip: 4 } as const
+/**
+ * What a request asks for. Its limit is negative if it goes backwards, and its index is 0 for that of the ids.
+ * `vectors.ts` answers the last kind.
+ */
+export const Kind = { document: 0, page: 1, keys: 2, count: 3, skip: 4, vectors: 5 } as const
 
 /**
  * What a row is. Request 0 has one row, with the last version as `rev` and the log id as `document`. It is `gone` if

@@ -4,6 +4,7 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import type * as Collection from "../../../database/collection/Collection.ts"
 import { stepOf } from "../../../database/collection/internal/upgrades/Step.ts"
+import { dimensionsIn } from "../../../database/collection/internal/vectorFields.ts"
 import { declarationName } from "../../../rpc/codec/Shape.ts"
 import { DescribeDocuments, type StoredType, type StoredTypes } from "../../StoredTypes.ts"
 
@@ -75,8 +76,10 @@ const scalarOf = (ast: SchemaAST.AST): StoredType => {
     case "Boolean":
     case "Null":
       return [{ kind: ast._tag.toLowerCase() }]
-    case "Declaration":
-      return [{ kind: declared[declarationName(ast)] ?? "any" }]
+    case "Declaration": {
+      const [dimensions] = dimensionsIn(ast)
+      return [{ kind: declared[declarationName(ast)] ?? "any", ...(dimensions && { dimensions }) }]
+    }
     default:
       return [{ kind: "any" }]
   }

@@ -39,6 +39,7 @@ import { markDefaults } from "./transaction/defaults.ts"
 import * as TypedOperations from "./typedOperations.ts"
 import * as TypedQueries from "./typedQueries.ts"
 import { using } from "./uses.ts"
+import { checkingVectors } from "./vectorFields.ts"
 import { dieWith, failWith, guard, ofAdd, ofCollection, ofOperations } from "./writeOptions.ts"
 
 export const make = <S extends DocumentSchema, E>(
@@ -74,7 +75,7 @@ export const make = <S extends DocumentSchema, E>(
     return { ...page, found, undecodable }
   })
 
-  return warnOfTextOrder<Client>(definition, {
+  const client = warnOfTextOrder<Client>(definition, {
     ...TypedQueries.make<S, E>(documents, collection, codec, reportUndecodable),
     ...writes,
     ...makeDefinitionChanges(given, definition),
@@ -112,6 +113,7 @@ export const make = <S extends DocumentSchema, E>(
           Stream.filter(Predicate.isNotUndefined)
         )
   })
+  return checkingVectors(definition, client)
 }
 
 /** With the checks that need the definition. */

@@ -3,6 +3,8 @@
  *
  * A document is *outdated* if reads show it otherwise than it is stored, by an upgrade or a default for decoding.
  */
+import type { Read } from "@distri/store/command/Command"
+import { filterDepthMax } from "@distri/store/command/Limits"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import { own } from "@distri/store/filter/Path"
@@ -32,8 +34,21 @@ export const fieldsIn = (filter: unknown): ReadonlyArray<string> =>
     : Object.entries(isObject(filter) ? filter : {}).flatMap(([path, operand]) => {
         if (path === "$search" && isObject(operand))
           return [operand["fields"] ?? []].flat().map((field) => fieldOf(String(field)))
+        if (path === "$near" && isObject(operand)) return fieldOf(String(operand["field"]))
         return path.startsWith("$") ? fieldsIn(operand) : fieldOf(path)
       })
+
+/** Whether the read names `$score` in its sort, or has a `$near` and so may sort by that as the default. */
+export const sortsByScore = ({ filter, sort = [] }: Pick<Read, "filter" | "sort">): boolean =>
+  sort.length === 0 ? hasNear(filter, 0) : sort.some(([path]) => path === "$score")
+
+const hasNear = (filter: unknown, depth: number): boolean => {
+  if (!isObject(filter) || depth > filterDepthMax) return false
+  const { $and: parts, $near: near } = filter
+  return (
+    near !== undefined || (Array.isArray(parts) && parts.some((part) => hasNear(part, depth + 1)))
+  )
+}
 
 /** Adds the differences of one document to `seen`. */
 export const note = (seen: Map<string, Difference>, stored: Fields, current: Fields): void => {

@@ -1,0 +1,5 @@
+import { serve } from "distri/serve"
+import { makeApp } from "./app.ts"
+import { embed } from "./embed.ts"
+
+serve(makeApp(embed))
