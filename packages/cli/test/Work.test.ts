@@ -272,6 +272,8 @@ it("[WF102] shows why jobs wait, and how to resume them", () => {
   const queue = { ...summary.queues[1]!, isPaused: true, pausedGroups, waitsFor: "paused" } as const
   assert.notProperty(render.queueColumns(summary.queues, nowMs), "WAITS FOR")
   assert.strictEqual(render.queueColumns([queue], nowMs)["WAITS FOR"]!(queue), "paused")
+  const held = { state: "pending", waitsFor: "rate", waitsUntil: new Date(nowMs + 60_000) } as never
+  assert.match(String(render.jobColumns([held], nowMs)["WAITS FOR"]!(held)), /^rate, ends in 1m/)
   assert.deepStrictEqual(render.pauseHints(queue), [
     "sms is paused: distri queues resume sms",
     "a group of sms is paused: distri queues resume sms --group 'a b'",

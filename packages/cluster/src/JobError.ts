@@ -41,6 +41,11 @@ export class RetryAfterError extends Data.TaggedError("RetryAfterError")<RetryAf
   constructor(reason: RetryAfter) {
     super(reason)
     const { delay, holdBack, message = reason } = reason
+    const misspelled = Object.keys(reason).find(
+      (name) => name !== "holdBack" && /^hold_?back$/i.test(name)
+    )
+    if (misspelled !== undefined)
+      throw new TypeError(`a RetryAfterError has no option ${misspelled}; write holdBack`)
     if (holdBack !== undefined && holdBack !== "queue" && holdBack !== "group")
       throw new TypeError(
         `the option holdBack of a RetryAfterError must be "queue" or "group", and not ${JSON.stringify(holdBack)}`

@@ -163,6 +163,10 @@ simulated("[WF100] an operator ends a hold, and a hold without a delay follows t
       () => new RetryAfterError({ message: "", delay: 1, holdBack: true as never }),
       /"queue" or/
     )
+    assert.throws(
+      () => new RetryAfterError({ message: "", delay: 1, holdback: "queue" } as never),
+      /write holdBack/
+    )
   })
 )
 

@@ -96,12 +96,17 @@ it.live.each([
   ([call, ...expected]) =>
     Effect.gen(function* () {
       for (const [at, user] of [ada, bob].entries()) {
+        const payload = { orgId: { $result: 1, path: [] } }
         const steps = [
           { signUp: "ada" },
           { signUp: "bob" },
           { id: 1, call: "Found", user: ada },
           { id: 2, call: "Found", user: bob },
-          { call, user, payload: { orgId: { $result: 1, path: [] } } }
+          // The owner's call leaves nothing to pause or withdraw.
+          ...(user === bob && /^(Withdraw|PauseGroup)$/.test(call)
+            ? [{ call, user: ada, payload }]
+            : []),
+          { call, user, payload }
         ]
         const options = { replay: { seed: 1, nodes: 1, steps }, mayWait: ["Onboard"] }
         const { exposed = [], finding } = yield* checkSeed(app, options as never, 1)

@@ -138,8 +138,8 @@ const steerQueue = (action: keyof typeof outcomes) =>
       group: textFlag("group", "GROUP", "Only this group, as the queue's option group names it")
     },
     Effect.fnUntraced(function* ({ group, queue }) {
-      // An unset shell variable must not select another group.
-      if (group === "")
+      // An unset shell variable must not select another group. But a mutation may have paused this one.
+      if (group === "" && action === "pause")
         return yield* failCommand("--group is empty; leave it out for the whole queue")
       const order = { queue, action, ...(group !== undefined && { group }) }
       const isChanged = yield* (yield* Client).call(SteerQueue, order)

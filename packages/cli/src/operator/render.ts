@@ -257,12 +257,19 @@ export const queueHints = (queue: QueueSummary) => {
   ].filter((hint) => hint !== false)
 }
 
+/** A shorter wait is the ordinary pace of a rate. */
+const shownWaitMinMs = 2000
+
 export const jobColumns = (jobs: ReadonlyArray<Work.Job>, nowMs: number): Columns<Work.Job> => ({
   ID: ({ id }) => id,
   STATE: ({ isRunning, state }) => (isRunning ? "running" : state),
   ...columnIfAny("GROUP", jobs, ({ group }) => group),
   ...columnIfAny("PRIORITY", jobs, ({ priority }) => priority),
-  ...columnIfAny("WAITS FOR", jobs, ({ waitsFor }) => waitsFor),
+  ...columnIfAny("WAITS FOR", jobs, ({ waitsFor, waitsUntil }) =>
+    waitsUntil && waitsUntil.getTime() > nowMs + shownWaitMinMs
+      ? `${waitsFor}, ends ${relativeTime(waitsUntil, nowMs)}`
+      : waitsFor
+  ),
   ATTEMPTS: ({ attempts }) => attempts,
   [jobs.some(({ state }) => state === "pending" || state === "waiting") ? "DUE" : "ENDED"]: ({
     at,

@@ -136,7 +136,7 @@ export class Tracer {
     const [trace, state] = [flow?.isInWorkflow ? undefined : flow?.trace, this.host()?.current()]
     if (trace === undefined || state === undefined) return call
     return Effect.map(call, (result) => {
-      const control = controlOf(name, args, result, state, this.allRuns)
+      const control = controlOf(name, args, state, this.allRuns)
       if (control) this.grown.add(trace)
       if (control) trace.controls.push(control)
       return result

@@ -14,21 +14,24 @@ export interface Control {
 
 const jobs = "distri--cluster-jobs"
 
-const ofJob = (state: State, queue: string, id: unknown): Control | undefined => {
+/** Without such a job, only the id tells whose it would have been. */
+const ofJob = (state: State, queue: string, id: unknown): Control => {
   const stored = Tree.get(state.collections, jobs)
   for (const [, { document }] of stored ? Tree.entries(stored.documents) : []) {
     if (document["name"] !== queue || document["state"] === "completed") continue
     const item = JSON.parse(document["item"] as string)
     if (item.id === id) return { target: queue, leaves: leavesIn([item, document["group"]]) }
   }
-  return undefined
+  return { target: queue, leaves: leavesIn(id) }
 }
 
-/** What a successful call has controlled, if anything. `state` is from before the call. */
+/**
+ * What a successful call has controlled, if anything. `state` is from before the call. A call without an effect counts
+ * too: a stranger's call often repeats that of the owner, who has already paused or withdrawn the work.
+ */
 export const controlOf = (
   name: string,
   [first, second]: ReadonlyArray<any>,
-  result: unknown,
   state: State,
   runs: ReadonlyMap<unknown, Control>
 ): Control | undefined => {
@@ -37,7 +40,6 @@ export const controlOf = (
   const [, target = "", method = ""] = /^(.*)\.(\w+)$/s.exec(name) ?? []
   if (method === "offer")
     return second?.ifExists === "replace" ? ofJob(state, target, second.id) : undefined
-  if (result !== true) return undefined
   if (method === "withdraw") return ofJob(state, target, first)
   if (/^(pause|resume)Group$/.test(method)) return { target, leaves: leavesIn(first) }
   return /^(pause|resume)$/.test(method) ? { target } : undefined
