@@ -5,9 +5,11 @@ import type { Operation } from "@distri/store/command/Command"
 import type { PageRead } from "@distri/store/query/Reader"
 import type { State } from "@distri/store/state/State"
 import * as Tree from "@distri/store/tree/Tree"
+import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { PostgresBackup } from "../src/index.ts"
 import * as Server from "../src/internal/server.ts"
+import { VectorPart } from "../src/internal/sql/vectors.ts"
 import { bySystem } from "./differential/Commands.ts"
 import { countOf, pageOf } from "./differential/reads.ts"
 import { openSchema } from "./differential/round.ts"
@@ -105,16 +107,18 @@ long(test)(
   }
 )
 
-test("[VE6] a search loads only the documents with the best scores", function* ({ url }) {
+test("[VE6] a search loads only the documents with the best scores, and only changed vectors", function* ({
+  url
+}) {
   const [server, twins] = [yield* openSchema(url), new Twins()]
-  let loaded = 0
+  let [loaded, pages] = [0, 0]
   const query: typeof server.query = (...args) =>
-    Effect.tap(server.query(...args), (rows) =>
-      Effect.sync(
-        () => (loaded += rows.filter((row) => String(row["document"]).includes("deep")).length)
-      )
-    )
-  yield* twins.addNode({ ...server, query }, { limits: { cacheBytes: 0 } })
+    Effect.map(server.query(...args), (rows) => {
+      loaded += rows.filter((row) => String(row["document"]).includes("deep")).length
+      pages += rows.filter((row) => row["part"] === VectorPart.rows).length
+      return rows
+    })
+  yield* twins.addNode({ ...server, query }, { limits: { pageMax: 100 } })
   const node = twins.nodes[0]!
   const additions = times(250, (n): Operation => {
     const document = { _id: `d${n}`, org: 0, deep: { v: Uint8Array.of(n % 125, 125 - (n >> 1)) } }
@@ -133,5 +137,21 @@ test("[VE6] a search loads only the documents with the best scores", function* (
     found.map(({ document }) => document["_id"]),
     expected
   )
-  assert.closeTo(loaded, 40, 30)
+  assert.closeTo(loaded, 30, 25)
+
+  const pagesAfter = Effect.fnUntraced(function* (id: string, set: Fields) {
+    yield* twins.write(node, [
+      bySystem({ _tag: "UpdateDocument", collection, id, set, upsert: true })
+    ])
+    yield* node.synced
+    pages = 0
+    yield* twins.read(node, node.states.at(-1)!, pageOf(search, { limit: 5 }))
+    return pages
+  })
+  const deep = { v: search.filter.$near.vector }
+  assert.strictEqual(pages, 3)
+  assert.strictEqual(yield* pagesAfter("d1", { n: 1 }), 0)
+  assert.strictEqual(yield* pagesAfter("other", { org: 1, deep }), 0)
+  assert.strictEqual(yield* pagesAfter("d1", { deep }), 1)
+  twins.check()
 })

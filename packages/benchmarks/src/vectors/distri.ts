@@ -3,6 +3,7 @@ import { Vector } from "@distri/core"
 import * as Collections from "@distri/store/state/Collections"
 import * as Selection from "@distri/store/query/Selection"
 import { start as logStart, type LogTime } from "@distri/store/value/LogIndex"
+import type { Document } from "@distri/store/value/Value"
 import * as Work from "@distri/store/Work"
 import * as Effect from "effect/Effect"
 import { setImmediate } from "node:timers/promises"
@@ -14,14 +15,13 @@ import { fill } from "../lists/fill.ts"
 import * as Cloud from "../log/Cloud.ts"
 import { connectPostgres, servePostgres, urlOf } from "../postgres.ts"
 import { Items, Nearest } from "./app.ts"
-import { count, type Embeddings, type Find, load, measure } from "./embeddings.ts"
+import { count, dimensions, type Embeddings, type Find, load, measure } from "./embeddings.ts"
 
 const options = new URL(import.meta.url).searchParams
 
+const fieldsOf = (n: number) => ({ _id: `${n}`.padStart(26, "0"), of10: n % 10, of100: n % 100 })
 const itemOf = ({ vectorOf }: Embeddings, n: number) => ({
-  _id: `${n}`.padStart(26, "0"),
-  of10: n % 10,
-  of100: n % 100,
+  ...fieldsOf(n),
   embedding: Vector.from(vectorOf(n))
 })
 
@@ -32,32 +32,40 @@ const usedBytes = async () => {
   return arrayBuffers + heapUsed
 }
 
-/** Heap and buffers of the documents and of one index, after a search of all its vectors. */
-const measureMemory = async (embeddings: Embeddings) => {
-  setFlagsFromString("--expose-gc")
+/** The heap and buffers of `documents` and their `indexes`, after a search of all their vectors. */
+const measureMemory = async (
+  documentOf: (n: number) => Document,
+  indexes: typeof Items.indexes
+) => {
   const before = await usedBytes()
   const spec = {
     uid: logStart,
     name: "items",
     options: {},
-    indexes: [{ ...Items.indexes[0]!, unique: false }]
+    indexes: indexes.map((index) => ({ ...index, unique: false }))
   }
   const empty = Collections.make(spec)
   const build = () => {
-    const records = times(count, (n) =>
-      Collections.toStored(empty, itemOf(embeddings, n), logStart)
-    )
+    const records = times(count, (n) => Collections.toStored(empty, documentOf(n), logStart))
     const all = records.flatMap((made) => (made._tag === "Stored" ? [made.stored] : []))
     return (Work.finish(Collections.restore(spec, logStart, all)) as Collections.Put).collection
   }
   const collection = build()
-  const $near = { field: "embedding", vector: Vector.from(embeddings.queryOf(0)) }
+  const $near = { field: "embedding", vector: new Uint8Array(dimensions).fill(1) }
   const selection = Selection.parseRead({
     filter: { of10: { $in: times(10, (n) => n) }, $near },
     limit: 1
   })
   Work.finish(Selection.select(selection as Selection.Selection, collection, 0 as LogTime))
   return ((await usedBytes()) - before) / collection.documents.size
+}
+
+/** With one index. The second figure leaves out what the documents take without a vector. */
+const measureVectors = async (embeddings: Embeddings) => {
+  setFlagsFromString("--expose-gc")
+  const plain = await measureMemory(fieldsOf, [])
+  const whole = await measureMemory((n) => itemOf(embeddings, n), Items.indexes.slice(0, 1))
+  return { bytesPerDocument: whole, bytesPerVector: whole - plain }
 }
 
 export const connect: Contender["connect"] = async () => {
@@ -75,9 +83,12 @@ export const connect: Contender["connect"] = async () => {
     const payload = { tenants, tenant: q % tenants, vector: Vector.from(embeddings.queryOf(q)) }
     return (await Effect.runPromise(client.call(Nearest, payload))).map(({ _id }) => Number(_id))
   }
-  let writes = 0
-  const write = () =>
-    Effect.runPromise(items.update(itemOf(embeddings, 0)._id, { set: { of100: 100 + writes++ } }))
-  const bytes = port === undefined ? await measureMemory(embeddings) : 0
-  return measure(embeddings, find, bytes, options.has("writes") ? write : undefined)
+  // The opposite of a query is no neighbour, so the recall stays comparable.
+  let added = count
+  const addTo = (q: number, tenants: number) => {
+    const embedding = Vector.from(embeddings.queryOf(q).map((value) => -value))
+    return Effect.runPromise(items.add({ ...fieldsOf(added++), of10: q % tenants, embedding }))
+  }
+  const sizes = port === undefined ? await measureVectors(embeddings) : {}
+  return measure(embeddings, find, sizes, options.has("writes") ? addTo : undefined)
 }

@@ -56,8 +56,8 @@ export type Find = (q: number, tenants: number) => Promise<ReadonlyArray<number>
 export const measure = (
   { nearestOf }: Embeddings,
   find: Find,
-  bytesPerVector: number,
-  before?: () => Promise<unknown>
+  sizes: { readonly bytesPerDocument?: number; readonly bytesPerVector?: number },
+  before?: (q: number, tenants: number) => Promise<unknown>
 ): RunLoad => {
   const recallsByTask = new Map<string, Array<number>>()
   return async ({ durationMs, task }) => {
@@ -67,7 +67,7 @@ export const measure = (
     const [latenciesMs, startMs] = [[] as Array<number>, performance.now()]
     while (performance.now() - startMs < durationMs) {
       const q = recalls.length % queryCount
-      await before?.()
+      await before?.(q, tenants)
       const sentMs = performance.now()
       const found = await find(q, tenants)
       latenciesMs.push(performance.now() - sentMs)
@@ -77,7 +77,7 @@ export const measure = (
     return {
       ...summarize(latenciesMs, latenciesMs.length, startMs),
       seconds: sum(latenciesMs) / 1000,
-      extraMetrics: { bytesPerVector, recall: sum(distinct) / distinct.length }
+      extraMetrics: { ...sizes, recall: sum(distinct) / distinct.length }
     }
   }
 }

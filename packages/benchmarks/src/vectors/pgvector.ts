@@ -42,5 +42,6 @@ export const connect: Contender["connect"] = async () => {
       select id, embedding <#> ${queries[q]!}::vector as distance from items ${where} order by 2 limit ${sql.unsafe(`${limit}`)}`
     return rows.map(({ id }) => id)
   }
-  return measure(embeddings, find, Number(size!["bytes"]) / count)
+  const bytes = Number(size!["bytes"]) / count
+  return measure(embeddings, find, { bytesPerDocument: bytes, bytesPerVector: bytes })
 }

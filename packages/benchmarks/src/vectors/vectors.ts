@@ -10,10 +10,14 @@ export const vectors: ReadonlyArray<Benchmark> = [
   {
     name: "vectors-embedded",
     title: "The nearest 10 among 100,000 embeddings of 384 dimensions, or among a part of them",
-    metrics: [...metrics, extraMetric("bytesPerVector", "bytes per vector", "less")],
+    metrics: [
+      ...metrics,
+      extraMetric("bytesPerVector", "bytes per vector"),
+      extraMetric("bytesPerDocument", "with its document")
+    ],
     loads: [1],
     tasks: Object.keys(tenantsByTask),
-    warmUpOperations: 1000,
+    warmUpOperations: 10_000,
     contenders: [
       ["distri, one node", contenderUrl(import.meta.url, "distri")],
       exact,
@@ -29,7 +33,7 @@ export const vectors: ReadonlyArray<Benchmark> = [
     warmUpOperations: 200,
     contenders: [
       [
-        "distri, a write before each search",
+        "distri, a new vector before each search",
         contenderUrl(import.meta.url, "distri", { engine: "postgres", writes: "" })
       ],
       ["distri, no writes", contenderUrl(import.meta.url, "distri", { engine: "postgres" })],

@@ -3,6 +3,7 @@
  * to other requests, which hold for one version of their collection.
  */
 import type { Stored } from "@distri/store/state/State"
+import type { ChangedKeys } from "./vectorPages.ts"
 
 /** A document, or its absence, at all versions from `from` to `to`. */
 export interface Known {
@@ -24,6 +25,8 @@ const smallBytes = 2048
 
 /** A value that is not used while half of the memory is filled is forgotten. */
 export class Cache {
+  /** By the numbers of a collection and of its index on `$vector`, once that has been searched. */
+  readonly changedKeys = new Map<number, Map<number, ChangedKeys>>()
   readonly #halfBytes: number
   #young = new Map<string, Slot>()
   #old = new Map<string, Slot>()
@@ -73,6 +76,7 @@ export class Cache {
   }
 
   clear(): void {
+    this.changedKeys.clear()
     this.#young.clear()
     this.#old.clear()
     this.#youngBytes = 0

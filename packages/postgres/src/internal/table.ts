@@ -10,7 +10,7 @@ import { type Answer, bytesOfVectors, latest, type Request, type Row } from "./r
 import { decodeKey, toStored } from "./rows.ts"
 import { type Run, running } from "./run.ts"
 import { Kind, Part } from "./sql/read.ts"
-import { idEnd } from "./sql/vectors.ts"
+import { ChangedKeys, decodeRows, idFinder } from "./vectorPages.ts"
 
 export interface Limits {
   /** The entries of one page of a scan. */
@@ -54,9 +54,21 @@ interface Page {
   readonly head: number
 }
 
-type VectorPage = Base.VectorPage & Pick<Page, "last" | "undo">
+interface VectorPage extends Base.VectorPage {
+  readonly covered: KeyRange.KeyRange
+  /** The rest of the scan's range, if more may follow. */
+  readonly rest: KeyRange.KeyRange | undefined
+}
 
-const vectorPageMaxBytes = 2 * 1024 * 1024
+interface CachedVectors {
+  readonly page: VectorPage
+  readonly changed: ChangedKeys
+  /** A version at which the page is right. */
+  version: number
+}
+
+/** A changed vector makes its whole page load again. */
+const vectorPageMaxBytes = 512 * 1024
 
 /** A count up to here is quick. A longer one must not delay other requests (`loader.ts`). */
 export const quickCountMax = 10_000
@@ -154,22 +166,19 @@ export class Table implements Base.Source {
     }
   }
 
-  /** Each page asks for all undo rows, so that it stands alone and can be cached. */
+  /** Each page asks for all undo rows, so that it stands alone. */
   vectors(range: KeyRange.KeyRange, { segments }: Path, dimensions: number) {
     const { pageMax } = this.edition.node.limits
-    const limit = Math.min(4 * pageMax, Math.floor(vectorPageMaxBytes / dimensions))
+    const limit = Math.min(pageMax, Math.floor(vectorPageMaxBytes / dimensions))
     const path = segments.map(({ name }) => name)
     let rest: KeyRange.KeyRange | undefined = range
     let load: (() => VectorPage | undefined) | undefined
     return () => {
       if (rest === undefined) return null
-      const within = rest
-      const decode = (answer: Answer) => this.#toVectorPage(within, answer)
-      const page = (load ??= this.#load(Kind.vectors, within, limit, 0, decode, path))()
+      const page = (load ??= this.#loadVectors(rest, limit, path, dimensions))()
       if (page === undefined) return undefined
       load = undefined
-      rest =
-        page.last === undefined ? undefined : { from: KeyRange.only(page.last).to!, to: range.to }
+      rest = page.rest
       return page
     }
   }
@@ -222,8 +231,7 @@ export class Table implements Base.Source {
     range: KeyRange.KeyRange,
     limit: number,
     seen: number,
-    decode: (answer: Answer) => A,
-    path?: ReadonlyArray<string>
+    decode: (answer: Answer) => A
   ): () => A | undefined {
     const run = running()
     const { cache } = this.edition.node
@@ -233,19 +241,16 @@ export class Table implements Base.Source {
     const earlier = run.find(key)
     const cached = cacheKey === undefined || earlier?.answer ? undefined : cache.get<A>(cacheKey)
     if (cached !== undefined) return () => cached
-    const asked =
-      earlier ??
-      run.add(key, { ...this.#ask(run, kind, range, limit, seen), ...(path && { path }) })
+    const asked = earlier ?? run.add(key, this.#ask(run, kind, range, limit, seen))
     return () => {
       const answer = run.answerTo(asked)
       if (answer === undefined) return undefined
       return this.#decode(asked, () => {
         const decoded = decode(answer)
         const { entries = [], undo = [] } = decoded as Partial<Page>
-        const ofEntries = footprintOf(entries) + footprintOf(undo)
-        const bytes = ofEntries + bytesOfVectors(answer.vectors)
-        Work.spend(ofEntries / 4)
-        if (kind === Kind.keys || kind === Kind.vectors) run.decoded(bytes)
+        const bytes = footprintOf(entries) + footprintOf(undo)
+        Work.spend(bytes / 4)
+        if (kind === Kind.keys) run.decoded(bytes)
         if (cacheKey !== undefined && !run.isLocked) cache.offer(cacheKey, decoded, bytes)
         return decoded
       })
@@ -259,6 +264,7 @@ export class Table implements Base.Source {
       request.answer = {
         ...request.answer!,
         rows: [],
+        vectors: undefined,
         end: { ...request.answer!.end, document: null }
       }
     }
@@ -298,12 +304,67 @@ export class Table implements Base.Source {
     return { entries, undo: this.#undo(range, answer), last, head }
   }
 
-  #toVectorPage(range: KeyRange.KeyRange, answer: Answer): VectorPage {
-    const { ids, last: lastKey, rows } = answer.vectors!
-    const last = lastKey === null ? undefined : decodeKey(lastKey)
-    const undo = this.#undo(range, answer).filter(([key]) => last === undefined || key <= last)
-    const documents = undo.map(([, stored]) => stored!)
-    return { rows: rows ?? new Uint8Array(), idAt: idFinder(ids), documents, undo, last }
+  /** Like `#load`, but a cached page outlives its edition (`vectorPages.ts`). */
+  #loadVectors(
+    range: KeyRange.KeyRange,
+    limit: number,
+    path: ReadonlyArray<string>,
+    dimensions: number
+  ) {
+    const run = running()
+    const { cache } = this.edition.node
+    const key = this.#keyOf(run, Kind.vectors, range, limit)
+    const cacheKey = `${this.number} vectors ${range.to?.length}/${range.to}${range.from}`
+    const changed = run.isLocked ? undefined : this.#changedKeys()
+    const earlier = run.find(key)
+    const cached = changed && !earlier?.answer ? cache.get<CachedVectors>(cacheKey) : undefined
+    if (
+      cached?.changed === changed &&
+      changed?.isSameAt(cached!.page.covered, cached!.version, this.#version)
+    ) {
+      cached!.version = Math.max(cached!.version, this.#version)
+      return () => cached!.page
+    }
+    const asked = earlier ?? run.add(key, { ...this.#ask(run, Kind.vectors, range, limit), path })
+    return () => {
+      const answer = run.answerTo(asked)
+      if (answer === undefined) return undefined
+      return this.#decode(asked, () => {
+        const page = this.#toVectorPage(range, answer, dimensions)
+        const bytes = bytesOfVectors(answer.vectors)
+        run.decoded(bytes)
+        Work.spend(bytes / 16)
+        if (changed && page.documents.length === 0)
+          cache.set(
+            cacheKey,
+            { page, changed, version: asked.version } satisfies CachedVectors,
+            bytes
+          )
+        return page
+      })
+    }
+  }
+
+  /** Begins to record the changes of this index. */
+  #changedKeys(): ChangedKeys {
+    const { node, number } = this.edition
+    const byIndex = node.cache.changedKeys.get(number) ?? new Map<number, ChangedKeys>()
+    const changed = byIndex.get(this.number) ?? new ChangedKeys(this.#index!, node.version())
+    node.cache.changedKeys.set(number, byIndex.set(this.number, changed))
+    return changed
+  }
+
+  #toVectorPage(range: KeyRange.KeyRange, answer: Answer, dimensions: number): VectorPage {
+    const { ids, last, rows } = answer.vectors!
+    const end = last === null ? undefined : KeyRange.only(decodeKey(last)).to
+    const covered = { from: range.from, to: end ?? range.to }
+    return {
+      rows: decodeRows(rows, dimensions),
+      idAt: idFinder(ids),
+      documents: this.#undo(covered, answer).map(([, stored]) => stored!),
+      covered,
+      rest: end === undefined ? undefined : { from: end, to: range.to }
+    }
   }
 
   #undo(range: KeyRange.KeyRange, { undo }: Answer): ReadonlyArray<Base.Entry> {
@@ -322,15 +383,6 @@ export class Table implements Base.Source {
     const computed = keysOf(this.#index, stored.document)
     if (computed._tag !== "Keys") throw new Error("ST12: a stored document has keys in every index")
     return computed.keys.map((key) => [key, stored])
-  }
-}
-
-/** A search needs few of the ids, so each is decoded on demand. */
-const idFinder = (ids: Uint8Array | null) => {
-  const starts = [0]
-  return (row: number): string => {
-    while (starts.length < row + 2) starts.push(ids!.indexOf(idEnd, starts.at(-1)) + 1)
-    return decodeKey(ids!.subarray(starts[row], starts[row + 1]! - 1))
   }
 }
 

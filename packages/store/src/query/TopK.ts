@@ -25,7 +25,7 @@ export class TopK {
   footprint = 0
 
   private readonly sort: Sort.Sort
-  private readonly limit: number
+  readonly limit: number
   /** Where the previous page ended. A position holds the sort values and the id of a document. */
   readonly after: Position | undefined
   /** The size of `after`, for estimating the cost of a comparison with it. */

@@ -47,6 +47,8 @@ export const make = (leading: AccessPath, near: Near): AccessPath => ({
 export interface Window {
   readonly after: Position | undefined
   readonly cutoff: Position | undefined
+  /** How many documents the sort keeps. It sets `cutoff` once it has twice as many. */
+  readonly limit: number
 }
 
 /** The scores that a match can still have. */
@@ -54,12 +56,15 @@ class Bounds {
   readonly #minScore: number
   readonly #window: Window | undefined
   readonly highest: number
+  /** How many matches make `lowest` rise. */
+  readonly enough: number
 
   constructor(near: Near, { keys: [first] }: Sort, window: Window | undefined) {
     this.#minScore = near.minScore
     this.#window = first?.near === near && first.sign === -1 ? window : undefined
     const last = this.#window?.after?.values[0]
     this.highest = typeof last === "number" ? last : 1
+    this.enough = 2 * (this.#window?.limit ?? Infinity)
   }
 
   get lowest(): number {
@@ -84,7 +89,7 @@ export const open = (
       const prefix = rangePrefix(access, at)
       Work.spend(seekCost)
       const scan = Tree.scan(index!.entries, { within: within(access, prefix) })
-      for (let batch; (batch = nextInMemory(scan, near!, bounds)) !== undefined;) yield batch
+      yield* inMemory(scan, near!, bounds)
       if (index!.base !== undefined) yield* inBase(collection, access, prefix, bounds)
       yield []
     }
@@ -93,26 +98,37 @@ export const open = (
   return () => batches.next().value
 }
 
-const leafScores = new Float64Array(Node.max)
+/** The more rows are scored before the best of them are tested, the fewer documents are tested in all. */
+const rowsAtOnce = 4096
 
-/** Scores leaves until one has candidates, or a pause is due. */
-const nextInMemory = (
+function* inMemory(
   scan: Tree.Scan<string, Stored>,
   near: Near,
-  { highest, lowest }: Bounds
-): ReadonlyArray<Stored> | undefined => {
-  const found: Array<Stored> = []
-  do {
-    const leaf = scan.nextValues()
-    if (leaf === undefined) return undefined
-    const rows = rowsOf(leaf, near)
-    scoreRows(near, rows, leafScores)
-    Work.spend(Work.entryCost + rows.length / bytesPerCost)
-    for (let at = 0; at < leaf.length; at += 1)
-      if (leafScores[at]! >= lowest && leafScores[at]! <= highest) found.push(leaf[at]!)
-  } while (found.length === 0 && !Work.shouldYield())
-  return found
+  bounds: Bounds
+): Generator<ReadonlyArray<Stored>, void> {
+  let leaf = scan.nextValues()
+  while (leaf !== undefined) {
+    // Only the rows within the bounds are kept.
+    const [documents, scores] = [[] as Array<Stored>, [] as Array<number>]
+    const { highest, lowest } = bounds
+    for (let scored = 0; leaf !== undefined && scored < rowsAtOnce; leaf = scan.nextValues()) {
+      const rows = rowsOf(leaf, near)
+      scoreRows(near, rows, leafScores)
+      for (let at = 0; at < leaf.length; at += 1) {
+        if (leafScores[at]! < lowest || leafScores[at]! > highest) continue
+        documents.push(leaf[at]!)
+        scores.push(leafScores[at]!)
+      }
+      scored += leaf.length
+      Work.spend(Work.entryCost + rows.length / bytesPerCost)
+      if (Work.shouldYield()) yield []
+    }
+    if (bounds.enough === Infinity) yield documents
+    else for (const rows of bestFirst(scores, bounds)) yield rows.map((row) => documents[row]!)
+  }
 }
+
+const leafScores = new Float64Array(Node.max)
 
 /** An engine sends the vectors without their documents. The documents with the best scores are loaded first. */
 function* inBase(
@@ -147,12 +163,15 @@ function* inBase(
   }
 }
 
-const [firstLookups, lookupsMax] = [32, 256]
+const batchMax = 256
 
 /** Yields the numbers of the rows within the bounds, in growing batches. The bounds may rise between two of them. */
-function* bestFirst(scores: Float64Array, bounds: Bounds): Generator<ReadonlyArray<number>, void> {
+function* bestFirst(
+  scores: ArrayLike<number>,
+  bounds: Bounds
+): Generator<ReadonlyArray<number>, void> {
   let below = Infinity
-  for (let size = firstLookups; ; size = Math.min(2 * size, lookupsMax)) {
+  for (let size = Math.min(bounds.enough, batchMax); ; size = Math.min(2 * size, batchMax)) {
     const { highest, lowest } = bounds
     // A selection of the best `size`, with all their ties, is cheaper than a sort of all rows.
     let [best, threshold] = [[] as Array<number>, lowest]
@@ -160,12 +179,14 @@ function* bestFirst(scores: Float64Array, bounds: Bounds): Generator<ReadonlyArr
       const score = scores[at]!
       if (score < threshold || score > highest || score >= below) continue
       if (best.push(at) % (2 * size) !== 0) continue
-      threshold = best.map((row) => scores[row]!).toSorted((a, b) => b - a)[size - 1]!
+      threshold = new Float64Array(best.map((row) => scores[row]!)).toSorted().at(-size)!
       best = best.filter((row) => scores[row]! >= threshold)
     }
     Work.spend(scores.length)
     if (best.length === 0) return
-    below = threshold
-    yield best.toSorted((a, b) => scores[b]! - scores[a]!)
+    best.sort((a, b) => scores[b]! - scores[a]!)
+    const last = scores[best[Math.min(size, best.length) - 1]!]!
+    below = last
+    yield best.filter((row) => scores[row]! >= last)
   }
 }

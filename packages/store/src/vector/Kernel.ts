@@ -8,7 +8,7 @@ import { dimensionsMax } from "../command/Limits.ts"
 import * as Base64 from "../value/Base64.ts"
 import type { Near } from "./Near.ts"
 import { base64 } from "./products.generated.ts"
-import { cosine, dot } from "./Vector.ts"
+import { cosine, cosineTo } from "./Vector.ts"
 
 /** Writes the cosine of each row to `scores`. `rows` has vectors of the query's dimensions, one after the other. */
 type ScoreRows = (
@@ -27,7 +27,7 @@ let chosen: ScoreRows | undefined
 export const inJavaScript: ScoreRows = ({ square, vector }, rows, scores) => {
   for (let at = 0; at * vector.length < rows.length; at += 1) {
     const row = rows.subarray(at * vector.length, (at + 1) * vector.length)
-    scores[at] = cosine(dot(vector, row), square, dot(row, row))
+    scores[at] = cosineTo(vector, square, row)
   }
 }
 

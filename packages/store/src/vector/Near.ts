@@ -3,7 +3,7 @@ import { parsePath, type Path, step } from "../filter/Path.ts"
 import { isObject } from "../value/Compare.ts"
 import * as Issue from "../value/Issue.ts"
 import type { Fields, Value } from "../value/Value.ts"
-import { cosine, dot, isVector, quantize } from "./Vector.ts"
+import { cosineTo, isVector, quantize, squareOf } from "./Vector.ts"
 
 /**
  * Matches a document that has a vector of the same dimensions at `path`, if their cosine is at least `minScore`.
@@ -33,13 +33,14 @@ export const parse = (operand: unknown): Near | Issue.Issue => {
   if (path._tag === "Issue") return Issue.make(path.issue, "field")
   if (typeof minScore !== "number" || Math.abs(minScore) > 1)
     return Issue.make("a score is a number from -1 to 1", "minScore")
-  const vector = Array.isArray(given)
-    ? quantize(given)
-    : isVector(given)
-      ? new Uint8Array(given)
-      : "it takes the result of Vector.from"
+  // Quantizing bytes can only fail here, and names the reason.
+  const vector = isVector(given)
+    ? new Uint8Array(given)
+    : Array.isArray(given) || given instanceof Uint8Array
+      ? quantize(given)
+      : "it takes the bytes of a vector, or a list of numbers"
   if (typeof vector === "string") return Issue.make(vector, "vector")
-  return { _tag: "Near", path, vector, square: dot(vector, vector), minScore }
+  return { _tag: "Near", path, vector, square: squareOf(vector), minScore }
 }
 
 /** A path does not lead through a list, except by a position. @category getters */
@@ -53,9 +54,7 @@ export const vectorAt = (document: Fields, { segments }: Path): Uint8Array | und
 /** Null if the document has no such vector. @category getters */
 export const score = ({ path, square, vector }: Near, document: Fields): number | null => {
   const stored = vectorAt(document, path)
-  return stored?.length === vector.length
-    ? cosine(dot(vector, stored), square, dot(stored, stored))
-    : null
+  return stored?.length === vector.length ? cosineTo(vector, square, stored) : null
 }
 
 /** @category predicates */

@@ -35,13 +35,20 @@ export const quantize = (numbers: ArrayLike<unknown>): Uint8Array | string => {
   return vector
 }
 
-/** @category getters */
-export const dot = (a: Uint8Array, b: Uint8Array): number => {
-  let sum = 0
-  // The shifts restore the sign.
-  for (let at = 0; at < a.length; at += 1)
-    sum = (sum + Math.imul((a[at]! << 24) >> 24, (b[at]! << 24) >> 24)) | 0
-  return sum
+/** `vector · vector`. @category getters */
+export const squareOf = (vector: Uint8Array): number =>
+  new Int8Array(vector).reduce((sum, value) => sum + value * value, 0)
+
+/** The cosine of two vectors of the same dimensions, given a · a. It reads them once. @category getters */
+export const cosineTo = (a: Uint8Array, aa: number, b: Uint8Array): number => {
+  let [ab, bb] = [0, 0]
+  for (let at = 0; at < a.length; at += 1) {
+    // The shifts restore the sign.
+    const value = (b[at]! << 24) >> 24
+    ab = (ab + Math.imul((a[at]! << 24) >> 24, value)) | 0
+    bb = (bb + Math.imul(value, value)) | 0
+  }
+  return cosine(ab, aa, bb)
 }
 
 /** From -1 to 1, given a · b, a · a and b · b. @category getters */

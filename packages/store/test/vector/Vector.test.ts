@@ -4,7 +4,7 @@ import { assemble } from "../../kernel/build.ts"
 import { dimensionsMax } from "../../src/command/Limits.ts"
 import * as Kernel from "../../src/vector/Kernel.ts"
 import { base64 } from "../../src/vector/products.generated.ts"
-import { dot, quantize } from "../../src/vector/Vector.ts"
+import { quantize, squareOf } from "../../src/vector/Vector.ts"
 import { runs } from "../query/model.ts"
 
 it("[VE1] the largest magnitude becomes 127, at any scale", () => {
@@ -31,7 +31,7 @@ it("[VE2] the kernel's binary is the assembled source", async () => {
 
 const scoresBy = (scoreRows: typeof Kernel.scoreRows, vector: Uint8Array, rows: Uint8Array) => {
   const scores = new Float64Array(rows.length / vector.length)
-  scoreRows({ vector, square: dot(vector, vector) }, rows, scores)
+  scoreRows({ vector, square: squareOf(vector) }, rows, scores)
   return Array.from(scores)
 }
 

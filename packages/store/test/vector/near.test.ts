@@ -166,7 +166,8 @@ it.each([
   [{ $near: { ...$near, limit: 3 } }, "$near", /field, vector/],
   [{ $near: { ...$near, field: "a..b" } }, "$near.field", /empty/],
   [{ $near: { ...$near, minScore: 80 } }, "$near.minScore", /-1 to 1/],
-  [{ $near: { ...$near, vector: new Uint8Array(3) } }, "$near.vector", /Vector.from/],
+  [{ $near: { ...$near, vector: new Uint8Array(3) } }, "$near.vector", /only zeros/],
+  [{ $near: { ...$near, vector: "fwAA" } }, "$near.vector", /list of numbers/],
   [{ $near: { ...$near, vector: [0, 0] } }, "$near.vector", /only zeros/],
   [{ v: { $near } }, "v.$near", /beside the fields/]
 ])("[VE3] a mistake in the operand is named, case %#", (filter, path, issue) => {

@@ -10,7 +10,7 @@
  */
 import * as Schema from "effect/Schema"
 import { dimensionsMax } from "@distri/store/command/Limits"
-import { cosine, dot, isVector, quantize } from "@distri/store/unstable/vector/Vector"
+import { cosineTo, isVector, quantize, squareOf } from "@distri/store/unstable/vector/Vector"
 import { dimensionsKey } from "./internal/vectorFields.ts"
 
 /**
@@ -28,7 +28,7 @@ export type Vector = Uint8Array
  */
 export const from = (numbers: ReadonlyArray<number> | Float32Array | Float64Array): Vector => {
   if (!Array.isArray(numbers) && !(ArrayBuffer.isView(numbers) && numbers.BYTES_PER_ELEMENT > 1))
-    throw new TypeError("Vector.from takes a list of numbers or a Float32Array, but no bytes")
+    throw new TypeError("Vector.from takes a list of numbers, a Float32Array or a Float64Array")
   const vector = quantize(numbers)
   if (typeof vector === "string") throw new RangeError(vector)
   return vector
@@ -48,7 +48,7 @@ export const schema = (dimensions: number): Schema.Uint8Array => {
     return isVector(bytes) || "a vector of only zeros has no direction"
   }
   return Schema.Uint8Array.annotate({
-    expected: "the result of Vector.from",
+    expected: "a vector as bytes, which Vector.from makes from numbers",
     [dimensionsKey]: dimensions
   }).check(
     Schema.makeFilter(findIssue, {
@@ -67,7 +67,7 @@ export const similarity = (a: Vector, b: Vector): number => {
     throw new TypeError("Vector.similarity takes two results of Vector.from")
   if (a.length !== b.length)
     throw new RangeError(`the vectors have ${a.length} and ${b.length} dimensions`)
-  return cosine(dot(a, b), dot(a, a), dot(b, b))
+  return cosineTo(a, squareOf(a), b)
 }
 
 /**
@@ -76,6 +76,6 @@ export const similarity = (a: Vector, b: Vector): number => {
  * @category getters
  */
 export const toNumbers = (vector: Vector): Array<number> => {
-  const length = Math.sqrt(dot(vector, vector))
+  const length = Math.sqrt(squareOf(vector))
   return Array.from(new Int8Array(vector), (value) => value / length)
 }

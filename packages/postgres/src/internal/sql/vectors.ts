@@ -7,7 +7,7 @@
  */
 import { Kind } from "./read.ts"
 
-/** Each request has one row of each part, with the value in `key`. */
+/** Each request has one row of each part, with the value in `key`. The vectors stay in base64, which a node decodes faster. */
 export const VectorPart = { rows: 4, ids: 5, last: 6 } as const
 
 /** Follows each id. No encoded key has this byte. */
@@ -20,12 +20,12 @@ export const query = (schema: string) => `
       with ordinality r(kind, collection, index, lo, hi, size, version, path, n),
     lateral (select array(select json_array_elements_text(r.path::json)) || '{$bytes}' as names offset 0) field,
     lateral (
-      select string_agg(s.vector, ''::bytea) as rows,
+      select textsend(string_agg(s.vector, '')) as rows,
         string_agg(e.id || '\\x${idEnd.toString(16)}'::bytea, ''::bytea) filter (where s.vector is not null) as ids,
         string_agg(e.key, ''::bytea) filter (where e.number = r.size) as last
       from (select key, id, row_number() over () as number from (select key, id from ${schema}.entries
           where index = r.index and key >= r.lo and key < r.hi order by key limit r.size) e) e
-        left join lateral (select decode(document #>> field.names, 'base64') as vector from ${schema}.stored
+        left join lateral (select document #>> field.names as vector from ${schema}.stored
           where collection = r.collection and id = e.id and rev <= r.version::bigint offset 0) s on true
     ) page,
     lateral (values (${VectorPart.rows}, page.rows), (${VectorPart.ids}, page.ids), (${VectorPart.last}, page.last))
