@@ -22,6 +22,7 @@ import {
 import { print, StandardStreams } from "../Program.ts"
 import * as Arguments from "./Arguments.ts"
 import { warnReader } from "./filterChecks.ts"
+import { withScores } from "./scores.ts"
 
 const { consistencyOf, suggestCollection } = Arguments
 
@@ -55,7 +56,7 @@ export const find = Command.make(
   },
   Effect.fnUntraced(function* ({ count, explain, limit, local, ...flags }) {
     const { documents } = yield* Client
-    const query = yield* Arguments.queryOf(flags)
+    const { query, show } = withScores(yield* Arguments.queryOf(flags))
     yield* warnReader(query)
     const options = consistencyOf(local)
     const countMatches = documents.count(query.collection, query.filter, options)
@@ -74,7 +75,7 @@ export const find = Command.make(
       isLimitedForTty ? ttyDocumentsMax : (limit ?? Infinity),
       options
     )
-    yield* Stream.runForEach(toLines(found), toStdout)
+    yield* Stream.runForEach(toLines(Stream.map(found, show)), toStdout)
     if (!isLimitedForTty) return
     const total = yield* countMatches
     if (total === 0) yield* note("no document matches")

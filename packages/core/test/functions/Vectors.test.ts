@@ -58,6 +58,9 @@ test("[VE3] rules and filters apply before the limit, and results have their sco
       idsOf(first.documents),
       idsOf(second.documents),
       first.total,
+      (yield* Effect.flip(
+        notes.page({ filter: { $near: { ...$near, vector: at(9) } }, cursor: first.next })
+      ))._tag,
       [...first.documents, ...second.documents].map(({ $score }) => $score.toFixed(2)).join(),
       best!.$score === Vector.similarity(at(0), at(60)),
       yield* notes.count({ $near: { ...$near, minScore: 0.6 } }),
@@ -65,7 +68,17 @@ test("[VE3] rules and filters apply before the limit, and results have their sco
       idsOf(yield* notes.find({ filter: { $or: [{ $near }, { org: "b" }] } }))
     ]
   })
-  const expected = ["a30,a60", "a90", 3, "0.87,0.50,0.00", true, 1, 0, "a30,a60,a90"]
+  const expected = [
+    "a30,a60",
+    "a90",
+    3,
+    "CursorInvalid",
+    "0.87,0.50,0.00",
+    true,
+    1,
+    0,
+    "a30,a60,a90"
+  ]
   for (const service of [Look, Run]) assert.deepEqual(yield* call(service, reads), expected)
   yield* call(Run, Effect.asVoid(notes.deleteOne({ $near })))
   const firsts = ["ada", "bob"].map((id) => call(Look, Effect.map(notes.find(query), idsOf), id))
@@ -180,8 +193,15 @@ it("[VE5] an index on $vector needs a vector field", () => {
     assert.throws(() => indexOn(field), /Vector\.schema/)
   const chunks = Schema.Array(Schema.Struct({ v: Vector.schema(3) }))
   assert.throws(() => indexOn(chunks, "embedding.v.$vector"), /outside of any list/)
+  const withIndex = (index: object) => () =>
+    Collection.make("wrong", {
+      document: Notes.document,
+      indexes: [{ name: "similar", ...index } as never]
+    })
+  assert.throws(withIndex({ keys: ["embedding.$vector", "org"] }), /last/)
+  assert.throws(withIndex({ keys: ["embedding.$vector"], unique: true }), /unique/)
   assert.throws(() => Vector.schema(5000), /1 to 4096/)
-  assert.throws(() => Vector.from(at(0) as never), /no bytes/)
+  assert.throws(() => Vector.from(at(0) as never), /a list of numbers/)
 })
 
 it.effect("[VE1] a schema generates valid vectors, and numbers keep their direction", () =>

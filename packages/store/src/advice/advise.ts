@@ -213,11 +213,13 @@ const obstacleOf = ({ filter, sort }: Scan, { order, refused }: Needs): string |
 }
 
 /** Why a query is slow although no index is missing. */
-const remedyOf = ({ action, examined, skip = 0 }: Scan, needs: Needs): string => {
+const remedyOf = ({ action, examined, skip = 0, sort }: Scan, needs: Needs): string => {
   const { isLookup, order = [], ranges } = needs
   if (isLookup) return "It reads every document whose id it names. Name fewer."
   if (needs.words.length > 0)
     return "A search reads every document that has its words. Search for a longer text, or begin its index with an equality."
+  if (needs.vector.length > 0 && action === "find" && sort.keys[0]?.near === undefined)
+    return "With another sort than $score, $near reads every document that has a vector. Remove the sort, or add a minScore."
   if (needs.vector.length > 0)
     return "A vector search reads documents until enough of them match. Add a limit or a minScore, or put the filter's paths before the vector in its index."
   if (action === "aggregate")

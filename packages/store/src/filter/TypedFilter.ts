@@ -35,7 +35,7 @@ export type FilterOf<Doc> = {
   readonly $near?: {
     readonly field: VectorPathOf<Doc>
     /** The result of `Vector.from`, or a stored vector. */
-    readonly vector: Uint8Array
+    readonly vector: Uint8Array | { readonly "convert numbers with Vector.from": never }
     /** The lowest cosine that matches, from -1 to 1. */
     readonly minScore?: number
   }

@@ -8,6 +8,7 @@ import type { Collection, Stored } from "../state/State.ts"
 import * as Base64 from "../value/Base64.ts"
 import { isId } from "../value/Canonical.ts"
 import { date, isObject } from "../value/Compare.ts"
+import * as Fingerprint from "../value/Fingerprint.ts"
 import type { LogTime } from "../value/LogIndex.ts"
 import { sortFields as withSortedFieldNames } from "../value/Normal.ts"
 import * as Packed from "../value/Packed.ts"
@@ -149,6 +150,9 @@ const decodeCursor = (cursor: string, sort: Sort.Sort): Position | undefined => 
   return isValid && values.length === sort.keys.length ? { id, values } : undefined
 }
 
-/** Identifies a sort, so that a cursor of another sort is rejected. */
+/** Identifies a sort, so that a cursor of another sort is rejected. Each vector gives another order. */
 const signatureOf = ({ idSign, keys }: Sort.Sort) =>
-  keys.reduce((text, { path, sign }) => `${text}${path.text},${sign},`, "") + idSign
+  keys.reduce((text, key) => `${text}${nameOf(key)},${key.sign},`, "") + idSign
+
+const nameOf = ({ near, path }: Sort.SortKey) =>
+  near ? `${path.text} ${Fingerprint.of(near.path.text + Base64.encode(near.vector))}` : path.text

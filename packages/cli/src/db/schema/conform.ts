@@ -7,6 +7,7 @@
 import type { Form, StoredType, StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import { own } from "@distri/store/filter/Path"
 import { quantize } from "@distri/store/unstable/vector/Vector"
+import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { parseDate } from "../../formats/dates.ts"
@@ -46,11 +47,9 @@ const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Ob
   const { current, earlier } = types
   const forms = earlier.length === 0 ? current : [...current, ...earlier]
   if (has(forms, "any")) return value
-  if (Array.isArray(value) && !has(forms, "list") && forms.some(({ dimensions }) => dimensions)) {
-    const vector = quantize(value)
-    if (typeof vector !== "string") return vector
-    observer?.invalid?.(`${prefix.slice(0, -1)}: ${vector}`)
-  }
+  const vector = forms.some(({ dimensions }) => dimensions) ? toVector(value, forms) : undefined
+  if (vector instanceof Uint8Array) return vector
+  if (vector !== undefined) observer?.invalid?.(`${prefix.slice(0, -1)}: ${vector}`)
   if (Array.isArray(value))
     return value.map((item, at) => convert(item, typesAt(types, String(at)), prefix, observer))
   if (isObject(value))
@@ -69,6 +68,15 @@ const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Ob
   if (result === undefined && has(forms, "numberAsText") && typeof value === "string")
     observer?.invalid?.(`${prefix.slice(0, -1)}: "${value.slice(0, 60)}" is not a number`)
   return result ?? value
+}
+
+/** From a list of numbers, from pgvector's text for it, or from base64. A string is the reason for a failure. */
+const toVector = (value: Value, forms: StoredType): Uint8Array | string | undefined => {
+  if (Array.isArray(value)) return has(forms, "list") ? undefined : quantize(value)
+  if (typeof value !== "string" || has(forms, "string")) return undefined
+  const [, listed] = /^\s*\[(.*)\]\s*$/s.exec(value) ?? []
+  if (listed === undefined) return Base64.decode(value)
+  return quantize(listed.split(",").map((number) => (number.trim() === "" ? NaN : Number(number))))
 }
 
 const convertFields = (fields: Fields, all: StoredTypes, prefix: string, observer?: Observer) => {

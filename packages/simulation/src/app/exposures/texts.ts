@@ -21,9 +21,13 @@ export const leafWith = (leaves: ReadonlyArray<Leaf>, text: string): Leaf | unde
     ({ value }) => typeof value === "string" && contains(value.toLowerCase(), text.toLowerCase())
   )
 
+const toPrintable = (_: string, value: unknown) => {
+  if (value instanceof Uint8Array) return `${value.length} bytes`
+  return typeof value === "bigint" ? `${value}` : value
+}
+
 /** A value as JSON, cut to fit an example. */
 export const brief = (value: unknown, lengthMax = 100): string => {
-  const text =
-    JSON.stringify(value, (_, each) => (typeof each === "bigint" ? `${each}` : each)) ?? ""
+  const text = JSON.stringify(value, toPrintable) ?? ""
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text
 }

@@ -1,7 +1,7 @@
 /** Tells which documents a call of `db` has read, and which it writes. */
 import type { State } from "@distri/store/state/State"
 import type { Document } from "@distri/store/value/Value"
-import { find, leavesOf, matching } from "./documents.ts"
+import { find, leavesOf, type Located, matching } from "./documents.ts"
 import type { Use } from "./Trace.ts"
 
 export const byFilter = /^(update|delete)(One|All)$|^findOneAnd/
@@ -44,10 +44,17 @@ export const readBy = ({ args, collection, got, method, state }: Use) => {
       isTotal: true
     }))
   }
-  return got.flatMap(({ key, value }) => {
+  let located: Located | undefined
+  return got.flatMap((leaf) => {
+    const { key, value } = leaf
+    // A score follows its document. It reveals the vector, under whatever name the program returns it.
+    if (key === "$score" && located && !Number.isInteger(value)) {
+      const [field = key] = String(Object(args[0]).filter?.$near?.field).split(".")
+      return [{ located, leaves: [{ ...leaf, field }], isTotal: true }]
+    }
     const document = key === "_id" ? find(state, collection, value) : undefined
-    return document
-      ? [{ located: { collection, document }, leaves: leavesOf(document), isTotal: false }]
-      : []
+    if (document === undefined) return []
+    located = { collection, document }
+    return [{ located, leaves: leavesOf(document), isTotal: false }]
   })
 }

@@ -32,10 +32,16 @@ const requireVector = ({ collection, document }: Described, path: string, user: 
 }
 
 export const checkVectorIndexes = (definition: Described): void => {
-  for (const { keys, name } of definition.indexes)
-    for (const key of Array.isArray(keys) ? keys : [])
-      if (String(key).endsWith(".$vector"))
-        requireVector(definition, key.replace(".$vector", ""), `the index "${name}"`)
+  for (const { keys, name, unique } of definition.indexes) {
+    const at = Array.isArray(keys) ? keys.findIndex((key) => String(key).endsWith(".$vector")) : -1
+    if (at < 0) continue
+    const index = `the index "${name}"`
+    requireVector(definition, keys[at]!.replace(".$vector", ""), index)
+    if (at < keys.length - 1 || unique || /\$words|\$suffixes/.test(keys.join()))
+      throw new TypeError(
+        `${index} must have its $vector path last, and cannot be unique or have $words or $suffixes`
+      )
+  }
 }
 
 const checkNear = (
