@@ -183,6 +183,12 @@ const indexOn = (
     indexes: [{ name: "similar", keys: [key as never] }]
   })
 
+const withIndex = (index: object) => () =>
+  Collection.make("wrong", {
+    document: Notes.document,
+    indexes: [{ name: "similar", ...index } as never]
+  })
+
 it("[VE5] an index on $vector needs a vector field", () => {
   indexOn(Schema.NullOr(Vector.schema(3).annotate({ description: "any" })))
   for (const field of [
@@ -193,11 +199,6 @@ it("[VE5] an index on $vector needs a vector field", () => {
     assert.throws(() => indexOn(field), /Vector\.schema/)
   const chunks = Schema.Array(Schema.Struct({ v: Vector.schema(3) }))
   assert.throws(() => indexOn(chunks, "embedding.v.$vector"), /outside of any list/)
-  const withIndex = (index: object) => () =>
-    Collection.make("wrong", {
-      document: Notes.document,
-      indexes: [{ name: "similar", ...index } as never]
-    })
   assert.throws(withIndex({ keys: ["embedding.$vector", "org"] }), /last/)
   assert.throws(withIndex({ keys: ["embedding.$vector"], unique: true }), /unique/)
   assert.throws(() => Vector.schema(5000), /1 to 4096/)
