@@ -1,6 +1,8 @@
 /** Vector search in queries and mutations, under rules. The store's tests compare it with a plain scan. */
+import * as Packed from "@distri/store/value/Packed"
 import { assert, it } from "@effect/vitest"
-import { Arbitrary, Effect, Layer, Schema } from "effect"
+import { Arbitrary, Effect, Layer, Schema, Stream } from "effect"
+import { FindMatches } from "../../src/cloud/BulkEditServices.ts"
 import { Collection, db, fuseRankings, Vector } from "../../src/index.ts"
 import { startClient } from "../../../harness/cloud.ts"
 import { makeNetwork } from "../../../harness/network.ts"
@@ -145,6 +147,36 @@ test("[VE3] a search sees the vectors that an upgrade computes", function* () {
     found[0]!.$score.toFixed(2)
   ])
   assert.deepEqual(yield* call(Look, read), ["9,8", "0.71"])
+})
+
+test("[VE3] an edit by filter finds all matches of $near, and a direct live query follows them", function* () {
+  const Open = Collection.make("open", { document: Notes.document })
+  const network = yield* makeNetwork
+  yield* network.start(7401, [], { collections: [Open] })
+  const client = yield* startClient([7401])
+  const direct = client.collection(Open)
+  const note = (degrees: number) => ({
+    _id: `${degrees}`,
+    org: "a",
+    body: "",
+    embedding: at(degrees)
+  })
+  yield* direct.addAll([10, 20, 30].map(note))
+  const request = { collection: "open", filter: Packed.encode({ $near }), fields: [], limit: 2 }
+  const first = yield* client.call(FindMatches, request)
+  const second = yield* client.call(FindMatches, { ...request, cursor: first.next! })
+  const pages = [first, second].map(({ documents }) =>
+    idsOf((Packed.decode(documents) as any).value)
+  )
+  assert.deepEqual(pages, ["10,20", "30"])
+
+  const results = yield* direct.live({ filter: { $near } }, { limit: 2 }).pipe(
+    Stream.map(({ found }) => idsOf(found.map(({ document }) => document))),
+    Stream.tap((ids) => (ids === "10,20" ? direct.add(note(5)) : Effect.void)),
+    Stream.take(2),
+    Stream.runCollect
+  )
+  assert.deepEqual(results, ["10,20", "5,10"])
 })
 
 test("[VE5] a wrong vector is an error, and stores nothing", function* (takeLog) {

@@ -65,7 +65,8 @@ export const storeDefaults = Effect.fnUntraced(function* (
     for (let last: string | undefined = ""; last !== undefined;) {
       const query: Parameters<Documents["read"]>[0] = {
         collection,
-        filter: { $and, _id: { $gt: last } }
+        filter: { $and, _id: { $gt: last } },
+        sort: [["_id", 1]]
       }
       const { found, next } = yield* documents.read(query, { limit: pageMax })
       const operations: Array<SingleOperation> = []

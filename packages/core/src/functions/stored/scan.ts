@@ -19,9 +19,8 @@ import * as Work from "@distri/store/Work"
 import {
   type Differences,
   fieldOf,
-  fieldsIn,
   loosen,
-  sortsByScore
+  scoredFieldsOf
 } from "../../database/collection/internal/upgrades/differences.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { die } from "../internal/die.ts"
@@ -72,7 +71,7 @@ const [firstPageMin, pageMaxInMemory] = [16, 16_384]
 /** The paths whose values decide the order and the window of a read. */
 export const pathsOf = (read: Read): Array<string> => [
   ...(read.sort ?? []).flatMap(([path]) => (path === "$score" ? [] : path)),
-  ...(sortsByScore(read) ? fieldsIn(read.filter) : []),
+  ...scoredFieldsOf(read),
   ...(read.due === undefined ? [] : [read.due])
 ]
 

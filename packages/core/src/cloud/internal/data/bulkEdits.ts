@@ -78,7 +78,8 @@ const findMatches = Effect.fnUntraced(function* (
 ) {
   const { collection, limit } = page
   const definition = yield* definitionOf(node, collection)
-  const read = { ...page, filter: yield* unpack(FieldsSchema, filter) }
+  // A filter with `$near` has another default order.
+  const read = { ...page, filter: yield* unpack(FieldsSchema, filter), sort: [["_id", 1]] as const }
   const finding = asSystem(DbRead.use(({ find }) => find(definition, read)))
   const found = yield* Effect.catchDefect((yield* node.queries)(FindMatches._tag, finding), refuse)
   const shown = yield* Effect.forEach(found, ({ document }): Effect.Effect<Fields> =>

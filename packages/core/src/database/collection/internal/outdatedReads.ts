@@ -19,6 +19,7 @@ import {
   fieldsIn,
   loosen,
   misread,
+  nearFieldsIn,
   note,
   type Tested
 } from "./upgrades/differences.ts"
@@ -33,7 +34,11 @@ const testedBy = (request: unknown): Tested => {
   const computed = Object.values(Object(fields)).flatMap((field) => Object.values(Object(field)))
   const isOfGroups = (fields ?? groupBy) !== undefined
   const sorted = isOfGroups || !Array.isArray(sort) ? [] : sort.map((key) => key?.[0])
-  const paths = [due, groupBy, computed, sorted].flat().filter((path) => typeof path === "string")
+  const isScored = !isOfGroups && (sorted.length === 0 || sorted.includes("$score"))
+  const scored = isScored ? nearFieldsIn(filter) : []
+  const paths = [due, groupBy, computed, sorted, scored]
+    .flat()
+    .filter((path) => typeof path === "string")
   return { filter, paths }
 }
 
@@ -70,7 +75,8 @@ export const findIssue = Effect.fnUntraced(function* <E>(
   const findsOnlyOutdated = Object.keys(supplied.outdated).length > 0
   const seen = new Map<string, Difference>()
   for (let [examined, last] = [0, ""]; examined < pageMax;) {
-    const found = yield* find({ $and: candidates, _id: { $gt: last } }, pageDefault)
+    // Under `$or`, a `$near` does not replace the order of the ids.
+    const found = yield* find({ $or: [{ $and: candidates }], _id: { $gt: last } }, pageDefault)
     if (found.length === 0) return undefined
     for (const each of found) {
       const current = yield* currentForm(definition, each)

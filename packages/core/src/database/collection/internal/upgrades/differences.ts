@@ -38,17 +38,25 @@ export const fieldsIn = (filter: unknown): ReadonlyArray<string> =>
         return path.startsWith("$") ? fieldsIn(operand) : fieldOf(path)
       })
 
-/** Whether the read names `$score` in its sort, or has a `$near` and so may sort by that as the default. */
-export const sortsByScore = ({ filter, sort = [] }: Pick<Read, "filter" | "sort">): boolean =>
-  sort.length === 0 ? hasNear(filter, 0) : sort.some(([path]) => path === "$score")
-
-const hasNear = (filter: unknown, depth: number): boolean => {
-  if (!isObject(filter) || depth > filterDepthMax) return false
-  const { $and: parts, $near: near } = filter
-  return (
-    near !== undefined || (Array.isArray(parts) && parts.some((part) => hasNear(part, depth + 1)))
-  )
+/** The fields on which `$score` depends, if the read sorts by it. With `$near`, that is the default sort. */
+export const scoredFieldsOf = (read: Pick<Read, "filter" | "sort">): ReadonlyArray<string> => {
+  const { filter, sort = [] } = read
+  if (sort.length > 0 && !sort.some(([path]) => path === "$score")) return []
+  const near = nearFieldsIn(filter)
+  return near.length > 0 || sort.length === 0 ? near : fieldsIn(filter)
 }
+
+/** The fields of each `$near` that is not under `$or` or `$nor`. */
+export const nearFieldsIn = (filter: unknown, depth = 0): ReadonlyArray<string> => {
+  if (!isObject(filter) || depth > filterDepthMax) return none
+  const { $and: parts, $near } = filter
+  const own = $near === undefined ? none : fieldsIn({ $near })
+  return Array.isArray(parts)
+    ? [...own, ...parts.flatMap((part) => nearFieldsIn(part, depth + 1))]
+    : own
+}
+
+const none: ReadonlyArray<string> = []
 
 /** Adds the differences of one document to `seen`. */
 export const note = (seen: Map<string, Difference>, stored: Fields, current: Fields): void => {
