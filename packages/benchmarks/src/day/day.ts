@@ -75,9 +75,11 @@ const steadyMetrics: ReadonlyArray<Metric> = [
   perWrite("steady.runs", "  for one write: runs of live queries"),
   perWrite("steady.frames", "    frames to the pages"),
   perWrite("steady.bytes", "    bytes to the pages"),
-  less("steady.residentMb", "  resident memory of a node, MB"),
-  extraMetric("steady.ticketsMax", "  tickets that fit by default", "more")
+  less("steady.residentMb", "  resident memory of a node, MB")
 ]
+
+/** PostgreSQL has no such limit. */
+const capacity = extraMetric("steady.ticketsMax", "  tickets that fit by default", "more")
 
 const metricsByScene: Record<SceneName, ReadonlyArray<Metric>> = {
   reports: disturbance("reports", "32 reports"),
@@ -127,7 +129,11 @@ export const day = (options: Options): Benchmark => {
     warmUpRounds: 0,
     hasRowPerMetric: true,
     mustSucceed: true,
-    metrics: [...steadyMetrics, ...chosen.flatMap((scene) => metricsByScene[scene])],
+    metrics: [
+      ...steadyMetrics,
+      ...(engine === "embedded" ? [capacity] : []),
+      ...chosen.flatMap((scene) => metricsByScene[scene])
+    ],
     contenders: [
       contender("distri", join(import.meta.dirname, "../../../..")),
       ...(against === undefined ? [] : [contender(basename(resolve(against)), installed(against))])

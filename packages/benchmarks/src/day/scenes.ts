@@ -53,7 +53,6 @@ export const steady =
       runs: (await countRuns()) - before.runs,
       frames: received.frames - before.frames,
       bytes: received.bytes - before.bytes,
-      // PostgreSQL has no such limit.
       ...(utilization > 0 && { ticketsMax: (orgs * ticketsPerOrg) / utilization })
     }
   }
