@@ -60,7 +60,8 @@ describe("the table", () => {
     ["language 1", rows[0]!, "143229b502d3071e"],
     ["language 2", rows[1]!, "0093ef4681aa8e63"],
     ["language 3", rows[2]!, "6bd91831a12642cf"],
-    ["language 4", rows[3]!, "397093b827186eb0"]
+    ["language 4", rows[3]!, "397093b827186eb0"],
+    ["language 5", rows[4]!, "8f1606b08a6a9681"]
   ])("[WR13] has %s as it was released", (_, { fields, keywords }, hash) => {
     const text = [...linesOf(fields), ...linesOf(keywords)].toSorted().join("\n")
     assert.strictEqual(createHash("sha256").update(text).digest("hex").slice(0, 16), hash)
