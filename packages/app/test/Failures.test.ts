@@ -154,7 +154,11 @@ it.live("[DA48] logs no Redacted value of a job, an event or a workflow that fai
   Effect.gen(function* () {
     const { list, logged, send } = yield* start()
     yield* send("/call/Start", { ...order, pin: "hunter2" })
-    for (const search of ["is given up", "has failed on the event", "has failed with a defect"]) {
+    for (const search of [
+      "failed permanently",
+      "has failed on the event",
+      "has failed with a defect"
+    ]) {
       yield* Effect.repeat(list({ search }), { until: () => logged.join().includes(search) })
       assert.include(
         logged.find((line) => line.includes(search)),

@@ -91,7 +91,7 @@ long(test)(
     assert.lengthOf(sent, 3)
     assert.match(
       [...second.logs, ...third.logs].join(),
-      /kind verify was not sent, and is given up/
+      /kind verify was not sent, and has failed permanently/
     )
     assert.equal(yield* second.onNode(waitingMails), "[]")
   }

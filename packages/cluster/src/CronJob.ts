@@ -157,7 +157,7 @@ const withRetries = Effect.fnUntraced(function* <R>(
       (yield* DateTime.now).epochMilliseconds + waitMs >= next
     )
       return yield* Effect.logError(
-        `a run of ${who} is given up after attempt ${attempts}`,
+        `a run of ${who} failed permanently after attempt ${attempts}`,
         exit.cause
       )
     yield* Effect.logWarning(`attempt ${attempts} of ${who} has failed`, exit.cause)

@@ -54,7 +54,7 @@ simulated("[WF37] a cron run that fails is repeated until the next time, and wri
     const [first, second] = ["09:00:02.000+09:00", "09:00:07.000+09:00"]
     assert.deepEqual(attempts, [first, first, first, second])
     assert.deepEqual(yield* run(written), [first, `${first} again`, second, `${second} again`])
-    assert.include(logs.at(-1), "a run of the cron job report is given up after attempt 3")
+    assert.include(logs.at(-1), "a run of the cron job report failed permanently after attempt 3")
   })
 )
 
@@ -68,7 +68,7 @@ simulated("[WF87] the error of a cron run delays its next attempt, or gives it u
       return yield* new RetryAfterError({ message: "busy", delay: "3 seconds" })
     })
     yield* deploy(job)
-    yield* eventually(Effect.void, () => logs.join().includes("is given up after attempt 2"))
+    yield* eventually(Effect.void, () => logs.join().includes("failed permanently after attempt 2"))
     assert.isAtLeast(times[1]! - times[0]!, 2900)
   })
 )

@@ -96,7 +96,7 @@ long(simulated.each([100, 2500]))(
     )
     assert.isAtMost(state.crashes, fuseMs > 1000 ? 6 : 4)
     assert.lengthOf(
-      logs.filter((line) => line.includes("is set aside")),
+      logs.filter((line) => line.includes("is quarantined")),
       1
     )
     state.isMended = true

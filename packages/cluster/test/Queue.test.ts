@@ -160,7 +160,7 @@ long(simulated)("[WF26] a job is retried ever later, given up, and retried by an
     const id = yield* run(Mails.offer("a"))
     const [job] = yield* run(untilJobs("failed", 1))
     assert.include(job!.cause, "no route")
-    assert.include(logs.at(-1), "is given up until an operator retries it")
+    assert.include(logs.at(-1), "failed permanently, until an operator retries it")
     assert.isAtLeast(starts[1]!.atMs - starts[0]!.atMs, 200)
     assert.isAtLeast(starts[2]!.atMs - starts[1]!.atMs, 400)
     yield* run(Effect.andThen(steer("retry", id), untilJobs("completed", 1)))

@@ -101,7 +101,7 @@ simulated("[WF82] a last attempt that was withdrawn is not reported as given up"
     yield* begun.await
     yield* mutate(Once.withdraw("1"))
     yield* Effect.andThen(go.open, Effect.sleep("300 millis"))
-    assert.notInclude(log(), "given up")
+    assert.notInclude(log(), "failed permanently")
   })
 )
 

@@ -63,15 +63,15 @@ type Lacking<Option extends string, Needs> = Needs extends { readonly key: `User
   : `something in ${Option} needs ${NameOf<Needs>}; add its layer to provide`
 
 /** What `toLayer`, `consume` or `rules` has returned in the place of a layer. It explains all other slips. */
-type OrRefused<Parts, Slips extends string> = [
+type OrRefused<Parts, Mistakes extends string> = [
   Listed<Parts, { readonly refused: string }>
 ] extends [never]
-  ? Slips
+  ? Mistakes
   : Listed<Parts, { readonly refused: string }> extends {
         readonly refused: infer Text extends string
       }
     ? Text
-    : Slips
+    : Mistakes
 
 /** The built-in services whose names lack the prefix `distri/`. No release adds one. */
 type ReservedName =
@@ -133,7 +133,7 @@ type ProvidesNothing<L> = L extends Layer.Any
 
 type OfNode = NodeServices | ClusterDistri.Services | Client
 
-type SlipsOfHandlers<Served, Handlers, Provide> =
+type MistakesOfHandlers<Served, Handlers, Provide> =
   | (true extends Absorbs<Handlers>
       ? never
       : | Unhandled<Served, Handlers>
@@ -143,7 +143,7 @@ type SlipsOfHandlers<Served, Handlers, Provide> =
       : "something in handlers needs a running node; a job, consumer or workflow belongs in workers, and a handler that awaits one needs ClusterDistri.provide")
   | Lacking<"handlers", Exclude<Needed<Handlers>, OfNode | Made<Provide> | Platform>>
 
-type SlipsOfWorkers<Workers, Provide, Work> =
+type MistakesOfWorkers<Workers, Provide, Work> =
   | ([Work] extends [false]
       ? [Extract<Needed<Workers>, ClusterDistri.Services | Client>] extends [never]
         ? never
@@ -155,31 +155,31 @@ type OfGateway<RoutesR> = Layer.Services<
   ReturnType<typeof Gateway.layer<User, never, never, RoutesR>>
 >
 
-type SlipsOfRoutes<Routes, Provide> = Lacking<
+type MistakesOfRoutes<Routes, Provide> = Lacking<
   "routes",
   Exclude<OfGateway<Needed<Routes>>, OfGateway<never> | Made<Provide>>
 >
 
-type SlipsOfProvide<Provide> = [Exclude<Needed<Provide>, Platform>] extends [never]
+type MistakesOfProvide<Provide> = [Exclude<Needed<Provide>, Platform>] extends [never]
   ? never
   : `a layer in provide needs ${NameOf<Exclude<Needed<Provide>, Platform>>}; give it that with Layer.provide`
 
 /** No value has this type. Against a string, the compiler would report each item of a list, without the text. */
-interface Slip<Text> {
-  readonly slip: Text
+interface Mistake<Text> {
+  readonly mistake: Text
 }
 
 /**
  * The compiler first tries a call without the generic calls in its arguments, such as `Layer.succeed(...)`. The
  * option with one is `unknown` then, and must pass.
  */
-type Unless<Slips extends string, Inputs, T> = unknown extends Inputs | UnknownIfAny<Inputs>
+type Unless<Mistakes extends string, Inputs, T> = unknown extends Inputs | UnknownIfAny<Inputs>
   ? T
-  : [Slips] extends [never]
+  : [Mistakes] extends [never]
     ? T
-    : Slip<`${Slips}.`>
+    : Mistake<`${Mistakes}.`>
 
-/** A part is `any` after an error elsewhere, such as a broken import. A slip would be a false lead then. */
+/** A part is `any` after an error elsewhere, such as a broken import. A mistake would be a false lead then. */
 type UnknownIfAny<T> = 0 extends 1 & T
   ? unknown
   : T extends ReadonlyArray<infer Item>
@@ -210,13 +210,13 @@ export type Checked<
   Unless<Reserved<Api | I> | Unlisted<Api | I, Handlers>, Api | I | Handlers, Api>,
   Internal,
   Unless<
-    OrRefused<Handlers, SlipsOfHandlers<Api | I, Handlers, P>>,
+    OrRefused<Handlers, MistakesOfHandlers<Api | I, Handlers, P>>,
     Api | I | Handlers | P,
     Handlers
   >,
-  Unless<OrRefused<Workers, SlipsOfWorkers<Workers, P, Work>>, Workers | P, Workers>,
-  Unless<SlipsOfProvide<Provide>, Provide, Provide>,
+  Unless<OrRefused<Workers, MistakesOfWorkers<Workers, P, Work>>, Workers | P, Workers>,
+  Unless<MistakesOfProvide<Provide>, Provide, Provide>,
   Work & (ClusterDistri.Options | false),
-  Unless<SlipsOfRoutes<Routes, P>, Routes | P, Routes>,
+  Unless<MistakesOfRoutes<Routes, P>, Routes | P, Routes>,
   U
 >

@@ -75,7 +75,7 @@ export const make = Effect.fnUntraced(function* (settings: Settings) {
   if (settings.options.mail !== undefined) return yield* makeStored(settings)
   return Outbox.of(({ kind }) =>
     Effect.logError(
-      `a mail of the kind ${kind} was not sent: BetterAuth.make lacks the option mail`
+      `an email of the kind ${kind} was not sent: BetterAuth.make lacks the option mail`
     )
   )
 })
@@ -120,7 +120,7 @@ const mails = Database.useSync((database) => Collection.over(rawOf(database).doc
 const store = (waiting: Waiting) =>
   Effect.flatMap(mails, ({ add }) => add(waiting)).pipe(
     Effect.catch(({ message }) =>
-      Effect.logError(`a mail of the kind ${waiting.kind} may get only one attempt: ${message}`)
+      Effect.logError(`an email of the kind ${waiting.kind} may get only one attempt: ${message}`)
     )
   )
 
@@ -149,7 +149,7 @@ const attempt = Effect.fnUntraced(function* (
   const isLast = attempts >= attemptsMax
   if (exit._tag === "Failure")
     yield* Effect.logWithLevel(isLast ? "Error" : "Warn")(
-      `a mail of the kind ${kind} was not sent, and is ${isLast ? "given up" : "tried again"}`,
+      `an email of the kind ${kind} was not sent, and ${isLast ? "has failed permanently" : "will be retried"}`,
       exit.cause
     )
   yield* stored

@@ -3,7 +3,7 @@ import {
   type Bypass,
   type Steps,
   toHandler,
-  type WithoutSlip
+  type WithoutMistake
 } from "@distri/core/unstable/functions/node/LocalMutations"
 import type * as Options from "@distri/core/Options"
 import * as Verdict from "@distri/core/Verdict"
@@ -21,7 +21,7 @@ export type AnyBody = Steps<Effect.Effect<any, any, any>, unknown>
 type ResultOf<Body> = Body extends Steps<unknown, infer A> ? Exclude<A, Effect.Effect<void>> : never
 
 export type Handler<Args extends ReadonlyArray<unknown>, Body> = ((...args: Args) => Body) &
-  NoInfer<WithoutSlip<ResultOf<Body>>>
+  NoInfer<WithoutMistake<ResultOf<Body>>>
 
 export type NeedsOf<Body> =
   Body extends Steps<infer Y, unknown> ? Exclude<Effect.Services<Y>, Scope.Scope> : never

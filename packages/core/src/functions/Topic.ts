@@ -30,7 +30,7 @@ import {
   type Steps,
   toHandler,
   type Unless,
-  type WithoutSlip
+  type WithoutMistake
 } from "./internal/definition.ts"
 import { witnessed, witnessedWrite } from "./internal/witness.ts"
 import { type EventInfo, Topics } from "./Topics.ts"
@@ -63,7 +63,7 @@ export interface Topic<Name extends string, S extends Schema.Top> {
    */
   readonly consume: <Body extends Steps<Effect.Effect<any, any, any>, unknown>>(
     name: string,
-    handler: ((event: S["Type"], info: EventInfo) => Body) & NoInfer<WithoutSlip<ResultOf<Body>>>
+    handler: ((event: S["Type"], info: EventInfo) => Body) & NoInfer<WithoutMistake<ResultOf<Body>>>
   ) => Unless<
     YieldedBy<Body>,
     Bypass,

@@ -60,7 +60,7 @@ const makeJobJudge = () => {
     if (tag !== undefined && !isOfTheCloud(tag))
       return new Violation({ rule: "JobFailed", subject: "", detail: line })
     const [, job = "", id, queue, how] =
-      /^(the job "(.*?)" of the queue (.*?)) is given up ([^:]*)/s.exec(line) ?? []
+      /^(the job "(.*?)" of the queue (.*?)) failed permanently([^:]*)/s.exec(line) ?? []
     if (how?.includes("is left to onFailed")) return undefined
     const last = causes.get(job)
     if (last === undefined || isOfTheCloud(Object(Cause.squash(last))._tag)) return undefined

@@ -200,7 +200,9 @@ const giveUp = Effect.fnUntraced(function* (
   // A check reads this from the log line and from the stored cause (SIM30).
   const isHandled = onFailed !== undefined && failure !== undefined && isDeliberate(failure)
   const andHandler = isHandled ? ", and is left to onFailed" : ""
-  yield* log(`${what} is given up until an operator retries it${andHandler}${andKey}: ${cause}`)
+  yield* log(
+    `${what} failed permanently, until an operator retries it${andHandler}${andKey}: ${cause}`
+  )
   const attempts = failure ? job.attempts : Math.min(job.attempts - 1, options.maxAttempts)
   // Once a job has ended, `at` is its end time, by which it is deleted.
   const failed = (text: string) => ({

@@ -91,7 +91,7 @@ export const make = Effect.fnUntraced(function* (options: Options) {
 
   const setAside = Effect.fnUntraced(function* (found: Found<Run>, cause: string) {
     const isSet = yield* change(found, { set: { state: "set-aside", claim: null, cause } })
-    if (isSet) yield* Effect.logError(`${describe(found.document)} is set aside: ${cause}`)
+    if (isSet) yield* Effect.logError(`${describe(found.document)} is quarantined: ${cause}`)
     return isSet
   })
   const tryAlone = (found: Found<Run>, { crashes, strikes }: Poison.History) =>

@@ -113,7 +113,7 @@ export const make = Effect.fnUntraced(function* (options: Options, mailbox: Mail
       if (verdict === "set aside" && wasTakenOver(suspect)) {
         const cause = Poison.causeOf(history)
         yield* update([suspect], { set: { held: { state: "set-aside", cause } } })
-        yield* Effect.logError(`${entityEngine.describe(request)} is set aside: ${cause}`)
+        yield* Effect.logError(`${entityEngine.describe(request)} is quarantined: ${cause}`)
         return true
       }
       inbox.park(request)

@@ -21,7 +21,7 @@ export const make = Effect.fnUntraced(function* ({ deletion, entityEngine, reads
     if (entityEngine.isOfWorkflow(entityType))
       return yield* refuse(`the message ${id} is part of a run; steer that run`)
     if (held === undefined)
-      return yield* refuse(`the message ${id} is neither waiting nor set aside`)
+      return yield* refuse(`the message ${id} is neither waiting nor quarantined`)
     if (action === "retry") return yield* redeliver([id])
     if ((yield* deletion.deleteRequests([found])) === 0)
       return yield* refuse(`the message ${id} has just changed; look at it again`)

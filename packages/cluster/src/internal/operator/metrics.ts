@@ -100,7 +100,7 @@ const registerGauges = (
   )
   gauge(
     "distri.messages.held",
-    "Messages to entities that wait or are set aside.",
+    "Messages to entities that wait or are quarantined.",
     sum(({ heldCount }) => [heldCount])
   )
   gauge(

@@ -44,16 +44,16 @@ type OfSteps<Got, Success, Error, Name extends string> =
   Got extends PromiseLike<unknown>
     ? "this function is async; write function* for async, and yield* for await"
     : Got extends Effect.Effect<infer A, infer E, unknown>
-      ? Misfit<A, Success, Name> | Undeclared<E, Error>
+      ? Mismatch<A, Success, Name> | Undeclared<E, Error>
       : Got extends Generator<infer Y, infer A, never>
-        ? Misfit<A, Success, Name> | Undeclared<Effect.Error<Y>, Error>
+        ? Mismatch<A, Success, Name> | Undeclared<Effect.Error<Y>, Error>
         : "this function returns no Effect; write function*, or Effect.succeed(...) around its result"
 
 type OfPlain<Got, Success, Error> =
   Got extends Effect.Effect<infer A, infer E, unknown>
-    ? Misfit<A, Success, "the result"> | Undeclared<E, Error>
+    ? Mismatch<A, Success, "the result"> | Undeclared<E, Error>
     : Got extends Stream.Stream<infer A, infer E, unknown>
-      ? Misfit<A, Success, "an item"> | Undeclared<E, Error>
+      ? Mismatch<A, Success, "an item"> | Undeclared<E, Error>
       : Got extends Generator<unknown, unknown, never>
         ? "the handler of a plain service is no generator; write Effect.fn(...) around it"
         : Got extends PromiseLike<unknown>
@@ -65,7 +65,7 @@ type Undeclared<E, Declared> = E extends Declared
   : `it can fail with ${E extends { readonly _tag: infer Tag extends string } ? Tag : KindOf<E>}; catch that, or declare it in the option error`
 
 /** A sentence for each place at which `A` is no `Wanted`. `Depth` ends the search in a recursive type. */
-type Misfit<
+type Mismatch<
   A,
   Wanted,
   Name extends string,
@@ -85,9 +85,9 @@ type Misfit<
             ? [Like] extends [never]
               ? `${Place<Name, Path>} is ${Kind}, ${Instead<KindOf<NonNullable<Wanted>>>}`
               : Kind extends "a list"
-                ? Misfit<ItemOf<A>, ItemOf<Like>, Name, `${Path}[]`, `${Depth}.`>
+                ? Mismatch<ItemOf<A>, ItemOf<Like>, Name, `${Path}[]`, `${Depth}.`>
                 : Kind extends "an Option"
-                  ? Misfit<ValueOf<A>, ValueOf<Like>, Name, Joined<Path, "value">, `${Depth}.`>
+                  ? Mismatch<ValueOf<A>, ValueOf<Like>, Name, Joined<Path, "value">, `${Depth}.`>
                   : Kind extends "an object"
                     ? OfFields<A, Tagged<Like, A>, Name, Path, `${Depth}.`>
                     : `${Place<Name, Path>} has a value that its schema does not allow`
@@ -113,7 +113,7 @@ type OfFields<
     ? `${Name} has the unknown field ${Joined<Path, keyof A & string>}`
     : {
         [Key in keyof Wanted & string]: Key extends keyof A
-          ? Misfit<A[Key], Wanted[Key], Name, Joined<Path, Key>, Depth>
+          ? Mismatch<A[Key], Wanted[Key], Name, Joined<Path, Key>, Depth>
           : {} extends Pick<Wanted, Key>
             ? never
             : `${Name} lacks the field ${Joined<Path, Key>}`
