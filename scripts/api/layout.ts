@@ -7,7 +7,7 @@ import {
   referencesOf
 } from "../declarations.ts"
 import { entryPoints } from "../entryPoints.ts"
-import { large, pageCategories, pageNames, purposes } from "./contents.ts"
+import { large, opaqueNames, pageCategories, pageNames, purposes } from "./contents.ts"
 import { markdownOf, splitStatics } from "./text.ts"
 
 export interface Page {
@@ -110,13 +110,24 @@ const placeEntryPoint = (specifier: string, exports: ReadonlyMap<string, Export>
   for (const [name, one] of sorted(exports)) place(pageOf(specifier, titleOf(name, one)), name, one)
 }
 
+/** A conditional type is a computation for the compiler, and tells a reader nothing. */
+const isConditional = ({ code }: Declaration) =>
+  code.startsWith("type ") && /\bextends\b[^]*\s\?\s/.test(code.replaceAll(/\/\*[^]*?\*\//g, ""))
+
 /** Appends the types that a page refers to, and that no page has. */
 const placeUnexported = (page: Page) => {
-  // The loop also visits what it appends.
-  for (const { declaration, text } of page.items)
-    for (const target of declaration && !isDiscouraged(text) ? referencesOf(declaration) : [])
-      if (!homes.has(target) && /^(interface|type) /.test(target.code))
-        place(page, target.name, { comment: "", target }, false)
+  const reached = new Set(
+    page.items.flatMap(({ declaration, name, text }) =>
+      declaration && !isDiscouraged(text) && !opaqueNames.has(name) ? [declaration] : []
+    )
+  )
+  // The loop also visits what it adds.
+  for (const declaration of reached)
+    for (const target of referencesOf(declaration)) {
+      if (homes.has(target) || !/^(interface|type) /.test(target.code)) continue
+      reached.add(target)
+      if (!isConditional(target)) place(page, target.name, { comment: "", target }, false)
+    }
 }
 
 const order = Object.keys(purposes)

@@ -82,6 +82,7 @@ const indexText = () => {
     notice,
     "# API reference",
     "Every export of the package `distri`, with its declaration and its doc comment. Deprecated and internal names are marked on their pages, and are not listed here.",
+    "Most applications need only `App`, `Query`, `Mutation`, `Collection` and `db`. Direct database access, hand-composed layers and the [separate `@distri/*` packages](../../start/installing.md#entry-points) are for advanced uses.",
     ...Object.entries(firstNames).flatMap(([task, names]) => [
       `## ${task}`,
       names.map(line).join("\n")
