@@ -67,7 +67,9 @@ export const enrol = Command.make(
     folder,
     again: Flag.Boolean("again").pipe(
       Flag.withDefault(false),
-      Flag.withDescription("Enrols the peer in this folder again, after the cloud key was replaced")
+      Flag.withDescription(
+        "Enrols the peer in this folder again, after the cloud key was replaced or the peer has missed a rotation"
+      )
     )
   },
   Effect.fnUntraced(function* ({ again, folder, inviteParts }) {

@@ -1,6 +1,6 @@
 /**
  * Tests an application without a hand-written client. Calls are drawn from the schemas of its services, and what
- * the program declares is the oracle. `docs/guides/checking.md` lists the rules.
+ * the program declares is the oracle. SPEC.md lists the rules (SIM).
  *
  * ```
  *   drawSteps, Caller --steps--> Player --calls--> the nodes --> Oracle --finding--> shrinkScript --> formatTest

@@ -65,7 +65,11 @@ export const serveLive = Effect.fnUntraced(function* (
     freeBytes: limits.argumentsMaxBytes ?? memoryBudgets(memory?.heapBytes).views / 2
   }
   instruments.gauge("distri.live.streams", "Streams of live queries.", () => shared.streams)
-  instruments.gauge("distri.live.subscriptions", "Live queries.", () => shared.subscriptions)
+  instruments.gauge(
+    "distri.live.subscriptions",
+    "Open subscriptions to live queries.",
+    () => shared.subscriptions
+  )
   return LiveService.toLayer((requests) => Stream.unwrap(serveStream(shared, requests)))
 })
 

@@ -156,7 +156,7 @@ const report = Effect.fnUntraced(function* (
   const { gauge } = yield* Instruments.make(node)
   gauge(
     "distri.storage.ok",
-    "1 if the storage works, and no backup has failed or is overdue.",
+    "1 if the storage works, no backup has failed or is overdue, and the backup lag is below a minute.",
     () => Number(status().problem === undefined)
   )
   const ageSeconds = () => (status().backupAgeMs ?? NaN) / 1000
