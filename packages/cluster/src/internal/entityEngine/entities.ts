@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import { workflowPrefix } from "../effectInternals.ts"
 import { envelopeOf, hashOfEntity } from "../envelopes.ts"
 import { type Entities, type Guard, type Obstacle, withMessage } from "../messages/entities.ts"
+import { asHandlerOfRun } from "./compensations.ts"
 import { isOfWorkflow } from "./envelopes.ts"
 import type { Switch } from "./handover.ts"
 
@@ -68,7 +69,7 @@ const trackSignals = (signalled: Map<string, string>, notify: (key: string) => v
       run: (request) => {
         runId = String(request.requestId)
         if (key !== undefined) signalled.set(key, runId)
-        return handlers["run"]!(request)
+        return asHandlerOfRun(handlers["run"]!(request) as Effect.Effect<unknown>)
       },
       deferred: (request) => {
         key ??= hashOfEntity(address)

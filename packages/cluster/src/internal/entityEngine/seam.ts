@@ -22,6 +22,7 @@ import type { Entities } from "../messages/entities.ts"
 import type { MessageReads } from "../messages/messageReads.ts"
 import type { Parts as OperatorParts } from "../operator/parts.ts"
 import type { Ownership } from "../runnerStorage.ts"
+import { interruptibleInCompensation } from "./compensations.ts"
 import * as Engine from "./engine.ts"
 import * as RunEntities from "./entities.ts"
 import { cancellationsFirst, describe, isOfWorkflow, isRun, outcomeOf } from "./envelopes.ts"
@@ -87,6 +88,8 @@ export const make = Effect.fnUntraced(function* (options: Options) {
     describe,
     /** Lets a run wait that has met something of another release (WF12). */
     hold: (run: Instance, cause: string) => void parts.unreadable.set(entityOfInstance(run), cause),
+    /** Wraps a call to an entity. */
+    guardCall: interruptibleInCompensation,
     traitsOf,
     /** What a request stores with its final reply. */
     fieldsOfEnd: (request: Request, reply: Reply.Encoded): Effect.Effect<object> =>

@@ -64,7 +64,7 @@ export const execute = (
     conclude(owner, replay, body, exit)
   ).pipe(
     Workflow.intoResult,
-    // A compensation that suspends interrupts the fiber that closes the scope (WF68).
+    // A finalizer that suspends may interrupt the fiber that closes the scope (WF68).
     Effect.forkChild({ startImmediately: true }),
     Effect.flatMap(Fiber.await),
     Effect.flatMap((exit): Effect.Effect<Workflow.Result<unknown, unknown>> => {
@@ -109,11 +109,13 @@ const conclude = Effect.fnUntraced(function* (
   return yield* instance.interrupted ? Effect.interrupt : exit
 })
 
+/** Effect's sharding is stopping, and has ended a call to an entity. */
+const isAbandoned = ({ reasons }: Cause.Cause<unknown>) =>
+  reasons.some(({ annotations }) => annotations.has(Abandon.key))
+
 const endingOf = (replay: Replay, exit: AnyExit) => {
   const { instance } = replay
-  const reasons = Exit.isFailure(exit) ? exit.cause.reasons : []
-  // Effect's sharding is stopping, and has ended a call to an entity.
-  if (reasons.some(({ annotations }) => annotations.has(Abandon.key))) replay.halt()
+  if (Exit.isFailure(exit) && isAbandoned(exit.cause)) replay.halt()
   if (replay.isHalted) return "halts"
   const suspendsOnFailure = Context.get(instance.workflow.annotations, Workflow.SuspendOnFailure)
   const wouldSuspend = Exit.isFailure(exit) && (instance.suspended || suspendsOnFailure)
@@ -170,8 +172,9 @@ const watched =
     const { compensations, instance, missed, steps } = replay
     compensations.running = compensation
     compensations.lastResult = ""
-    return Effect.onError(compensation.finalizer(exit), (cause) =>
+    return Effect.onError(replay.compensate(compensation.finalizer(exit)), (cause) =>
       Effect.sync(() => {
+        if (isAbandoned(cause)) replay.halt()
         // One that a branch of a race has added suspends a copy of the instance, and not the run.
         if (Cause.hasInterrupts(cause)) instance.suspended ||= missed.size > 0
         const last = steps.get(compensations.lastResult)

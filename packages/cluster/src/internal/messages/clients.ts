@@ -58,7 +58,7 @@ export const guard = (
         return Effect.succeed(
           options?.discard === true && isForLater(entity.type, rpc)
             ? Effect.flatMap(requestOf(sharding, entity, id, rpc, payload, options), store)
-            : suspendIfUnreadable(entityEngine.hold, call)
+            : suspendIfUnreadable(entityEngine.hold, entityEngine.guardCall(call))
         )
       })
       return isEffect

@@ -211,6 +211,9 @@ const makeSaveControl = Effect.gen(function* () {
   return Effect.fnUntraced(function* (
     envelope: Envelope.AckChunkEncoded | Envelope.InterruptEncoded
   ) {
+    const replay = Option.getOrUndefined(yield* Effect.serviceOption(CurrentReplay))
+    // The run still needs the reply: its next replay awaits the same message (WF106).
+    if (envelope._tag === "Interrupt" && replay?.isHalted === true) return
     const request = yield* requests.get(envelope.requestId)
     if (Option.isNone(request)) return
     const update = (changes: Parameters<typeof updateOf>[1]) =>
