@@ -32,7 +32,7 @@ export const layerReportingDefects = (report: (violation: Violation) => void) =>
         if (logLevel !== "Error" && logLevel !== "Warn") return
         const violation =
           judgeJob(String(message), cause) ??
-          (logLevel === "Error" ? judgeHandler(String(message), cause) : undefined)
+          (logLevel === "Error" ? judgeHandler(String(message), cause) : judgeRace(String(message)))
         if (violation !== undefined) report(violation)
       })
     ],
@@ -45,6 +45,13 @@ const judgeHandler = (line: string, cause: Cause.Cause<unknown>) => {
   if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return undefined
   const detail = `the handler of ${service} ended in a defect: ${words ?? describeCause(cause)}`
   return new Violation({ rule: "Defect", subject: service, detail })
+}
+
+/** Reports the warning about a timeout or race in the body of a workflow (WF105). */
+const judgeRace = (line: string) => {
+  const [, subject] = /^the workflow (.+?) awaits .* inside a timeout or race /s.exec(line) ?? []
+  if (subject === undefined) return undefined
+  return new Violation({ rule: "WorkflowRace", subject, detail: line })
 }
 
 /**

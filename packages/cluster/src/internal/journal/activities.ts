@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
 import type * as Schema from "effect/Schema"
+import { Supervisor } from "effect/Supervisor"
 import type { Mutable } from "effect/Types"
 import type * as Activity from "effect/workflow/Activity"
 import * as Workflow from "effect/workflow/Workflow"
@@ -20,6 +21,7 @@ import { hashOfWrites, shorten } from "../envelopes.ts"
 import type { CheckQuota } from "../quota.ts"
 import type { Ownership } from "../runnerStorage.ts"
 import * as Transaction from "../transaction.ts"
+import { reportIfRaced } from "./races.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
@@ -90,7 +92,8 @@ export const make = ({ checkQuota, ownership, store, version }: Options) => {
       const { run, underWay } = place.replay
       const _id = Store.stepId(run._id, "a", `${attempt}/${activity.name}`)
       const step = underWay.during(execute(place, activity, attempt, _id))
-      return Effect.tap(Steps.once(place, activity.name, attempt, step), (result) =>
+      const named = Steps.once(place, activity.name, attempt, step)
+      return Effect.tap(reportIfRaced("step", activity.name, named), (result) =>
         result._tag === "Complete"
           ? Steps.hand(place, _id, Exit.isFailure(result.exit))
           : awaitInMemory(place, _id)
@@ -156,7 +159,8 @@ const perform = Effect.fnUntraced(function* (
     Context.add(Transaction.CurrentTransaction, buffer),
     Context.add(CurrentStep, start),
     Context.add(IsInActivity, true),
-    Context.add(MaxOpsBeforeYield, replay.opsBeforeYield)
+    Context.add(MaxOpsBeforeYield, replay.opsBeforeYield),
+    Context.add(Supervisor, replay.definition.supervisor)
   )
   const execution = Effect.tap(activity.execute, () =>
     hasFinalizers(own.scope) ? warnOfFinalizer(replay, start.name) : Effect.void

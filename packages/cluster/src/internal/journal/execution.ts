@@ -16,6 +16,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
 import * as Scope from "effect/Scope"
+import { Supervisor } from "effect/Supervisor"
 import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
@@ -24,6 +25,7 @@ import type { Compensation, Finalizer } from "./compensations.ts"
 import { watching } from "./digests.ts"
 import type { Journal } from "./pass.ts"
 import type { Owner } from "./owner.ts"
+import { supervising } from "./races.ts"
 import { recall } from "./recall.ts"
 import { CurrentReplay, describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
@@ -58,7 +60,10 @@ export const execute = (
       Scope.close(instance.scope, Exit.void)
     )
   })
-  const context = Context.add(WorkflowInstance.context(instance), CurrentReplay, replay)
+  const context = WorkflowInstance.context(instance).pipe(
+    Context.add(CurrentReplay, replay),
+    Context.add(Supervisor, supervising(definition.supervisor))
+  )
   const span = run.trace === undefined ? undefined : Tracing.fromTraceparent(run.trace)
   return Effect.flatMap(replay.untilHalted(body), (exit) =>
     conclude(owner, replay, body, exit)

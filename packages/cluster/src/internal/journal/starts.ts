@@ -20,6 +20,7 @@ import type { CheckQuota } from "../quota.ts"
 import * as Transaction from "../transaction.ts"
 import { orDie, type Write } from "./callers.ts"
 import type { Pass } from "./pass.ts"
+import { reportIfRaced } from "./races.ts"
 import { type Replay, retryMs } from "./replay.ts"
 import type { Scheduler } from "./scheduler.ts"
 import { hasOtherPayload, keyIsShared, textOfPayload } from "./sharedKeys.ts"
@@ -69,7 +70,9 @@ export const execute = (
 ) => {
   const start = { ...given, workflow, _id: entityOfRun(workflow._tag, given.executionId) }
   if (given.parent !== undefined)
-    return Steps.inPlace((place) => executeChild(options, place, start))
+    return Steps.inPlace((place) =>
+      reportIfRaced("child workflow", workflow._tag, executeChild(options, place, start))
+    )
   const added = add(options, start)
   return given.discard ? added : Effect.andThen(added, awaitResult(options, start))
 }

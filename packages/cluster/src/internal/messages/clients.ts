@@ -17,6 +17,7 @@ import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Stream from "effect/Stream"
 import type { EntityEngine } from "../entityEngine/seam.ts"
 import * as ExactValues from "../exactValues.ts"
+import { reportIfRaced } from "../journal/races.ts"
 import { asPartOfRun } from "../journal/replay.ts"
 import type { Entities } from "./entities.ts"
 import { suspendIfUnreadable } from "./unreadable.ts"
@@ -47,13 +48,13 @@ export const guard = (
     send: (...args: Array<never>) => Call
   ) => {
     const rpc = entity.protocol.requests.get(tag) as Rpc.AnyWithProps
+    const name = `${entity.type}.${tag}`
     return (payload: unknown, options: CallOptions) => {
       const call = send(payload as never, options as never)
       const isEffect = Effect.isEffect(call)
       const guarded = Effect.withFiber<Call>(({ context }) => {
         // The database alone would stop only the persisted messages (FN13).
-        if (Context.getOrUndefined(context, DbRead) !== undefined)
-          return refuseMessage(`${entity.type}.${tag}`)
+        if (Context.getOrUndefined(context, DbRead) !== undefined) return refuseMessage(name)
         if (!isEffect) return Effect.succeed(call)
         return Effect.succeed(
           options?.discard === true && isForLater(entity.type, rpc)
@@ -62,7 +63,7 @@ export const guard = (
         )
       })
       return isEffect
-        ? asPartOfRun(Effect.flatten(guarded as never))
+        ? reportIfRaced("message", name, asPartOfRun(Effect.flatten(guarded as never)))
         : Stream.unwrap(guarded as never)
     }
   }
