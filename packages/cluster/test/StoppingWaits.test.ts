@@ -143,3 +143,26 @@ for (const [what, first] of [
       assert.equal(sent, 1)
     })
   )
+
+long(simulated)("[WF106] [WF107] runs move to other nodes while they await remote entities", () =>
+  Effect.gen(function* () {
+    const { deploy, runners } = yield* makeCloud({ nodes: 3 })
+    const [leaving, staying] = [runners[0]!, runners[1]!]
+    const body = Effect.fnUntraced(function* ({ id }: typeof payload) {
+      const tillOf = yield* Till.client
+      const ringOwn = Effect.orDie(tillOf(id).Ring({ id }))
+      if (id < "d") yield* ringOwn
+      else yield* undo(ringOwn)
+      return yield* decline
+    })
+    yield* deploy(Layer.provide(Flow.toLayer(body), till))
+    const ids = yield* leaving.run(
+      Effect.forEach([..."abcdef"], (id) => Flow.execute({ id }, { discard: true }))
+    )
+    yield* Effect.andThen(Effect.sleep("1 second"), leaving.deploy(Layer.empty))
+    yield* leaving.deploy(Layer.provide(Flow.toLayer(body), till))
+    yield* Effect.sleep("25 seconds")
+    for (const id of ids) yield* staying.run(untilState(id, "failed"))
+    assert.lengthOf(yield* staying.run(written), ids.length)
+  })
+)
