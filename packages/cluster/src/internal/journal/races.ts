@@ -9,13 +9,11 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Supervisor from "effect/Supervisor"
 import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../effectInternals.ts"
 import { shorten } from "../envelopes.ts"
 import { CurrentReplay } from "./replay.ts"
-
-type AnyFiber = Fiber.Fiber<unknown, unknown>
+import { type AnyFiber, combine, type Supervisor } from "./supervisor.ts"
 
 /** A fiber without a parent, and all that it forks. */
 interface Branch {
@@ -26,7 +24,7 @@ interface Branch {
 
 const branches = new WeakMap<AnyFiber, Branch | undefined>()
 
-const supervisor: Supervisor.Supervisor = {
+const supervisor: Supervisor = {
   onStart: (fiber, parent) => {
     const starter = parent ?? Fiber.getCurrent()
     const outer = starter && branches.get(starter)
@@ -47,8 +45,8 @@ const supervisor: Supervisor.Supervisor = {
 }
 
 /** The supervisor for a body. `outer` is that of the program. */
-export const supervising = (outer: Supervisor.Supervisor | undefined): Supervisor.Supervisor =>
-  outer === undefined ? supervisor : Supervisor.combine(outer, supervisor)
+export const supervising = (outer: Supervisor | undefined): Supervisor =>
+  outer === undefined ? supervisor : combine(outer, supervisor)
 
 /** For a branch whose rival only stops it, and so cannot change the path of a body. */
 export const unrivalled = <A, E, R>(branch: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
