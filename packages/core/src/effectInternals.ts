@@ -57,6 +57,9 @@ export const currentHeadersKey = "effect/rpc/RpcClient/CurrentHeaders"
 /** The key of `Rpc.TracingEnabled`, which Effect 4.1.0 lacks. */
 export const tracingEnabledKey = "effect/rpc/Rpc/TracingEnabled"
 
+/** The key of `Supervisor.Supervisor`, which Effect 4.1.0 lacks. */
+export const supervisorKey = "effect/Supervisor"
+
 /** `RpcMiddleware.layerClient` provides a function under the key of its middleware, with this suffix. */
 export const clientSuffix = "/Client"
 
@@ -87,6 +90,22 @@ export const wrapResumptions = (fiber: AnyFiber, around: (resume: () => void) =>
   const wrapped = (...args: Array<unknown>) => around(() => evaluate.apply(fiber, args))
   ;(fiber as FiberInternals).evaluate = wrapped
 }
+
+/** Passes the effect that a new `fiber` begins with to `inspect`, before the fiber runs it. */
+export const beforeFirstStep = (fiber: AnyFiber, inspect: (effect: unknown) => void): void => {
+  const { evaluate } = fiber as FiberInternals
+  if (evaluate === undefined) return
+  const first = (effect: unknown) => {
+    ;(fiber as FiberInternals).evaluate = evaluate
+    inspect(effect)
+    evaluate.call(fiber, effect)
+  }
+  ;(fiber as FiberInternals).evaluate = first
+}
+
+/** Whether the outermost operation of `effect` is an `Effect.onExit`. */
+export const isOnExit = (effect: unknown): boolean =>
+  Object(effect)["~effect/Effect/identifier"] === "OnExit"
 
 export const childrenOf = (fiber: AnyFiber): ReadonlySet<AnyFiber> =>
   (fiber as FiberInternals).children?.() ?? new Set()

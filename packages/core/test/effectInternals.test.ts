@@ -29,6 +29,11 @@ it.each<[string, object, string]>([
   ["nested secrets", prototypeOf(Schema.Date), "recur"],
   ["nested secrets", prototypeOf(Schema.suspend(() => Schema.String)), "recur"],
   ["dates would not be recognized", Internals.representationOf(Schema.Date.ast), "id"],
+  [
+    "share the results of db",
+    Object.getPrototypeOf(Effect.ensuring(Effect.void, Effect.void)),
+    "~effect/Effect/identifier"
+  ],
   ["headers would be lost", RpcClient.CurrentHeaders, "key"]
 ])(
   "[OP4] a changed internal is refused each time, with the fix: %s (%#)",

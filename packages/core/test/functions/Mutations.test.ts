@@ -166,8 +166,7 @@ describe("serializability", () => {
         yield* items.add({ _id: "z", count: 0, text: "xy" })
         return [yield* Fiber.join(reader), yield* counting]
       })
-      // No conflict: three runs are the trial of its fiber (FN22).
-      assert.deepEqual([seen, runs], [[1, 2], 4])
+      assert.deepEqual([seen, runs], [[1, 2], 1])
     }
   )
 

@@ -6,8 +6,10 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as RcMap from "effect/RcMap"
 import * as Request from "effect/Request"
 import * as RequestResolver from "effect/RequestResolver"
+import * as ScopedCache from "effect/ScopedCache"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { long, onPostgres } from "../../../harness/tags.ts"
@@ -17,11 +19,12 @@ import * as Topics from "./topics.ts"
 
 type Reading = Effect.Effect<number, unknown, DbRead>
 const read: Reading = Effect.map(items.getOrFail("a"), ({ count }) => count)
+const twice = (reading: Reading): Reading => Effect.map(many(2, reading), ([count]) => count!)
 
 class Get extends Request.Class<{}, number, unknown, DbRead> {}
-const makeResolver = () =>
+const makeResolver = (reading = read) =>
   RequestResolver.make<Get>((entries) =>
-    Effect.map(Effect.provideContext(read, entries[0].context), (count) => {
+    Effect.map(Effect.provideContext(reading, entries[0].context), (count) => {
       for (const entry of entries) entry.completeUnsafe(Exit.succeed(count))
     })
   )
@@ -100,22 +103,88 @@ const viaDeferred = Effect.gen(function* () {
   yield* Effect.forkChild(Effect.flatMap(read, (count) => Deferred.succeed(result, count)))
   return yield* Deferred.await(result)
 })
-const ownWays: Record<string, Reading> = {
-  ...Object.fromEntries(
-    Object.entries(keepers).map(([name, make]) => [name, Effect.flatten(make)])
+const traced = Effect.fn("traced")(function* () {
+  return yield* read
+})
+const concurrentReads: Record<string, Reading> = {
+  "concurrent reads": twice(read),
+  "nested concurrent reads": twice(twice(read)),
+  "concurrent reads with spans": twice(Effect.withSpan(twice(traced()), "outer")),
+  "concurrent reads with a semaphore": twice(Semaphore.makeUnsafe(1).withPermit(read)),
+  "a race": Effect.race(traced(), Effect.never),
+  "a timeout": Effect.timeout(read, "1 minute"),
+  "a concurrent stream": Stream.make(1, 2).pipe(
+    Stream.mapEffect(() => traced(), { concurrency: 2 }),
+    Stream.runCollect,
+    Effect.map(([count]) => count!)
   ),
-  "concurrent reads": Effect.map(many(3, read), ([count]) => count!),
-  "a fiber that is joined": Effect.flatMap(Effect.forkChild(read), Fiber.join),
+  "a fiber that is joined": Effect.flatMap(
+    Effect.forkChild(Effect.ensuring(read, Effect.void)),
+    Fiber.join
+  ),
+  "a scoped fiber": Effect.scoped(Effect.flatMap(Effect.forkScoped(read), Fiber.join)),
   "a fiber whose failure nobody sees": viaDeferred
 }
 
-for (const [name, reading] of Object.entries(ownWays))
+for (const [name, reading] of Object.entries(concurrentReads))
+  onPostgres(test)(`[FN22] a handler with ${name} starts once`, function* (cloud) {
+    yield* cloud.stored.add({ _id: "a", count: 0 })
+    let starts = 0
+    const counted = Effect.suspend(() => (starts++, reading))
+    assert.deepStrictEqual([yield* cloud.run(increment(counted)), starts], [1, 1])
+    const look = cloud.payloadOf(function* () {
+      return yield* counted
+    })
+    assert.deepStrictEqual([yield* cloud.client.call(Look, look), starts], [1, 2])
+    yield* Stream.runHead(cloud.client.live!(Look, look))
+    assert.strictEqual(starts, 3)
+    assert.sameMembers(yield* many(4, cloud.run(increment(reading))), [2, 3, 4, 5])
+  })
+
+test("[FN22] a mutation with concurrent writes starts once", function* (cloud) {
+  let starts = 0
+  yield* cloud.run(function* () {
+    starts++
+    yield* many(3, items.add({ count: 0 }))
+  })
+  assert.strictEqual(starts, 1)
+})
+
+test("[FN22] concurrent reads inside a shared cache are refused", function* (cloud) {
+  yield* cloud.stored.add({ _id: "a", count: 0 })
+  const options = {
+    ...lookup,
+    lookup: (_key: number) => twice(read),
+    timeToLive: "1 hour"
+  } as const
+  const batched = makeResolver(twice(read))
+  // The types of an `RcMap` do not allow a lookup that requires `db`.
+  const map = yield* RcMap.make({
+    lookup: (_key: number) => twice(read) as Effect.Effect<number>,
+    idleTimeToLive: "1 hour"
+  })
+  const all: Record<string, Reading> = {
+    "Effect.cached": yield* Effect.cached(twice(read)),
+    Cache: Cache.get(yield* Cache.make(options), 0),
+    ScopedCache: ScopedCache.get(yield* ScopedCache.make(options), 0),
+    RcMap: Effect.scoped(RcMap.get(map, 0)),
+    resolver: Effect.request(new Get(), batched),
+    "resolver with a cache": Effect.request(
+      new Get(),
+      yield* RequestResolver.withCache(batched, { capacity: 10 })
+    )
+  }
+  for (const [name, reading] of Object.entries(all))
+    assert.strictEqual(yield* cloud.run(increment(reading)), "ServiceFailed", name)
+})
+
+for (const [name, make] of Object.entries(keepers))
   onPostgres(test)(
     `[FN22] ${name} works inside a handler, which sees nothing of the trial`,
     function* (cloud) {
       yield* cloud.stored.add({ _id: "a", count: 0 })
       let defects = 0
-      const watched = Effect.tapDefect(reading, () => Effect.sync(() => defects++))
+      const watched = Effect.tapDefect(Effect.flatten(make), () => Effect.sync(() => defects++))
       const counts = yield* many(4, cloud.run(increment(watched)))
       assert.sameMembers(counts, [1, 2, 3, 4])
       let runs = 0
@@ -130,7 +199,9 @@ for (const [name, reading] of Object.entries(ownWays))
   )
 
 const both = (list: string, number: number) =>
-  Effect.all([Topics.append(list, number), items.count()], { concurrency: 2 })
+  Effect.all([Topics.append(list, number), Effect.withSpan(items.count(), "count")], {
+    concurrency: 2
+  })
 
 onPostgres(test)("[FN22] runs may share a semaphore", function* (cloud) {
   yield* cloud.stored.add({ _id: "a", count: 0 })

@@ -4,15 +4,21 @@
  * A failed probe stops the node at startup, so each probe here must also pass on Effect 4.1.0.
  * Probes must not use timers, promises or random numbers, because only the first simulation in a process runs them.
  */
+import * as Cache from "effect/Cache"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
+import * as Exit from "effect/Exit"
 import * as Logger from "effect/Logger"
+import * as Request from "effect/Request"
+import * as RequestResolver from "effect/RequestResolver"
 import { CurrentHeaders } from "effect/rpc/RpcClient"
 import * as Schema from "effect/Schema"
 import type { AST } from "effect/SchemaAST"
 import { makeEffectCheck, type Probes } from "../../effectCheck.ts"
 import * as Internals from "../../effectInternals.ts"
+import { DbRead } from "../../functions/DbRead.ts"
+import { isPlainFork, trackForks } from "../../functions/run/plainForks.ts"
 
 const reachesChildren = () => {
   const leaf = Schema.Literal("leaf")
@@ -73,6 +79,28 @@ const addsLoggers = () => {
   return hasLogged && loggers instanceof Set && loggers === defaultLoggers()
 }
 
+class IsPlain extends Request.Class<{}, boolean> {}
+
+const recognizesCaches = () => {
+  const anyIsPlain = Effect.withFiber((main): Effect.Effect<boolean> => {
+    const isPlain: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
+      Effect.succeed(isPlainFork(fiber, main))
+    )
+    const resolver = RequestResolver.make<IsPlain>(([entry]) =>
+      Effect.map(isPlain, (answer) => entry.completeUnsafe(Exit.succeed(answer)))
+    )
+    const cached = Effect.flatten(Effect.cached(isPlain))
+    const cache = Cache.make({ capacity: 1, lookup: (_key: number) => isPlain })
+    const lookedUp = Effect.flatMap(cache, (made) => Cache.get(made, 0))
+    const undelayed = RequestResolver.setDelayEffect(resolver, Effect.void)
+    const requested = Effect.request(new IsPlain(), undelayed)
+    const answers = Effect.all([cached, lookedUp, requested])
+    const context = trackForks(Context.make(DbRead, { meter: { fiber: main } } as never))
+    return Effect.map(Effect.provideContext(answers, context), (all) => all.includes(true))
+  })
+  return !Effect.runSync(anyIsPlain)
+}
+
 export const probes: Probes = {
   "its schemas cannot be traversed, so nested secrets and file fields would be missed":
     reachesChildren,
@@ -82,6 +110,8 @@ export const probes: Probes = {
   "SchemaBinary has other annotations, so message sizes would not be limited": readsLayouts,
   "its set of loggers cannot be extended, so failures and audit logs would not be kept":
     addsLoggers,
+  "its caches start their fibers differently, so runs could share the results of db":
+    recognizesCaches,
   "RpcClient.CurrentHeaders has another key, so headers would be lost": () =>
     CurrentHeaders.key === Internals.currentHeadersKey
 }

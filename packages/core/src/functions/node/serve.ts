@@ -5,7 +5,7 @@ import * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { Database } from "../../database/node/Database.ts"
-import { UserCheck } from "../../rpc/internal/intercept.ts"
+import { MutationContext, UserCheck } from "../../rpc/internal/intercept.ts"
 import * as Service from "../../rpc/Service.ts"
 import { userCheck, visibleTo } from "../queries/plainServices.ts"
 import { byGate } from "../access/policies.ts"
@@ -14,6 +14,7 @@ import { definitionKey, Runner } from "../internal/definition.ts"
 import { Mutations } from "../mutations/mutations.ts"
 import { serve as serveMutation } from "../mutations/runMutation.ts"
 import { Outermost, Queries, runNested, serve as serveQuery } from "../queries/runQuery.ts"
+import { trackForks } from "../run/plainForks.ts"
 import { serveLive } from "../live/serveLive.ts"
 
 export type Services = ReadonlyMap<string, Rpc.Any>
@@ -33,6 +34,7 @@ export const layer = (services: Services, node: string) => {
   const checkHandlers = Effect.forEach([...queries, ...mutations], checkHandler)
   return Layer.mergeAll(
     Layer.effect(UserCheck, Queries.useSync(installAccess)),
+    Layer.succeed(MutationContext, trackForks),
     mutations.length === 0 ? Layer.empty : Layer.effect(Mutations, Mutations.make()),
     queries.length === 0 ? Layer.empty : Layer.unwrap(serveLive(queries, node))
   ).pipe(
@@ -61,7 +63,10 @@ export const queriesFor = (name: string, services: Services, context: Context.Co
   Queries.make(services as ReadonlyMap<string, Service.Any>).pipe(
     Effect.setContext(Context.add(context, Runner, runner)),
     Effect.map((queries) =>
-      Context.make(Queries, queries).pipe(Context.add(Runner, runner), Context.add(Outermost, name))
+      trackForks(Context.make(Queries, queries), context).pipe(
+        Context.add(Runner, runner),
+        Context.add(Outermost, name)
+      )
     )
   )
 

@@ -25,6 +25,7 @@ import { fresh, type FreshUser, freshUser } from "../access/fresh.ts"
 import { Withheld } from "../internal/forSchema.ts"
 import * as Limits from "../internal/limits.ts"
 import { type Owner, ownRun } from "../run/ownRun.ts"
+import { trackForks } from "../run/plainForks.ts"
 import { makeDbRead } from "../run/reads.ts"
 import { type Reader, readerOf } from "./reader.ts"
 import { withoutRandom, withoutTime } from "./timeless.ts"
@@ -92,7 +93,7 @@ export class Queries extends Context.Service<Queries, NodeQueries>()(
     const ofNode = yield* Effect.context<never>()
     const queries = { host, definitions, offered, policies: new Map() as Policies.Policies }
     const confine = (context: Context.Context<never>, name: string) =>
-      timeless(sinkIn(ofNode).attach(context)).pipe(
+      timeless(trackForks(sinkIn(ofNode).attach(context))).pipe(
         Context.add(Runner, runner),
         Context.add(Queries, queries),
         Context.add(Outermost, name),

@@ -4,12 +4,13 @@
  * `db` is rejected once the run has ended (FN21).
  *
  * A `Cache`, `Effect.cached` or a `RequestResolver` that outlives a run would give the reads of one run to another,
- * whose commit does not validate them, and whose live result does not follow them (FN22). They work in a fiber of
- * their own, but so does `Effect.forEach`. A *trial* tells them apart, when such a *side fiber* first uses `db`
- * at a *site* of a handler: that run is dropped, and two start together. If both get there, they share nothing, and
- * this node trusts the site from then on. No side fiber gets a result before, so no cache has one.
+ * whose commit does not validate them, and whose live result does not follow them (FN22). Each works in a *side fiber*,
+ * which is any fiber but the handler's own. Ordinary concurrency uses `db` freely (`plainForks.ts`).
  *
- * Such a handler initially runs three extra times, so a test must warm it up before counting its runs.
+ * Any other side fiber may belong to a cache that the handler has made, or to a shared cache. A *trial* tells them
+ * apart, when the fiber first uses `db` at a *site* of a handler: that run is dropped, and two start together. If both
+ * get there, they share nothing, and this node trusts the site from then on. The fiber gets no result before, so no
+ * cache has one.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -23,6 +24,7 @@ import { type Task, taskIn } from "../../rpc/internal/task.ts"
 import { isDeclared } from "../../rpc/Policy.ts"
 import { Meter } from "../internal/meter.ts"
 import { awaitsExit, childrenOf, framesOf } from "../../effectInternals.ts"
+import { isPlainFork } from "./plainForks.ts"
 
 /** The handler `name`, on the node of `host`. */
 export interface Owner {
@@ -31,7 +33,7 @@ export interface Owner {
   readonly pageMaxBytes?: number | undefined
   /** If given, what a run has read counts there, and so beyond the end of the run. */
   readonly holding?: Holding | undefined
-  /** A trial would repeat its effects outside the cloud, so plain concurrency starts none. */
+  /** A trial would repeat its effects outside the cloud, so only a fiber that resembles a cache's starts one. */
   readonly mayHaveEffects?: boolean
   /** Default: that of the fiber which starts the run. */
   readonly task?: Task
@@ -206,8 +208,9 @@ export class Run {
       return Effect.andThen(Effect.logError(error.message), Effect.die(error))
     }
     const fiber = Fiber.getCurrent()!
-    if (fiber === this.meter.fiber) return undefined
-    const frames = siteOf(fiber, this.meter.fiber!)
+    const main = this.meter.fiber!
+    if (fiber === main || isPlainFork(fiber, main)) return undefined
+    const frames = siteOf(fiber, main)
     if (owner.mayHaveEffects && !mayBeKept(frames)) return undefined
     const use = `${owner.name} makes a ${method} of ${definition.collection}`
     const site = frames + use
