@@ -1,6 +1,7 @@
 /**
  * Provides all Node.js platform services except the transport: disk, load, uptime, cryptography, and the
- * handling of unhandled promise rejections. Under `distri dev`, it also warns of a write without `yield*`.
+ * handling of unhandled promise rejections. Under `distri dev`, it also warns of a write without `yield*`,
+ * and of a query that reads the time or random numbers.
  */
 import * as DroppedWrites from "@distri/core/functions/DroppedWrites"
 import type { Load } from "@distri/core/rpc/Load"
@@ -20,6 +21,7 @@ import { readFileSync } from "node:fs"
 import * as os from "node:os"
 import * as NodeDisk from "../NodeDisk.ts"
 import * as NodeLoad from "../NodeLoad.ts"
+import { warnOfImpureQueries } from "./impureQueries.ts"
 import { Environment } from "./machine.ts"
 import * as Rejections from "./rejections.ts"
 
@@ -28,7 +30,12 @@ export type Platform = Transport | Disk | Load | Cryptography | Digest.Digest
 
 const underDev = Layer.unwrap(
   Effect.map(Environment, ({ DISTRI_UNDER_DEV }) =>
-    DISTRI_UNDER_DEV ? DroppedWrites.layer((path) => readFileSync(path, "utf8")) : Layer.empty
+    DISTRI_UNDER_DEV
+      ? Layer.merge(
+          DroppedWrites.layer((path) => readFileSync(path, "utf8")),
+          warnOfImpureQueries
+        )
+      : Layer.empty
   )
 )
 

@@ -2,6 +2,7 @@
 import { Client } from "@distri/core/client/Client"
 import type { CloudNodeOptions } from "@distri/core/cloud/CloudNode"
 import { Witness } from "@distri/core/unstable/functions/node/Inspection"
+import * as ImpureQueries from "@distri/core/unstable/functions/queries/ImpureQueries"
 import { Uptime } from "@distri/core/Uptime"
 import * as Parts from "@distri/core/rpc/codec/Parts"
 import type * as Service from "@distri/core/rpc/Service"
@@ -53,6 +54,8 @@ export interface Outcome {
   readonly unmade?: Call | undefined
   /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
   readonly notes?: ReadonlyArray<string>
+  /** A warning for each query that reads the time or random numbers, by the name of the query (FN64). */
+  readonly impureQueries?: Readonly<Record<string, string>>
 }
 
 /** Without `steps`, they are drawn. */
@@ -120,6 +123,7 @@ class Run extends Director {
   private readonly watch: Watch
   /** A note for each service that has reused the key of a workflow. */
   private readonly sharedKeys = new Map<string, string>()
+  private readonly impureQueries: Record<string, string> = {}
   private calls: Calls | undefined
   private accounts: Accounts | undefined
   private notes: Iterable<string> = []
@@ -165,7 +169,14 @@ class Run extends Director {
         )
         return Effect.succeed(
           first === undefined
-            ? { coverage, access, exposed, unmade: this.calls?.unmade, notes }
+            ? {
+                coverage,
+                access,
+                exposed,
+                unmade: this.calls?.unmade,
+                notes,
+                impureQueries: this.impureQueries
+              }
             : { coverage, access, finding: this.findingOf(first) }
         )
       }
@@ -195,6 +206,7 @@ class Run extends Director {
       }),
       Layer.succeed(Uptime, this.uptimeMs),
       layerReportingDefects(this.report),
+      ImpureQueries.layer((query, text) => (this.impureQueries[query] ??= `Warning: ${text}`)),
       Layer.succeed(References.TracerEnabled, false)
     )
     return Layer.provide(this.app({ ...options, log }), observers)

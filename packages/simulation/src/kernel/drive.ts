@@ -10,8 +10,10 @@
  * is empty again is the run's, and only that code sees the simulated platform (`platform/replace.ts`). Other
  * runs, the test's timers and an interruption get their chance between turns.
  */
+import nodeCrypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers"
+import { watchGlobals } from "@distri/core/unstable/functions/queries/ImpureQueries"
 import * as Effect from "effect/Effect"
 import { forgetThreads, threadReplacements } from "./native/threadCode.ts"
 import { OnAdvance, OnNativeWait } from "./OnAdvance.ts"
@@ -34,7 +36,9 @@ const replacements = [
   ...clockReplacements,
   ...cryptographyReplacements,
   ...threadReplacements,
-  fetchReplacement
+  fetchReplacement,
+  // Last, because the simulated clocks and random numbers do not call the functions that they replace.
+  () => watchGlobals(nodeCrypto)
 ]
 
 let runCount = 0

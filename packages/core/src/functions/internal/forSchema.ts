@@ -8,6 +8,11 @@ export const Withheld = Context.Reference("@distri/core/functions/Withheld", {
   defaultValue: () => Context.empty()
 })
 
+/** Set in a query under `distri dev` and in a check. It gets each call of a global such as `Date.now` (FN64). */
+export const OnImpureCall = Context.Reference<
+  ((name: string, kind: "time" | "random") => void) | undefined
+>("@distri/core/functions/OnImpureCall", { defaultValue: () => undefined })
+
 export const forSchema = <A, E>(decoding: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Exit.isExit(decoding)
     ? decoding

@@ -28,7 +28,7 @@ import { type Owner, ownRun } from "../run/ownRun.ts"
 import { trackForks } from "../run/plainForks.ts"
 import { makeDbRead } from "../run/reads.ts"
 import { type Reader, readerOf } from "./reader.ts"
-import { withoutRandom, withoutTime } from "./timeless.ts"
+import { WatchQuery, withoutRandom, withoutTime } from "./timeless.ts"
 
 /** Takes time and random numbers out of the context of a Layer. */
 const timeless = (context: Context.Context<never>) =>
@@ -103,10 +103,9 @@ export class Queries extends Context.Service<Queries, NodeQueries>()(
     for (const [key, registration] of ofNode.mapUnsafe) {
       const recorded: Definition | undefined = registration?.handler?.[definitionKey]
       if (recorded === undefined || Service.optionsOf(recorded.service).kind !== "query") continue
-      definitions.set(
-        key,
-        withChecks(recorded, confine(recorded.context, recorded.service._tag), host.gate)
-      )
+      const name = recorded.service._tag
+      const context = Context.get(ofNode, WatchQuery)(confine(recorded.context, name), name)
+      definitions.set(key, withChecks(recorded, context, host.gate))
     }
     queries.policies = Policies.make(ofNode, confine, host.gate)
     Policies.requireLookups(queries.policies, offered.values())

@@ -11,6 +11,11 @@ import * as Effect from "effect/Effect"
 import { DbRead } from "../DbRead.ts"
 import type { Meter } from "../internal/meter.ts"
 
+/** Extends the context of each query when the node starts. Only `ImpureQueries.layer` changes a context. */
+export const WatchQuery = Context.Reference<
+  (context: Context.Context<never>, query: string) => Context.Context<never>
+>("@distri/core/functions/WatchQuery", { defaultValue: () => (context) => context })
+
 const noRandom = () => {
   throw new Error("a query cannot draw random numbers; pass a seed in the payload")
 }

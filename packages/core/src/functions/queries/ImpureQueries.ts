@@ -1,0 +1,133 @@
+/**
+ * Reports a query that reads the platform's clock or random numbers, because its live results become stale (FN64).
+ * Effect's `Clock` and `Random` are defects in a query (`timeless.ts`), but globals such as `Date.now` bypass them.
+ *
+ * `distri dev` and the simulator wrap these globals; production nodes do not. The current fiber identifies the query,
+ * and the stack trace shows whether the application made the call.
+ */
+/* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the globals that a query would read */
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import { callSitesOf, placeOf } from "../../callSites.ts"
+import { OnImpureCall, Withheld } from "../internal/forSchema.ts"
+import { findApplicationCall } from "../pure/applicationCall.ts"
+import { WatchQuery } from "./timeless.ts"
+
+type Kind = "time" | "random"
+
+const advice: Record<Kind, string> = {
+  time: "A live query does not rerun when time passes, so its result becomes stale. Pass a rounded time in the payload, or let documents expire",
+  random:
+    "Its result then differs between runs on the same data. Pass a seed in the payload, or store the random value in a mutation"
+}
+
+/** Provide it to a node. It calls `report` at most once for each query. Requires `watchGlobals`. @internal */
+export const layer = (report: (query: string, text: string) => void): Layer.Layer<never> =>
+  Layer.sync(WatchQuery, () => {
+    const reported = new Set<string>()
+    return (context, query) => {
+      const onCall = (name: string, kind: Kind) => {
+        if (reported.has(query)) return
+        const call = findApplicationCall(currentCallSites())
+        if (call === undefined) return
+        reported.add(query)
+        const through = call.library === undefined ? "" : ` through ${call.library}`
+        report(
+          query,
+          `the query ${query} calls ${name}${through} at ${placeOf(call.site)}. ${advice[kind]}`
+        )
+      }
+      const clock = watchClock(Context.get(context, Clock.Clock))
+      // A schema's default may read the clock (DB70).
+      const withheld = Context.add(Context.get(context, Withheld), OnImpureCall, undefined)
+      return context.pipe(
+        Context.add(OnImpureCall, onCall),
+        Context.add(Clock.Clock, clock),
+        Context.add(Withheld, withheld)
+      )
+    }
+  })
+
+/**
+ * Wraps the globals that read the time or random numbers, and returns a function that restores them.
+ * `nodeCrypto` is the module `node:crypto`, which this package cannot import.
+ *
+ * @internal
+ */
+export const watchGlobals = (nodeCrypto: object): (() => void) => {
+  const watchedDate = new Proxy(Date, {
+    apply: (target) => {
+      noteCall("Date()", "time")
+      return target()
+    },
+    construct: (target, args, newTarget) => {
+      if (args.length === 0) noteCall("new Date()", "time")
+      return Reflect.construct(target, args, newTarget)
+    }
+  })
+  const restorers = [
+    ...watchMethods(Date, "Date", "time", ["now"]),
+    ...watchMethods(Reflect.get(globalThis, "performance"), "performance", "time", ["now"]),
+    ...watchMethods(Math, "Math", "random", ["random"]),
+    ...watchMethods(Reflect.get(globalThis, "crypto"), "crypto", "random", [
+      "getRandomValues",
+      "randomUUID"
+    ]),
+    ...watchMethods(nodeCrypto, "crypto", "random", [
+      "randomBytes",
+      "randomFillSync",
+      "randomInt",
+      "randomUUID"
+    ]),
+    replace(Date.prototype, "constructor", watchedDate),
+    replace(globalThis, "Date", watchedDate)
+  ]
+  return () => restorers.forEach((restore) => restore())
+}
+
+const noteCall = (name: string, kind: Kind): void =>
+  Fiber.getCurrent()?.getRef(OnImpureCall)?.(name, kind)
+
+const watched = <F extends (...args: never) => unknown>(name: string, kind: Kind, original: F): F =>
+  new Proxy(original, {
+    apply: (target, self, args) => {
+      noteCall(name, kind)
+      return Reflect.apply(target, self, args)
+    }
+  })
+
+const watchMethods = (owner: object, name: string, kind: Kind, keys: ReadonlyArray<string>) =>
+  keys.map((key) => replace(owner, key, watched(`${name}.${key}()`, kind, Reflect.get(owner, key))))
+
+/** A query's clock allows these methods, because loggers and tracers use them. */
+const watchClock = (clock: Clock.Clock): Clock.Clock => ({
+  ...clock,
+  currentTimeMillisUnsafe: watched(
+    "currentTimeMillisUnsafe()",
+    "time",
+    clock.currentTimeMillisUnsafe
+  ),
+  currentTimeNanosUnsafe: watched("currentTimeNanosUnsafe()", "time", clock.currentTimeNanosUnsafe)
+})
+
+const replace = (owner: object, key: string, value: unknown) => {
+  const original = Object.getOwnPropertyDescriptor(owner, key)
+  Reflect.defineProperty(owner, key, { value, configurable: true, writable: true })
+  return () =>
+    original === undefined
+      ? Reflect.deleteProperty(owner, key)
+      : Reflect.defineProperty(owner, key, original)
+}
+
+/** The default of 10 frames may end before the logger that made the call. */
+const framesMax = 50
+
+const currentCallSites = () => {
+  const limit: unknown = Reflect.get(Error, "stackTraceLimit")
+  Reflect.set(Error, "stackTraceLimit", framesMax)
+  const trace = new Error()
+  Reflect.set(Error, "stackTraceLimit", limit)
+  return callSitesOf(trace)
+}

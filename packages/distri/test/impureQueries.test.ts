@@ -1,0 +1,149 @@
+/** Queries that read the platform's clock or random numbers, under `distri dev`, in a check and in production. */
+/* oxlint-disable eslint/no-restricted-globals, eslint/no-restricted-properties -- the mistakes under test */
+import { CloudNode, type CloudNodeOptions, Collection, db, Mutation, Query } from "@distri/core"
+import { DistriNode } from "@distri/node"
+import { Sim } from "@distri/simulation"
+import { assert, it } from "@effect/vitest"
+import {
+  Clock,
+  Console,
+  DateTime,
+  Deferred,
+  Effect,
+  Layer,
+  Logger,
+  Schema,
+  Stream,
+  Tracer
+} from "effect"
+import { RpcGroup } from "effect/rpc"
+import { randomBytes, randomUUID } from "node:crypto"
+import { Base, startClient } from "../../harness/cloud.ts"
+import { simulated } from "../../harness/simulated.ts"
+import { long } from "../../harness/tags.ts"
+import { warnOfImpureQueries } from "../../node/src/internal/impureQueries.ts"
+import { Environment } from "../../node/src/internal/machine.ts"
+
+const causes: ReadonlyArray<readonly [cause: string, call: (clock: Clock.Clock) => unknown]> = [
+  ["Date.now()", () => Date.now()],
+  ["new Date()", () => new Date()],
+  ["Date()", () => Date()],
+  ["performance.now()", () => performance.now()],
+  ["Math.random()", () => [1, 2].toSorted(() => Math.random() - 0.5)],
+  ["crypto.randomUUID()", () => crypto.randomUUID()],
+  ["crypto.getRandomValues()", () => crypto.getRandomValues(new Uint8Array(1))],
+  ["crypto.randomUUID()", () => randomUUID()],
+  ["crypto.randomBytes()", () => randomBytes(1)],
+  ["Date.now() through effect", () => DateTime.nowUnsafe()],
+  ["currentTimeMillisUnsafe()", (clock) => clock.currentTimeMillisUnsafe()]
+]
+const impure = causes.map((_, at) => Query.make(`Impure${at}`, {}))
+const Pure = Query.make("Pure", {})
+const Add = Mutation.make("Add", {})
+
+const fields = { _id: Schema.String }
+const OldNotes = Collection.make("notes", { document: Schema.Struct(fields) })
+const Notes = Collection.make("notes", {
+  document: Schema.Struct({
+    ...fields,
+    seenMs: Schema.Number.pipe(Schema.withDecodingDefaultKey(Effect.sync(() => Date.now())))
+  })
+})
+
+const tracer = Tracer.make({ span: (options) => (Math.random(), new Tracer.NativeSpan(options)) })
+const stamping = Logger.layer([Logger.make(() => new Date().toISOString())])
+
+const pure = Layer.unwrap(
+  Effect.gen(function* () {
+    // The query resumes this fiber synchronously, between two of its own steps.
+    const started = yield* Deferred.make<void>()
+    yield* Effect.forkScoped(Effect.map(Deferred.await(started), () => Date.now()))
+    return Pure.toLayer(function* () {
+      yield* Deferred.succeed(started, undefined)
+      yield* Effect.provide(Effect.logError(new Date(0)), stamping)
+      yield* db(Notes)
+        .find()
+        .pipe(Effect.withSpan("find"), Effect.withTracer(tracer), Effect.withTracerEnabled(true))
+    })
+  })
+)
+
+const handlers = Layer.mergeAll(
+  pure,
+  Add.toLayer(() => Effect.asVoid(db(OldNotes).add({ _id: `${Date.now()}${Math.random()}` }))),
+  ...impure.map((query, at) =>
+    query.toLayer(() =>
+      Effect.forEach(
+        [1, 2],
+        () => Clock.clockWith((clock) => Effect.succeed(causes[at]![1](clock))),
+        {
+          concurrency: 2,
+          discard: true
+        }
+      )
+    )
+  )
+)
+const app = (options: CloudNodeOptions) =>
+  Layer.provide(CloudNode.layer(RpcGroup.make(Add, Pure, ...impure), options), handlers)
+
+const assertReports = (lines: ReadonlyArray<string>) => {
+  const reports = lines.filter((line) => line.includes("the query "))
+  assert.sameMembers(
+    reports.map((line) =>
+      /the query (.*) at (.*):\d+\. .* in the payload/.exec(line)?.slice(1).join(" in ")
+    ),
+    causes.map(([cause], at) => `Impure${at} calls ${cause} in ${import.meta.filename}`)
+  )
+}
+
+long(simulated)(
+  "[FN64] a node warns once of each query that reads the time or random numbers, and of no other",
+  () =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      yield* app({ listen: "127.0.0.1:7401" }).pipe(
+        Layer.provide(warnOfImpureQueries),
+        Layer.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])),
+        Layer.build
+      )
+      const client = yield* startClient([7401])
+      yield* client.call(Add, undefined)
+      for (const query of [Pure, ...impure]) yield* Stream.runHead(client.live!(query, undefined))
+      assertReports(lines)
+      for (const query of [Pure, ...impure]) yield* client.call(query, undefined)
+      assertReports(lines)
+    }).pipe(Effect.scoped, Effect.provide(Base))
+)
+
+long(it.effect)("[FN64] a check warns once of each such query, and passes", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    const console = { ...globalThis.console, log: (line: string) => lines.push(line) }
+    yield* Effect.provideService(Sim.check(app, { seeds: 2 }), Console.Console, console)
+    assertReports(lines)
+  })
+)
+
+const globals = () => [Date, Date.now, Math.random, performance.now, crypto.randomUUID, randomUUID]
+
+it.live.each([
+  { environment: { DISTRI_UNDER_DEV: "1" }, wrapped: 6 },
+  { environment: {}, wrapped: 0 }
+])(
+  "[FN64] with $environment, a node wraps $wrapped globals until it stops",
+  ({ environment, wrapped }) =>
+    Effect.gen(function* () {
+      const before = globals()
+      const during = yield* Effect.sync(() => {
+        assert.instanceOf(new Date(), Date)
+        assert.strictEqual(new Date().constructor, Date)
+        return globals()
+      }).pipe(Effect.provide(DistriNode.layer), Effect.provideService(Environment, environment))
+      assert.lengthOf(
+        during.filter((each, at) => each !== before[at]),
+        wrapped
+      )
+      assert.deepStrictEqual(globals(), before)
+    })
+)
