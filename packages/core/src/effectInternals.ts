@@ -57,9 +57,6 @@ export const currentHeadersKey = "effect/rpc/RpcClient/CurrentHeaders"
 /** The key of `Rpc.TracingEnabled`, which Effect 4.1.0 lacks. */
 export const tracingEnabledKey = "effect/rpc/Rpc/TracingEnabled"
 
-/** The key of `Supervisor.Supervisor`, which Effect 4.1.0 lacks. */
-export const supervisorKey = "effect/Supervisor"
-
 /** `RpcMiddleware.layerClient` provides a function under the key of its middleware, with this suffix. */
 export const clientSuffix = "/Client"
 

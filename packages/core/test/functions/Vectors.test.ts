@@ -149,19 +149,20 @@ test("[VE3] a search sees the vectors that an upgrade computes", function* () {
   assert.deepEqual(yield* call(Look, read), ["9,8", "0.71"])
 })
 
+const noteAt = (degrees: number) => ({
+  _id: `${degrees}`,
+  org: "a",
+  body: "",
+  embedding: at(degrees)
+})
+
 test("[VE3] an edit by filter finds all matches of $near, and a direct live query follows them", function* () {
   const Open = Collection.make("open", { document: Notes.document })
   const network = yield* makeNetwork
   yield* network.start(7401, [], { collections: [Open] })
   const client = yield* startClient([7401])
   const direct = client.collection(Open)
-  const note = (degrees: number) => ({
-    _id: `${degrees}`,
-    org: "a",
-    body: "",
-    embedding: at(degrees)
-  })
-  yield* direct.addAll([10, 20, 30].map(note))
+  yield* direct.addAll([10, 20, 30].map(noteAt))
   const request = { collection: "open", filter: Packed.encode({ $near }), fields: [], limit: 2 }
   const first = yield* client.call(FindMatches, request)
   const second = yield* client.call(FindMatches, { ...request, cursor: first.next! })
@@ -172,7 +173,7 @@ test("[VE3] an edit by filter finds all matches of $near, and a direct live quer
 
   const results = yield* direct.live({ filter: { $near } }, { limit: 2 }).pipe(
     Stream.map(({ found }) => idsOf(found.map(({ document }) => document))),
-    Stream.tap((ids) => (ids === "10,20" ? direct.add(note(5)) : Effect.void)),
+    Stream.tap((ids) => (ids === "10,20" ? direct.add(noteAt(5)) : Effect.void)),
     Stream.take(2),
     Stream.runCollect
   )

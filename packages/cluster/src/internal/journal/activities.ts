@@ -1,4 +1,5 @@
 /** Runs the activities of a replay. An activity is one write, after it has run and before the body goes on. */
+import { Supervisor } from "@distri/core/unstable/supervisor"
 import type { SingleOperation } from "@distri/store/command/Command"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -24,7 +25,6 @@ import { reportIfRaced } from "./races.ts"
 import { CurrentStep, describe, type Replay, retryMs } from "./replay.ts"
 import * as Steps from "./steps.ts"
 import * as Store from "./store.ts"
-import { Supervisor } from "./supervisor.ts"
 import { graceMs } from "./underWay.ts"
 import { encodeExit, parseExit, withSecrets } from "./values.ts"
 import { awaitInMemory } from "./waits.ts"

@@ -7,6 +7,7 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
+import { Supervisor } from "@distri/core/unstable/supervisor"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
 import * as Context from "effect/Context"
@@ -28,7 +29,6 @@ import { supervising } from "./races.ts"
 import { recall } from "./recall.ts"
 import { CurrentReplay, describe, type Replay } from "./replay.ts"
 import * as Store from "./store.ts"
-import { Supervisor } from "./supervisor.ts"
 import { withdraw } from "./withdrawal.ts"
 import { isClosed } from "../effectInternals.ts"
 

@@ -6,6 +6,7 @@
  * A supervisor recognizes the branches of a race: they start without a parent, and the fiber that has started them
  * then blocks on their `Set`. A root fiber has only the first trait, and a branch of `Effect.all` only the second.
  */
+import { type AnyFiber, combine, type Supervisor } from "@distri/core/unstable/supervisor"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -13,7 +14,6 @@ import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { jobPrefix, racePrefix, retryPrefix, sleepPrefix } from "../effectInternals.ts"
 import { shorten } from "../envelopes.ts"
 import { CurrentReplay } from "./replay.ts"
-import { type AnyFiber, combine, type Supervisor } from "./supervisor.ts"
 
 /** A fiber without a parent, and all that it forks. */
 interface Branch {

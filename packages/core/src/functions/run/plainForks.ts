@@ -11,19 +11,9 @@
 import * as Context from "effect/Context"
 import { constVoid } from "effect/Function"
 import * as Fiber from "effect/Fiber"
-import { beforeFirstStep, childrenOf, isOnExit, supervisorKey } from "../../effectInternals.ts"
+import { beforeFirstStep, childrenOf, isOnExit } from "../../effectInternals.ts"
+import { type AnyFiber, combine, Supervisor } from "../../supervisor.ts"
 import { DbRead } from "../DbRead.ts"
-
-type AnyFiber = Fiber.Fiber<unknown, unknown>
-
-interface Supervisor {
-  onStart(fiber: AnyFiber, parent: AnyFiber | undefined): void
-  onEnd(fiber: AnyFiber, exit: unknown): void
-  onBlock(fiber: AnyFiber, blockedOn: unknown): void
-  onUnblock(fiber: AnyFiber): void
-}
-
-const Supervisor = Context.Service<Supervisor>(supervisorKey)
 
 /** Maps each plain fork to the main fiber of its run. */
 const mainFibers = new WeakMap<AnyFiber, AnyFiber>()
@@ -40,8 +30,8 @@ export const trackForks = <R>(
   context: Context.Context<R>,
   outer: Context.Context<never> = context
 ): Context.Context<R> => {
-  const other = Context.getOrUndefined(outer, Supervisor)
-  return Context.add(context, Supervisor, other === undefined ? tracker : withTracker(other))
+  const other = Context.get(outer, Supervisor)
+  return Context.add(context, Supervisor, other === undefined ? tracker : combine(tracker, other))
 }
 
 const onStart = (fiber: AnyFiber, declaredParent: AnyFiber | undefined): void => {
@@ -56,13 +46,3 @@ const onStart = (fiber: AnyFiber, declaredParent: AnyFiber | undefined): void =>
 }
 
 const tracker: Supervisor = { onStart, onEnd: constVoid, onBlock: constVoid, onUnblock: constVoid }
-
-const withTracker = (other: Supervisor): Supervisor => ({
-  onStart: (fiber, parent) => {
-    onStart(fiber, parent)
-    other.onStart(fiber, parent)
-  },
-  onEnd: (fiber, exit) => other.onEnd(fiber, exit),
-  onBlock: (fiber, blockedOn) => other.onBlock(fiber, blockedOn),
-  onUnblock: (fiber) => other.onUnblock(fiber)
-})

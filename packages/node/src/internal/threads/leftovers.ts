@@ -5,11 +5,11 @@
  * keeps the event loop alive: timers, I/O, native tasks and child processes. So the work is over when the loop is
  * empty. If the handlers' layer keeps a timer or a socket open, that never happens, and the worker is replaced.
  */
+import { Supervisor } from "@distri/core/unstable/supervisor"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { Supervisor } from "effect/Supervisor"
 import { ChildProcess } from "node:child_process"
 import type { MessagePort } from "node:worker_threads"
 
@@ -20,11 +20,6 @@ export const onceLoopIsEmpty = (port: MessagePort, listener: () => void): void =
     listener()
   })
 }
-
-/** Declared by its key, because Effect has the module only since 4.1.2. Earlier versions ignore it. */
-const CurrentSupervisor = Context.Reference<Supervisor | undefined>("effect/Supervisor", {
-  defaultValue: () => undefined
-})
 
 /**
  * The services with which a handler's own timeouts and races are noticed. `listener` is called when a fiber that has
@@ -38,7 +33,7 @@ export const onAbandonedWait = (listener: () => void): Context.Context<never> =>
       sleeping.add(fiber)
       return Effect.map(live.sleep(duration), () => void sleeping.delete(fiber))
     })
-  return Context.make(CurrentSupervisor, {
+  return Context.make(Supervisor, {
     onStart: () => {},
     onBlock: (fiber, blockedOn) => {
       if (blockedOn === undefined && !sleeping.has(fiber)) hasWaitedOutside.add(fiber)
