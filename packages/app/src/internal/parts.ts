@@ -64,13 +64,19 @@ const find = <A>(kind: Kind<A>, option: string, given: unknown): Found<A> =>
 const listed = <A>(kind: Kind<A>, path: string, value: unknown): Array<[A, string]> => {
   if (Array.isArray(value))
     return value.flatMap((item, index) => listed(kind, `${path}[${index}]`, item))
-  const entries = isModule(value) ? Object.entries(value) : undefined
+  const entries = isModule(value) ? entriesOf(value) : undefined
   const found = entries
     ? entries.flatMap(([name, item]) => exported(kind, `${path}.${name}`, item))
     : exported(kind, path, value)
   if (found.length > 0 || entries?.length === 0 || servicesOf(value)?.length === 0) return found
   throw new TypeError(`${path} of App.make ${describeMisfit(kind, value)}`)
 }
+
+/** Node.js sorts the exports of a module, and Vitest does not. A seed of a check must make the same calls in both. */
+const entriesOf = (value: object): Array<[string, unknown]> =>
+  Object(value)[Symbol.toStringTag] === "Module"
+    ? Object.entries(value).toSorted(([one], [other]) => (one < other ? -1 : 1))
+    : Object.entries(value)
 
 /** A module may export anything else too. */
 const exported = <A>(kind: Kind<A>, path: string, value: unknown): Array<[A, string]> => {

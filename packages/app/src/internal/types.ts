@@ -13,6 +13,7 @@ import type { Transport } from "@distri/core/transport/Transport"
 import type { Gateway } from "@distri/gateway"
 import type { User } from "@distri/gateway/GatewayOptions"
 import type { SecureRandom } from "effect/crypto/SecureRandom"
+import type { HttpClient } from "effect/http/HttpClient"
 import type * as Layer from "effect/Layer"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { Options } from "./options.ts"
@@ -56,7 +57,9 @@ type NameOf<S> = S extends { readonly key: infer Key extends string }
   ? Key extends `${infer Name},${string}`
     ? Name
     : Key
-  : "a service"
+  : S extends HttpClient
+    ? "HttpClient"
+    : "a service"
 
 type Lacking<Option extends string, Needs> = Needs extends { readonly key: `User/${infer Name}` }
   ? `something in ${Option} reads the user ${Name}, and has none; give its service the option user: ${Name}, or use ${Name}.as`

@@ -2,7 +2,7 @@
 import { Queue } from "@distri/cluster"
 import { Mutation, Query, Topic, User } from "@distri/core"
 import { Context, Effect, Layer, Schema } from "effect"
-import { HttpRouter, HttpServerResponse } from "effect/http"
+import { HttpClient, HttpRouter, HttpServerResponse } from "effect/http"
 import { RpcMiddleware } from "effect/rpc"
 import { App } from "../../src/index.ts"
 
@@ -24,6 +24,7 @@ const audited = Audited.toLayer(() => Effect.void)
 const add = AddDocument.toLayer(() => Effect.void)
 const mailer = Mails.consume(() => Effect.void)
 const greeter = Mails.consume(() => Greeting)
+const fetcher = Mails.consume((url) => HttpClient.get(url))
 const route = HttpRouter.add("GET", "/", Effect.map(Greeting, HttpServerResponse.text))
 const provide = [Layer.succeed(Greeting, "Hello")]
 
@@ -68,6 +69,12 @@ App.make({
   api: [Send],
   // something in handlers needs Greeting; add its layer to provide
   handlers: [send]
+})
+App.make({
+  api: [Count],
+  handlers: [count],
+  // something in workers needs HttpClient; add its layer to provide
+  workers: [fetcher]
 })
 App.make({
   api: [Count],
