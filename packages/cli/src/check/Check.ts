@@ -164,7 +164,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
   /** An exposure does not stop the search, so that one check lists all. */
   let exposed: Failure | undefined
   const notes = new Set<string>()
-  const impureQueries: Record<string, string> = {}
+  const warnings: Record<string, string> = {}
   const ofCount = count === Infinity ? "" : ` of ${formatNumber(count)}`
   /** The seeds that are running, oldest first. */
   const running = new Map<number, RunProgress>()
@@ -183,7 +183,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
         access = Exposure.merge(access, result.access)
         const [finding] = result.exposed ?? []
         if (finding && seed < (exposed?.seed ?? Infinity)) exposed = { seed, finding }
-        Object.assign(impureQueries, result.impureQueries)
+        Object.assign(warnings, result.warnings)
         // Other seeds would repeat them, with other counts.
         if (notes.size === 0) for (const text of result.notes ?? []) notes.add(text)
         return result.finding && { seed, finding: result.finding }
@@ -215,7 +215,7 @@ const search = Effect.fnUntraced(function* (input: Input, settings: Thread.Setti
     shortfall,
     summary,
     tables,
-    text: [...tables, ...notes, ...Object.values(impureQueries), verdict].join("\n")
+    text: [...tables, ...notes, ...Object.values(warnings), verdict].join("\n")
   }
 })
 

@@ -54,12 +54,12 @@ export const check = Effect.fnUntraced(function* (
   const all = typeof seeds === "number" ? Array.from({ length: seeds }, (_, at) => at + 1) : seeds
   let [coverage, access] = [Coverage.empty, Exposure.none]
   let exposed: Finding | undefined
-  const impureQueries: Record<string, string> = {}
+  const warnings: Record<string, string> = {}
   for (const seed of only === undefined ? all : [only]) {
     const { finding, ...result } = yield* checkSeed(app, options, seed)
     coverage = Coverage.merge(coverage, result.coverage)
     access = Exposure.merge(access, result.access)
-    Object.assign(impureQueries, result.impureQueries)
+    Object.assign(warnings, result.warnings)
     exposed ??= result.exposed?.[0]
     // Otherwise a test that a change of the program has outdated would pass for ever.
     if (replay && result.unmade) {
@@ -75,7 +75,7 @@ export const check = Effect.fnUntraced(function* (
       : `seed ${seed}: ${yield* explain(app, options, finding)}`
     return yield* new SimulationFailed({ text })
   }
-  for (const warning of Object.values(impureQueries)) yield* Console.log(warning)
+  for (const warning of Object.values(warnings)) yield* Console.log(warning)
   const tables = [Coverage.describe(coverage), ...Exposure.describe(access)]
   if (exposed !== undefined) {
     const text = replay

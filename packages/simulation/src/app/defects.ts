@@ -24,16 +24,27 @@ export const isOfTheCloud = (tag: string | undefined): boolean => ofTheCloud.has
 export const reusesKey = ({ detail, rule }: Violation): boolean =>
   rule === "Defect" && detail.includes("has this key and another payload")
 
-export const layerReportingDefects = (report: (violation: Violation) => void) => {
+/** The warnings of a node that a check repeats. Each pattern captures its subject. */
+const mistakes = [
+  /^(the workflow .+?) awaits .* inside a timeout or race /s,
+  /^the jobs of (the queue .+?) only wait;/s
+]
+
+export const layerReportingDefects = (
+  report: (violation: Violation) => void,
+  warn: (subject: string, text: string) => void
+) => {
   const judgeJob = makeJobJudge()
   return Logger.layer(
     [
       Logger.make(({ cause, logLevel, message }) => {
         if (logLevel !== "Error" && logLevel !== "Warn") return
+        const line = String(message)
         const violation =
-          judgeJob(String(message), cause) ??
-          (logLevel === "Error" ? judgeHandler(String(message), cause) : judgeRace(String(message)))
+          judgeJob(line, cause) ?? (logLevel === "Error" ? judgeHandler(line, cause) : undefined)
         if (violation !== undefined) report(violation)
+        const [subject] = mistakes.flatMap((pattern) => pattern.exec(line)?.[1] ?? [])
+        if (subject !== undefined) warn(subject, line)
       })
     ],
     { mergeWithExisting: true }
@@ -45,13 +56,6 @@ const judgeHandler = (line: string, cause: Cause.Cause<unknown>) => {
   if (service === undefined || isOfTheCloud(Object(Cause.squash(cause))._tag)) return undefined
   const detail = `the handler of ${service} ended in a defect: ${words ?? describeCause(cause)}`
   return new Violation({ rule: "Defect", subject: service, detail })
-}
-
-/** Reports the warning about a timeout or race in the body of a workflow (WF105). */
-const judgeRace = (line: string) => {
-  const [, subject] = /^the workflow (.+?) awaits .* inside a timeout or race /s.exec(line) ?? []
-  if (subject === undefined) return undefined
-  return new Violation({ rule: "WorkflowRace", subject, detail: line })
 }
 
 /**
@@ -73,16 +77,19 @@ const makeJobJudge = () => {
     if (last === undefined || isOfTheCloud(Object(Cause.squash(last))._tag)) return undefined
     const text = describeCause(last)
     if (text.includes("the simulation lost the")) return undefined
-    const cure = /fetch|HttpClient|\bJSON\b|\bstatus\b|\b[45]\d\d$/m.test(
-      text.replaceAll(/^\s+at .*/gm, "")
-    )
-      ? "The job seems to call an external server. Mock that server's responses with the check's fetch option."
-      : text.includes("UnrecoverableError")
-        ? "If this failure is intended, handle it with the onFailed option of consume."
-        : "Fix the job's handler, or raise maxAttempts: a crash also counts as an attempt."
-    const detail = `a job of the queue ${queue}, id ${id}, failed permanently: ${text}\n${cure}`
+    const detail = `a job of the queue ${queue}, id ${id}, failed permanently: ${text}\n${adviceFor(text)}`
     return new Violation({ rule: "JobFailed", subject: "", detail })
   }
+}
+
+const adviceFor = (cause: string): string => {
+  if (cause.includes("Service not found: ")) return "Add that service's layer to the App's provide."
+  const withoutStack = cause.replaceAll(/^\s+at .*/gm, "")
+  if (/fetch|HttpClient|\bJSON\b|\bstatus\b|\b[45]\d\d$/m.test(withoutStack))
+    return "The job seems to call an external server. Mock that server's responses with the check's fetch option."
+  return cause.includes("UnrecoverableError")
+    ? "If this failure is intended, handle it with the onFailed option of consume."
+    : "Fix the job's handler. If the failure is transient, raise maxAttempts: a crash also counts as an attempt."
 }
 
 /** Judges the error of a call that no fault has touched. This also finds a defect if the program has its own logger. */

@@ -54,8 +54,8 @@ export interface Outcome {
   readonly unmade?: Call | undefined
   /** What fails no check: a likely slip, or in a rehearsal what is wrong without the deploy too. */
   readonly notes?: ReadonlyArray<string>
-  /** A warning for each query that reads the time or random numbers, by the name of the query (FN64). */
-  readonly impureQueries?: Readonly<Record<string, string>>
+  /** Likely mistakes that fail no check, by the query, workflow or queue that has them (FN64, WF105, AP4). */
+  readonly warnings?: Readonly<Record<string, string>>
 }
 
 /** Without `steps`, they are drawn. */
@@ -123,7 +123,7 @@ class Run extends Director {
   private readonly watch: Watch
   /** A note for each service that has reused the key of a workflow. */
   private readonly sharedKeys = new Map<string, string>()
-  private readonly impureQueries: Record<string, string> = {}
+  private readonly warnings: Record<string, string> = {}
   private calls: Calls | undefined
   private accounts: Accounts | undefined
   private notes: Iterable<string> = []
@@ -175,7 +175,7 @@ class Run extends Director {
                 exposed,
                 unmade: this.calls?.unmade,
                 notes,
-                impureQueries: this.impureQueries
+                warnings: this.warnings
               }
             : { coverage, access, finding: this.findingOf(first) }
         )
@@ -205,8 +205,8 @@ class Run extends Director {
         attempt: this.queueLimits.witness
       }),
       Layer.succeed(Uptime, this.uptimeMs),
-      layerReportingDefects(this.report),
-      ImpureQueries.layer((query, text) => (this.impureQueries[query] ??= `Warning: ${text}`)),
+      layerReportingDefects(this.report, this.warn),
+      ImpureQueries.layer((query, text) => this.warn(`the query ${query}`, text)),
       Layer.succeed(References.TracerEnabled, false)
     )
     return Layer.provide(this.app({ ...options, log }), observers)
@@ -223,6 +223,10 @@ class Run extends Director {
   private readonly uptimeMs = () => {
     const { clients, kernel } = this.world
     return kernel.nowMs + ((this.accounts && clients[0]!.process?.wallOffsetMs) ?? 0)
+  }
+
+  private readonly warn = (subject: string, text: string): void => {
+    this.warnings[subject] ??= `Warning: ${text}`
   }
 
   private readonly report = (violation: Violation): void => {
