@@ -33,7 +33,8 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
         nodes: 3,
         clients: 2,
         duration: "25 seconds",
-        livenessPhase: "14 seconds",
+        // A file goes after ten rounds of the sweeper, and on a slow network a round takes seconds.
+        livenessPhase: "20 seconds",
         rounds: 70,
         node: ({ address: listen, others: seeds }) =>
           CloudNode.layer(Api, { listen, seeds, collections: [Albums], data: "/data" }).pipe(
