@@ -12,8 +12,8 @@ export default defineConfig(({ mode }) => {
     root: join(import.meta.dirname, "../.."),
     test: {
       ...base.test,
-      // A slow test starts several processes, which need the processors.
-      ...(stage !== "first" && { maxWorkers: "100%" }),
+      // Quick tests end before most of TurboFan's work pays off. V8's default is 3,000 calls.
+      ...(stage === "first" && { execArgv: ["--invocation-count-for-turbofan=30000"] }),
       provide: { ...base.test!.provide, stage },
       silent: "passed-only",
       reporters: ["./scripts/stages/summary.ts", "./scripts/checkRules.ts"]
