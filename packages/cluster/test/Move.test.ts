@@ -69,7 +69,7 @@ onPostgres(long(simulated))(
     })
 )
 
-simulated("[WF41] [WF42] runs that sleep, wait or work go on, and their callers follow", () =>
+long(simulated)("[WF41] [WF42] runs that sleep, wait or work go on, and their callers follow", () =>
   Effect.gen(function* () {
     const { deploy, logs, run, upgrade } = yield* makeOldCloud()
     const { count, starts } = makeSteps()

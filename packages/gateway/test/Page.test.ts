@@ -21,17 +21,20 @@ const texts = Array.from({ length: 12 }, (_, at) => String(at))
 const line = (at: number) => ({ at, text: String(at) })
 const byAda = texts.map((text) => `ada ${text}`)
 
-test("[UI6] mutations wait for no reply, and take effect once and in order although all replies are lost", function* () {
-  const { browser, connect, lines } = yield* start
-  const { say } = yield* connect({ token: async () => "ada" })
-  browser.hears = false
-  const calls = yield* Effect.forEach(texts, say)
-  yield* poll(lines, ({ length }) => length === texts.length)
-  yield* browser.goOffline
-  Object.assign(browser, { hears: true, isOnline: true })
-  assert.deepEqual(new Set(yield* Effect.all(calls)), new Set(["done"]))
-  assert.deepEqual(yield* lines, byAda)
-})
+long(test)(
+  "[UI6] mutations wait for no reply, and take effect once and in order although all replies are lost",
+  function* () {
+    const { browser, connect, lines } = yield* start
+    const { say } = yield* connect({ token: async () => "ada" })
+    browser.hears = false
+    const calls = yield* Effect.forEach(texts, say)
+    yield* poll(lines, ({ length }) => length === texts.length)
+    yield* browser.goOffline
+    Object.assign(browser, { hears: true, isOnline: true })
+    assert.deepEqual(new Set(yield* Effect.all(calls)), new Set(["done"]))
+    assert.deepEqual(yield* lines, byAda)
+  }
+)
 
 for (const greets of [true, false])
   test(`[UI6] mutations of any size that waited offline keep their order, ${greets ? "with" : "without"} a greeting`, function* () {

@@ -98,31 +98,32 @@ long(test)(
   }
 )
 
-test("[PG1] a session is refused while it has too many unacknowledged results", function* ({
-  url
-}) {
-  const { node, twins, write } = yield* start(url)
-  yield* write({ _tag: "OpenSession", session: "s", owner: "ann" })
-  const send = (...numbers: ReadonlyArray<readonly [seq: number, ack: number]>) =>
-    twins.write(
-      node,
-      numbers.map(([seq, ack]) => ({
-        command: {
-          language: 1,
-          sender: { _tag: "Session", session: "s", seq, ack },
-          operation: create()
-        }
-      }))
+long(test)(
+  "[PG1] a session is refused while it has too many unacknowledged results",
+  function* ({ url }) {
+    const { node, twins, write } = yield* start(url)
+    yield* write({ _tag: "OpenSession", session: "s", owner: "ann" })
+    const send = (...numbers: ReadonlyArray<readonly [seq: number, ack: number]>) =>
+      twins.write(
+        node,
+        numbers.map(([seq, ack]) => ({
+          command: {
+            language: 1,
+            sender: { _tag: "Session", session: "s", seq, ack },
+            operation: create()
+          }
+        }))
+      )
+    yield* send(...range(unacknowledgedMax).map((n) => [n + 1, 0] as const))
+    // Alone, so that its commit loads none of the results.
+    const [alone] = yield* send([2000, 0])
+    const results = yield* send([1, 0], [2000, 1], [1, 0], [2001, 1])
+    assert.deepEqual(
+      [alone!, ...results].map(({ _tag }) => _tag),
+      ["TooManyUnacknowledged", "Written", "CollectionExists", "Stale", "TooManyUnacknowledged"]
     )
-  yield* send(...range(unacknowledgedMax).map((n) => [n + 1, 0] as const))
-  // Alone, so that its commit loads none of the results.
-  const [alone] = yield* send([2000, 0])
-  const results = yield* send([1, 0], [2000, 1], [1, 0], [2001, 1])
-  assert.deepEqual(
-    [alone!, ...results].map(({ _tag }) => _tag),
-    ["TooManyUnacknowledged", "Written", "CollectionExists", "Stale", "TooManyUnacknowledged"]
-  )
-})
+  }
+)
 
 long(test)(
   "[PG2] an old version finds its next expiry behind documents that were added later",

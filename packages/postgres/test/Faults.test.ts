@@ -144,17 +144,23 @@ long(test)(
   }
 )
 
-test("[PG43] a node that knows no lost commit writes nothing under a new log id", function* (postgres) {
-  const server = yield* open(postgres.url, "renewed")
-  // It learns nothing but by its commits, as just after a pause.
-  const { commit } = yield* Engine.make({ ...server, query: () => Effect.fail(Server.unavailable) })
-  const operation = { _tag: "OpenSession", session: "s", owner: "" } as const
-  const write = commit([{ command: { language: 1, sender: { _tag: "System" }, operation } }])
-  yield* write
+long(test)(
+  "[PG43] a node that knows no lost commit writes nothing under a new log id",
+  function* (postgres) {
+    const server = yield* open(postgres.url, "renewed")
+    // It learns nothing but by its commits, as just after a pause.
+    const { commit } = yield* Engine.make({
+      ...server,
+      query: () => Effect.fail(Server.unavailable)
+    })
+    const operation = { _tag: "OpenSession", session: "s", owner: "" } as const
+    const write = commit([{ command: { language: 1, sender: { _tag: "System" }, operation } }])
+    yield* write
 
-  yield* postgres.sql("update renewed.cloud set log = gen_random_uuid()")
-  assert.deepInclude(yield* Effect.flip(write), { reason: "LogRegressed" })
-})
+    yield* postgres.sql("update renewed.cloud set log = gen_random_uuid()")
+    assert.deepInclude(yield* Effect.flip(write), { reason: "LogRegressed" })
+  }
+)
 
 long(test)(
   "[PG44] a mutation is replayed only once the synchronous standby has its outcome",

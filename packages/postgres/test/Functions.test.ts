@@ -65,7 +65,7 @@ long(test)(
   })
 )
 
-test(
+long(test)(
   "[PG31] a mutation that could not read has no outcome, even if it catches the defect",
   inShop(
     function* (shop) {

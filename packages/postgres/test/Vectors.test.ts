@@ -107,51 +107,52 @@ long(test)(
   }
 )
 
-test("[VE6] a search loads only the documents with the best scores, and only changed vectors", function* ({
-  url
-}) {
-  const [server, twins] = [yield* openSchema(url), new Twins()]
-  let [loaded, pages] = [0, 0]
-  const query: typeof server.query = (...args) =>
-    Effect.map(server.query(...args), (rows) => {
-      loaded += rows.filter((row) => String(row["document"]).includes("deep")).length
-      pages += rows.filter((row) => row["part"] === VectorPart.rows).length
-      return rows
+long(test)(
+  "[VE6] a search loads only the documents with the best scores, and only changed vectors",
+  function* ({ url }) {
+    const [server, twins] = [yield* openSchema(url), new Twins()]
+    let [loaded, pages] = [0, 0]
+    const query: typeof server.query = (...args) =>
+      Effect.map(server.query(...args), (rows) => {
+        loaded += rows.filter((row) => String(row["document"]).includes("deep")).length
+        pages += rows.filter((row) => row["part"] === VectorPart.rows).length
+        return rows
+      })
+    yield* twins.addNode({ ...server, query }, { limits: { pageMax: 100 } })
+    const node = twins.nodes[0]!
+    const additions = times(250, (n): Operation => {
+      const document = { _id: `d${n}`, org: 0, deep: { v: Uint8Array.of(n % 125, 125 - (n >> 1)) } }
+      return { _tag: "AddDocument", collection, document }
     })
-  yield* twins.addNode({ ...server, query }, { limits: { pageMax: 100 } })
-  const node = twins.nodes[0]!
-  const additions = times(250, (n): Operation => {
-    const document = { _id: `d${n}`, org: 0, deep: { v: Uint8Array.of(n % 125, 125 - (n >> 1)) } }
-    return { _tag: "AddDocument", collection, document }
-  })
-  yield* twins.write(node, [...begin(indexes.slice(0, 1)), ...additions].map(bySystem))
-  yield* node.synced
-  loaded = 0
-  const search = {
-    collection,
-    filter: { org: 0, $near: { field: "deep.v", vector: Uint8Array.of(9, 1) } }
-  }
-  const { found } = yield* pageOn(node, node.states.at(-1)!, search, { limit: 5 })
-  const expected = nearest(documentsIn(twins.latest), search).slice(0, 5)
-  assert.deepStrictEqual(
-    found.map(({ document }) => document["_id"]),
-    expected
-  )
-  assert.closeTo(loaded, 30, 25)
-
-  const pagesAfter = Effect.fnUntraced(function* (id: string, set: Fields) {
-    yield* twins.write(node, [
-      bySystem({ _tag: "UpdateDocument", collection, id, set, upsert: true })
-    ])
+    yield* twins.write(node, [...begin(indexes.slice(0, 1)), ...additions].map(bySystem))
     yield* node.synced
-    pages = 0
-    yield* twins.read(node, node.states.at(-1)!, pageOf(search, { limit: 5 }))
-    return pages
-  })
-  const deep = { v: search.filter.$near.vector }
-  assert.strictEqual(pages, 3)
-  assert.strictEqual(yield* pagesAfter("d1", { n: 1 }), 0)
-  assert.strictEqual(yield* pagesAfter("other", { org: 1, deep }), 0)
-  assert.strictEqual(yield* pagesAfter("d1", { deep }), 1)
-  twins.check()
-})
+    loaded = 0
+    const search = {
+      collection,
+      filter: { org: 0, $near: { field: "deep.v", vector: Uint8Array.of(9, 1) } }
+    }
+    const { found } = yield* pageOn(node, node.states.at(-1)!, search, { limit: 5 })
+    const expected = nearest(documentsIn(twins.latest), search).slice(0, 5)
+    assert.deepStrictEqual(
+      found.map(({ document }) => document["_id"]),
+      expected
+    )
+    assert.closeTo(loaded, 30, 25)
+
+    const pagesAfter = Effect.fnUntraced(function* (id: string, set: Fields) {
+      yield* twins.write(node, [
+        bySystem({ _tag: "UpdateDocument", collection, id, set, upsert: true })
+      ])
+      yield* node.synced
+      pages = 0
+      yield* twins.read(node, node.states.at(-1)!, pageOf(search, { limit: 5 }))
+      return pages
+    })
+    const deep = { v: search.filter.$near.vector }
+    assert.strictEqual(pages, 3)
+    assert.strictEqual(yield* pagesAfter("d1", { n: 1 }), 0)
+    assert.strictEqual(yield* pagesAfter("other", { org: 1, deep }), 0)
+    assert.strictEqual(yield* pagesAfter("d1", { deep }), 1)
+    twins.check()
+  }
+)

@@ -50,24 +50,24 @@ long(test)(
   }
 )
 
-test("[PG51] a function refuses another schema's search path, and a swap of names", function* ({
-  postgres,
-  schema
-}) {
-  const { sql, url } = yield* newDatabase(postgres, schema)
-  for (const name of ["a", "b"]) yield* Sample.open(url, name)
-  const other = yield* connect(url)
-  const refusalOf = (statement: string) =>
-    Effect.map(Effect.flip(other.query(statement)), (error) => explain(error).issue)
-  const history = "select a.history_2('users', 1, 0, 9, 9)"
-  yield* other.query("set search_path = b")
-  assert.include(yield* refusalOf(history), "search_path names another")
-  for (const each of ["set search_path = a", "begin", history]) yield* other.query(each)
-  yield* sql("alter schema a rename to c", "alter schema b rename to a")
-  // A session learns of a rename with its next new lock.
-  yield* other.query("select from keys")
-  assert.include(yield* refusalOf(history), "the schema was renamed")
-})
+long(test)(
+  "[PG51] a function refuses another schema's search path, and a swap of names",
+  function* ({ postgres, schema }) {
+    const { sql, url } = yield* newDatabase(postgres, schema)
+    for (const name of ["a", "b"]) yield* Sample.open(url, name)
+    const other = yield* connect(url)
+    const refusalOf = (statement: string) =>
+      Effect.map(Effect.flip(other.query(statement)), (error) => explain(error).issue)
+    const history = "select a.history_2('users', 1, 0, 9, 9)"
+    yield* other.query("set search_path = b")
+    assert.include(yield* refusalOf(history), "search_path names another")
+    for (const each of ["set search_path = a", "begin", history]) yield* other.query(each)
+    yield* sql("alter schema a rename to c", "alter schema b rename to a")
+    // A session learns of a rename with its next new lock.
+    yield* other.query("select from keys")
+    assert.include(yield* refusalOf(history), "the schema was renamed")
+  }
+)
 
 long(test)(
   "[PG52] nodes that start at once migrate published tables to those of a new cloud",

@@ -165,14 +165,17 @@ long(test)(
   }
 )
 
-test("[PG64] refuses tables that a subscription fills", function* ({ postgres, schema, url }) {
-  yield* onNode(url, (node) => add(node, "a"))
-  yield* postgres.sql(`create publication whole for tables in schema ${schema}`)
-  yield* postgres.sql(
-    `create subscription upgrade connection '${postgres.url}' publication whole with (enabled = false, create_slot = false, slot_name = none)`
-  )
-  assert.include(yield* refusal(url), 'run "drop subscription upgrade"')
-})
+long(test)(
+  "[PG64] refuses tables that a subscription fills",
+  function* ({ postgres, schema, url }) {
+    yield* onNode(url, (node) => add(node, "a"))
+    yield* postgres.sql(`create publication whole for tables in schema ${schema}`)
+    yield* postgres.sql(
+      `create subscription upgrade connection '${postgres.url}' publication whole with (enabled = false, create_slot = false, slot_name = none)`
+    )
+    assert.include(yield* refusal(url), 'run "drop subscription upgrade"')
+  }
+)
 
 test("[PG65] a dump of format 1 gets a gap, which nodes of that format do not walk through", function* ({
   postgres: { sql, url }

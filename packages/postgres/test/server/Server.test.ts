@@ -119,13 +119,14 @@ long(test)(
   }
 )
 
-test("[PG10] connects by a Unix socket, and passes options on", function* ({
-  postgres: { address, folder }
-}) {
-  const url = `postgres://distri@/postgres?host=${folder}&port=${address.split(":")[1]}&options=-c%20work_mem%3D7MB`
-  const [row] = yield* (yield* open(url)).query({ sql: "show work_mem" })
-  assert.deepStrictEqual(row, { work_mem: "7MB" })
-})
+long(test)(
+  "[PG10] connects by a Unix socket, and passes options on",
+  function* ({ postgres: { address, folder } }) {
+    const url = `postgres://distri@/postgres?host=${folder}&port=${address.split(":")[1]}&options=-c%20work_mem%3D7MB`
+    const [row] = yield* (yield* open(url)).query({ sql: "show work_mem" })
+    assert.deepStrictEqual(row, { work_mem: "7MB" })
+  }
+)
 
 long(test)(
   "[PG12] refuses settings that lose writes, also after a reload",

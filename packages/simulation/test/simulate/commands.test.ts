@@ -1,4 +1,5 @@
 /** Tests the commands as child processes, and the replay commands that they print. */
+// @module-tag long
 import { spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -49,7 +50,7 @@ describe("simulate", () => {
       ["--faults", "/nope"],
       "--faults takes a file with a list of faults as JSON; /nope: ENOENT: no such file or directory, open '/nope'"
     ]
-  ])("refuses %j in one line", { tags: "long" }, (args, line) => {
+  ])("refuses %j in one line", (args, line) => {
     assert.deepStrictEqual(simulate(...args), { status: 2, stdout: "", stderr: `${line}\n` })
   })
 
@@ -76,32 +77,28 @@ describe("simulate", () => {
     assert.strictEqual(status, 2)
   })
 
-  it("prints a summary, and exits with 0", { tags: "long" }, () => {
+  it("prints a summary, and exits with 0", () => {
     const { status, stdout } = simulate("--seed", "4", "--seconds", "5")
     assert.match(stdout, /\n[1-9]\d* elections, [1-9]\d* entries applied, .* not judged by RA18\n$/)
     assert.strictEqual(status, 0)
   })
 
-  it(
-    "[SIM9] writes the faults of a shrunk failure to a file that reproduces it",
-    { tags: "long" },
-    async () => {
-      const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
-      const { status, stdout } = simulate(...line.split(" "))
-      const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")
-      const list = / --faults (\S+)/.exec(small[1]!)![1]!
-      const [options] = repeated(small[1]!)
-      assert.include(small[1], "--break forgetVoteOnRestart")
-      const { violation } = (await runWith("forgetVoteOnRestart"))(options!)
-      assert.isNotEmpty(JSON.parse(readFileSync(list, "utf8")))
-      rmSync(list)
-      assert.strictEqual(
-        `${violation!.rule} after ${violation!.atMs} ms: ${violation!.detail}`,
-        small[2]
-      )
-      assert.strictEqual(status, 1)
-    }
-  )
+  it("[SIM9] writes the faults of a shrunk failure to a file that reproduces it", async () => {
+    const line = "--seeds 50 --seconds 8 --break forgetVoteOnRestart --shrink"
+    const { status, stdout } = simulate(...line.split(" "))
+    const small = stdout.slice(stdout.indexOf("smallest after")).split("\n")
+    const list = / --faults (\S+)/.exec(small[1]!)![1]!
+    const [options] = repeated(small[1]!)
+    assert.include(small[1], "--break forgetVoteOnRestart")
+    const { violation } = (await runWith("forgetVoteOnRestart"))(options!)
+    assert.isNotEmpty(JSON.parse(readFileSync(list, "utf8")))
+    rmSync(list)
+    assert.strictEqual(
+      `${violation!.rule} after ${violation!.atMs} ms: ${violation!.detail}`,
+      small[2]
+    )
+    assert.strictEqual(status, 1)
+  })
 })
 
 describe("the replay command", () => {

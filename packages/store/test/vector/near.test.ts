@@ -55,43 +55,49 @@ const compare = (state: State, search: Search, limit: number, skip: number) => {
   return expected.length
 }
 
-it("[VE3] [VE4] searches equal a plain scan through writes, builds and snapshots", () => {
-  let [matches, served] = [0, 0]
-  for (let seed = 1; seed <= Model.runs(2); seed += 1) {
-    const draw = drawer(seed, 400)
-    let node = start(indexes.slice(0, 1))
-    const plain = start([])
-    const earlier: Array<State> = []
-    for (let round = 0; round < 40; round += 1) {
-      // A batch searches leaves that it changes in place.
-      for (const write of times(25, draw.write)) for (const each of [node, plain]) run(each, write)
-      const operations = [draw.write(), { _tag: "DeleteDocuments", ...draw.search(), limit: 1 }]
-      for (const each of [node, plain]) run(each, { _tag: "Batch", operations })
-      const index = draw.pick(indexes)
-      if (round % 9 === 4) run(node, { _tag: "DeleteIndex", collection, index: index.name })
-      if (node.state.builds.length > 0) run(node, { _tag: "ContinueBuild", collection, limit: 150 })
-      else run(node, { _tag: "CreateIndex", collection, index, background: true })
-      if (round % 7 === 6) {
-        const before = digest(node.state)
-        node = new Node(restored(node.state))
-        assert.strictEqual(digest(node.state), before)
+it(
+  "[VE3] [VE4] searches equal a plain scan through writes, builds and snapshots",
+  { tags: "long" },
+  () => {
+    let [matches, served] = [0, 0]
+    for (let seed = 1; seed <= Model.runs(2); seed += 1) {
+      const draw = drawer(seed, 400)
+      let node = start(indexes.slice(0, 1))
+      const plain = start([])
+      const earlier: Array<State> = []
+      for (let round = 0; round < 40; round += 1) {
+        // A batch searches leaves that it changes in place.
+        for (const write of times(25, draw.write))
+          for (const each of [node, plain]) run(each, write)
+        const operations = [draw.write(), { _tag: "DeleteDocuments", ...draw.search(), limit: 1 }]
+        for (const each of [node, plain]) run(each, { _tag: "Batch", operations })
+        const index = draw.pick(indexes)
+        if (round % 9 === 4) run(node, { _tag: "DeleteIndex", collection, index: index.name })
+        if (node.state.builds.length > 0)
+          run(node, { _tag: "ContinueBuild", collection, limit: 150 })
+        else run(node, { _tag: "CreateIndex", collection, index, background: true })
+        if (round % 7 === 6) {
+          const before = digest(node.state)
+          node = new Node(restored(node.state))
+          assert.strictEqual(digest(node.state), before)
+        }
+        earlier.push(node.state)
+        for (const search of times(3, draw.search)) {
+          matches += compare(node.state, search, 1 + draw.below(9), draw.pick([0, 0, 3]))
+          if (explained(node.state, search).bounds[0]?.includes("$vector")) served += 1
+        }
+        compare(draw.pick(earlier), draw.search(), 3, 0)
       }
-      earlier.push(node.state)
-      for (const search of times(3, draw.search)) {
-        matches += compare(node.state, search, 1 + draw.below(9), draw.pick([0, 0, 3]))
-        if (explained(node.state, search).bounds[0]?.includes("$vector")) served += 1
-      }
-      compare(draw.pick(earlier), draw.search(), 3, 0)
+      assert.deepStrictEqual(
+        Model.contents(thingsIn(node.state)),
+        Model.contents(thingsIn(plain.state))
+      )
+      assert.isUndefined(Work.finish(findDamage(() => node.state)))
     }
-    assert.deepStrictEqual(
-      Model.contents(thingsIn(node.state)),
-      Model.contents(thingsIn(plain.state))
-    )
-    assert.isUndefined(Work.finish(findDamage(() => node.state)))
+    assert.isAbove(matches, 2000)
+    assert.isAbove(served, 80)
   }
-  assert.isAbove(matches, 2000)
-  assert.isAbove(served, 80)
-})
+)
 
 /** The angle of document `n` grows with a permutation of `n`. */
 const onCircle = (size: number, declared = indexes) => {
