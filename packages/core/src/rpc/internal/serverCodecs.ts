@@ -55,7 +55,18 @@ export class WrappedRpcError {
 /** Error messages are truncated to this length, because a schema or a handler may quote the whole payload. */
 export const reasonMaxLength = 2000
 
-export const bodyCodecsOf = (service: Service.Any): ((target: Target) => BodyCodec) => {
+type CodecFor = (target: Target) => BodyCodec
+
+/** Codecs depend only on their service, so the nodes of one process share them, as in a simulation. */
+const codecsByService = new WeakMap<Service.Any, CodecFor>()
+
+export const bodyCodecsOf = (service: Service.Any): CodecFor => {
+  const codecFor = codecsByService.get(service) ?? makeBodyCodecs(service)
+  codecsByService.set(service, codecFor)
+  return codecFor
+}
+
+const makeBodyCodecs = (service: Service.Any): CodecFor => {
   if (hasMisplacedStream(service))
     throw new TypeError(
       `${service._tag} has a stream in an unsupported position. A service takes one stream or file: as its payload, or as a required field of a Schema.Struct without checks. To return a stream, set stream: true`
@@ -182,10 +193,6 @@ const schemaCodec = (service: Service.Any, mode: BodyEncoding): BodyCodec => {
   }
 }
 
-/**
- * The codec for raw bytes (`Client.sendData`). Typed errors are JSON. For a stream, the service's `bytes`
- * option converts each item. With an input stream, `params[0]` holds the other payload fields as JSON.
- */
 /** Effect's error names no service. */
 const typedCodec = (service: Service.Any) =>
   Result.getOrThrowWith(
@@ -199,6 +206,10 @@ const typedCodec = (service: Service.Any) =>
         : cause
   )
 
+/**
+ * The codec for raw bytes (`Client.sendData`). Typed errors are JSON. For a stream, the service's `bytes`
+ * option converts each item. With an input stream, `params[0]` holds the other payload fields as JSON.
+ */
 const bytesCodec = (service: Service.Any): BodyCodec => {
   const { error, input, output, payload, success } = Parts.of(service)
   const errorToJson = plainJson(error)
