@@ -274,6 +274,41 @@ it.effect("[DB15] a full log discards applied entries, or takes a snapshot if th
   })
 )
 
+it.effect(
+  "[DB15] [TX13] a full log is compacted while the index cache is still being updated",
+  () =>
+    Effect.gen(function* () {
+      const mebibyte = 1024 * 1024
+      const { context, log } = yield* single({})
+      const forgotten: Array<number> = []
+      const [full, cacheUpdate] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const stall = Effect.andThen(cacheUpdate.open, Effect.never)
+      const kept = ReplicatedLog.of({
+        ...log,
+        info: { ...log.info, durability: "disk" },
+        cache: { read: Stream.empty, write: () => stall, remove: stall },
+        forget: (through) => void forgotten.push(through),
+        full: full.await
+      })
+      const { applied, makeRoomWhenFull } = yield* Effect.provide(
+        Snapshots.make(24 * mebibyte),
+        Context.add(context, ReplicatedLog, kept)
+      )
+      const append = Effect.map(log.append(new Uint8Array(1), { id: "1" }), (index) => ({
+        ...State.empty,
+        index
+      }))
+      const atSnapshot = yield* append
+      yield* applied(atSnapshot, 200 * mebibyte)!
+      yield* cacheUpdate.await
+
+      const later = yield* append
+      yield* Effect.forkChild(makeRoomWhenFull(Effect.succeed(later)), { startImmediately: true })
+      yield* Effect.repeat(Effect.andThen(full.release, settle), { times: 1 })
+      assert.deepStrictEqual(forgotten, [atSnapshot.index, later.index])
+    })
+)
+
 it.effect("[DB15] a snapshot that fails on a full disk is retried only after a delay", () =>
   Effect.gen(function* () {
     const { context, log } = yield* single({})
