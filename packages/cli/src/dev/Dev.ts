@@ -43,7 +43,7 @@ const flags = {
   listen: textFlag(
     "listen",
     "HOST:PORT",
-    "The gateway's address, or the dashboard's if there is no gateway. Default 127.0.0.1:8080"
+    "The gateway's address (default 127.0.0.1:8080), or the dashboard's if there is no gateway"
   ),
   dashboard: textFlag("dashboard", "HOST:PORT", "The dashboard's address. Default 127.0.0.1:7300"),
   data: textFlag("data", "FOLDER", "The data folder. Default .distri"),
