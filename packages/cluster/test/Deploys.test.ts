@@ -267,3 +267,28 @@ simulated("[WF18] a run that was cancelled while it waited takes no step", () =>
     assert.deepEqual([(yield* run(describeRun("a"))).state, yield* run(written)], ["cancelled", []])
   })
 )
+
+simulated("[FN65] each run that is older than a field of its payload gets its own default", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    yield* deploy(Flow.toLayer(() => nap(1000)))
+    for (const id of ["a", "b"]) {
+      yield* run(Flow.execute({ id }, { discard: true }))
+      yield* run(untilState(id, "suspended"))
+    }
+    const seen = Schema.optionalKey(Schema.MutableJson).pipe(
+      Schema.withConstructorDefault(Effect.succeed([]))
+    )
+    const Next = Workflow.make("Flow", {
+      payload: { id: Schema.String, seen },
+      idempotencyKey: ({ id }) => id
+    })
+    const next = Next.toLayer((payload) => {
+      const ids = payload.seen as Array<string>
+      ids.push(payload.id)
+      return Effect.andThen(nap(1000), step("note", ids.join()))
+    })
+    yield* deploy(next)
+    assert.deepEqual(yield* run(untilWritten(2)), ["a", "b"])
+  })
+)

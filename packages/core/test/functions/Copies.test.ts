@@ -238,3 +238,55 @@ for (const through of ["Database", "a client"])
         ])
       }).pipe(Effect.scoped, Effect.provide(Base)) as Effect.Effect<void>
   )
+
+const Free = Schema.MutableJson.pipe(Schema.withDecodingDefaultKey(Effect.succeed({ list: [1] })))
+const constant = { list: [1] }
+const Old = Schema.Struct({ _id: Schema.String, free: Free })
+const Current = Schema.Struct({ _id: Schema.String, settings: Schema.MutableJson })
+
+for (const [source, options] of Object.entries({
+  "a default": { document: Schema.Struct({ _id: Schema.String, settings: Free }) },
+  "an upgrade": {
+    document: Current,
+    upgrades: [Collection.upgrade(Old, () => ({ settings: constant }))]
+  },
+  "a default that an upgrade changes": {
+    document: Current,
+    upgrades: [
+      Collection.upgrade(Old, ({ free }: any) => ({ settings: { list: free.list.splice(0) } }))
+    ]
+  },
+  "a plain function as an upgrade": {
+    document: Current,
+    upgrades: [
+      (stored: any) => {
+        scramble(stored.day)
+        return Effect.succeed({ _id: stored._id, settings: constant })
+      }
+    ]
+  }
+}))
+  test(`[FN65] a handler changes a value from ${source}`, function* (cloud) {
+    const Teams: any = Collection.make("teams", options as never)
+    const { documents } = cloud.client
+    yield* cloud.client.collection(Teams).create
+    for (const _id of ["red", "blue"]) {
+      const document = { _id, day: date(1000) }
+      yield* documents.execute({ _tag: "AddDocument", collection: "teams", document })
+    }
+    const body: Body = function* () {
+      for (const id of ["red", "blue", "red"]) {
+        const team: any = yield* db(Teams).getOrFail(id)
+        assert.deepStrictEqual(team.settings, { list: [1] })
+        scramble(team)
+      }
+      assert.lengthOf(yield* db(Teams).find({ filter: { "settings.list": 1 } } as never), 2)
+    }
+    assert.isNull(yield* cloud.run(body))
+    assert.isNull(yield* cloud.client.call(Look, cloud.payloadOf(body)))
+    const { found } = yield* documents.read({ collection: "teams" })
+    assert.deepStrictEqual(
+      found.map(({ document }) => document["day"]),
+      [date(1000), date(1000)]
+    )
+  })

@@ -7,6 +7,7 @@
  * ```
  */
 import * as Tracing from "@distri/core/rpc/Tracing"
+import { copierOf } from "@distri/core/unstable/rpc/codec/copyDecoded"
 import { Supervisor } from "@distri/core/unstable/supervisor"
 import * as Cause from "effect/Cause"
 import { Abandon } from "effect/cluster/ClusterSchema"
@@ -16,6 +17,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { MaxOpsBeforeYield } from "effect/Scheduler"
+import * as SchemaAST from "effect/SchemaAST"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Workflow from "effect/workflow/Workflow"
@@ -49,7 +51,11 @@ export const execute = (
     const services = Context.make(MaxOpsBeforeYield, bodyOpsMax).pipe(
       Context.add(WebCrypto, watching(fiber.getRef(WebCrypto), underWay))
     )
-    const made = definition.workflow.payloadSchema.make(payload) as object
+    // The constructor adds the defaults of fields that are newer than the run (FN65).
+    const { payloadSchema } = definition.workflow
+    const made = copierOf(SchemaAST.toType(payloadSchema.ast))(
+      payloadSchema.make(payload)
+    ) as object
     return Effect.provideContext(definition.body(made, run.id), services)
   }) as Body
   // A suspended run releases its resources. `abandoned` holds its compensations back.

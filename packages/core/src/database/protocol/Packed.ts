@@ -9,6 +9,7 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import { isDate, isPlain } from "@distri/store/value/Compare"
 import * as PackedFormat from "@distri/store/value/Packed"
 import type { Value } from "@distri/store/value/Value"
+import { alreadyUnshared } from "../../rpc/codec/unshared.ts"
 
 /**
  * Wraps `schema` so that it encodes to packed bytes. The encoded type of `schema` may contain only JSON
@@ -19,7 +20,7 @@ import type { Value } from "@distri/store/value/Value"
  */
 export const packed = <T, E>(schema: Schema.Codec<T, E>): Schema.Codec<T, Uint8Array> =>
   Schema.Uint8Array.pipe(
-    Schema.decodeTo(Schema.Unknown, {
+    Schema.decodeTo(Schema.Unknown.annotate(alreadyUnshared), {
       decode: SchemaGetter.transformEffect((bytes: Uint8Array, options) => {
         const decoded = PackedFormat.decode(bytes)
         return decoded._tag === "Value"

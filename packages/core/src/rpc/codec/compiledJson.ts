@@ -10,13 +10,14 @@ import { formatDate, withIsoDates } from "./isoDates.ts"
 import { mayBeIn } from "./jsonMarks.ts"
 import { type JsonText, jsonText } from "./jsonText.ts"
 import { isPlain, plainCopier } from "./plainCopier.ts"
+import { unshared } from "./unshared.ts"
 
 /**
  * Returns `jsonText(schema)`. From now on, that converts with generated code, several times as fast: also for the
  * clients in this process, which encode a user in each call.
  */
 export const compiledJson = memoize((schema: Schema.Top): JsonText => {
-  const { ast } = withIsoDates(Schema.toCodecJson(strictAsCall(schema)))
+  const { ast } = withIsoDates(Schema.toCodecJson(strictAsCall(unshared(schema))))
   SchemaJITCompiler.enable(ast)
   SchemaJITCompiler.enable(SchemaAST.flip(ast))
   const shared = jsonText(schema)

@@ -7,9 +7,11 @@ import * as Schema from "effect/Schema"
 import * as SchemaIssue from "effect/SchemaIssue"
 import { InvalidDocument } from "@distri/store/command/Refusal"
 import type { Document, Fields } from "@distri/store/value/Value"
+import { unshared } from "../../../rpc/codec/unshared.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import { DocumentDecodeError } from "../CollectionError.ts"
 import type { Found } from "../../protocol/Documents.ts"
+import { decodeCopy } from "./decodeCopy.ts"
 import { complete, hasDecodingDefaultInside } from "./defaults/schemaDefaults.ts"
 import { chainOf } from "./upgrades/Step.ts"
 
@@ -30,8 +32,8 @@ export interface DocumentCodec<D> {
   readonly decodeSome: (found: Found) => Effect.Effect<Option.Option<Found<D>>, DocumentDecodeError>
   /** Applies the schema's constructor to `input`, and encodes the result. */
   readonly encode: (input: object) => Effect.Effect<Document, InvalidDocument>
-  /** Like `encode`, but `input` may lack an `_id`. The result then has none either. */
-  readonly encodeNew: (input: object) => Effect.Effect<Fields, InvalidDocument>
+  /** Like `encode`, but `input` may lack an `_id`. The result then has none either, and is validated with `newId`. */
+  readonly encodeNew: (input: object, newId?: string) => Effect.Effect<Fields, InvalidDocument>
   /** Validates a stored form against the schema. */
   readonly check: (document: Fields) => Effect.Effect<void, InvalidDocument>
 }
@@ -46,20 +48,20 @@ export const make = <S extends DocumentSchema>(
 
 const makeDecoders = <S extends DocumentSchema>(definition: Definition<S>) => {
   const { collection, document: schema, upgrades = [] } = definition
-  const decodeDocument = Schema.decodeUnknownEffect(schema)
+  const decodeDocument = Schema.decodeUnknownEffect(unshared(schema))
 
   /** If the document does not fit the current schema, runs the upgrades that it needs and decodes it again. */
   const upgradeAndDecode = Effect.fnUntraced(function* ({ document, rev }: Found) {
     const fail = (issue: string) =>
       new DocumentDecodeError({ collection, id: String(document["_id"]), version: rev, issue })
     let stored = document
-    let decoded = yield* Effect.result(decodeDocument(stored))
+    let decoded = yield* Effect.result(decodeCopy(schema, stored))
     if (decoded._tag === "Failure")
       stored = yield* Effect.catchDefect(
         chainOf(definition).upgrade(definition, stored),
         (defect) => fail(`${upgradeFailed}: ${String(defect)}`)
       )
-    if (stored !== document) decoded = yield* Effect.result(decodeDocument(stored))
+    if (stored !== document) decoded = yield* Effect.result(decodeCopy(schema, stored))
     if (decoded._tag === "Success") return { stored, value: decoded.success }
     return yield* fail(decoded.failure.message)
   })
@@ -122,10 +124,13 @@ const makeEncoders = (schema: DocumentSchema) => {
     return encoded as Document
   })
 
-  const encodeNew = (input: object): Effect.Effect<Fields, InvalidDocument> =>
+  const encodeNew = (
+    input: object,
+    newId = placeholderId
+  ): Effect.Effect<Fields, InvalidDocument> =>
     Predicate.hasProperty(input, "_id") && input["_id"] !== undefined
       ? encode(input)
-      : Effect.map(encode({ ...input, _id: placeholderId }), ({ _id, ...fields }) => fields)
+      : Effect.map(encode({ ...input, _id: newId }), ({ _id, ...fields }) => fields)
 
   return { encode, encodeNew }
 }

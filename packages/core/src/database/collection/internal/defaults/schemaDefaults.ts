@@ -12,6 +12,7 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import { isObject } from "@distri/store/value/Compare"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields, Value } from "@distri/store/value/Value"
+import { unshared } from "../../../../rpc/codec/unshared.ts"
 
 type AST = SchemaAST.AST
 type Container = SchemaAST.Objects | SchemaAST.Arrays
@@ -25,6 +26,9 @@ export const hasDecodingDefault = (field: AST): boolean =>
   field.encoding?.some((link) => isDecodingDefault(link) || hasDecodingDefault(link.to)) ?? false
 
 const hasConstructorDefault = (field: AST) => field.context?.constructorDefault !== undefined
+
+export const hasDefault = (field: AST): boolean =>
+  hasConstructorDefault(field) || hasDecodingDefault(field)
 
 /** The objects and arrays that a stored value can be. Unlike those of the encoded schema, they keep their defaults. */
 export const containersOf: (ast: AST) => ReadonlyArray<Container> = memoize((ast: AST) => {
@@ -154,7 +158,7 @@ export const defaultOf = (field: AST, isNew: boolean): Effect.Effect<Value | und
   if (!isConstructed && !hasDecodingDefault(field)) return Effect.undefined
   const alone = aloneOf(field)
   return Effect.suspend((): Effect.Effect<unknown, unknown> =>
-    isConstructed ? alone.makeEffect({} as never) : Schema.decodeUnknownEffect(alone)({})
+    isConstructed ? alone.makeEffect({} as never) : Schema.decodeUnknownEffect(unshared(alone))({})
   ).pipe(
     Effect.flatMap((made) => Schema.encodeUnknownEffect(alone)(made)),
     Effect.flatMap((encoded) => complete(field, normalize(encoded)["field"], false)),

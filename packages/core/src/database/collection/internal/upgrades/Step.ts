@@ -4,7 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import { own } from "@distri/store/filter/Path"
-import { isObject } from "@distri/store/value/Compare"
+import { equals, isObject } from "@distri/store/value/Compare"
+import { copy } from "@distri/store/value/Copy"
 import type { Fields, Value } from "@distri/store/value/Value"
 import type { Definition, DocumentSchema, Upgrade } from "../../Collection.ts"
 
@@ -40,12 +41,24 @@ export const stepOf = (upgrade: Upgrade) => (upgrade as { readonly step?: Step }
 export const chainOf = ({ upgrades }: Any): Chain =>
   upgrades?.map(stepOf).find(Boolean)?.chain ?? plain
 
+/**
+ * Runs a function that `Collection.upgrade` has not made. It may change its input, so it gets a copy (FN65). Returns
+ * `stored` itself if nothing has changed.
+ */
+export const runPlain = (upgrade: Upgrade, stored: Fields): Effect.Effect<Fields> =>
+  Effect.suspend(() => {
+    const given = copy(stored)
+    return Effect.map(upgrade(given), (result) =>
+      result === given && equals(result, stored) ? stored : result
+    )
+  })
+
 /** For no upgrades, or only functions that decide themselves which documents they convert. */
 const plain: Chain = {
   check: () => {},
   upgrade: ({ upgrades = [] }, stored) =>
     upgrades.reduce<Effect.Effect<Fields>>(
-      (earlier, upgrade) => Effect.flatMap(earlier, upgrade),
+      (earlier, upgrade) => Effect.flatMap(earlier, (document) => runPlain(upgrade, document)),
       Effect.succeed(stored)
     ),
   mayChange:

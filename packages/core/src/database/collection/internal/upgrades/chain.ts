@@ -18,7 +18,7 @@ import { convert, hasAllFieldsOf, isNewer, see, without } from "./conversion.ts"
 import { findClockFieldOfSample, findRandomField, findRandomFieldOfSample } from "./determinism.ts"
 import { changedFieldsOf, forgottenFieldOf, isSource, removedFieldsOf, trialsOf } from "./fields.ts"
 import { confusionAt, confusionOf } from "./samples.ts"
-import { type Any, type Chain, type Step, stepOf, withMissing } from "./Step.ts"
+import { type Any, type Chain, runPlain, type Step, stepOf, withMissing } from "./Step.ts"
 
 export const makeUpgrade = (from: DocumentSchema, toNext: Step["convert"]): Upgrade => {
   const step: Step = {
@@ -138,7 +138,7 @@ const runFrom = Effect.fnUntraced(function* (definition: Any, start: number, sto
   let hasUpgraded = false
   for (const [at, step] of stepsOf(definition).entries()) {
     if (at < start) continue
-    if (step === undefined) document = yield* definition.upgrades![at]!(document)
+    if (step === undefined) document = yield* runPlain(definition.upgrades![at]!, document)
     const result = step && (yield* convert(step, document))
     if (result === undefined) continue
     seen = withMissing(result.seen, seen)

@@ -10,20 +10,20 @@ import { isObject } from "@distri/store/value/Compare"
 import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import type { DocumentSchema } from "../../Collection.ts"
+import { decodeCopy } from "../decodeCopy.ts"
 import { type Step, withMissing } from "./Step.ts"
 import { toStoredForm } from "./storedForm.ts"
 import { markOrigins, withUndeclared } from "./undeclared.ts"
 
-const partsOf = memoize((schema: DocumentSchema) => ({
-  decode: Schema.decodeUnknownEffect(schema),
-  strip: Schema.decodeUnknownOption(Schema.toEncoded(schema))
-}))
+const stripperOf = memoize((schema: DocumentSchema) =>
+  Schema.decodeUnknownOption(Schema.toEncoded(schema))
+)
 
 /** The part of a document that `schema` declares, or undefined if the document does not fit. */
 export const see = (schema: DocumentSchema, stored: Fields): Effect.Effect<Fields | undefined> =>
-  Effect.match(partsOf(schema).decode(stored), {
+  Effect.match(decodeCopy(schema, stored), {
     onFailure: () => undefined,
-    onSuccess: () => Option.getOrElse(partsOf(schema).strip(stored), () => stored) as Fields
+    onSuccess: () => Option.getOrElse(stripperOf(schema)(stored), () => stored) as Fields
   })
 
 export const hasAllFieldsOf = (whole: Fields | undefined, part: Fields): boolean =>
@@ -45,10 +45,10 @@ export const convert = Effect.fnUntraced(function* (
   const seen = yield* see(step.from, stored)
   if (seen === undefined) return undefined
   // A copy, because the function may change its input, and `stored` is compared with the result.
-  const decoded = yield* Effect.orDie(partsOf(step.from).decode(normalize(stored)))
+  const decoded = yield* Effect.orDie(decodeCopy(step.from, normalize(stored)))
   markOrigins(decoded, [stored, seen])
   const written = toStoredForm(step, fieldsOf(step.convert(decoded as never)), decoded, () =>
-    Effect.runSync(partsOf(step.from).decode(normalize(stored)))
+    Effect.runSync(decodeCopy(step.from, normalize(stored)))
   )
   const fields = without(withUndeclared(written, [stored, seen]) as Fields, step.superseded ?? [])
   return { seen, written, document: normalize({ ...fields, _id: stored["_id"]! }) }

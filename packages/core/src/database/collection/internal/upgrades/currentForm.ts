@@ -8,6 +8,7 @@ import { normalize } from "@distri/store/value/Normal"
 import type { Fields } from "@distri/store/value/Value"
 import type { Found } from "../../../protocol/Documents.ts"
 import type { DocumentSchema } from "../../Collection.ts"
+import { decodeCopy } from "../decodeCopy.ts"
 import * as DocumentCodec from "../documentCodec.ts"
 import { type Any, chainOf, withMissing } from "./Step.ts"
 import { suppliedBy } from "./supplied.ts"
@@ -38,7 +39,7 @@ export const currentForm = (definition: Any, found: Found): Effect.Effect<Fields
 /** Adds what reads show and the document does not store: the defaults for decoding. */
 export const withDefaults = Effect.fnUntraced(function* (schema: DocumentSchema, stored: Fields) {
   const show = (document: Fields) =>
-    Schema.decodeUnknownEffect(schema)(document).pipe(
+    decodeCopy(schema, document).pipe(
       Effect.flatMap((value) => Schema.encodeUnknownEffect(schema)(value)),
       Effect.match({ onFailure: () => undefined, onSuccess: (shown) => normalize(shown as Fields) })
     )
