@@ -10,9 +10,9 @@ const ofDatabase = /store\/src\/(query|filter|update)\/|core\/src\/client\/inter
 
 // If a page has grown, `node packages/benchmarks/src/download.ts PAGE` lists its modules.
 it.each([
-  { page: "hooks", kilobytesMax: 149, hasDatabase: false },
-  { page: "promises", kilobytesMax: 155, hasDatabase: false },
-  { page: "effect", kilobytesMax: 222, hasDatabase: true }
+  { page: "hooks", kilobytesMax: 152, hasDatabase: false },
+  { page: "promises", kilobytesMax: 158, hasDatabase: false },
+  { page: "effect", kilobytesMax: 225, hasDatabase: true }
 ])(
   "a page with $page downloads at most $kilobytesMax kB, and no code of a node",
   async ({ hasDatabase, kilobytesMax, page }) => {

@@ -14,8 +14,10 @@ import { measurerOf } from "./binaryScan.ts"
 import { Reader, Writer } from "./compactBytes.ts"
 import * as CompactLayout from "./compactLayout.ts"
 import { hold, largeLengthMin, type Lease, smallBytesMax, withLease } from "./DecodeBudget.ts"
+import { hasRecord, withKeyOrder } from "./keyOrder.ts"
 import type { Layout } from "./layouts.ts"
 import { interpreted, type StructLayoutFactory, structLayout } from "./structLayout.ts"
+import { unshared } from "./unshared.ts"
 import * as ValueLimits from "./ValueLimits.ts"
 import { toBinaryCodec } from "../../effectInternals.ts"
 
@@ -43,16 +45,31 @@ export const ZeroCopyBytes = Schema.Uint8Array.annotate({ zeroCopy: true })
 type UntypedCodec<Encoded> = Schema.Codec<unknown, Encoded>
 
 /**
- * The default mode of Effect's `SchemaBinary`.
+ * The default mode of Effect's `SchemaBinary`. It sorts the keys of records.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const schemaBinary = (schema: Schema.Top): Codec => {
+export const schemaBinary = (schema: Schema.Top): Codec =>
+  withValueChecks(schema, measuredBinary(unshared(schema)))
+
+/** Like `schemaBinary`, but records keep the order of their keys. Each reads the bytes of the other. @internal */
+export const orderedBinary = (schema: Schema.Top): Codec => {
+  if (!hasRecord(schema.ast)) return schemaBinary(schema)
+  const toEncoded = Schema.encodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
+  const fromEncoded = Schema.decodeUnknownEffect(unshared(schema))
+  const { decode, encode } = measuredBinary(withKeyOrder(schema), ValueLimits.profileOf(schema.ast))
+  return withValueChecks(schema, {
+    encode: (value) => Effect.flatMapEager(toEncoded(value), encode),
+    decode: (bytes) => Effect.flatMapEager(decode(bytes), (encoded) => fromEncoded(encoded))
+  })
+}
+
+const measuredBinary = (schema: Schema.Top, profile?: ValueLimits.Profile): Codec => {
   const codec = toBinaryCodec(schema) as UntypedCodec<Uint8Array>
   const decode = Schema.decodeEffect(codec)
-  const measure = measurerOf(schema.ast)
-  return withValueChecks(schema, {
+  const measure = measurerOf(schema.ast, profile)
+  return {
     encode: Schema.encodeEffect(codec),
     decode: (bytes) => {
       const measured = measure(bytes, smallBytesMax)
@@ -60,7 +77,7 @@ export const schemaBinary = (schema: Schema.Top): Codec => {
       const held = hold(bytes.length, (sizeMax) => measure(bytes, sizeMax))
       return Effect.flatMap(Effect.mapError(held, excessError), () => decode(bytes))
     }
-  })
+  }
 }
 
 export const excessError = (message: ValueLimits.Excess): Schema.SchemaError =>
@@ -143,7 +160,7 @@ const onePassCodec = (
 /** Runs the schema's own codec, and writes or reads its encoded side. */
 const twoPassCodec = (schema: Schema.Top, layout: Layout): Codec => {
   const toEncoded = Schema.encodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
-  const fromEncoded = Schema.decodeUnknownEffect(schema as unknown as UntypedCodec<unknown>)
+  const fromEncoded = Schema.decodeUnknownEffect(unshared(schema))
   const { hasBigNumbers } = ValueLimits.profileOf(schema.ast)
   const writeEncoded = (encoded: unknown) =>
     write(layout, encoded) ?? Exit.die(new Error("encoded value too large, or mutated meanwhile"))

@@ -13,7 +13,15 @@ import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import { declarationName } from "./Shape.ts"
-import { type Codec, excessError, schemaBinary, withValueChecks } from "./CompactCodec.ts"
+import {
+  type Codec,
+  excessError,
+  orderedBinary,
+  schemaBinary,
+  withValueChecks
+} from "./CompactCodec.ts"
+import { hasRecord } from "./keyOrder.ts"
+import { unshared } from "./unshared.ts"
 import { type ValueMismatch, mismatchOf } from "./ValueMismatch.ts"
 import { isUntyped, mapChildren } from "./Parts.ts"
 import { excessOfEncoded, profileOf } from "./ValueLimits.ts"
@@ -40,8 +48,10 @@ export const tolerant = (
   schema: Schema.Top,
   part: string
 ): Codec<Schema.SchemaError | ValueMismatch> => {
-  const valueCodec = schemaBinary(Value)
-  const valueSchema = toValueSchema(schema.ast)
+  // Each struct is a record here. Its order matters only if the schema has parts that do not list their keys.
+  const isOrdered = hasRecord(schema.ast) || profileOf(schema.ast).canBeDeep
+  const valueCodec = isOrdered ? orderedBinary(Value) : schemaBinary(Value)
+  const valueSchema = toValueSchema(unshared(schema).ast)
   const [toValue, fromValue] = [Schema.encodeEffect(valueSchema), Schema.decodeEffect(valueSchema)]
   const { parsesNumbers } = profileOf(schema.ast)
   return withValueChecks(schema, {

@@ -56,13 +56,13 @@ export const plainJson: Profile = {
 
 /** @category getters */
 export const profileOf = memoize((ast: SchemaAST.AST): Profile => {
-  const parts = partsOf([ast], childrenOf)
+  const parts = partsIn(ast)
   const items = partsOf(
     parts.flatMap((part) => (part._tag === "Arrays" ? part.rest : [])),
     (part) => (part._tag === "Arrays" || part._tag === "Objects" ? [] : childrenOf(part))
   )
   return {
-    canBeDeep: partsOf([SchemaAST.toEncoded(ast)], childrenOf).some(isOpenEnded),
+    canBeDeep: partsIn(SchemaAST.toEncoded(ast)).some(isOpenEnded),
     canOverflow: parts.some(isOpenEnded),
     hasBigNumbers: parts.some(isBigNumber),
     parsesNumbers: parts.some(
@@ -83,6 +83,9 @@ const isBigNumber = (ast: SchemaAST.AST) =>
 
 const isOpaque = (ast: SchemaAST.AST) =>
   ast._tag === "Declaration" && ast.typeParameters.length === 0 && !isJson(ast)
+
+/** A schema and all its parts, on both sides of its transformations. */
+export const partsIn = (ast: SchemaAST.AST) => partsOf([ast], childrenOf)
 
 /** The roots and all that `next` reaches from them. */
 const partsOf = (roots: ReadonlyArray<SchemaAST.AST>, next: typeof childrenOf) => {

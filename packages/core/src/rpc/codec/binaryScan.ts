@@ -20,10 +20,10 @@ import { containerBytes, memberBytes } from "./ValueLimits.ts"
  * Returns a function that gives the estimated heap of a message's value, or the limit that it exceeds. It stops
  * as soon as the estimate is over `sizeMax`.
  */
-export const measurerOf = (ast: SchemaAST.AST) => {
+export const measurerOf = (ast: SchemaAST.AST, profile?: Limits.Profile) => {
   let layout: Layout | undefined
   return (bytes: Uint8Array, sizeMax = Infinity): number | Limits.Excess => {
-    const scan = new Scan(bytes, Limits.profileOf(ast), sizeMax)
+    const scan = new Scan(bytes, profile ?? Limits.profileOf(ast), sizeMax)
     scan.frame((layout ??= BinaryLayout.make(ast)))
     // The decoder has the better message, and may give it if that costs little.
     const isRefused = scan.isMalformed && scan.size > smallBytesMax && scan.size <= sizeMax

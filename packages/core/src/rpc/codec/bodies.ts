@@ -8,7 +8,7 @@ import { memoize } from "effect/Function"
 import * as Schema from "effect/Schema"
 import * as Parts from "./Parts.ts"
 import type * as Service from "../Service.ts"
-import { type Codec, compact, schemaBinary } from "./CompactCodec.ts"
+import { type Codec, compact, orderedBinary, schemaBinary } from "./CompactCodec.ts"
 import { type Decoder, type Encoder, unbatched } from "../Duplex.ts"
 import { batchItemsMax } from "../pure/Window.ts"
 import type { ValueMismatch } from "./ValueMismatch.ts"
@@ -65,7 +65,7 @@ const withBatchedItems = (codecOf: CodecOf) =>
 
 export const codecsByMode: Record<BodyEncoding, (service: Service.Any) => BodyCodecs> = {
   typed: withBatchedItems(schemaBinary),
-  compact: withBatchedItems((schema) => compact(schema) ?? schemaBinary(schema)),
+  compact: withBatchedItems((schema) => compact(schema) ?? orderedBinary(schema)),
   // One item per batch, so that the reader gets every item before the first one that its schema rejects.
   tolerant: memoizeCodecs(tolerant, (item, label) => unbatched(tolerant(item, label)))
 }

@@ -18,9 +18,11 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import { hasMarks, isMarked, marksOf, some, withMarks, withoutMarks } from "./jsonMarks.ts"
+import { withKeyOrder } from "./keyOrder.ts"
 import { mapChildren } from "./Parts.ts"
 import { rewriteSchema, withEncoding } from "./rewriteSchema.ts"
 import { throughJson } from "./TolerantCodec.ts"
+import { alreadyUnshared, unshared } from "./unshared.ts"
 
 type AST = SchemaAST.AST
 type Codec = Schema.Codec<unknown, unknown>
@@ -31,7 +33,7 @@ const codecOf = (ast: AST) => Schema.make<Codec>(ast)
 /** `Schema.toCodecJson` leaves the result as it is, so it can be given to Effect in the place of a schema. */
 const fromFunctions = (decode: Convert, encode: Convert): Codec =>
   Schema.Any.pipe(
-    Schema.decodeTo(Schema.Any, {
+    Schema.decodeTo(Schema.Any.annotate(alreadyUnshared), {
       decode: SchemaGetter.transformEffect(decode),
       encode: SchemaGetter.transformEffect(encode)
     })
@@ -44,7 +46,7 @@ const exactOfAst = memoize((ast: AST) => exactJsonWith(codecOf(ast), identity))
 
 /** Like `exactJson`. `adapt` changes Effect's codec for the JSON without marks. */
 export const exactJsonWith = (given: Schema.Top, adapt: (plain: Schema.Top) => Schema.Top) => {
-  const schema = strictAsCall(given) as Codec
+  const schema = strictAsCall(unshared(given)) as Codec
   const plain = adapt(Schema.toCodecJson(schema)) as Codec
   const decodePlain = SchemaParser.decodeUnknownEffect(plain)
   const encodePlain = SchemaParser.encodeUnknownEffect(plain)
@@ -98,7 +100,9 @@ const isDefined = Schema.makeFilter(
 const hasLoneSurrogate = (leaf: unknown) =>
   typeof leaf === "string" && (leaf as { isWellFormed?(): boolean }).isWellFormed?.() === false
 
-const binaryOf = memoize((ast: AST) => SchemaBinary.toCodec(codecOf(ast)) as unknown as Codec)
+const binaryOf = memoize(
+  (ast: AST) => SchemaBinary.toCodec(withKeyOrder(codecOf(ast))) as unknown as Codec
+)
 
 /** A value that no call can carry stays as it is. */
 const asInCall = (ast: AST, value: unknown): unknown =>
