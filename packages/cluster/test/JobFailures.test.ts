@@ -1,4 +1,4 @@
-import { db } from "@distri/core"
+import { Collection, db, Vector } from "@distri/core"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Redacted, Schema } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -32,6 +32,31 @@ simulated("[WF87] an unrecoverable error and an oversized transaction are not re
       [1, 1, 1, 1]
     )
   })
+)
+
+simulated(
+  "[WF87] a vector of the wrong dimensions is not retried, but another invalid document is",
+  () =>
+    Effect.gen(function* () {
+      const { deploy, run } = yield* makeCloud()
+      const document = Schema.Struct({
+        _id: Schema.String,
+        size: Schema.Int,
+        vector: Vector.schema(3)
+      })
+      const embeddings = db(Collection.make("embeddings", { document }))
+      const [right, vector] = [Vector.from([1, 2, 3]), Vector.from([1, 2])]
+      const steps: Record<string, () => Effect.Effect<unknown, unknown, any>> = {
+        add: () => embeddings.add({ size: 1, vector }),
+        set: () => embeddings.updateOne({}, { set: { vector } }),
+        search: () => embeddings.find({ filter: { $near: { field: "vector", vector } } }),
+        other: () => embeddings.add({ size: 0.5, vector: right })
+      }
+      yield* deploy(Mails.consume((kind) => transact(() => Effect.asVoid(steps[kind]!())) as never))
+      for (const kind of Object.keys(steps)) yield* run(Mails.offer(kind))
+      const jobs = yield* run(untilJobs("failed", 4))
+      assert.deepEqual(jobs.map(({ attempts }) => attempts).toSorted(), [1, 1, 1, 3])
+    })
 )
 
 simulated("[FN27] a huge checkpoint is refused at a write, with advice for a job", () =>

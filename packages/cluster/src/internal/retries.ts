@@ -1,4 +1,5 @@
 /** Reads from the failure of an attempt what it asks of the next one (WF87). */
+import { isWrongDimensions } from "@distri/core/unstable/database/collection/internal/vectorFields"
 import { isOversized } from "@distri/core/unstable/functions/node/LocalMutations"
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -18,10 +19,12 @@ const withCauses = (error: unknown, depth = 0): ReadonlyArray<object> =>
 
 const errorOf = (reason: Cause.Reason<unknown>) => Cause.squash(Cause.fromReasons([reason]))
 
-const isTooLarge = (error: object) => error instanceof MessageTooLarge || isOversized(error)
+/** The mistakes of a program that every attempt would repeat. */
+const isIncurable = (error: object) =>
+  error instanceof MessageTooLarge || isOversized(error) || isWrongDimensions(error)
 
 const wishOf = (error: object): "never" | number | undefined => {
-  if (error instanceof UnrecoverableError || isTooLarge(error)) return "never"
+  if (error instanceof UnrecoverableError || isIncurable(error)) return "never"
   if (!(error instanceof RetryAfterError)) return undefined
   const ms = Duration.toMillis(Option.getOrElse(Duration.fromInput(error.delay), () => 0))
   return ms > 0 && ms <= Duration.toMillis(delayMax) ? ms : undefined
@@ -56,7 +59,9 @@ export const isDeliberate = ({ reasons }: Cause.Cause<unknown>): boolean =>
       reasons.every((reason) => {
         if (reason._tag === "Interrupt") return true
         const errors = withCauses(errorOf(reason))
-        return errors.some((each) => each instanceof UnrecoverableError) && !errors.some(isTooLarge)
+        return (
+          errors.some((each) => each instanceof UnrecoverableError) && !errors.some(isIncurable)
+        )
       })
     ),
     () => false

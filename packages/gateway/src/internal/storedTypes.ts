@@ -3,9 +3,11 @@
  * The collection's schema tells which strings those are, in documents, filters and updates alike.
  */
 import { expectedDate, parseDate, withIsoDates } from "@distri/core/rpc/codec/isoDates"
+import { dimensionsIn } from "@distri/core/unstable/database/collection/internal/vectorFields"
 import { isUntyped } from "@distri/core/rpc/codec/Parts"
 import * as Base64 from "@distri/store/value/Base64"
 import { isObject } from "@distri/store/value/Compare"
+import { quantize } from "@distri/store/unstable/vector/Vector"
 import type { Value } from "@distri/store/value/Value"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
@@ -82,15 +84,31 @@ export const declaredPart = (value: Value, types: Types): Value => {
 }
 
 /**
- * Restores the dates and bytes in `json`. A string that does not parse is left unchanged, and reported to
+ * Restores the dates, bytes and vectors in `json`. A value that does not parse is left unchanged, and reported to
  * `onInvalid`.
  */
 export const revive = (json: Value, types: Types, onInvalid?: (issue: string) => void): Value =>
-  mapMisplacedText(json, types, (text, isDate) => {
-    const value = isDate ? parseDate(text) : Base64.decode(text)
-    if (value === undefined) onInvalid?.(`"${text}" is not ${isDate ? expectedDate : "base64"}`)
-    return value ?? text
-  })
+  mapMisplacedText(
+    json,
+    types,
+    (text, isDate) => {
+      const value = isDate ? parseDate(text) : Base64.decode(text)
+      if (value === undefined) onInvalid?.(`"${text}" is not ${isDate ? expectedDate : "base64"}`)
+      return value ?? text
+    },
+    (numbers) => {
+      const vector = quantize(numbers)
+      if (typeof vector !== "string") return vector
+      onInvalid?.(vector)
+      return numbers
+    }
+  )
+
+/** Whether `list` can only be meant as a vector (VE11). */
+const isVectorList = (list: ReadonlyArray<Value>, types: Types) =>
+  types.some((type) => dimensionsIn(type).length > 0) &&
+  typeof list[0] === "number" &&
+  !types.some((type) => type._tag === "Number" || isAnyValue(type))
 
 /** Describes the first string that stands where the schema has a date or bytes. */
 export const misplacedText = (value: Value, types: Types): string | undefined => {
@@ -118,16 +136,24 @@ export const malformedDateText = (value: Value, types: Types): string | undefine
 const mapMisplacedText = (
   json: Value,
   types: Types,
-  convert: (text: string, isDate: boolean) => Value
+  convert: (text: string, isDate: boolean) => Value,
+  convertVector?: ConvertVector
 ): Value =>
-  mapText(json, types, (text, allowed) => {
-    const isDate = allowed.some((type) => isType(type, Schema.Date))
-    if (!isDate && !allowed.some((type) => isType(type, Schema.Uint8Array))) return text
-    const isAllowedAsString = allowed.some(
-      (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
-    )
-    return isAllowedAsString ? text : convert(text, isDate)
-  })
+  mapText(
+    json,
+    types,
+    (text, allowed) => {
+      const isDate = allowed.some((type) => isType(type, Schema.Date))
+      if (!isDate && !allowed.some((type) => isType(type, Schema.Uint8Array))) return text
+      const isAllowedAsString = allowed.some(
+        (type) => type._tag === "String" || (type._tag === "Literal" && type.literal === text)
+      )
+      return isAllowedAsString ? text : convert(text, isDate)
+    },
+    convertVector
+  )
+
+type ConvertVector = (numbers: ReadonlyArray<Value>) => Value
 
 /**
  * A key that the schema does not declare, such as `$gt` or `set`, is treated as an operator, whose operand
@@ -136,15 +162,19 @@ const mapMisplacedText = (
 const mapText = (
   json: Value,
   types: Types,
-  convert: (text: string, types: Types) => Value
+  convert: (text: string, types: Types) => Value,
+  convertVector?: ConvertVector
 ): Value => {
   if (typeof json === "string") return convert(json, types)
-  if (Array.isArray(json)) return json.map((item: Value) => mapText(item, types, convert))
+  if (Array.isArray(json))
+    return convertVector && isVectorList(json, types)
+      ? convertVector(json)
+      : json.map((item: Value) => mapText(item, types, convert, convertVector))
   if (!isObject(json)) return json
   return Record.map(json, (child, name) => {
     const declared = name.startsWith("$") ? [] : typesAt(types, name)
     // The operands of these are no values of a field.
     if (name === "$type" || name === "$search" || name === "$near") return child
-    return mapText(child, declared.length > 0 ? declared : types, convert)
+    return mapText(child, declared.length > 0 ? declared : types, convert, convertVector)
   })
 }

@@ -11,7 +11,7 @@
 import * as Schema from "effect/Schema"
 import { dimensionsMax } from "@distri/store/command/Limits"
 import { cosineTo, isVector, quantize, squareOf } from "@distri/store/unstable/vector/Vector"
-import { dimensionsKey } from "./internal/vectorFields.ts"
+import { dimensionsKey, wrongDimensions } from "./internal/vectorFields.ts"
 
 /**
  * The direction of a list of numbers, in one byte for each dimension. Documents, filters and payloads all use this form.
@@ -43,8 +43,7 @@ export const schema = (dimensions: number): Schema.Uint8Array => {
   if (!Number.isInteger(dimensions) || dimensions < 1 || dimensions > dimensionsMax)
     throw new RangeError(`a vector has 1 to ${dimensionsMax} dimensions, but got ${dimensions}`)
   const findIssue = (bytes: Uint8Array) => {
-    if (bytes.length !== dimensions)
-      return `expected a vector of ${dimensions} dimensions, but it has ${bytes.length}`
+    if (bytes.length !== dimensions) return wrongDimensions(dimensions, bytes.length)
     return isVector(bytes) || "a vector of only zeros has no direction"
   }
   return Schema.Uint8Array.annotate({

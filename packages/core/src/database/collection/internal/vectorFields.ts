@@ -6,11 +6,20 @@ import * as Record from "effect/Record"
 import * as SchemaAST from "effect/SchemaAST"
 import { isObject } from "@distri/store/value/Compare"
 import { declarationName } from "../../../rpc/codec/Shape.ts"
+import { dimensionsKey } from "../../../rpc/codec/vectorLists.ts"
 import type { Definition, DocumentSchema } from "../Collection.ts"
 import { schemaAt } from "./schemaFields.ts"
 
-/** The annotation of `Vector.schema`. */
-export const dimensionsKey = "distri/dimensions"
+export { dimensionsKey }
+
+export const wrongDimensions = (expected: number, actual: number) =>
+  `expected a vector of ${expected} dimensions, but it has ${actual}`
+
+/** Recognizes the failure of a write, a payload or a search. Between processes, only its message survives. */
+export const isWrongDimensions = (error: object): boolean =>
+  /expected a vector of \d+ dimensions, but it has \d|^\$near has a vector of \d/.test(
+    String((error as { readonly message?: unknown }).message)
+  )
 
 type Described = Pick<Definition<DocumentSchema>, "collection" | "document" | "indexes">
 
