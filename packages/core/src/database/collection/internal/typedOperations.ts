@@ -9,7 +9,13 @@ import * as Effect from "effect/Effect"
 import { memoize } from "effect/Function"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
-import { operatorNames, type Operators, type Update } from "@distri/store/command/Command"
+import type { AST } from "effect/SchemaAST"
+import {
+  operatorNames,
+  type Operators,
+  type Update,
+  type UpdateDocuments
+} from "@distri/store/command/Command"
 import type { InvalidDocument } from "@distri/store/command/Refusal"
 import { checkFields } from "@distri/store/command/validate"
 import { elementsOf } from "@distri/store/update/arrayOperators"
@@ -20,6 +26,7 @@ import type { Definition, DocumentSchema } from "../Collection.ts"
 import type { Operations } from "../CollectionClient.ts"
 import { constraintsOf } from "./constraints.ts"
 import { completeUpdate, completionOf } from "./defaults/completeUpdate.ts"
+import { defaultIdOf, hasDefaultId } from "./defaults/defaultId.ts"
 import { resolve } from "./defaults/resolve.ts"
 import { hasDefaultInside } from "./defaults/schemaDefaults.ts"
 import { toInvalidDocument, type DocumentCodec } from "./documentCodec.ts"
@@ -49,7 +56,21 @@ export const make = <S extends DocumentSchema>(
         options && pickDefined(options, operationOptions)
       ) as never
     )
-  const withSchemaEnforced = (update: Update) => enforceSchema(update, schema, codec) as never
+  const withSchemaEnforced = (update: Update) =>
+    (update.upsert === true && "filter" in update && hasDefaultId(schema.ast)
+      ? Effect.flatMap(withDefaultId(schema.ast, update), (identified) =>
+          enforceSchema(identified, schema, codec)
+        )
+      : enforceSchema(update, schema, codec)) as never
+
+  /** As `newId`, the default may differ in a retry with the same idempotency key. */
+  const add = (document: object, newId?: string) =>
+    Effect.map(codec.encodeNew(document, newId), (fields) => ({
+      _tag: "AddDocument" as const,
+      collection,
+      document: fields,
+      ...(newId !== undefined && { newId })
+    }))
 
   /** Its conditions must see what a read shows, so it upgrades documents first, as an update does (DB68). */
   const deleting = (operation: never) =>
@@ -66,11 +87,9 @@ export const make = <S extends DocumentSchema>(
 
   return {
     add: (document) =>
-      Effect.map(codec.encodeNew(document), (fields) => ({
-        _tag: "AddDocument",
-        collection,
-        document: fields
-      })),
+      hasDefaultId(schema.ast) && document._id === undefined
+        ? Effect.flatMap(defaultIdOf(schema.ast, document), (newId) => add(document, newId))
+        : add(document),
     update: (id, changes, options) =>
       withSchemaEnforced(build("UpdateDocument", { id, ...operatorsOf(changes) }, options)),
     updateOne: (filter, changes, options) => updateAll(filter, changes, { ...options, limit: 1 }),
@@ -92,6 +111,12 @@ export const make = <S extends DocumentSchema>(
     deleteAll
   }
 }
+
+const withDefaultId = (ast: AST, upsert: typeof UpdateDocuments.Type): Effect.Effect<Update> =>
+  Effect.map(
+    defaultIdOf(ast, { ...upsert.filter, ...upsert.setOnInsert, ...upsert.set }),
+    (newId) => (newId === undefined ? upsert : { ...upsert, newId })
+  )
 
 /** The options that become fields of an operation. */
 const operationOptions = ["if", "ifRev", "upsert", "returning", "sort", "due", "limit", "cursor"]
