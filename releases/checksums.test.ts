@@ -17,7 +17,9 @@ const checksums = {
   "0.3.0": "28e1bd56bf526701",
   "0.3.0.subpaths.txt": "2604b161b219e4e5",
   "0.4.0": "556fa9a64383897f",
-  "0.4.0.subpaths.txt": "2604b161b219e4e5"
+  "0.4.0.subpaths.txt": "2604b161b219e4e5",
+  "0.5.0": "8d89c39ca0b4530b",
+  "0.5.0.subpaths.txt": "2604b161b219e4e5"
 }
 
 const checksumOfFile = (file: string) => hash("sha256", readFileSync(file))

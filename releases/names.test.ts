@@ -15,7 +15,7 @@ const lastLine = (file: string) =>
     ({ message, stdout }) => assert.fail(`${message}${stdout}`)
   )
 
-it.for(["0.0.0-fe3841e2", "0.1.0", "0.2.0", "0.3.0", "0.4.0"])(
+it.for(["0.0.0-fe3841e2", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"])(
   "every name of release %s is still exported",
   async (release) => assert.match(await lastLine(join(release, "api/names.ts")), /^ok /)
 )

@@ -22,6 +22,7 @@ answerHelp()
 
 /** Each record, with its archives that need a server. */
 const records = {
+  "0.5.0": ["postgres"],
   "0.4.0": [],
   "0.3.0": ["postgres"],
   "0.2.0": ["postgres"],
@@ -34,8 +35,9 @@ const onlyWithRecordedEffect = "0.0.0-fe3841e2"
 
 const releases = join(import.meta.dirname, "../../releases")
 
-/** Nodes and simulations would read these variables as their settings. */
-const isSetting = (name: string) => /^(DISTRI_.*|SEED|INTERLEAVE)$/.test(name)
+/** Nodes, simulations and recorded applications would read these variables as their settings. */
+const isSetting = (name: string) =>
+  /^(DISTRI_.*|SEED|INTERLEAVE|POSTGRES_URL|DOCUMENTS_MAX)$/.test(name)
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting(name))),
   // `go install` puts nats-server there.

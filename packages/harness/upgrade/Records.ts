@@ -21,9 +21,10 @@ export const third = {
   commit: "77817488a2233e03dd85b436040ea8dcbce365bb"
 }
 export const lastWithoutLogArchive = { name: "0.3.0" }
-export const latest = { name: "0.4.0" }
+export const latest = { name: "0.5.0" }
 export const all: ReadonlyArray<Record> = [
   latest,
+  { name: "0.4.0" },
   lastWithoutLogArchive,
   { name: "0.2.0" },
   third,
