@@ -1,4 +1,4 @@
-/** Effect's `Supervisor`, declared by its key. Effect has the module only since 4.1.2, and earlier versions ignore the key. */
+/** Effect's `Supervisor`, declared by its key. Effect has the module only since 4.2.0, and earlier versions ignore the key. */
 import * as Context from "effect/Context"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
