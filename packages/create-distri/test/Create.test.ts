@@ -34,6 +34,7 @@ it(
     ])
     assert.property(dependencies, "@aws-sdk/client-s3", "kubernetes.yaml needs a bucket")
     assert.include(read("app.service"), "WorkingDirectory=/opt/my-cafe")
+    assert.includeMembers(read("app.service").split("\n"), ["KillMode=mixed", "OOMPolicy=continue"])
     assert.match(dependencies.effect, /^[\d.]+$/, "Distri uses unstable modules of Effect")
     assert.notMatch(read("package.json"), /workspace:|catalog:/)
     for (const file of fs.globSync("**/*.{ts,tsx}", { cwd: project }))
