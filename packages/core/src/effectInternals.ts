@@ -76,6 +76,8 @@ type AnyFiber = Fiber.Fiber<unknown, unknown>
 interface FiberInternals {
   evaluate?: (...args: ReadonlyArray<unknown>) => void
   readonly children?: () => ReadonlySet<AnyFiber>
+  readonly _parent?: AnyFiber
+  readonly _observers?: ReadonlyArray<unknown>
   readonly _stack?: ReadonlyArray<Readonly<Record<string, unknown>>>
 }
 
@@ -106,6 +108,12 @@ export const isOnExit = (effect: unknown): boolean =>
 
 export const childrenOf = (fiber: AnyFiber): ReadonlySet<AnyFiber> =>
   (fiber as FiberInternals).children?.() ?? new Set()
+
+/** Whether `fiber` has a parent, or an observer besides the caller's, such as the scope of `Effect.forkIn`. */
+export const isAwaited = (fiber: AnyFiber, ownObservers: number): boolean => {
+  const { _observers: observers = [], _parent: parent } = fiber as FiberInternals
+  return parent !== undefined || observers.length > ownObservers
+}
 
 /** The kinds of the outermost `count` frames of `fiber`, each followed by a space. */
 export const framesOf = (fiber: AnyFiber, count: number): string => {

@@ -56,6 +56,16 @@ it("the error suggests the release of Effect that the manual calls tested", () =
   assert.include(page, `is tested on ${testedVersion}.`)
 })
 
+it("a fiber shows whether a parent or a scope owns it", () => {
+  const forks = Effect.all([
+    Effect.forkChild(Effect.never),
+    Effect.forkScoped(Effect.never),
+    Effect.forkDetach(Effect.never)
+  ])
+  const areAwaited = Effect.map(forks, (all) => all.map((fiber) => Internals.isAwaited(fiber, 0)))
+  assert.deepEqual(Effect.runSync(Effect.scoped(areAwaited)), [true, true, false])
+})
+
 it("a fiber shows its children, its frames and its resumptions", () => {
   const latch = Latch.makeUnsafe()
   const child = Effect.forkChild(Effect.never, { startImmediately: true })

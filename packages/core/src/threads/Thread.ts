@@ -23,7 +23,7 @@ export type Spawn = (
   listener: Listener
 ) => Effect.Effect<(message: ToThread) => void, never, Scope.Scope>
 
-/** If all work of a call ends this soon after its interruption, the thread stays, with whatever that has loaded. */
+/** If all work of a call ends this soon after its outcome or interruption, the thread stays, with whatever that has loaded. */
 const interruptTimeout = "250 millis"
 /** For the finalizers of the handlers' layer. */
 const closeTimeout = "2 seconds"
@@ -91,7 +91,7 @@ export class Thread implements Listener {
       Effect.flatMap(() =>
         this.isBusy
           ? Effect.logWarning(
-              `a thread for ${this.#names} is replaced, because it was still computing or waiting after a timeout or an interruption`
+              `a thread for ${this.#names} is replaced, because it was still computing or waiting after its call had ended. Await or cancel the promises, timers and fibers that a call starts, and start background work in the layer`
             )
           : Effect.void
       )

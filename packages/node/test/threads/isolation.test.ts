@@ -8,7 +8,6 @@ import { once } from "node:events"
 import { readFile } from "node:fs/promises"
 import { text } from "node:stream/consumers"
 import { memoryLimitBytes } from "../../src/internal/processLimits.ts"
-import { inheritedFlags } from "../../src/internal/threads/workerProcess.ts"
 import { start } from "./unrulyNode.ts"
 
 /** An orphan stays a zombie until the system's first process waits for it. */
@@ -43,7 +42,7 @@ describe("real workers", { tags: "long" }, () => {
             unfinished: 0
           })
         grace.isEndless = false
-        // A timeout that does not expire abandons nothing, even if the event loop is never empty.
+        // A timeout that does not expire abandons nothing, even if the call opens an interval.
         assert.equal((yield* Effect.andThen(act("inTime"), act("nothing"))).worker, worker)
       })
     )
@@ -141,10 +140,4 @@ describe("real workers", { tags: "long" }, () => {
       assert.equal(pool!.threads, Math.floor(memoryLimitBytes() / 2 ** 29))
     })
   )
-})
-
-it("a worker process inherits loaders and conditions, but no main program or debugger", () => {
-  const flags =
-    "--import tsx -e run() --inspect-brk=9229 -C dev --watch-path src --expose-gc --test"
-  assert.equal(inheritedFlags(flags.split(" ")).join(" "), "--import tsx -C dev --expose-gc")
 })

@@ -7,6 +7,7 @@ import { pbkdf2, scryptSync } from "node:crypto"
 import { once } from "node:events"
 import { setTimeout as pause } from "node:timers/promises"
 import { promisify } from "node:util"
+import { getHeapStatistics } from "node:v8"
 import { receiveMessageOnPort, threadId, workerData } from "node:worker_threads"
 import * as Threads from "../../src/Threads.ts"
 
@@ -68,17 +69,27 @@ const actions: Record<string, Effect.Effect<unknown>> = {
   ),
   children: Effect.andThen(startChildren, Effect.never),
   childrenAndNativeLoop: Effect.map(startChildren, () => execFileSync("sleep", ["600"])),
-  // It crashes only when the next call has arrived.
-  crashLater: Effect.sync(() =>
-    queueMicrotask(() => {
-      while (!receiveMessageOnPort(workerData.distriThread.port));
-      throw new Error("nobody catches this")
-    })
-  ),
+  // It crashes only when it has replied, and the next call has arrived.
+  crashLater: Effect.sync(() => {
+    const { port } = workerData.distriThread
+    port.postMessage = (reply: unknown) => {
+      delete port.postMessage
+      port.postMessage(reply)
+      queueMicrotask(() => {
+        while (!receiveMessageOnPort(port));
+        throw new Error("nobody catches this")
+      })
+    }
+  }),
   fork: library(async () => {
     const [status] = await once(fork("no-such-module.js", { silent: true }), "exit")
     if (status !== 1) throw new Error("the child ran another program")
   }),
+  flags: Effect.suspend(() =>
+    Effect.log(
+      `flags:${Reflect.get(globalThis, "preloaded")},${getHeapStatistics().heap_size_limit / 2 ** 20}`
+    )
+  ),
   execFileSync: Effect.sync(() => execFileSync("true")),
   execSync: Effect.sync(() => execSync("true")),
   spawnSync: Effect.sync(() => spawnSync("true")),

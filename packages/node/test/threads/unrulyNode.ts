@@ -1,4 +1,4 @@
-/** Starts a node with one pool of `unruly.ts`. As a program, it sends its parent the ids of a stuck worker and its children. */
+/** Starts a node with one pool of `unruly.ts` or `leaky.ts`. As a program, it sends its parent the ids of a stuck worker and its children. */
 import { Client, CloudNode, Load, MemoryTransport } from "@distri/core"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -9,16 +9,19 @@ import * as Logger from "effect/Logger"
 import * as Queue from "effect/Queue"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { SeededRandom } from "../../../harness/seededRandom.ts"
+import * as Leaky from "./leaky.ts"
 import * as Unruly from "./unruly.ts"
 
 const listen = "127.0.0.1:7400"
 const pools = {
   process: [Unruly.InProcess, Unruly.inProcess],
-  thread: [Unruly.OnThread, Unruly.onThread]
+  thread: [Unruly.OnThread, Unruly.onThread],
+  leaky: [Leaky.Leak, Leaky.leaky],
+  leakyWithHandles: [Leaky.LeakBesideHandles, Leaky.leakyWithHandles]
 } as const
 
 export const start = Effect.fnUntraced(function* (isolation: keyof typeof pools, cores = 1) {
-  const [service, pool] = pools[isolation] as typeof pools.process
+  const [service, pool] = pools[isolation] as unknown as typeof pools.process
   const lines = yield* Queue.unbounded<string>()
   /** While set, the 250 ms after an interruption never end, so the machine's speed cannot decide a replacement. */
   const grace = { isEndless: false }

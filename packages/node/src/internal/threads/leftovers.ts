@@ -1,48 +1,105 @@
 /**
- * Finds out, inside a worker, whether a call has left work behind (TH4).
+ * Finds out, inside a worker, when nothing of the last call can still run (TH4).
  *
- * Interrupting a fiber does not stop the promise that it awaits, and no API lists pending promises. But all their work
- * keeps the event loop alive: timers, I/O, native tasks and child processes. So the work is over when the loop is
- * empty. If the handlers' layer keeps a timer or a socket open, that never happens, and the worker is replaced.
+ * All pending work keeps the event loop alive: timers, I/O, native tasks and child processes. So the work is over when
+ * the loop is empty. Long-lived handles would prevent that, so they are unreferenced for the check (TH18). They stay
+ * referenced while a promise of the call is pending, because they could resolve it.
  */
-import { Supervisor } from "@distri/core/unstable/supervisor"
-import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import { ChildProcess } from "node:child_process"
 import type { MessagePort } from "node:worker_threads"
+import { CallWork, openHandles, type Resource } from "./callWork.ts"
+import { type Ending, isLongLived } from "./pure/Handles.ts"
 
-export const onceLoopIsEmpty = (port: MessagePort, listener: () => void): void => {
-  port.unref()
-  process.once("beforeExit", () => {
-    port.ref()
-    listener()
+export interface Check {
+  readonly port: MessagePort
+  readonly call: CallWork
+  readonly ending: Ending
+  /** False if unknown handles keep the loop alive. Then only the recorded work of a successful call counts. */
+  readonly canLoopEmpty: boolean
+  /** Is called about once per millisecond while work remains. */
+  readonly onBusy: (count: number) => "stop" | void
+  readonly onOver: () => void
+}
+
+export const awaitLeftovers = (check: Check): void => {
+  const { call, canLoopEmpty, ending, onBusy, onOver, port } = check
+  const ignored = new Set<Resource | MessagePort>()
+  let poll: NodeJS.Timeout | undefined
+  let count = 0
+
+  const look = () => {
+    if (call.hasDetachedFiber) return
+    const handles = openHandles(call).filter(([resource]) => resource !== Object(port))
+    const isWaiting = call.pendingPromises > 0
+    const kept = isWaiting ? [] : handles.filter(([, handle]) => isLongLived(handle, ending))
+    if (!canLoopEmpty && ending === "succeeded" && !isWaiting && kept.length === handles.length)
+      return finish()
+    // Deno ends a worker without the event "beforeExit", but lists what is pending.
+    if ("deno" in process.versions)
+      return process.getActiveResourcesInfo().length === 0 ? finish() : undefined
+    ignore(port, ignored)
+    for (const [resource] of kept) ignore(resource, ignored)
+  }
+  const onEmpty = () => {
+    // The last callbacks may have started a fiber or a promise.
+    const isOver = !call.hasDetachedFiber && (ignored.size === 1 || call.pendingPromises === 0)
+    if (isOver) finish()
+    else restore(ignored)
+  }
+  const cancel = () => {
+    restore(ignored)
+    clearInterval(poll)
+    process.off("beforeExit", onEmpty)
+  }
+  const finish = () => {
+    cancel()
+    onOver()
+  }
+
+  const lookAgain = () => {
+    restore(ignored)
+    if (onBusy(++count) === "stop") cancel()
+    else look()
+  }
+  // By then, the microtasks of the call have run, and its unhandled rejections have been reported.
+  setImmediate(() => {
+    poll = setInterval(lookAgain, 1).unref()
+    // The worker does not exit, so no library may close its resources now.
+    process.removeAllListeners("beforeExit").on("beforeExit", onEmpty)
+    look()
   })
 }
 
-/**
- * The services with which a handler's own timeouts and races are noticed. `listener` is called when a fiber that has
- * awaited something outside Effect is interrupted. A sleep looks the same to a supervisor, but leaves nothing behind.
- */
-export const onAbandonedWait = (listener: () => void): Context.Context<never> => {
-  const [sleeping, hasWaitedOutside] = [new WeakSet<object>(), new WeakSet<object>()]
-  const live = Clock.Clock.defaultValue()
-  const sleep: Clock.Clock["sleep"] = (duration) =>
-    Effect.withFiber((fiber) => {
-      sleeping.add(fiber)
-      return Effect.map(live.sleep(duration), () => void sleeping.delete(fiber))
-    })
-  return Context.make(Supervisor, {
-    onStart: () => {},
-    onBlock: (fiber, blockedOn) => {
-      if (blockedOn === undefined && !sleeping.has(fiber)) hasWaitedOutside.add(fiber)
-    },
-    onUnblock: () => {},
-    onEnd: (fiber, exit) => {
-      if (hasWaitedOutside.has(fiber) && Exit.hasInterrupts(exit)) listener()
-    }
-  }).pipe(Context.add(Clock.Clock, Object.assign(Object.create(live), { sleep })))
+const probeLooksMax = 250
+
+/** Before the first call, finds out whether the loop empties without the known handles. */
+export const probeLoop = (port: MessagePort, listener: (canLoopEmpty: boolean) => void): void =>
+  awaitLeftovers({
+    port,
+    call: new CallWork(),
+    ending: "succeeded",
+    canLoopEmpty: true,
+    onBusy: (count) => (count < probeLooksMax ? undefined : (listener(false), "stop")),
+    onOver: () => listener(true)
+  })
+
+/** If its owner unreferences the resource meanwhile, it must stay so. */
+const ignore = (resource: Resource | MessagePort, ignored: Set<unknown>) => {
+  resource.unref()
+  ignored.add(resource)
+  resource.unref = () => (release(resource, ignored), resource.unref())
+}
+
+const release = (resource: object, ignored: Set<unknown>) => {
+  ignored.delete(resource)
+  Reflect.deleteProperty(resource, "unref")
+}
+
+const restore = (ignored: Set<Resource | MessagePort>) => {
+  for (const resource of ignored) {
+    release(resource, ignored)
+    resource.ref()
+  }
 }
 
 /**

@@ -39,6 +39,10 @@ const nearHeapLimit: MemoryBudget.Excess = {
   isCritical: false
 }
 
+/** Node.js may be built without the inspector, and the permission model may deny it. */
+export const canCollectGarbage = (): boolean =>
+  process.features.inspector && process.permission?.has("inspector") !== false
+
 /** Waits until the worker holds too much memory, and returns the reason. `pause` precedes each measurement. */
 export const awaitExcess = Effect.fnUntraced(function* (
   gauge: Gauge,
@@ -51,9 +55,10 @@ export const awaitExcess = Effect.fnUntraced(function* (
   const check = Effect.map(gauge.measure, (bytes) => {
     usage.bytes = bytes
     const machine = { memoryBytes, nodeBytes: residentBytes(), processes: Array.from(processes) }
-    return (
-      MemoryBudget.excessOf(usage, machine) ?? (gauge.isNearHeapLimit ? nearHeapLimit : undefined)
-    )
+    const excess = MemoryBudget.excessOf(usage, machine)
+    // Without a collection, only a critical excess is certainly not garbage.
+    if (excess !== undefined && (excess.isCritical || canCollectGarbage())) return excess
+    return gauge.isNearHeapLimit ? nearHeapLimit : undefined
   })
   const checkLater = Effect.delay(check, checkInterval)
   const collect = Effect.timeoutOrElse(Effect.andThen(gauge.collectGarbage, check), {
@@ -61,8 +66,7 @@ export const awaitExcess = Effect.fnUntraced(function* (
     orElse: () => Effect.map(check, (excess) => excess && { ...excess, isCritical: true })
   })
   const awaitCritical = Effect.repeat(checkLater, { until: (excess) => !!excess?.isCritical })
-  // Node.js may be built without the inspector.
-  const recheck = process.features.inspector ? Effect.raceFirst(collect, awaitCritical) : checkLater
+  const recheck = canCollectGarbage() ? Effect.raceFirst(collect, awaitCritical) : checkLater
 
   for (;;) {
     let excess = yield* Effect.andThen(pause, checkLater)

@@ -9,7 +9,8 @@ import { realpath } from "node:fs/promises"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { getEnvironmentData } from "node:worker_threads"
 import { bootstrap, threadData, type ThreadSettings } from "./inThread.ts"
-import { awaitExcess, resourceLimitsFor } from "./memoryLimit.ts"
+import { awaitExcess, canCollectGarbage, resourceLimitsFor } from "./memoryLimit.ts"
+import { inheritedFlags } from "./pure/Flags.ts"
 import type { Isolation } from "./pure/MemoryBudget.ts"
 import type { ThreadPlan } from "./startThread.ts"
 import { startProcess } from "./workerProcess.ts"
@@ -34,6 +35,7 @@ export const makeSpawn = Effect.fnUntraced(function* (
   limitBytes: number
 ) {
   const names = namesOf(program)
+  const flags = inheritedFlags(process.execArgv, process.env["NODE_OPTIONS"])
   const plan: ThreadPlan = {
     bootstrap,
     argv: process.argv.slice(1),
@@ -44,9 +46,14 @@ export const makeSpawn = Effect.fnUntraced(function* (
       logLevel: yield* References.MinimumLogLevel,
       isolation,
       isJavaScriptOnly: isolation === "thread" && whyNoProcesses() === undefined,
-      sources: getEnvironmentData("@distri/cli/dev/threadSources") as ThreadSettings["sources"]
+      sources: getEnvironmentData("@distri/cli/dev/threadSources") as ThreadSettings["sources"],
+      inherited: isolation === "process" ? flags : undefined
     }
   }
+  if (process.permission !== undefined && !canCollectGarbage())
+    yield* Effect.logWarning(
+      `a thread for ${names} is stopped only far above its memoryLimit, because --permission prevents collecting its garbage; add --allow-inspector`
+    )
   const start = isolation === "process" ? startProcess : startInNode
   let measureFirst: Effect.Effect<number> | undefined
   let running: ReadonlyArray<Listener> = []

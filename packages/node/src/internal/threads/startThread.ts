@@ -31,11 +31,14 @@ export const startThread = (
   const { port1: port, port2 } = new threads.MessageChannel()
   const unread = new Int32Array(new SharedArrayBuffer(4))
   const data: ThreadData = { settings: plan.settings, port: port2, unread, offers: [] }
+  const preloads = plan.settings.inherited?.preloads
   const worker = new threads.Worker(
     new URL(`data:text/javascript,${encodeURIComponent(plan.bootstrap)}`),
     {
       name: plan.settings.names,
       argv: Array.from(plan.argv),
+      // Unlike `execArgv`, this adds to the flags of the process.
+      ...(preloads && { env: { ...process.env, NODE_OPTIONS: preloads } }),
       workerData: { distriThread: data },
       transferList: [port2],
       resourceLimits: plan.resourceLimits

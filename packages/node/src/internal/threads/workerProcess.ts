@@ -14,6 +14,7 @@ import { spawn } from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
 import type { Gauge } from "./memoryLimit.ts"
+import type { InheritedFlags } from "./pure/Flags.ts"
 import type { ThreadPlan } from "./startThread.ts"
 import {
   type FromSupervisor,
@@ -24,6 +25,8 @@ import {
 
 /** A process that waits for a stuck disk ends only when that answers. */
 const exitTimeout = "5 seconds"
+const preloadHint =
+  "; if a module of --import or --require must run only once, guard it with isMainThread"
 
 export const startProcess = Effect.fnUntraced(function* (
   plan: ThreadPlan,
@@ -38,7 +41,9 @@ export const startProcess = Effect.fnUntraced(function* (
   const kill = (): void => {
     if (child.pid !== undefined && !hasExited.isOpen()) killGroups([child.pid, ...children])
   }
-  const child = yield* Effect.acquireRelease(Effect.sync(spawnSupervisor), () =>
+  const flags = plan.settings.inherited!
+  const start = Effect.sync(() => spawnSupervisor(flags))
+  const child = yield* Effect.acquireRelease(start, () =>
     Effect.andThen(Effect.sync(kill), hasExited.await).pipe(
       Effect.interruptible,
       Effect.timeoutOption(exitTimeout)
@@ -46,7 +51,7 @@ export const startProcess = Effect.fnUntraced(function* (
   )
   const pid = child.pid
   child.on("message", (message: FromSupervisor) => {
-    // A preloaded module or `node --watch` may use the channel too.
+    // `node --watch` may use the channel too.
     if (message?._tag === undefined) return
     if (message._tag === "Children") {
       children = message.pids
@@ -58,7 +63,8 @@ export const startProcess = Effect.fnUntraced(function* (
     }
     if (message._tag === "Ended") {
       kill()
-      return listener.onFailure(message.what, message.cause)
+      const mayBePreload = !isReady.isOpen() && flags.preloads !== ""
+      return listener.onFailure(message.what + (mayBePreload ? preloadHint : ""), message.cause)
     }
     if (message._tag === "Ready") isReady.openUnsafe()
     listener.onMessage(message)
@@ -98,28 +104,15 @@ export const startProcess = Effect.fnUntraced(function* (
   return { post, kill, gauge }
 })
 
-const spawnSupervisor = () =>
-  spawn(process.execPath, [...inheritedFlags(process.execArgv), "--eval", supervisorSource()], {
+const spawnSupervisor = ({ ofProcess }: InheritedFlags) =>
+  spawn(process.execPath, [...ofProcess, "--eval", supervisorSource()], {
+    env: { ...process.env, NODE_OPTIONS: undefined },
     stdio: ["ignore", "inherit", "inherit", "ipc"],
     serialization: "advanced",
     // For its own process group. On Windows, a job object ends the descendants instead.
     detached: process.platform !== "win32",
     windowsHide: true
   })
-
-/** These select the main program, open a port, or have already had their effect on the environment. */
-const ownFlag =
-  /^(?:-(?:e|p|pe|i)$|--(?:eval|print|interactive|input-type|entry-url|inspect|debug|watch|test|env-file))/
-
-/** The flags of Node.js that a worker needs too, such as loaders and conditions. */
-export const inheritedFlags = (flags: ReadonlyArray<string>): ReadonlyArray<string> => {
-  let isOwn = false
-  return flags.filter((word) => {
-    // Any other word is the value of the flag before it.
-    if (word.startsWith("-")) isOwn = ownFlag.test(word)
-    return !isOwn
-  })
-}
 
 const describeExit = (status: number | null, signal: string | null) => {
   if (signal === null) return `exited with status ${status}`
