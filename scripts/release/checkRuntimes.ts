@@ -80,7 +80,8 @@ const bundle = (args: ReadonlyArray<string>) => {
 const handlers = "runtimesHandlers.ts"
 mkdirSync(deployed)
 copyFileSync(join(import.meta.dirname, "runtimesProgram.ts"), join(project, "main.ts"))
-copyFileSync(join(import.meta.dirname, handlers), join(project, handlers))
+for (const file of [handlers, "leftoversHandlers.ts", "leftoversProgram.ts"])
+  copyFileSync(join(import.meta.dirname, file), join(project, file))
 for (const [file, flags] of Object.entries(bundles)) {
   bundle([...flags, `--outfile=${join(deployed, file)}`])
   check(`esbuild ${flags.join(" ")}`, deployed, process.execPath, [file])
@@ -106,7 +107,7 @@ for (const minify of withRepeats ? [["--minify"], []] : [["--minify"]]) {
 }
 
 if (withRepeats)
-  for (const args of [["main.ts"], ["main.ts", "--threads"]]) {
+  for (const args of [["main.ts"], ["main.ts", "--threads"], ["leftoversProgram.ts"]]) {
     check(`bun ${args.join(" ")}`, project, tool("bun"), args)
     check(`deno ${args.join(" ")}`, project, tool("deno"), ["run", "--allow-all", ...args])
   }

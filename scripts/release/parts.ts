@@ -139,12 +139,14 @@ export const parts: Readonly<Record<string, Part>> = {
     ]
   },
   packages: {
-    summary: "the separate packages and the tarball; --all adds the oldest and newest Effect",
+    summary: "the separate packages and the tarball; --all adds each minor release of Effect",
     steps: acceptingAll("pnpm check packages"),
     covers: [
       ...build,
       "packages/*/exports.txt",
-      "scripts/{checkPackages,unreached,release/installedSubpaths}.ts"
+      "scripts/{checkPackages,unreached,release/installedSubpaths}.ts",
+      "scripts/release/{leftovers*,versions}.ts",
+      "packages/node/src/internal/threads/**"
     ]
   },
   template: {

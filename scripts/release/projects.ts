@@ -7,6 +7,7 @@ import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { withRepeats } from "../../packages/harness/repeats.ts"
+import { firstOfMinors } from "./versions.ts"
 
 const repository = join(import.meta.dirname, "../..")
 const { devDependencies, peerDependencies, version } = JSON.parse(
@@ -116,6 +117,20 @@ export const project = (name: keyof typeof packagesByProject) =>
     packed().distri,
     ...["sharp", "@nats-io/jetstream", "@nats-io/transport-node"].map(peer),
     ...packagesByProject[name]
+  ])
+
+/** The first version of each minor release of Effect that the peer range allows, from the registry. */
+export const firstOfEachMinor = (): ReadonlyArray<string> =>
+  firstOfMinors([JSON.parse(run("npm", ["view", `effect@${range}`, "version", "--json"]))].flat())
+
+/** A project with the tarball of `distri`, and exactly this release of Effect. */
+export const projectAt = (release: string) =>
+  install(`effect-${release}`, () => [
+    packed().distri,
+    peer("sharp"),
+    ...effectAt(release),
+    `@effect/platform-node-shared@${release}`,
+    ...reactAt(18)
   ])
 
 /** The release of Effect that a project has. */
