@@ -68,8 +68,7 @@ it(
     const { stdout } = await promisify(execFile)(process.execPath, [
       "--permission",
       ...allowed,
-      `${import.meta.dirname}/flagsNode.ts`,
-      "--allow-inspector"
+      `${import.meta.dirname}/flagsNode.ts`
     ])
     assert.match(stdout, /level=WARN.*stopped only far above its memoryLimit/i)
   }
