@@ -92,6 +92,13 @@ const withHandles = Effect.gen(function* () {
       ...common,
       nothing: Effect.sync(() => void (unfinished += exits)),
       reply: leave((end) => once(socket, "data").then(end)),
+      callbackAfterOwnTimeout: Effect.timeoutOption(
+        Effect.andThen(
+          leave((done) => socket.once("data", done).write("GET /")),
+          Effect.never
+        ),
+        1
+      ),
       lazySocket: Effect.promise(() => once(connect(port, "127.0.0.1").resume(), "connect")),
       lazyInterval: Effect.sync(() => setInterval(() => {}, 5)),
       lazyFiber: Effect.forkIn(Effect.forever(Effect.sleep(5)), scope),

@@ -37,7 +37,13 @@ for (const pool of ["leaky", "leakyWithHandles"] as const)
 it.live("[TH4] work that does not end replaces its worker, with a warning", () =>
   Effect.gen(function* () {
     const { logged, next } = yield* startWith("leakyWithHandles")
-    for (const payload of ["parkedFiber", "reply", "ownTimeout", "interval/failure"]) {
+    for (const payload of [
+      "parkedFiber",
+      "reply",
+      "ownTimeout",
+      "callbackAfterOwnTimeout",
+      "interval/failure"
+    ]) {
       assert.equal((yield* next(payload)).unfinished, 0, payload)
       assert.include(yield* logged("is replaced"), "start background work in the layer")
     }

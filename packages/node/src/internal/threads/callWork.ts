@@ -34,6 +34,8 @@ export class CallWork {
   isSynchronous = isTracking
   /** The continuations, by `await` or `then`, that have not run yet. */
   pendingPromises = 0
+  /** Whether a fiber has been interrupted after it started I/O, as by the handler's own timeout. */
+  hasAbandonedIo = false
   /** Each running fiber, with the scope in which it has started. */
   readonly fibers = new Map<AnyFiber, Scope.Scope | undefined>()
 
@@ -65,12 +67,15 @@ const addFiber = (fiber: AnyFiber) => {
   call.fibers.set(fiber, Context.getOrUndefined(fiber.context, Scope.Scope))
   fiber.addObserver((exit) => {
     call.fibers.delete(fiber)
-    // Bun and Deno report no promises. There, any interrupted wait except a sleep may have abandoned one.
-    if (!isTracking && Exit.hasInterrupts(exit) && !sleeping.has(fiber)) call.pendingPromises++
+    if (!Exit.hasInterrupts(exit) || sleeping.has(fiber)) return
+    call.hasAbandonedIo ||= hasStartedIo.has(fiber)
+    // Bun and Deno report no promises. There, any interrupted wait may have abandoned one.
+    if (!isTracking) call.pendingPromises++
   })
 }
 
 const sleeping = new WeakSet<AnyFiber>()
+const hasStartedIo = new WeakSet<AnyFiber>()
 
 /** The services through which the fibers of a call are recorded. */
 export const fiberTracking = (): Context.Context<never> => {
@@ -118,7 +123,10 @@ export const trackWork = (earlier: ReadonlyArray<Resource>): void => {
   const init = (_id: number, type: string, _trigger: number, resource: object) => {
     const call = currentCall.getStore()
     if (call !== undefined) call.isSynchronous = false
-    if (type !== "Immediate" && "hasRef" in resource) addResource(resource as Resource)
+    if (type === "Immediate") return
+    if ("hasRef" in resource) addResource(resource as Resource)
+    const fiber = Fiber.getCurrent()
+    if (fiber !== undefined && type !== "Timeout" && type !== "PROMISE") hasStartedIo.add(fiber)
   }
   // V8's own hooks cost much less for promises.
   createHook(Object.assign({ init }, { trackPromises: false })).enable()

@@ -129,7 +129,8 @@ const run = (program: Runner.Program, { port, settings, takeResources, unread }:
     call.isOver = true
     if (call.work.isSynchronous) return send(outcome)
     call.held = outcome
-    const ending = call.isInterrupted ? "interrupted" : endingOf(outcome)
+    const ending =
+      call.isInterrupted || call.work.hasAbandonedIo ? "interrupted" : endingOf(outcome)
     // A child's own children can outlive it. Only the end of the process group stops them.
     if (call.isInterrupted && call.hasChildren) return flush(send)
     const onBusy = (count: number) => (count < checksBeforeReply ? undefined : flush(send))
