@@ -56,6 +56,17 @@ const copiesNodes = () => {
   return decode(ast, "1") === 1 && decode(Internals.withEncoding(ast, undefined), 1) === 1
 }
 
+const rebuildsContainers = () => {
+  const { ast } = Schema.Struct({
+    list: Schema.Array(Schema.String),
+    map: Schema.ReadonlyMap(Schema.String, Schema.String),
+    record: Schema.Record(Schema.String, Schema.String)
+  })
+  const given = { list: [], map: new Map(), record: {} }
+  const decoded = decode(ast, given) as Record<string, unknown>
+  return decoded !== given && Object.entries(given).every(([name, part]) => decoded[name] !== part)
+}
+
 const readsLayouts = () => {
   // Effect 4.1.0 has no integers of fixed width.
   const int32: Schema.Top | undefined = Reflect.get(SchemaBinary, "int32")
@@ -107,6 +118,7 @@ export const probes: Probes = {
   "its built-in schemas have other ids, so secrets and dates would not be recognized":
     knowsBuiltIns,
   "its schemas cannot be copied, so values would be encoded incorrectly": copiesNodes,
+  "its parser returns its input, so runs could share a default": rebuildsContainers,
   "SchemaBinary has other annotations, so message sizes would not be limited": readsLayouts,
   "its set of loggers cannot be extended, so failures and audit logs would not be kept":
     addsLoggers,
