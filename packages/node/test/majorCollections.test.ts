@@ -1,8 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
+import { getPriority } from "node:os"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { settingsFor } from "../src/internal/majorCollections.ts"
+import { maySet } from "../src/internal/v8Flags.ts"
 
 const mebibyte = 2 ** 20
 
@@ -17,32 +19,37 @@ it.each([
   assert.deepEqual(settingsFor(heapMiB * mebibyte, rateMiB * mebibyte), { isBusy, growthPercent })
 )
 
-it.runIf(process.versions.v8.startsWith("13.6."))(
-  "[LI36] marking has no deadline, and the flag for that implies no other",
-  async () => {
-    const program = join(import.meta.dirname, "marksInBackground.ts")
-    const run = () => promisify(execFile)(process.execPath, ["--max-semi-space-size=1", program])
-    const [first, second] = await Promise.all([run(), run()])
-    const elapsed = Array.from(first.stdout.matchAll(/elapsed: ([\d.]+)/g), ([, ms]) => ms)
-    assert.deepEqual([...new Set(elapsed)], ["1.0"])
-    assert.notEqual(Number(first.stderr), Number(second.stderr))
-    assert.isAbove(Number(first.stderr), 0)
-  }
-)
+const growHeap = async (heapMiB: number, ...flags: ReadonlyArray<string>) => {
+  const program = join(import.meta.dirname, "growHeap.ts")
+  const args = ["--no-warnings", "--max-semi-space-size=1", ...flags, program, String(heapMiB)]
+  const { stderr, stdout } = await promisify(execFile)(process.execPath, args, {
+    maxBuffer: Infinity
+  })
+  // Without a deadline, the clock of V8's schedule always shows 1 ms.
+  const elapsed = Array.from(stdout.matchAll(/elapsed: ([\d.]+)/g), ([, ms]) => ms)
+  assert.isNotEmpty(elapsed)
+  return { ...JSON.parse(stderr), hasDeadline: elapsed.some((ms) => ms !== "1.0") }
+}
 
-it.runIf(process.platform === "linux")(
-  "[LI36] only V8's threads get a lower priority",
-  async () => {
-    const source = new URL("../src/internal/majorCollections.ts", import.meta.url)
-    const program = `
-    const { lowerHelperThreads } = await import(${JSON.stringify(source)})
-    const priorities = () => fs.readdirSync("/proc/self/task").map((id) => os.getPriority(Number(id)))
-    const before = os.getPriority()
-    lowerHelperThreads()
-    console.log(JSON.stringify([before, os.getPriority(), priorities()]))`
-    const { stdout } = await promisify(execFile)(process.execPath, ["-e", program])
-    const [before, main, all] = JSON.parse(stdout)
-    assert.equal(main, before)
-    assert.isAtLeast(all.filter((each: number) => each === Math.min(before + 5, 19)).length, 4)
-  }
-)
+const onNode24 = it.runIf(maySet("predictable"))
+
+onNode24("[LI36] a large heap is marked without a deadline", { tags: "long" }, async () => {
+  const [first, second] = await Promise.all([growHeap(170), growHeap(170)])
+  assert.include(first, { hasDeadline: false, main: 0, timers: 1 })
+  const raise = Math.min(5, 19 - getPriority())
+  if (process.platform === "linux" && raise > 0)
+    assert.deepEqual(first.raisedBy, [raise, raise, raise, raise])
+  // The flag has not implied a fixed seed.
+  assert.notEqual(first.random, second.random)
+})
+
+onNode24.each([
+  ["a small heap", 10, []],
+  ["--no-predictable", 170, ["--no-predictable"]]
+])("[LI36] with %s, nothing is tuned or polled", { tags: "long" }, async (_, heapMiB, flags) => {
+  assert.deepInclude(await growHeap(heapMiB, ...flags), {
+    hasDeadline: true,
+    raisedBy: [],
+    timers: 0
+  })
+})

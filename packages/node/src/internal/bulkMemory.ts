@@ -7,10 +7,12 @@
  * set that counts buffers as part of the heap. This doubles throughput and costs about 100 MB of memory.
  */
 import * as v8 from "node:v8"
-import { setFlag } from "./v8Flags.ts"
+import { maySet, setFlag } from "./v8Flags.ts"
+
+const flag = "external-memory-accounted-in-global-limit"
 
 /** With the flag, V8 collects continuously once buffers exceed twice the heap limit. */
-const maySetFlag = v8.getHeapStatistics().heap_size_limit >= 2 ** 31
+const maySetFlag = maySet(flag) && v8.getHeapStatistics().heap_size_limit >= 2 ** 31
 
 /** `Infinity` if the flag must not be set, or is already set. */
 let bytesUntilThreshold = maySetFlag ? 128 * 1024 * 1024 : Infinity
@@ -20,7 +22,7 @@ export const countReceived = (bytes: number): void => {
   bytesUntilThreshold -= bytes
   if (bytesUntilThreshold > 0) return
   bytesUntilThreshold = Infinity
-  setFlag("external-memory-accounted-in-global-limit")
+  setFlag(flag)
 }
 
 /** Frees a consumed chunk by detaching its buffer, unless the chunk is only a part of that buffer. */

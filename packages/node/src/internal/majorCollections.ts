@@ -6,15 +6,20 @@
  * The flag `predictable` stops the clock of that schedule, so marking stays in the background and takes as long as it
  * needs. If the heap grows far beyond its limit meanwhile, V8 still finishes the collection at once.
  *
- * **Gotcha:** on the command line, `predictable` implies many other flags, such as a single thread and a fixed random
- * seed. V8 applies implications only when it starts. Later, the flag's only other notable effect is that the young
- * generation does not shrink, so an idle process turns it off.
+ * **Gotchas**
+ *
+ * - On the command line, `predictable` implies many other flags, such as a single thread and a fixed random seed. V8
+ *   applies implications only when it starts.
+ * - The flag cannot be turned off safely, and keeps the young generation from shrinking. So it waits for a large heap.
+ * - It also removes the time limit of a marking step. If it is set during marking, the next step does all overdue work.
  */
 import * as Result from "effect/Result"
 import * as fs from "node:fs"
 import * as os from "node:os"
+import { constants, PerformanceObserver } from "node:perf_hooks"
 import * as v8 from "node:v8"
-import { setFlag } from "./v8Flags.ts"
+import { isMainThread } from "node:worker_threads"
+import { maySet, setFlag } from "./v8Flags.ts"
 
 const mebibyte = 2 ** 20
 /** A smaller heap is marked on schedule. */
@@ -51,13 +56,12 @@ export const settingsFor = (oldBytes: number, promotedBytesPerSecond: number): S
 
 export const apply = ({ growthPercent, isBusy }: Settings): void => {
   setFlag(`heap-growing-percent=${growthPercent}`)
-  setFlag(`${isBusy ? "" : "no-"}predictable`)
   // To compact a heap that is about to grow again lengthens the pause, and makes the reducer run again.
   setFlag(`${isBusy ? "no-" : ""}memory-reducer-favors-memory`)
 }
 
 /** Four marking threads would otherwise take most of two cores. Only Linux has a priority for each thread. */
-export const lowerHelperThreads = (): void =>
+const lowerHelperThreads = (): void =>
   void Result.try(() => {
     const priority = Math.min(os.getPriority() + helperNiceness, os.constants.priority.PRIORITY_LOW)
     for (const id of fs.readdirSync("/proc/self/task"))
@@ -71,21 +75,39 @@ const oldGenerationBytes = () =>
     .filter(({ space_name }) => !space_name.startsWith("new_"))
     .reduce((sum, { space_used_size }) => sum + space_used_size, 0)
 
-/** Runs for the rest of the process, and does not keep it alive. */
-export const start = (): void => {
-  // V8's memory reducer adds two collections to most others. V8 aborts if the count is lowered during the second.
-  if (process.uptime() < reducerDelaySeconds) setFlag("memory-reducer-gc-count=1")
+/** Calls `listener` once, when the heap is large and V8 is not marking it. */
+const onLargeHeap = (listener: () => void): void => {
+  const observer = new PerformanceObserver((list) => {
+    // V8 runs no collection between the start of marking and the major collection that ends it.
+    const { kind } = list.getEntries().at(-1)!.toJSON().detail
+    const isMarking = kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL
+    if (isMarking || oldGenerationBytes() < heapMinBytes) return
+    observer.disconnect()
+    listener()
+  })
+  observer.observe({ type: "gc" })
+}
+
+const followGrowth = (): void => {
   let bytesBefore = oldGenerationBytes()
-  let wasBusy = false
   setInterval(() => {
     const bytes = oldGenerationBytes()
     const rate = (bytes - bytesBefore) / periodSeconds
     bytesBefore = bytes
     // A period with a major collection does not show the rate.
-    if (rate < 0) return
-    const settings = settingsFor(bytes, rate)
-    apply(settings)
-    if (settings.isBusy && !wasBusy) lowerHelperThreads()
-    wasBusy ||= settings.isBusy
+    if (rate >= 0) apply(settingsFor(bytes, rate))
   }, periodSeconds * 1000).unref()
+}
+
+/** Runs for the rest of the process, and does not keep it alive. */
+export const start = (): void => {
+  // With V8's deadline, more frequent collections and slower marking threads would only add stalls.
+  if (!isMainThread || !maySet("predictable")) return
+  // V8's memory reducer adds two collections to most others.
+  if (process.uptime() < reducerDelaySeconds) setFlag("memory-reducer-gc-count=1")
+  onLargeHeap(() => {
+    setFlag("predictable")
+    lowerHelperThreads()
+    followGrowth()
+  })
 }
