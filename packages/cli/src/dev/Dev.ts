@@ -3,6 +3,7 @@ import { Address, Client } from "@distri/core"
 import { Keyring } from "@distri/core/functions/Keyring"
 import { Supervisor } from "@distri/dashboard/Supervisor"
 import { DistriNode } from "@distri/node"
+import { setFlag } from "@distri/node/unstable/internal/v8Flags"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Deferred from "effect/Deferred"
@@ -14,7 +15,6 @@ import * as Scope from "effect/Scope"
 import { spawn } from "node:child_process"
 import { statSync } from "node:fs"
 import { resolve } from "node:path"
-import { setFlagsFromString } from "node:v8"
 import { serveDashboard } from "../Dashboard.ts"
 import { booleanFlag, countFlag, optionalArgument, optionalFlag, textFlag } from "../Flags.ts"
 import { describe, JsonFlag, report } from "../Output.ts"
@@ -46,6 +46,10 @@ const flags = {
     "The gateway's address (default 127.0.0.1:8080), or the dashboard's if there is no gateway"
   ),
   dashboard: textFlag("dashboard", "HOST:PORT", "The dashboard's address. Default 127.0.0.1:7300"),
+  nodePort: optionalFlag(
+    Flag.withMetavar(Flag.Int("node-port"), "PORT"),
+    "The first node's port; further nodes take the next ones. Default 7400; 0 picks free ports"
+  ),
   data: textFlag("data", "FOLDER", "The data folder. Default .distri"),
   buildsPage: booleanFlag(
     "build-page",
@@ -78,7 +82,7 @@ interface Session {
 
 const run = Effect.fnUntraced(function* (given: Flags) {
   // This process mostly waits, so a small heap matters more than speed.
-  setFlagsFromString("--optimize-for-size")
+  setFlag("optimize-for-size")
   const main = yield* findProgram(given.file)
   const address = yield* loopbackAddress(given.listen ?? "127.0.0.1:8080")
   const log = yield* makeLog
@@ -169,7 +173,7 @@ const startNodes = Effect.fnUntraced(function* (
   { given, log, main }: Session,
   count: number | undefined
 ) {
-  const { addresses, moved } = yield* chooseAddresses(count)
+  const { addresses, moved } = yield* chooseAddresses(count, given.nodePort)
   const { data, kept, salt } = yield* prepareDataFolder(
     given.data ?? ".distri",
     { count: addresses.length, isChosen: count !== undefined || addresses.length > 1 },
@@ -218,11 +222,11 @@ const announce = Effect.fnUntraced(function* (session: Session, url: string) {
 
 export const dev = Command.make("dev", flags, run).pipe(
   describe(
-    `Runs your program on this machine, with its gateway, its frontend and the dashboard. When an imported file changes, the program is reloaded, and calls wait until it is ready. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite serves the page of the App, or else the page folder next to the program. Data is preserved when you change the number of nodes. The nodes listen on consecutive ports from --address; DISTRI_NODES is ignored`,
+    `Runs your program on this machine, with its gateway, its frontend and the dashboard. When an imported file changes, the program is reloaded, and calls wait until it is ready. The program must call "serve" of distri/serve, or pass "await DistriNode.settings()" to CloudNode.layer. Vite serves the page of the App, or else the page folder next to the program. Data is preserved when you change the number of nodes. The nodes listen on consecutive ports from --node-port or --address; DISTRI_NODES is ignored`,
     "distri dev",
     "distri dev --nodes 3",
     "distri dev --listen 127.0.0.1:3000",
-    "distri dev src/node.ts --nodes 5 --address 127.0.0.1:8400"
+    "distri dev src/node.ts --nodes 5 --node-port 8400"
   ),
   Command.provide(DistriNode.layer)
 )

@@ -13,13 +13,21 @@ export const requireLoopback = (address: Address.Address) =>
     : failCommand(`distri dev has no login, so it cannot listen on ${address}; use 127.0.0.1`)
 
 /**
- * One address per node: those of `--address`, then the ports after its last one. Fails if one is in use. Port 0
+ * One address per node: those of `--address` or `--node-port`, then the ports after its last one. Fails if one is in use. Port 0
  * stands for any free ports, which also replace a busy default. `moved` then has its error.
  */
-export const chooseAddresses = Effect.fnUntraced(function* (count: number | undefined) {
+export const chooseAddresses = Effect.fnUntraced(function* (
+  count: number | undefined,
+  nodePort?: number
+) {
   if ((yield* Transport).isProven)
     return yield* failCommand("distri dev runs without a key; unset DISTRI_KEY")
-  const flag = yield* AddressFlag
+  const address = yield* AddressFlag
+  if (nodePort !== undefined && address !== undefined)
+    return yield* failCommand("--node-port and --address both set the nodes' ports; give only one")
+  if (nodePort !== undefined && (nodePort < 0 || nodePort > 65_535))
+    return yield* failCommand("--node-port must be from 0 to 65535")
+  const flag = nodePort === undefined ? address : `127.0.0.1:${nodePort}`
   const given = yield* Effect.fromResult(Address.list(flag ?? "127.0.0.1:7400"))
   yield* Effect.forEach(given, requireLoopback)
   const nodeCount = count ?? given.length
@@ -30,7 +38,7 @@ export const chooseAddresses = Effect.fnUntraced(function* (count: number | unde
     Effect.flatMap((port) => probe([Address.withPort(given[0]!, port)], nodeCount)),
     Effect.retry({ times: 20 })
   )
-  const isAny = given.some((address) => Address.parts(address).port === 0)
+  const isAny = given.some((each) => Address.parts(each).port === 0)
   return yield* (isAny ? anyPorts : probe(given, nodeCount)).pipe(
     Effect.map((addresses) => ({ addresses, moved: undefined })),
     Effect.catchIf(
@@ -45,7 +53,7 @@ const probe = Effect.fnUntraced(function* (given: ReadonlyArray<Address.Address>
   const last = given.at(-1)!
   const { port } = Address.parts(last)
   if (port + count > 65_536)
-    return yield* failCommand(`--address needs a port of at most ${65_536 - count}`)
+    return yield* failCommand(`the first node needs a port of at most ${65_536 - count}`)
   const addresses = Array.from(
     { length: count },
     (_, index) => given[index] ?? Address.withPort(last, port + index - given.length + 1)
@@ -55,7 +63,7 @@ const probe = Effect.fnUntraced(function* (given: ReadonlyArray<Address.Address>
     yield* Effect.catchTag(probePort, "ListenFailed", ({ message, reason }) =>
       failCommand(
         reason === "AddressInUse"
-          ? `${address} is in use; stop that program, which may be another distri dev, or choose other ports: --address 127.0.0.1:8400`
+          ? `${address} is in use; stop that program, which may be another distri dev, or choose other ports: --node-port 8400`
           : message
       )
     )
