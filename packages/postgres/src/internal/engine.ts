@@ -1,6 +1,7 @@
 /** Puts together what reads and writes the documents of one node. */
 import { scanMaxDefault } from "@distri/store/state/Base"
 import * as Effect from "effect/Effect"
+import { totalmem } from "node:os"
 import { getHeapStatistics } from "node:v8"
 import { Cache } from "./cache.ts"
 import * as Committer from "./committer.ts"
@@ -33,8 +34,14 @@ const defaultLimits = (heapBytes: number): Limits => ({
   turnWaitMs: 5000
 })
 
+/** Bun has no heap limit. Its `node:v8` walks the whole heap, and reports a limit that grows with use. */
+const heapLimitBytes = () =>
+  "bun" in process.versions
+    ? Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2
+    : getHeapStatistics().heap_size_limit
+
 export const make = Effect.fnUntraced(function* (server: Server, options: Options = {}) {
-  const limits = { ...defaultLimits(getHeapStatistics().heap_size_limit), ...options.limits }
+  const limits = { ...defaultLimits(heapLimitBytes()), ...options.limits }
   const follower = yield* Follower.make(server, new Cache(limits.cacheBytes), limits)
   const loader = yield* Loader.make(server, follower)
   const runner = Runner.make(loader, limits)
