@@ -1,7 +1,11 @@
 import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Memory from "../src/internal/memory.ts"
-import { usableCores, findOldSpaceLimitBytes } from "../src/internal/processLimits.ts"
+import {
+  findOldSpaceLimitBytes,
+  usableCores,
+  usableMemoryBytes
+} from "../src/internal/processLimits.ts"
 
 const mebibyte = 1024 * 1024
 
@@ -54,7 +58,27 @@ it.each<readonly [string, string, Record<string, string>, number]>([
     16
   ]
 ])("[LI8] counts the cores with %s", (_, groups, files, expected) => {
-  const read = (file: string) =>
-    file === "/proc/self/cgroup" ? groups : (files[file.replace("/sys/fs/cgroup/", "")] ?? "")
-  assert.strictEqual(usableCores(16, read), expected)
+  assert.strictEqual(usableCores(16, reader(groups, files)), expected)
 })
+
+it.each<readonly [string, string, Record<string, string>, number]>([
+  ["no cgroup", "", {}, 8000],
+  ["no limit", "0::/a\n", { "a/memory.max": "max\n", "a/memory.high": "max\n" }, 8000],
+  ["a parent's limit", "0::/a/b\n", { "a/b/memory.max": "max\n", "a/memory.max": "500\n" }, 500],
+  ["two limits", "0::/a/b\n", { "a/b/memory.max": "300\n", "a/memory.max": "500\n" }, 300],
+  ["a parent's throttle", "0::/a/b\n", { "a/memory.high": "400\n", "a/memory.max": "max\n" }, 400],
+  [
+    "cgroup v1",
+    "4:memory:/a/b\n3:cpu:/c\n",
+    {
+      "memory/a/b/memory.limit_in_bytes": "9223372036854771712\n",
+      "memory/a/memory.limit_in_bytes": "500\n"
+    },
+    500
+  ]
+])("[LI8] finds the memory limit with %s", (_, groups, files, expected) => {
+  assert.strictEqual(usableMemoryBytes(8000, reader(groups, files)), expected)
+})
+
+const reader = (groups: string, files: Record<string, string>) => (file: string) =>
+  file === "/proc/self/cgroup" ? groups : (files[file.replace("/sys/fs/cgroup/", "")] ?? "")

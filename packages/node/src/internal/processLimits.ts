@@ -1,4 +1,4 @@
-/** Derives heap and CPU limits from Node.js flags and cgroups, where Node.js misreports them. */
+/** Derives heap, memory and CPU limits from Node.js flags and cgroups, where Node.js misreports them. */
 import * as Result from "effect/Result"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -29,38 +29,61 @@ export const findOldSpaceLimitBytes = (
   return Math.min(heapLimitBytes, configuredBytes || heapLimitBytes - youngBytes)
 }
 
+/** Returns the text of a file, or "" if the file is missing. */
+type Read = (file: string) => string
+
 /**
  * Returns the number of usable cores: the lowest CPU quota of this process's cgroup and its ancestors,
- * rounded up. With a quota below one core, Node.js 22 reports all cores of the machine. `read` must return ""
- * for a missing file.
+ * rounded up. With a quota below one core, Node.js 22 reports all cores of the machine.
  */
-export const usableCores = (reportedCores: number, read: (file: string) => string): number => {
-  let cores = reportedCores
-  for (const [, controllers, group] of read("/proc/self/cgroup").matchAll(
-    /^\d+:([^:]*):(\/.*)$/gm
-  )) {
-    // The line of cgroup v2 lists no controllers. In v1, only the `cpu` controller has the quota.
-    if (controllers !== "" && !controllers!.split(",").includes("cpu")) continue
-    for (const folder of withAncestors(group!)) {
-      const file = (name: string) =>
-        read(path.posix.join("/sys/fs/cgroup", controllers!, folder, name))
-      const [quota, period] =
-        controllers === ""
-          ? file("cpu.max").split(" ")
-          : [file("cpu.cfs_quota_us"), file("cpu.cfs_period_us")]
-      const quotaCores = Number(quota) / Number(period)
-      // Without a quota, v2 has "max" (here NaN), and v1 has -1.
-      if (quotaCores > 0) cores = Math.min(cores, Math.ceil(quotaCores))
-    }
-  }
-  return cores
-}
+export const usableCores = (reportedCores: number, read: Read): number =>
+  lowestLimit(reportedCores, "cpu", read, (file) => {
+    const [quota, period] = (
+      file("cpu.max") || `${file("cpu.cfs_quota_us")} ${file("cpu.cfs_period_us")}`
+    ).split(" ")
+    return Math.ceil(Number(quota) / Number(period))
+  })
+
+/** Returns the lowest memory limit of this process's cgroup and its ancestors. Node.js reads only the first. */
+export const usableMemoryBytes = (reportedBytes: number, read: Read): number =>
+  lowestLimit(reportedBytes, "memory", read, (file) =>
+    // Like Node.js, this counts `memory.high`, above which Linux throttles the process.
+    Math.min(
+      ...["memory.max", "memory.high", "memory.limit_in_bytes"].map(
+        (name) => Number(file(name)) || Infinity
+      )
+    )
+  )
 
 export const coresOfProcess = (): number => usableCores(os.availableParallelism(), readOrEmpty)
 
 /** Outside a container, the limit is the machine's memory. */
 export const memoryLimitBytes = (): number =>
-  Math.min(process.constrainedMemory() || Infinity, os.totalmem())
+  usableMemoryBytes(Math.min(process.constrainedMemory() || Infinity, os.totalmem()), readOrEmpty)
+
+/** `limitOf` gets the files of one cgroup: this process's, or an ancestor. */
+const lowestLimit = (
+  reported: number,
+  controller: "cpu" | "memory",
+  read: Read,
+  limitOf: (file: Read) => number
+): number => {
+  let lowest = reported
+  for (const [, controllers, group] of read("/proc/self/cgroup").matchAll(
+    /^\d+:([^:]*):(\/.*)$/gm
+  )) {
+    // The line of cgroup v2 lists no controllers. In v1, each controller has a hierarchy of its own.
+    if (controllers !== "" && !controllers!.split(",").includes(controller)) continue
+    for (const folder of withAncestors(group!)) {
+      const limit = limitOf((name) =>
+        read(path.posix.join("/sys/fs/cgroup", controllers!, folder, name))
+      )
+      // Without a limit, v2 has "max" (here NaN), and v1 has -1 or a huge number.
+      if (limit > 0) lowest = Math.min(lowest, limit)
+    }
+  }
+  return lowest
+}
 
 const readOrEmpty = (file: string) =>
   Result.getOrElse(
