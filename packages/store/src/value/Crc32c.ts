@@ -4,6 +4,7 @@
  * Processes eight bytes at a time (Kounavis and Berry, "slicing-by-8"), since every stored byte is
  * checksummed.
  */
+import { isLittleEndian } from "./ByteOrder.ts"
 
 /** For each byte value, its remainder after division by the CRC polynomial. */
 const table0 = Int32Array.from({ length: 256 }, (_, byte) => {
@@ -24,9 +25,6 @@ const table4 = nextTable(table3)
 const table5 = nextTable(table4)
 const table6 = nextTable(table5)
 const table7 = nextTable(table6)
-
-/** Whether words in memory have their lowest byte first, as on nearly every machine. */
-const isLittleEndian = new Uint8Array(Int32Array.of(1).buffer)[0] === 1
 
 /**
  * Computes the checksum. `initial` is the checksum of the preceding bytes, so `of(b, of(a))` is the

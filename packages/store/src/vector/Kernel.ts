@@ -6,6 +6,7 @@
  */
 import { dimensionsMax } from "../command/Limits.ts"
 import * as Base64 from "../value/Base64.ts"
+import { isLittleEndian } from "../value/ByteOrder.ts"
 import type { Near } from "./Near.ts"
 import { base64 } from "./products.generated.ts"
 import { cosine, cosineTo } from "./Vector.ts"
@@ -57,7 +58,8 @@ const instantiate = (): Exports | undefined => {
 
 /** Undefined if the runtime cannot run the kernel. @category constructors */
 export const inWebAssembly = (): ScoreRows | undefined => {
-  const kernel = instantiate()
+  // The memory of WebAssembly is little-endian on every CPU, but the views below are not.
+  const kernel = isLittleEndian ? instantiate() : undefined
   if (kernel === undefined) return undefined
   const { memory, products } = kernel
   const query = new Int16Array(memory.buffer, 0, dimensionsMax)

@@ -2,14 +2,14 @@
  * Hand-written encoding of the fields of a head (`Head.ts`). This is a wire format. Each RPC encodes two
  * heads and decodes two, which would take half of the RPC's time with a schema codec.
  *
- * A number is an f64 in the machine's byte order. A length is a u16be. A string is its length in bytes,
+ * A number is a little-endian f64. A length is a u16be. A string is its length in bytes,
  * followed by UTF-8.
  *
  * `write` functions write to `buffer` at the given offset, and return the end offset. `read` functions read
  * from the range passed to `setInput`. Both use module-level state, so they are not re-entrant.
  */
 
-const floatScratch = new Float64Array(1)
+const floatScratch = new DataView(new ArrayBuffer(8))
 const floatBytes = new Uint8Array(floatScratch.buffer)
 const encoder = new TextEncoder()
 // `ignoreBOM` keeps a leading byte order mark in the string.
@@ -19,7 +19,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true } as object)
 export const buffer = new Uint8Array(192 * 1024)
 
 export const writeNumber = (offset: number, value: number): number => {
-  floatScratch[0] = value
+  floatScratch.setFloat64(0, value, true)
   buffer[offset] = floatBytes[0]!
   buffer[offset + 1] = floatBytes[1]!
   buffer[offset + 2] = floatBytes[2]!
@@ -155,7 +155,7 @@ export const readNumber = (): number => {
   floatBytes[6] = input[position + 6]!
   floatBytes[7] = input[position + 7]!
   position += 8
-  const value = floatScratch[0]!
+  const value = floatScratch.getFloat64(0, true)
   return value >= 0 && value <= numberMax ? value : throwMalformed("a number is out of range")
 }
 
