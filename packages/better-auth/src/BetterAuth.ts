@@ -15,7 +15,7 @@ import type { Database } from "@distri/core/database/node/Database"
 import type * as User from "@distri/core/rpc/User"
 import type { Accounts } from "@distri/gateway/Accounts"
 import type { APIError, Auth, BetterAuthOptions } from "better-auth"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Record from "effect/Record"
 import type { Collections } from "./Collections.ts"
@@ -73,7 +73,7 @@ export interface BetterAuth<U extends Login, O extends Options> extends Accounts
 }
 
 /**
- * `secret` is by default derived from `DistriNode.secret()`. Throws a `TypeError` for options that cannot work.
+ * `secret` is by default derived from `DistriNode.secret()`. Without one, the node or gateway fails to start. Throws a `TypeError` for options that cannot work.
  *
  * @category constructors
  */
@@ -86,6 +86,8 @@ export const make = <Name extends string, U extends Login, O extends Options>(
   const made: BetterAuth<Login, Options> = {
     ...makeAccounts(settings),
     layer: Layer.mergeAll(
+      // Fails without a secret, before the node opens its data or joins its cloud.
+      Layer.effectDiscard(Effect.sync(settings.secrets)),
       Node.layer(settings),
       user.toLayer(lookup(settings.models)),
       Layer.succeed(TestUsers, testUsers)

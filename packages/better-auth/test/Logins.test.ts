@@ -2,7 +2,7 @@ import { apiKey } from "@better-auth/api-key"
 import { Client, Service, User } from "@distri/core"
 import { Gateway } from "@distri/gateway"
 import * as GatewayClient from "@distri/gateway/GatewayClient"
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { admin } from "better-auth/plugins/admin"
 import { organization } from "better-auth/plugins/organization"
 import { Effect, Layer, Option, Schema, Stream } from "effect"
@@ -325,6 +325,21 @@ test("[AC26] refuses a gateway or node at which accounts cannot work", function*
     (yield* visitorOf({ fetch, url: "http://192.0.2.1" }).signUp("ada")).json.detail,
     /links of mails/
   )
+})
+
+test("[AC26] without a secret, the collections exist, but no node or gateway starts", function* () {
+  vi.stubEnv("DISTRI_SECRET", "")
+  vi.stubEnv("NODE_ENV", "production")
+  const auth = yield* Effect.ensuring(
+    Effect.sync(() => BetterAuth.make(Me, { plugins: [organization()] })),
+    Effect.sync(() => vi.unstubAllEnvs())
+  )
+  assert.isDefined(auth.collections.organization)
+  const refusal = /DISTRI_SECRET.*is not set/
+  assert.match(String(yield* Effect.exit(Layer.build(auth.layer))), refusal)
+  const { onNode } = yield* start(BetterAuth.make(Me, {}))
+  const gateway = Gateway.layer({ listen: "127.0.0.1:0", accounts: auth })
+  assert.match(String(yield* Effect.exit(onNode(Effect.asVoid(Layer.build(gateway))))), refusal)
 })
 
 test("[AC26] behind a proxy, links and cookies follow baseURL", function* () {

@@ -28,12 +28,12 @@ export const make = Effect.fnUntraced(function* ({ secrets, services }: Settings
     hide: onCode((code) =>
       code.startsWith(prefix) || [...SubscriptionRef.getUnsafe(nodes).values()].some(isOutdated)
         ? code
-        : prefix + seal(secrets, code)
+        : prefix + seal(secrets(), code)
     ),
     // Without its secret, the stored text must not become the code.
     show: onCode((code) =>
       code.startsWith(prefix)
-        ? (unseal(secrets, code.slice(prefix.length)) ?? seal(secrets, "lost"))
+        ? (unseal(secrets(), code.slice(prefix.length)) ?? seal(secrets(), "lost"))
         : code
     )
   }

@@ -34,7 +34,7 @@ export const makeOptions = Effect.fnUntraced(function* (
   { password }: Passwords,
   isRoute: (path: string) => boolean
 ) {
-  const { isDev, isTest, models, options, origin, secret } = settings
+  const { isDev, isTest, models, options, origin, secrets } = settings
   const store = yield* Store.make
   const guards = { checkUser: Usable.make(settings), codes: yield* Codes.make(settings) }
   const defaults: BetterAuthOptions = {
@@ -63,7 +63,7 @@ export const makeOptions = Effect.fnUntraced(function* (
   const plugins = (options.plugins ?? []).map(Memberships.withKnownRoutes).map(withInitTimeout)
   const complete: BetterAuthOptions = {
     ...merge(merge(defaults, options), { emailAndPassword: { password } }),
-    secret,
+    secret: secrets().at(-1)!,
     baseURL: origin,
     telemetry: { enabled: false },
     database: (all: BetterAuthOptions) =>

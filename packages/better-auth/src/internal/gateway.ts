@@ -21,6 +21,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
     path,
     origin,
     check: ({ isLoopback, isNamed }) => {
+      settings.secrets()
       if (!lacksOrigin) return
       if (isNamed)
         throw new TypeError(

@@ -99,7 +99,7 @@ const handlersOf = (
     services.ReadsSealedCodes.toLayer(() => Effect.void),
     services.Respond.toLayer((request) =>
       call(
-        (auth) => respond(auth, request, secrets, origin),
+        (auth) => respond(auth, request, secrets(), origin),
         ({ status }) => status < 400
       ).pipe(
         Effect.timeoutOrElse({
@@ -113,7 +113,7 @@ const handlersOf = (
     ),
     services.Identify.toLayer((credentials) =>
       Effect.flatMap(
-        call((auth) => identify(auth, gate, secrets, credentials), Boolean),
+        call((auth) => identify(auth, gate, secrets(), credentials), Boolean),
         (found) => (found instanceof KeyLimited ? Effect.fail(found) : Effect.succeed(found))
       )
     )

@@ -41,7 +41,7 @@ export const handlers = (settings: Settings, call: Call, guarded: Database["Serv
     Users.LogOutUser.toLayer(({ session, user }) => worded(logOut(accounts, user, session))),
     Users.ListMails.toLayer(() =>
       Effect.map(
-        worded(settings.isDev ? DevMails.read(database, settings.secrets) : Effect.succeed([])),
+        worded(settings.isDev ? DevMails.read(database, settings.secrets()) : Effect.succeed([])),
         (mails) => ({ areKept: settings.isDev, mails })
       )
     ),

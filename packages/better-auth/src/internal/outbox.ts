@@ -64,7 +64,7 @@ const after = (ms: number) => Effect.map(Clock.currentTimeMillis, (now) => new D
 
 export const make = Effect.fnUntraced(function* (settings: Settings) {
   if (settings.isDev) {
-    const keep = yield* DevMails.makeKeeper(settings.secrets)
+    const keep = yield* DevMails.makeKeeper(settings.secrets())
     return Outbox.of((mail) =>
       Effect.andThen(
         Effect.logInfo(`mail to ${mail.to}: ${mail.subject}\n${mail.text}`),
@@ -101,7 +101,7 @@ const makeStored = Effect.fnUntraced(function* (settings: Settings) {
       const waiting: Waiting = {
         _id: randomUUID(),
         kind: String(mail.kind),
-        sealed: seal(settings.secrets, JSON.stringify(mail)),
+        sealed: seal(settings.secrets(), JSON.stringify(mail)),
         attempts: 1,
         due: yield* after(leaseMs),
         expiresAt: yield* after(keepMs)
@@ -166,7 +166,7 @@ const retry = Effect.fnUntraced(function* (settings: Settings, waiting: Waiting)
   if (matched === 0) return
   // The mail itself may be what ends the nodes.
   if (attempts >= attemptsMax) return yield* attempt(waiting, Effect.fail("its node has died"))
-  const json = unseal(settings.secrets, sealed)
+  const json = unseal(settings.secrets(), sealed)
   const delivery = json
     ? deliver(settings, JSON.parse(json))
     : Effect.fail("this node lacks the secret that has encrypted it")

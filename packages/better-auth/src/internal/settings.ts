@@ -3,6 +3,7 @@ import * as Checked from "@distri/core/Options"
 import * as User from "@distri/core/rpc/User"
 import * as DistriNode from "@distri/node/DistriNode"
 import * as Record from "effect/Record"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { createHmac } from "node:crypto"
@@ -21,10 +22,8 @@ export const make = (user: User.Any, options: Options) => {
   const models = Models.make(options)
   const { BETTER_AUTH_URL, DISTRI_UNDER_DEV, NODE_ENV } = process.env
   const url = (!DISTRI_UNDER_DEV && options.baseURL) || BETTER_AUTH_URL
-  // Derived, so that no token of `Jwt.make` passes for one of better-auth. Every cookie depends on this form.
-  const secret =
-    options.secret ??
-    createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
+  // A script that imports only the collections needs no secret.
+  const secrets = Result.try(() => Secrets.of(options, options.secret ?? defaultSecret()))
   const decodeUser = decoderOf(user, models["user"]!)
   const encodeUser = Schema.encodeSync(Schema.toCodecJson(user.schema))
   return {
@@ -40,10 +39,14 @@ export const make = (user: User.Any, options: Options) => {
     origin: url ? originOf(url) : undefined,
     path: options.basePath ?? "/api/auth",
     sendsMail: options.mail !== undefined || hasSender(options),
-    secret,
-    secrets: Secrets.of(options, secret)
+    /** Throws if `DISTRI_SECRET` is missing. A node and a gateway call this when they start. */
+    secrets: () => Result.getOrThrow(secrets)
   }
 }
+
+/** Derived, so that no token of `Jwt.make` passes for one of better-auth. Every cookie depends on this form. */
+const defaultSecret = () =>
+  createHmac("sha256", DistriNode.secret()).update("better-auth").digest("base64url")
 
 const checkOptions = Checked.checker<Options>(
   "BetterAuth.make",
