@@ -6,6 +6,7 @@ import {
   type GatheredFailures,
   gatherFailures
 } from "@distri/core/client/gatherFailures"
+import { similarName } from "@distri/core/similarName"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -80,6 +81,18 @@ const follow = Effect.fnUntraced(function* (query: FailureQuery, first: Gathered
   }
 })
 
+/** Queues and workflows are known here only by their failures, so an unknown name is no error. */
+const noteSimilarService = Effect.fnUntraced(function* (
+  service: string,
+  offered: ReadonlyArray<string>
+) {
+  const { failures } = yield* gather({})
+  const known = [...new Set([...offered, ...failures.flatMap((failure) => failure.service ?? [])])]
+  const similar = known.includes(service) ? undefined : similarName(service, known)
+  if (similar !== undefined)
+    yield* note(`no failure names "${service}"; did you mean "${oneLine(similar)}"?`)
+})
+
 const config = {
   words: argument(
     "REFERENCE",
@@ -100,7 +113,7 @@ export const logs = Command.make(
   "logs",
   config,
   Effect.fnUntraced(function* ({ follow: isFollowing, limit, words, ...filter }) {
-    const { kind, node } = filter
+    const { kind, node, service } = filter
     if (kind !== undefined && !failureKinds.some((known) => known === kind))
       return yield* notFound("kind", kind, failureKinds)
     const known = (yield* discoverViews).map(({ info }) => info)
@@ -120,6 +133,11 @@ export const logs = Command.make(
       )
     if (answered.length === 0 && !isFollowing)
       return yield* failCommand(sentencesOf(missing).join("; "))
+    if (service !== undefined && failures.length === 0)
+      yield* noteSimilarService(
+        service,
+        known.flatMap((info) => info.services.map(({ name }) => name))
+      )
     if (search !== undefined && failures.length === 0 && !isFollowing)
       return yield* failCommand(whyGone(search, found))
     yield* show(failures, search && failures.length <= detailedMax ? detailsOf : lineOf)

@@ -36,6 +36,14 @@ const startNode = Effect.fnUntraced(function* (name: string, seeds: ReadonlyArra
 
 const call = () => Effect.fail({ _tag: "DeadlineExceeded", message: "too late" }) as never
 
+it.live("[WF108] suggests the service that a mistyped --service means", () =>
+  Effect.gen(function* () {
+    const { succeed } = commands(`--address ${(yield* startNode("a")).address}`)
+    assert.include((yield* succeed("logs --service die")).stderr, 'did you mean "Die"?')
+    assert.equal((yield* succeed("logs --service Die")).stderr, "there are no such failures")
+  })
+)
+
 it.live("[DA35] lists failures, finds one by its message, and escapes control characters", () =>
   Effect.gen(function* () {
     const { address, client, fail } = yield* startNode("a")

@@ -66,7 +66,10 @@ const pageOf = <A>(items: ReadonlyArray<A>, { cursor = "0", limit = 50 }) => {
 }
 
 /** Starts a node that has `runs`. It records each action; the id `gone` is not found, and `busy` refuses. */
-const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
+const start = Effect.fnUntraced(function* (
+  runs: ReadonlyArray<Work.Run>,
+  overrides: Partial<Handlers> = {}
+) {
   const actions: Array<string> = []
   const steer = ({
     action,
@@ -116,7 +119,7 @@ const start = Effect.fnUntraced(function* (runs: ReadonlyArray<Work.Run>) {
       Effect.as(steer({ action, id: group }), action === "pause")
   }
   const node = yield* startNode()
-  yield* Effect.provide(serve(handlers), node.context)
+  yield* Effect.provide(serve({ ...handlers, ...overrides }), node.context)
   return { ...node, takeActions: () => actions.splice(0).toSorted() }
 })
 
@@ -251,6 +254,67 @@ it.live("[CM14] changes many runs or jobs only with --state and --yes, and repor
     yield* text("workflows delete --message 77")
     yield* text("queues cancel sms p1")
     assert.deepStrictEqual(takeActions(), ["cancel a", "cancel p1", "delete 77"])
+  })
+)
+
+const notesOf = (overrides: Partial<Handlers>, ...lines: ReadonlyArray<string>) =>
+  Effect.flatMap(start([], overrides), ({ succeed }) =>
+    Effect.forEach(lines, (line) => Effect.map(succeed(`queues ${line}`), ({ stderr }) => stderr))
+  )
+
+it.live("[WF108] a group without jobs is paused, with a note", () =>
+  Effect.gen(function* () {
+    const answers = {
+      a: { hasJobs: true },
+      b: { hasJobs: false },
+      c: { hasJobs: false, similar: "a" }
+    }
+    const notes = yield* notesOf(
+      { "distri/FindGroup": ({ group }) => Effect.succeed(answers[group as "a"]) },
+      ...["a", "b", "c --json"].map((group) => `pause sms --group ${group}`)
+    )
+    assert.deepStrictEqual(notes.slice(0, 2), [
+      "",
+      'no pending job of sms has the group "b"; the pause applies to later jobs'
+    ])
+    assert.match(notes[2]!, /no pending job of sms .*did you mean/)
+  })
+)
+
+it.live.each([
+  [{}, "no pending job"],
+  [{ next: "more" }, "none of the 2 oldest pending jobs"]
+] as const)("[WF108] if no node can look a group up, a page with %j is searched", ([next, jobs]) =>
+  Effect.gen(function* () {
+    const job = {
+      queue: "sms",
+      id: "",
+      state: "pending",
+      payload: "",
+      attempts: 0,
+      at: at(0)
+    } as const
+    const page = { jobs: ["team-6", "team-7"].map((group) => ({ ...job, group })), ...next }
+    const notes = yield* notesOf(
+      { "distri/ListJobs": () => Effect.succeed(page) },
+      "pause sms --group team-7",
+      "pause sms --group team7"
+    )
+    assert.deepStrictEqual(notes, [
+      "",
+      `${jobs} of sms has the group "team7"; did you mean "team-7"?`
+    ])
+  })
+)
+
+it.live("[WF108] resuming a mistyped group suggests the paused one", () =>
+  Effect.gen(function* () {
+    const queues = [{ ...summary.queues[1]!, pausedGroups: { names: ["team-7"], count: 1 } }]
+    const [note] = yield* notesOf(
+      { "distri/SummarizeWork": () => Effect.succeed({ ...summary, queues }) },
+      "resume sms --group team7"
+    )
+    assert.include(note, 'did you mean "team-7"?')
   })
 )
 

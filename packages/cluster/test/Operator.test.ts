@@ -129,6 +129,14 @@ simulated(
     })
 )
 
+simulated("[WF108] the error for a mistyped key suggests the run", () =>
+  Effect.gen(function* () {
+    const { refusal } = yield* withRuns
+    assert.match(yield* refusal("cancel", "aslep"), /"aslep"; did you mean "asleep"\?/)
+    assert.notMatch(yield* refusal("cancel", "other"), /did you mean/)
+  })
+)
+
 simulated(
   "[WF18] cancel undoes a run, and delete takes its children but no run that is needed",
   () =>

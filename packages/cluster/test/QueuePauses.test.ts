@@ -1,4 +1,6 @@
 /** Pauses and holds of queues and groups, and what operators see of them. */
+import { Client, SteerJobs } from "@distri/core"
+import { FindGroup } from "@distri/core/cloud/workflows/WorkflowServices"
 import { assert } from "@effect/vitest"
 import { Effect, Latch, Layer } from "effect"
 import { simulated } from "../../harness/simulated.ts"
@@ -223,4 +225,29 @@ simulated(
       yield* Effect.andThen(run(steerQueue("pause")), deploy(Layer.empty))
       assert.include(yield* run(queueSummary), { name: "calls", isPaused: true })
     })
+)
+
+onPostgres(simulated)("[WF108] an unknown group or job is told from a mistyped one", () =>
+  Effect.gen(function* () {
+    const { deploy, run } = yield* makeCloud()
+    const calls = makeCalls({ group: (job) => job.split("/")[0]! })
+    yield* deploy(calls.consume(() => Effect.never))
+    yield* run(Effect.andThen(calls.offer(["running/a"], { key: "k" }), calls.until(1)))
+    yield* run(calls.offer(["behind-key/a"], { key: "k" }))
+    yield* run(calls.offer(["team-7/a"], { delay: "1 hour", priority: 5 }))
+    const find = (name: string) =>
+      run(Client.use(({ call }) => call(FindGroup, { queue: "calls", group: name })))
+    for (const name of ["running", "behind-key", "team-7"])
+      assert.deepEqual(yield* find(name), { hasJobs: true })
+    assert.deepEqual(yield* find("team7"), { hasJobs: false, similar: "team-7" })
+    assert.deepEqual(yield* find("runninh"), { hasJobs: false, similar: "running" })
+    assert.deepEqual(yield* find("team-8"), { hasJobs: false })
+
+    const cancel = (id: string) =>
+      failureOf(
+        run(Client.use(({ call }) => call(SteerJobs, { queue: "calls", id, action: "cancel" })))
+      )
+    assert.include(yield* cancel("team7/a"), 'in the queue calls; did you mean "team-7/a"?')
+    assert.notInclude(yield* cancel("team-8/a"), "did you mean")
+  })
 )

@@ -7,6 +7,7 @@ import { withClient } from "../Connection.ts"
 import { argument, optionalArgument, textFlag } from "../Flags.ts"
 import { describe, JsonFlag, note, notFound, plural, report, reportAll } from "../Output.ts"
 import { failCommand, print } from "../Program.ts"
+import { noteIfUnused, noteSimilarPaused } from "./groups.ts"
 import * as Operator from "./Operator.ts"
 import * as render from "./render.ts"
 
@@ -150,6 +151,9 @@ const steerQueue = (action: keyof typeof outcomes) =>
         isChanged ? `${done} ${subject}` : `${subject} ${needless}`
       )
       const found = (yield* Operator.summary).queues.filter(({ name }) => name === queue)
+      if (group !== undefined && action === "pause") yield* noteIfUnused(queue, group)
+      else if (group !== undefined && !isChanged)
+        yield* Effect.forEach(found, (each) => noteSimilarPaused(each, group))
       yield* Operator.noteHints(found.flatMap(render.pauseHints))
     }, explainErrors)
   )

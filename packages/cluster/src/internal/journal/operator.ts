@@ -9,7 +9,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import * as Workflow from "effect/workflow/Workflow"
 import { fromLocalReplica } from "../collections.ts"
 import { dateOf, entityOfRun } from "../envelopes.ts"
-import { defaultLimit, notFound } from "../operator/parts.ts"
+import { defaultLimit, didYouMean, findSimilar, notFound } from "../operator/parts.ts"
 import { type Count, makeCounts, oldestOpenMsOf } from "./census.ts"
 import type { Definition } from "./replay.ts"
 import type { Retention } from "./retention.ts"
@@ -24,12 +24,18 @@ export interface Reference {
   readonly id: string
 }
 
-/** The entities that `id` may stand for. */
-export const entitiesOf = ({ id, workflow }: Reference) =>
+const entityOfKey = ({ id, workflow }: Reference) =>
   Effect.map(
     Workflow.make(workflow, { payload: {}, idempotencyKey: () => id }).executionId({}),
-    (idOfKey) => [id, idOfKey].map((each) => entityOfRun(workflow, each))
+    (executionId) => entityOfRun(workflow, executionId)
   )
+
+/** The entities that `id` may stand for. */
+export const entitiesOf = (reference: Reference) =>
+  Effect.map(entityOfKey(reference), (ofKey) => [
+    entityOfRun(reference.workflow, reference.id),
+    ofKey
+  ])
 
 const totalOf = (counts: ReadonlyArray<Count>, workflow: string, state: Work.RunState) =>
   Num.sumAll(
@@ -39,10 +45,14 @@ const totalOf = (counts: ReadonlyArray<Count>, workflow: string, state: Work.Run
 export const checkWorkflow = (workflow: string, names: ReadonlyArray<string>) =>
   names.includes(workflow) ? Effect.void : notFound(`workflow ${JSON.stringify(workflow)}`, names)
 
-export const noSuchRun = ({ id, workflow }: Reference, names: ReadonlyArray<string>) =>
+export const noSuchRun = (
+  { id, workflow }: Reference,
+  names: ReadonlyArray<string>,
+  similar?: string
+) =>
   Effect.andThen(
     checkWorkflow(workflow, names),
-    notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}`)
+    notFound(`run of ${workflow} with the id or key ${JSON.stringify(id)}${didYouMean(similar)}`)
   )
 
 export type Operator = Effect.Success<ReturnType<typeof make>>
@@ -53,7 +63,7 @@ export const make = Effect.fnUntraced(function* (
   retention: Retention,
   registered: ReadonlyMap<string, Definition>
 ) {
-  const { documents } = yield* Database
+  const { documents, getAll } = yield* Database
   const steering = yield* SteerRuns.make(store, retention)
   const census = Effect.map(yield* makeCounts, (counts) => ({
     counts,
@@ -69,12 +79,19 @@ export const make = Effect.fnUntraced(function* (
     return { name, runs, ...(oldestMs < Infinity && { oldestAt: dateOf(oldestMs) }) }
   })
 
+  const firstKey = Effect.fnUntraced(function* (workflow: string, keys: ReadonlyArray<string>) {
+    const ids = yield* Effect.forEach(keys, (id) => entityOfKey({ id, workflow }))
+    const found = yield* getAll(Store.runs, ids, fromLocalReplica)
+    return keys.find((_, at) => found[at] !== null)
+  })
+
   const find = Effect.fnUntraced(function* (reference: Reference) {
     for (const id of yield* entitiesOf(reference)) {
       const found = yield* store.getRun(id)
       if (found !== undefined) return found
     }
-    return yield* noSuchRun(reference, (yield* census).names)
+    const similar = yield* findSimilar(reference.id, (keys) => firstKey(reference.workflow, keys))
+    return yield* noSuchRun(reference, (yield* census).names, similar)
   })
 
   const list = Effect.fnUntraced(function* (query: Rpc.Payload<typeof ListRuns>) {

@@ -1,20 +1,21 @@
 /** Shows why the jobs of a queue wait (WF102), and pauses and resumes queues and groups for an operator (WF99). */
 import type * as Work from "@distri/core/cloud/workflows/Work"
-import type { SteerQueue } from "@distri/core/cloud/workflows/WorkflowServices"
+import type { FindGroup, SteerQueue } from "@distri/core/cloud/workflows/WorkflowServices"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Stream from "effect/Stream"
-import type { Job } from "../collections.ts"
+import { fromLocalReplica, type Job, jobIndexes, Jobs } from "../collections.ts"
 import { dateOf } from "../envelopes.ts"
 import * as Controls from "../flow/controls.ts"
 import type { Controller, ControlsView } from "../flow/controlsView.ts"
 import * as Policy from "../flow/policy.ts"
 import { claimedIn, countByGroup } from "../flow/queueView.ts"
-import { defaultPriority, groupOf, priorityOf } from "../pure/Lanes.ts"
-import { refuse } from "./parts.ts"
+import { defaultPriority, groupOf, laneOf, priorities, priorityOf } from "../pure/Lanes.ts"
+import { findSimilar, refuse } from "./parts.ts"
 
 const pausedGroupsMax = 100
+const inLaneOrder = jobIndexes.lanes.keys.map((path) => [path, 1] as const)
 
 const describeLimits = ({ rates, running }: Controls.Limits) =>
   [
@@ -94,6 +95,30 @@ export const makeDescribe = Effect.fnUntraced(function* (
   return describe
 })
 
+const hasGroups = (view: ControlsView, name: string) =>
+  view.claimsOf(Controls.scopeOf(name))?.document.declared?.hasGroups === true
+
+export const findGroup = Effect.fnUntraced(function* (
+  { documents, view }: Controller,
+  { group, queue: name }: Rpc.Payload<typeof FindGroup>
+) {
+  // Without groups, the index of lanes may not exist.
+  if (!hasGroups(view, name)) return { hasJobs: false }
+  const firstWithJobs = Effect.fnUntraced(function* (groups: ReadonlyArray<string>) {
+    const scopes = groups.map((each) => Controls.scopeOf(name, each))
+    const lanes = scopes.flatMap((scope) => priorities.map((priority) => laneOf(priority, scope)))
+    const filter = { state: { $in: ["pending", "queued"] }, lane: { $in: lanes } }
+    const { found } = yield* documents.read(
+      { collection: Jobs.collection, filter, sort: inLaneOrder },
+      { ...fromLocalReplica, limit: 1 }
+    )
+    return found[0] && groups[scopes.indexOf(groupOf((found[0].document as Job).lane!))]
+  })
+  if ((yield* firstWithJobs([group])) !== undefined) return { hasJobs: true }
+  const similar = yield* findSimilar(group, firstWithJobs)
+  return { hasJobs: false, ...(similar !== undefined && { similar }) }
+})
+
 export const steer = Effect.fnUntraced(function* (
   { documents, exists, view }: Controller,
   { action, group, queue: name }: Rpc.Payload<typeof SteerQueue>
@@ -108,7 +133,7 @@ export const steer = Effect.fnUntraced(function* (
     return yield* refuse(
       `the name of the queue ${name} is unknown; pause it once its consumer runs`
     )
-  if (group !== undefined && !view.claimsOf(Controls.scopeOf(name))?.document.declared?.hasGroups)
+  if (group !== undefined && !hasGroups(view, name))
     return yield* refuse(
       `the queue ${name} has no groups; pause the whole queue, or give Queue.make the option group`
     )

@@ -1,6 +1,11 @@
 /** Counts, lists and steers the jobs of queues (WF18). A queue whose name no one knows is shown as `#hash`. */
 import type * as Work from "@distri/core/cloud/workflows/Work"
-import type { ListJobs, SteerJobs, SteerQueue } from "@distri/core/cloud/workflows/WorkflowServices"
+import type {
+  FindGroup,
+  ListJobs,
+  SteerJobs,
+  SteerQueue
+} from "@distri/core/cloud/workflows/WorkflowServices"
 import { Database } from "@distri/core/database/node/Database"
 import { Masker } from "@distri/core/unstable/cloud/internal/failures/Masker"
 import type { Operators, SingleOperation } from "@distri/store/command/Command"
@@ -26,7 +31,7 @@ import { dueIn, earliestFirst, itemOf } from "../jobs/jobClaims.ts"
 import { cancellationOf } from "../jobs/queueStore.ts"
 import * as Tally from "../tally.ts"
 import * as Flow from "./flow.ts"
-import { defaultLimit, notFound, type Parts, refuse } from "./parts.ts"
+import { defaultLimit, didYouMean, findSimilar, notFound, type Parts, refuse } from "./parts.ts"
 
 const { collection } = Jobs
 const storedStates = ["pending", "queued", "completed", "failed"] as const
@@ -133,7 +138,9 @@ export const make = Effect.fnUntraced(function* (parts: Parts) {
     }),
     steer: yield* makeSteer(findQueue),
     steerQueue: (order: Rpc.Payload<typeof SteerQueue>) =>
-      Effect.andThen(findQueue(order.queue), Flow.steer(controller, order))
+      Effect.andThen(findQueue(order.queue), Flow.steer(controller, order)),
+    findGroup: (query: Rpc.Payload<typeof FindGroup>) =>
+      Effect.andThen(findQueue(query.queue), Flow.findGroup(controller, query))
   }
 })
 
@@ -210,8 +217,23 @@ const operationsOf = (
   ]
 }
 
+const noSuchJob = Effect.fnUntraced(function* (
+  { getAll }: Database["Service"],
+  name: string,
+  id: string
+) {
+  const similar = yield* findSimilar(id, (ids) => {
+    const hashes = ids.map((each) => hashOf(name, each))
+    return Effect.map(getAll(collection, hashes, fromLocalReplica), (found) =>
+      ids.find((_, at) => found[at] !== null)
+    )
+  })
+  return yield* notFound(`job ${JSON.stringify(id)} in the queue ${name}${didYouMean(similar)}`)
+})
+
 const makeSteer = <E>(findQueue: (name: string) => Effect.Effect<string, E>) =>
-  Effect.map(Effect.all([Database, open(Jobs)]), ([{ documents }, jobs]) => {
+  Effect.map(Effect.all([Database, open(Jobs)]), ([database, jobs]) => {
+    const { documents } = database
     const find = (filter: Fields) =>
       jobs.stream({ filter: filter as never, sort: earliestFirst }, { limit: 1000 }).pipe(
         Stream.map(({ document }) => ({
@@ -235,8 +257,7 @@ const makeSteer = <E>(findQueue: (name: string) => Effect.Effect<string, E>) =>
       }
       const byId = queue === hashOf(name) ? { _id: hashOf(name, id ?? "") } : byItem
       const targets = yield* find(id === undefined ? { ...filters.failed, queue } : byId)
-      if (id !== undefined && targets.length === 0)
-        return yield* notFound(`job ${JSON.stringify(id)} in the queue ${name}`)
+      if (id !== undefined && targets.length === 0) return yield* noSuchJob(database, name, id)
       const state = targets[0]?.state ?? "failed"
       const allowed: ReadonlyArray<string> = startStates[action]
       if (!allowed.includes(state))

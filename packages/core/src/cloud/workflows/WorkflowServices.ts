@@ -148,6 +148,18 @@ export class SteerQueue extends Service.make("distri/SteerQueue", {
   success: Schema.Boolean
 }) {}
 
+/**
+ * Tells whether a pending job of the queue has `group`. If none has, `similar` may name a group that differs by a typo.
+ *
+ * @category protocols
+ */
+export class FindGroup extends Service.make("distri/FindGroup", {
+  ...reads,
+  payload: Schema.Struct({ queue: Schema.String, group: Schema.String }),
+  success: Schema.Struct({ hasJobs: Schema.Boolean, similar: optional(Schema.String) }),
+  error: readError
+}) {}
+
 /** @category protocols */
 export class WorkflowServices extends RpcGroup.make(
   SummarizeWork,
@@ -157,7 +169,8 @@ export class WorkflowServices extends RpcGroup.make(
   SteerMessage,
   ListJobs,
   SteerJobs,
-  SteerQueue
+  SteerQueue,
+  FindGroup
 ) {}
 
 type Services = RpcGroup.Rpcs<typeof WorkflowServices>
@@ -168,9 +181,10 @@ type HandlersOf<All extends Services> = {
   ) => Effect.Effect<Rpc.Success<Each>, Rpc.Error<Each>>
 }
 
-/** A node without a handler for `SteerQueue` sends its callers to another. @category models */
-export type Handlers = HandlersOf<Exclude<Services, typeof SteerQueue>> &
-  Partial<HandlersOf<typeof SteerQueue>>
+type Optional = typeof SteerQueue | typeof FindGroup
+
+/** A node without a handler for `SteerQueue` or `FindGroup` sends its callers to another. @category models */
+export type Handlers = HandlersOf<Exclude<Services, Optional>> & Partial<HandlersOf<Optional>>
 
 /** The `Database` stands for its node. */
 const handlersByNode = new WeakMap<Database["Service"], Handlers>()
