@@ -63,16 +63,24 @@ jobs:
         with:
           go-version: stable
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Run ${{ matrix.part }}
         env:
           PART: ${{ matrix.part }}
+          DISTRI_DATA: /tmp/third-party
+          # Any other skip fails its job. These packages were never published, and npm cannot build them from git.
+          EXPECTED_SKIPS: |
+            the packages of 0.0.0-998e452 are missing
         run: |
           git config --global --add safe.directory '*'
           npm install --global npm@11
+          .ci/fetch-data "$DISTRI_DATA"
           source .ci/setup
+          if [[ $PART == benchmarks ]]; then
+            apt-get install -y -qq --no-install-recommends etcd-server
+          fi
           if [[ $PART == test ]]; then
             npx -y pnpm@12 test
           else

@@ -45,3 +45,16 @@ it.each([
   assert.strictEqual(result.verdict, verdict)
   assert.match(result.details.join("\n"), details)
 })
+
+const saysSkipped = "echo skipped: no server; exit 77"
+
+it.each([
+  ["passed", "all steps pass", ["true"], ""],
+  ["FAILED", "data is missing", [withoutData, "true"], ""],
+  ["FAILED", "a step skips", [saysSkipped], "no browser\n"],
+  ["skipped", "the workflow expects the skip", [saysSkipped], "no browser\nno server\n"],
+  ["FAILED", "it expects only one of two skips", [saysSkipped, withoutData], "no server"]
+])("a hosted part is reported as %s if %s", async (verdict, _, steps, EXPECTED_SKIPS) => {
+  const env = { GITHUB_ACTIONS: "true", EXPECTED_SKIPS }
+  assert.strictEqual((await runPart(steps, { env, print: () => {} })).verdict, verdict)
+})

@@ -217,7 +217,7 @@ export const parts: Readonly<Record<string, Part>> = {
     runsSources: true,
     steps: () => [
       { data: "etcd-raft", command: 'pnpm conformance:raft "$1"' },
-      { data: "porcupine", command: "pnpm unit Porcupine" },
+      { data: "porcupine/expected.tsv", command: "pnpm unit Porcupine" },
       { data: "realworld/Conduit.postman_collection.json", command: 'pnpm check conduit "$1"' },
       { data: "mongodb-crud", command: 'pnpm conformance:crud "$1"' }
     ],

@@ -10,7 +10,7 @@ import { skippedPrefix, skippedStatus } from "../../packages/harness/missingProg
 import type { Step } from "./parts.ts"
 
 export interface Result {
-  /** A part is skipped if nothing failed, but some of it could not run. */
+  /** A part is skipped if nothing failed, but some of it could not run. In a hosted job, that is a failure. */
   readonly verdict: "passed" | "skipped" | "FAILED"
   /** What could not run, or the output that explains the failure. */
   readonly details: ReadonlyArray<string>
@@ -45,7 +45,21 @@ export const runPart = async (
       return { verdict: "FAILED", details: excerptOf(lines), cpuSeconds }
     skipped.push(...reasons)
   }
-  return { verdict: skipped.length > 0 ? "skipped" : "passed", details: skipped, cpuSeconds }
+  if (skipped.length === 0) return { verdict: "passed", details: [], cpuSeconds }
+  const unexpected = unexpectedSkips(skipped, options.env)
+  return unexpected.length === 0
+    ? { verdict: "skipped", details: skipped, cpuSeconds }
+    : { verdict: "FAILED", details: [...unexpected, hostedHint], cpuSeconds }
+}
+
+const hostedHint =
+  "A hosted job may skip nothing. Provide what is missing in the workflow, or add the reason to its EXPECTED_SKIPS"
+
+/** GitHub Actions shows a job that has skipped its checks as green, so the workflow must name each reason. */
+const unexpectedSkips = (skipped: ReadonlyArray<string>, env: NodeJS.ProcessEnv) => {
+  if (!env["GITHUB_ACTIONS"]) return []
+  const expected = env["EXPECTED_SKIPS"]?.split("\n") ?? []
+  return skipped.filter((line) => !expected.includes(line.slice(skippedPrefix.length)))
 }
 
 const runShell = async (command: string, argument: string, { env, print }: Options) => {
