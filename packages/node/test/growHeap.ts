@@ -8,34 +8,39 @@ import { Worker } from "node:worker_threads"
 import { start } from "../src/internal/majorCollections.ts"
 
 const mebibyte = 2 ** 20
-let timers = 0
-globalThis.setInterval = new Proxy(setInterval, {
-  apply: (original, _, args) => ((timers += 1), Reflect.apply(original, globalThis, args))
-})
 const mainBefore = os.getPriority()
-start()
+
+let isMarking = false
+new PerformanceObserver((list) => {
+  const { kind } = list.getEntries().at(-1)!.toJSON().detail
+  isMarking = kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL
+}).observe({ type: "gc" })
+
+// The tuning starts its timer together with its other changes.
+const timers: Array<{ readonly isMarking: boolean }> = []
+globalThis.setInterval = new Proxy(setInterval, {
+  apply: (original, _, args) => {
+    timers.push({ isMarking })
+    return Reflect.apply(original, globalThis, args)
+  }
+})
 
 const kept: Array<unknown> = []
-const growUntil = async (isDone: () => boolean) => {
-  while (!isDone()) {
-    kept.push(Array.from({ length: 10_000 }, (_, at) => ({ at })))
-    await new Promise(setImmediate)
-  }
-}
 const usedMiB = () => v8.getHeapStatistics().used_heap_size / mebibyte
 
-let majorCount = 0
-new PerformanceObserver((list) => {
-  for (const entry of list.getEntries())
-    if (entry.toJSON().detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) majorCount += 1
-}).observe({ type: "gc" })
-const collect = () => {
-  const before = majorCount
-  void vm.measureMemory({ execution: "eager" })
-  return growUntil(() => majorCount > before)
+/** Waits for an incremental collection, and for the observers, which run two turns later. */
+const collect = async () => {
+  const keepAlive = setTimeout(() => {}, 2 ** 31 - 1)
+  await vm.measureMemory({ execution: "eager" })
+  clearTimeout(keepAlive)
+  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
 }
 
-await growUntil(() => usedMiB() > Number(process.argv[2]))
+while (usedMiB() < Number(process.argv[2]))
+  kept.push(Array.from({ length: 10_000 }, (_, at) => ({ at })))
+await collect()
+// The first event that the tuning sees is the start of marking.
+start()
 await collect()
 v8.setFlagsFromString("--trace-incremental-marking")
 await collect()

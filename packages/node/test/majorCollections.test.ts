@@ -21,7 +21,7 @@ it.each([
 
 const growHeap = async (heapMiB: number, ...flags: ReadonlyArray<string>) => {
   const program = join(import.meta.dirname, "growHeap.ts")
-  const args = ["--no-warnings", "--max-semi-space-size=1", ...flags, program, String(heapMiB)]
+  const args = ["--no-warnings", "--max-semi-space-size=8", ...flags, program, String(heapMiB)]
   const { stderr, stdout } = await promisify(execFile)(process.execPath, args, {
     maxBuffer: Infinity
   })
@@ -33,23 +33,27 @@ const growHeap = async (heapMiB: number, ...flags: ReadonlyArray<string>) => {
 
 const onNode24 = it.runIf(maySet("predictable"))
 
-onNode24("[LI36] a large heap is marked without a deadline", { tags: "long" }, async () => {
-  const [first, second] = await Promise.all([growHeap(170), growHeap(170)])
-  assert.include(first, { hasDeadline: false, main: 0, timers: 1 })
-  const raise = Math.min(5, 19 - getPriority())
-  if (process.platform === "linux" && raise > 0)
-    assert.deepEqual(first.raisedBy, [raise, raise, raise, raise])
-  // The flag has not implied a fixed seed.
-  assert.notEqual(first.random, second.random)
-})
+onNode24(
+  "[LI36] a large heap loses its deadline between two collections",
+  { tags: "long" },
+  async () => {
+    const [first, second] = await Promise.all([growHeap(200), growHeap(200)])
+    assert.deepInclude(first, { hasDeadline: false, main: 0, timers: [{ isMarking: false }] })
+    const raise = Math.min(5, 19 - getPriority())
+    if (process.platform === "linux" && raise > 0)
+      assert.deepEqual(first.raisedBy, [raise, raise, raise, raise])
+    // The flag has not implied a fixed seed.
+    assert.notEqual(first.random, second.random)
+  }
+)
 
 onNode24.each([
   ["a small heap", 10, []],
-  ["--no-predictable", 170, ["--no-predictable"]]
+  ["--no-predictable", 200, ["--no-predictable"]]
 ])("[LI36] with %s, nothing is tuned or polled", { tags: "long" }, async (_, heapMiB, flags) => {
   assert.deepInclude(await growHeap(heapMiB, ...flags), {
     hasDeadline: true,
     raisedBy: [],
-    timers: 0
+    timers: []
   })
 })
