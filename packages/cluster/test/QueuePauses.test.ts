@@ -231,7 +231,8 @@ onPostgres(simulated)("[WF108] an unknown group or job is told from a mistyped o
   Effect.gen(function* () {
     const { deploy, run } = yield* makeCloud()
     const calls = makeCalls({ group: (job) => job.split("/")[0]! })
-    yield* deploy(calls.consume(() => Effect.never))
+    const go = Latch.makeUnsafe()
+    yield* deploy(calls.consume(() => go.await))
     yield* run(Effect.andThen(calls.offer(["running/a"], { key: "k" }), calls.until(1)))
     yield* run(calls.offer(["behind-key/a"], { key: "k" }))
     yield* run(calls.offer(["team-7/a"], { delay: "1 hour", priority: 5 }))
@@ -249,5 +250,6 @@ onPostgres(simulated)("[WF108] an unknown group or job is told from a mistyped o
       )
     assert.include(yield* cancel("team7/a"), 'in the queue calls; did you mean "team-7/a"?')
     assert.notInclude(yield* cancel("team-8/a"), "did you mean")
+    yield* go.open
   })
 )
