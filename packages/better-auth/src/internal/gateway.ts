@@ -21,6 +21,7 @@ export const makeAccounts = (settings: Settings): Accounts<Login> => {
     path,
     origin,
     check: ({ isLoopback, isNamed }) => {
+      // Throws without a secret, which every process of a deployment must have.
       settings.secrets()
       if (!lacksOrigin) return
       if (isNamed)
