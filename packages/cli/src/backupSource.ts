@@ -8,6 +8,7 @@ import * as StorageLocation from "@distri/node/StorageLocation"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { existsSync, statSync } from "node:fs"
 import * as Files from "./Files.ts"
@@ -20,12 +21,6 @@ export const isInBucket = (location: string) => location.startsWith("s3:")
 const isStorage = (location: string) =>
   isInBucket(location) || (existsSync(location) && statSync(location).isDirectory())
 
-/** With an archived log, a restored cloud has backups before it owns the storage. */
-const newestFirst = (archive: LogArchive.LogArchive) =>
-  archive.chains.length === 0
-    ? archive.backups
-    : StoredBackups.inHistory(archive.backups, LogArchive.lineage(archive))
-
 const toUserError = ({ message }: Error) => new UserError({ issue: message })
 
 /** Opens a storage within the scope. `found` has its verified backups, the newest first. Fails if there is none. */
@@ -37,7 +32,7 @@ export const find = Effect.fnUntraced(function* (location: string) {
     Effect.flatMap((read) => Archive.withStarts(storage, read)),
     Effect.mapError(toUserError)
   )
-  const found = newestFirst(archive).flatMap((backup) => {
+  const found = LogArchive.backupsInHistory(archive).flatMap((backup) => {
     const key = StoredBackups.keysOf(backup.name).bytes
     const bytes = Stream.mapError(storage.get(key), toUserError)
     return backup.isVerified && (wanted ?? key) === key
@@ -46,10 +41,20 @@ export const find = Effect.fnUntraced(function* (location: string) {
   })
   const isNamed = wanted !== undefined
   const hasLog = !isNamed && archive.chains.length > 0
+  if (found.length > 0 && !isNamed) yield* warnIfUnmarked(storage)
   if (found.length > 0) return { archive, found, hasLog, isNamed, storage }
   return yield* failCommand(
     `there is no verified backup at ${location}; name a file, or the storage as the nodes have it (DISTRI_STORAGE)`
   )
+})
+
+/** A copy of `backups` alone can be restored, so a missing mark only causes a warning (SO12). */
+const warnIfUnmarked = Effect.fnUntraced(function* (storage: Storage["Service"]) {
+  const marks = Stream.filter(storage.list("marks"), ({ key }) => key !== "marks/now")
+  if (Option.isNone(yield* Effect.mapError(Stream.runHead(marks), toUserError)))
+    yield* note(
+      "this storage has no object in its folder marks, so it may be an incomplete copy that lacks later writes; if possible, restore from the storage that the nodes have used"
+    )
 })
 
 /** For a listing. A restore needs no such search, because its replay notices a missing segment. */

@@ -24,6 +24,28 @@ it.live("[CB27] a restore does not name a history that it contains", () =>
   })
 )
 
+it.live("[CB29] [SO12] a restore passes a dead chain, and warns of a storage without a mark", () =>
+  Effect.gen(function* () {
+    const folder = yield* newFolder
+    const live = archiveWriter(folder, "a", 1, empty)
+    live.write("10:00")
+    live.backUp()
+    for (const clock of ["10:01", "10:02", "10:03"]) live.write(clock)
+    live.ship()
+    const dead = archiveWriter(folder, "a", 2, live.states.get(2)!)
+    dead.ship()
+    dead.backUp()
+    const notes = (flags: string) =>
+      Effect.map(succeed(`restore ${folder} --check${flags}`), ({ stderr }) => stderr)
+    assert.include(yield* notes(""), "taking version 4,")
+    assert.include(yield* notes(" --at 2020-01-01T10:02Z"), "taking version 3,")
+    assert.notMatch((yield* succeed(`restore ${folder}`)).stdout, /gap|abandoned/)
+    assert.notInclude(yield* notes(""), "incomplete copy")
+    rmSync(`${folder}/marks`, { recursive: true })
+    assert.include(yield* notes(""), "incomplete copy")
+  })
+)
+
 it.live.each([
   ["a disk snapshot", "old", "abandoned", "old.1"],
   ["a restore", "new", "replaced", "old"]

@@ -33,6 +33,7 @@ export const archiveWriter = (folder: string, cloud: string, number: number, sta
     writeFileSync(file, Buffer.concat([...chunks]))
     return file
   }
+  put("marks/cloud")
   return {
     states,
     write: (clock: string, operation?: Operation, language = 1) => {

@@ -19,19 +19,22 @@ export const read = (
     chains: all
   }))
 
-/** The newest first. Lists the last hour of each chain, except for those in `ended` (CB8). */
+/** By number, descending. Lists the last hour of each chain (CB8), except for those in `ended` that have no new hour. */
 export const chains = Effect.fnUntraced(function* (
   storage: Lister,
   ended: ReadonlyArray<LogArchive.ListedChain> = []
 ) {
   const withLast = Effect.fnUntraced(function* (chain: ArchiveKeys.Chain) {
-    let last = ended.find(({ name }) => name === chain.name)?.last
+    let last = ended.find(
+      ({ hours, name }) => name === chain.name && hours.at(-1) === chain.hours.at(-1)
+    )?.last
     for (const hour of chain.hours.toReversed())
       last ??= (yield* segmentsIn(storage, chain, hour)).at(-1)
     return { ...chain, last }
   })
   const all = ArchiveKeys.chainsAmong(yield* Stream.runCollect(storage.list(ArchiveKeys.folder)))
-  return LogArchive.newestFirst(yield* Effect.forEach(all, withLast, { concurrency: 8 }))
+  const sorted = all.toSorted((a, b) => b.number - a.number || b.createdMs - a.createdMs)
+  return yield* Effect.forEach(sorted, withLast, { concurrency: 8 })
 })
 
 export const segmentsIn = (storage: Lister, chain: ArchiveKeys.Chain, hour: number) =>

@@ -113,6 +113,17 @@ test("[SO5] of nodes that each have their own storage, only one may use it", fun
   assert.match(results.toSorted().join(), /give all nodes the same.*,done$/)
 })
 
+test("[SO12] a storage without the mark proves neither that a file is gone, nor that no backup needs it", function* (bucket) {
+  const { storage } = yield* start(7401, bucket, { backup: { ...backup, cron: "0 3 1 6 *" } })
+  const objects = [...bucket.objects]
+  for (const request of [storage.retainedSinceMs, Stream.runDrain(storage.get("files/a"))]) {
+    for (const [key, object] of objects) bucket.objects.set(key, object)
+    yield* storage.retainedSinceMs
+    bucket.objects.clear()
+    assert.include((yield* Effect.flip(request)).issue, "is not mounted")
+  }
+})
+
 test("[SO6] a cloud that has lost its data changes nothing in the storage", function* (bucket) {
   yield* (yield* start(7401, bucket)).stop
   assert.include(lines.join(), "set DISTRI_DATA")

@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { rotate } from "../../src/cloud/internal/storage/rotation.ts"
 import * as Archive from "../../src/storage/Archive.ts"
-import * as History from "../../src/storage/History.ts"
 import { MemoryBucket } from "../../src/storage/MemoryBucket.ts"
 import * as ArchiveKeys from "../../src/storage/pure/ArchiveKeys.ts"
 import { pathFrom } from "../../src/storage/pure/LogArchive.ts"
@@ -70,12 +69,17 @@ it.effect("[CB8] two listings find the end of a long chain", () =>
 it.effect("[CB7] a chain that has lost its backups is deleted, also after an interruption", () =>
   Effect.gen(function* () {
     const { objects, storage } = yield* longChain
-    const history = History.reader(storage)
-    const rotation = { earlier: yield* history, isNewScheduled: true, keep: 1, shipping: undefined }
+    const rotation = {
+      earlier: { backups: [] },
+      isNewScheduled: true,
+      keep: 1,
+      shipping: undefined
+    }
     const failing = (key: string) =>
       key === keyOf(9, 10) ? Effect.fail(refused("no")) : storage.delete(key)
-    yield* Effect.flip(rotate({ ...storage, delete: failing }, history, rotation))
-    yield* rotate(storage, history, rotation)
+    const archive = yield* Archive.read(storage)
+    yield* Effect.flip(rotate({ ...storage, delete: failing }, archive, rotation))
+    yield* rotate(storage, yield* Archive.read(storage), rotation)
     assert.isEmpty(objects)
   })
 )
@@ -84,13 +88,15 @@ it.each([
   ["a deposed leader's chain does not hide the one that went on", [4], [9, true], 9],
   ["nor do two such chains", [4], [2], [9, true], 9],
   ["a later history counts before its first backup", [4, false, 12], [9, true], 4],
-  ["a chain with a backup replaces a longer one", [4, true], [9, true], 4]
+  ["nor does one with a backup", [4, true], [9, true], 9]
 ])("[CB24] %s", (_, ...rest) => {
   const expected = rest.pop()
   const chains = (rest as Array<[number, boolean?, number?]>).map(
     ([end, hasBackup, hour = end], at) => ({
       name: `chain${at}`,
+      number: -at,
       cloud: "a",
+      hours: [1],
       start: endAt(1),
       last: { to: { ...endAt(end), time: endAt(hour).time } },
       links: hasBackup ? [{ backup: `backup${at}` }] : []
@@ -139,7 +145,7 @@ const outdated = (kinds: string, isNewScheduled: boolean) => {
       modifiedMs: 0
     }))
   const chains = [{ ...ArchiveKeys.chainsAmong(links)[0]!, last: undefined }]
-  return outdatedBackups({ backups, chains, ownership: undefined }, 2, isNewScheduled).map(
-    ({ name }) => name
-  )
+  const archive = { backups, chains, ownership: undefined }
+  const rotation = { earlier: archive, isNewScheduled, keep: 2, shipping: undefined }
+  return outdatedBackups(archive, rotation).map(({ name }) => name)
 }

@@ -2,11 +2,13 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../database/node/Backup.ts"
-import { type InitialState, initialStateIdOf } from "../../log/membership/initialState.ts"
+import { initialStateIdOf } from "../../log/membership/initialState.ts"
 import { Disk } from "../../log/storage/Disk.ts"
 import { LogStorage } from "../../log/storage/LogStorage.ts"
 import { hex } from "../../log/storage/pure/SnapshotLayout.ts"
 import * as Sha256 from "../../sha256.ts"
+import { markIn } from "./storage/claim.ts"
+import type { Restored } from "./storage/restoreCheck.ts"
 
 /**
  * Verifies the backup that the option `restore` names, or else the one in the data folder. Returns undefined
@@ -72,8 +74,9 @@ const verifyBackup = Effect.fnUntraced(function* (path: string) {
     index: version,
     time,
     store: Effect.orDie(snapshots.write(`${version}-${incarnation}`, snapshot, expected)),
-    commands: Backup.expireAllSessions(state)
-  } satisfies InitialState
+    commands: Backup.expireAllSessions(state),
+    mark: markIn(state)
+  } satisfies Restored
 })
 
 const chunkBytes = 256 * 1024

@@ -4,7 +4,7 @@
  * ```
  * log/CHAIN.HOUR.hour            empty; written before the first segment of that hour, and deleted after the last
  * log/CHAIN.BACKUP.KIND          empty; links a backup to the chain during which it was taken
- * log/CHAIN.end.abandoned        empty; the cloud went on from an earlier state, without the end of this chain
+ * log/CHAIN.end.abandoned        empty; the cloud went on from an earlier state than the chains up to this one have
  * log/CHAIN/HOUR/FROM-TO-….log   the entries after FROM, up to TO; or `.idle`, which skips them
  * ```
  *
@@ -54,7 +54,8 @@ export interface Chain {
   /** Ascending. */
   readonly hours: ReadonlyArray<number>
   readonly links: ReadonlyArray<Link>
-  readonly isAbandoned?: boolean
+  /** It has the marker `abandoned`. */
+  readonly endsEra?: boolean
 }
 
 export const hourOf = (timeMs: number) => Math.floor(timeMs / 3_600_000)
@@ -117,7 +118,7 @@ export const chainsAmong = (objects: ReadonlyArray<StoredObject>): ReadonlyArray
     }
     chains.set(name, chain)
     if (kind === "hour") chain.hours.push(Number(subject))
-    else if (kind === "abandoned") chains.set(name, { ...chain, isAbandoned: true })
+    else if (kind === "abandoned") chains.set(name, { ...chain, endsEra: true })
     else chain.links.push({ key, backup: subject!, kind: kind as Link["kind"] })
   }
   for (const { hours } of chains.values()) hours.sort((a, b) => a - b)

@@ -4,9 +4,10 @@
  * Each segment begins exactly where another ends. Two leaders, or a put that seemed to fail, add side branches, so a
  * chain is a tree, and a restore follows one path of it.
  */
-import { type Chain, idOf, type Segment } from "./ArchiveKeys.ts"
+import { type Chain, hourOf, idOf, type Segment } from "./ArchiveKeys.ts"
+import * as LiveChain from "./LiveChain.ts"
 import { type Ownership, succession } from "./Ownership.ts"
-import type { Position, StoredBackup } from "./StoredBackups.ts"
+import { inHistory, type Position, type StoredBackup } from "./StoredBackups.ts"
 
 export interface ListedChain extends Chain {
   /** The segment that reaches furthest. */
@@ -17,11 +18,13 @@ export interface ListedChain extends Chain {
   readonly startContent?: string | undefined
 }
 
+export type RankedChain = ListedChain & LiveChain.Rank
+
 export interface LogArchive {
   readonly ownership: Ownership | undefined
   /** As in `History`. */
   readonly backups: ReadonlyArray<StoredBackup>
-  /** In the order of `newestFirst`. */
+  /** By number, descending. `LiveChain.rank` orders those of one cloud. */
   readonly chains: ReadonlyArray<ListedChain>
 }
 
@@ -30,36 +33,58 @@ export type Base = StoredBackup & { readonly position: Position }
 /** Each moment from `from` to `to` can be restored. Without a chain, it is the one moment of a backup. */
 export interface Range {
   readonly cloud: string
-  readonly chain: ListedChain | undefined
+  readonly chain: RankedChain | undefined
   /** Verified, and the newest first. Never empty. */
   readonly bases: ReadonlyArray<Base>
   readonly from: Position
   readonly to: Position
 }
 
-/** If two leaders have each begun a chain, the one that went on is the newer. */
-export const newestFirst = (chains: ReadonlyArray<ListedChain>) =>
-  chains.toSorted(
-    (a, b) => b.number - a.number || (b.last?.to.index ?? 0) - (a.last?.to.index ?? 0)
-  )
-
-/** The chain that a leader of `cloud` continues. */
-export const currentChain = ({ chains }: Pick<LogArchive, "chains">, cloud: string) =>
-  chains.find((chain) => chain.cloud === cloud && chain.last !== undefined)
-
 const isBase = (backup: StoredBackup): backup is Base =>
   backup.isVerified && backup.position !== undefined
 
 /**
- * The backups that were taken during a chain, verified or not. The position decides for one without a link, such as
- * that of a leader that does not ship.
+ * Returns the function that finds the chain which continues a backup of `cloud`.
+ *
+ * A backup fits every chain of its era that has the log from its position on, and belongs to the newest of them. So a
+ * deposed leader's backup serves the live chain, and keeps no dead one. A backup without a link, such as that of a
+ * leader that does not ship, must lie within the chain.
  */
-export const backupsOf = ({ backups, chains }: LogArchive, chain: ListedChain) => {
-  const linked = new Set(chains.flatMap(({ links }) => links.map(({ backup }) => backup)))
-  return backups.filter(({ cloud, name, position }) => {
-    if (linked.has(name)) return chain.links.some(({ backup }) => backup === name)
-    if (cloud !== chain.cloud || position === undefined || chain.last === undefined) return false
-    return isAtOrBefore(chain.start, position) && isAtOrBefore(position, chain.last.to)
+const chainFinder = (ranked: ReadonlyArray<RankedChain>) => {
+  const links = new Map(ranked.flatMap((chain) => chain.links.map(({ backup }) => [backup, chain])))
+  return ({ name, position }: StoredBackup) => {
+    const linked = links.get(name)
+    return ranked.find((chain) => {
+      const { era, hours, last, start } = chain
+      if (chain === linked) return true
+      if (position === undefined || last === undefined || !isAtOrBefore(start, position))
+        return false
+      if (linked === undefined) return isAtOrBefore(position, last.to)
+      return era === linked.era && hours[0]! <= hourOf(position.time)
+    })
+  }
+}
+
+/** The backups that belong to a chain, verified or not. */
+export const backupsOf = ({ backups, chains }: LogArchive, { cloud, name }: ListedChain) => {
+  const chainOf = chainFinder(LiveChain.rank(chains, cloud))
+  return backups.filter((backup) => backup.cloud === cloud && chainOf(backup)?.name === name)
+}
+
+/** All backups, the newest first: by `lineage`, era and position (BK18). */
+export const backupsInHistory = (archive: LogArchive): ReadonlyArray<StoredBackup> => {
+  if (archive.chains.length === 0) return archive.backups
+  const sorted = inHistory(archive.backups, lineage(archive))
+  return [...new Set(sorted.map(({ cloud }) => cloud))].flatMap((cloud) => {
+    const ranked = LiveChain.rank(archive.chains, cloud)
+    const chainOf = chainFinder(ranked)
+    const before = ({ atMs, position }: StoredBackup) =>
+      ranked.find(({ start }) => start.time <= (position?.time ?? atMs))
+    return sorted
+      .filter((backup) => backup.cloud === cloud)
+      .map((backup) => ({ backup, era: (chainOf(backup) ?? before(backup))?.era ?? 0 }))
+      .toSorted((a, b) => b.era - a.era)
+      .map(({ backup }) => backup)
   })
 }
 
@@ -118,11 +143,11 @@ export const ranges = (archive: LogArchive): ReadonlyArray<Range> =>
 
 export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Range> => {
   const own = archive.backups.filter((backup) => backup.cloud === cloud)
-  const all = archive.chains.flatMap((chain): Array<Range> => {
-    const bases = chain.cloud === cloud ? basesOf(archive, chain) : []
+  const all = LiveChain.rank(archive.chains, cloud).flatMap((chain): Array<Range> => {
+    const bases = basesOf(archive, chain)
     if (bases.length === 0) return []
     const [newest, end = newest] = [bases[0]!.position, chain.last?.to]
-    const to = isAtOrBefore(newest, end) || newest.time < end.time ? end : newest
+    const to = LiveChain.isLater(newest, end) ? newest : end
     return Array.from(new Set(bases.map((base) => holeAfter(chain, base))), (hole) => {
       const before = bases.filter((base) => holeAfter(chain, base) === hole)
       return { cloud, chain, bases: before, from: before.at(-1)!.position, to: hole ?? to }
@@ -133,7 +158,7 @@ export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Rang
     const has = ({ bases, from, to }: Range) =>
       bases.includes(base) || (isAtOrBefore(from, position) && isAtOrBefore(position, to))
     if (all.some(has)) continue
-    const at = all.findIndex(({ to }) => to.time < position.time || isAtOrBefore(to, position))
+    const at = all.findIndex(({ to }) => !LiveChain.isLater(to, position))
     all.splice(at < 0 ? all.length : at, 0, {
       cloud,
       chain: undefined,
@@ -144,6 +169,11 @@ export const rangesOf = (archive: LogArchive, cloud: string): ReadonlyArray<Rang
   }
   return all
 }
+
+/** Whether a chain has a later state than a range of the same cloud. */
+export const isAhead = ({ era, last }: RankedChain, { chain, to }: Range): boolean =>
+  last !== undefined &&
+  (chain === undefined || chain.era === era ? LiveChain.isLater(last.to, to) : era > chain.era)
 
 export const isAtOrBefore = (a: Position, b: Position) => a.index <= b.index && a.time <= b.time
 

@@ -1,13 +1,6 @@
 /** Finds the range of a log archive that contains a moment, or explains why none does (CB11, CB13). */
-import {
-  isAtOrBefore,
-  lineage,
-  type ListedChain,
-  type LogArchive,
-  type Range,
-  ranges,
-  rangesOf
-} from "./LogArchive.ts"
+import * as LiveChain from "./LiveChain.ts"
+import { isAhead, lineage, type LogArchive, type Range, ranges, rangesOf } from "./LogArchive.ts"
 import type { Position } from "./StoredBackups.ts"
 
 /** Includes the entry with this version, or every entry whose log time is at most `timeMs`. */
@@ -53,7 +46,7 @@ const diverges = (a: Range, b: Range) =>
   [[a, b] as const, [b, a] as const].some(
     ([{ chain, to }, { chain: next, from }]) =>
       (to.time < from.time && to.index >= from.index) ||
-      (chain?.isAbandoned === true && chain.number < (next?.number ?? 0))
+      (chain?.isAbandoned === true && chain.era < (next?.era ?? 0))
   )
 
 const branchOf = ({ chain, cloud, from }: Range) => `${cloud}.${chain?.number ?? from.time}`
@@ -85,7 +78,7 @@ const continues = (archive: LogArchive, range: Range, earlier: Range): boolean =
     if (end?.index !== to.index || end.content !== first.startContent) return false
     if (cloud === range.cloud || chain!.number >= Math.min(first.number, range.chain?.number ?? 0))
       return false
-    return chain === earlier.chain || continues(archive, source, earlier)
+    return chain!.name === earlier.chain?.name || continues(archive, source, earlier)
   })
 }
 
@@ -165,16 +158,12 @@ const refuseBaseless = (
   timeMs: number
 ): Refusal | undefined => {
   const all = allRanges(archive)
-  // The first put of a former leader may land after its successor has continued the earlier chain.
-  const isAbandoned = ({ cloud, last, start }: ListedChain) =>
-    cloud === range.cloud && last?.to.index === start.index && isAtOrBefore(start, range.to)
-  const later = archive.chains
-    .filter((chain) => !isAbandoned(chain))
+  const later = clouds
+    .slice(0, clouds.indexOf(range.cloud) + 1)
+    .flatMap((cloud) => LiveChain.rank(archive.chains, cloud))
+    .filter((chain) => (chain.cloud === range.cloud ? isAhead(chain, range) : chain.last))
     .find(
-      ({ cloud, last, name, number, start }) =>
-        clouds.includes(cloud) &&
-        last !== undefined &&
-        (range.chain === undefined ? last.to.time > range.to.time : number > range.chain.number) &&
+      ({ name, start }) =>
         start.time <= timeMs &&
         !all.some(({ chain, from }) => chain?.name === name && from.time <= timeMs)
     )

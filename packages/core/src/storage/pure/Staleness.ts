@@ -4,6 +4,7 @@
  * Comparing versions is not enough, because a cloud that was set back uses them again. But log time never decreases
  * (RL7), so two positions of one history are ordered alike by version and by time.
  */
+import * as LiveChain from "./LiveChain.ts"
 import * as LogArchive from "./LogArchive.ts"
 import type { Position, StoredBackup } from "./StoredBackups.ts"
 
@@ -15,38 +16,12 @@ export interface Latest extends Position {
   readonly backup: StoredBackup | undefined
 }
 
-/** Ignores the cloud's earlier chains and their backups, which may be of a history that was abandoned. */
+/** The state that a restore gives, or the end of the live chain if that still waits for its backup. */
 export const latestOf = (archive: LogArchive.LogArchive, cloud: string): Latest | undefined => {
-  const current = leadingChain(archive, cloud)
-  const earlier = archive.chains.flatMap((chain) =>
-    chain === current ? [] : LogArchive.backupsOf(archive, chain)
-  )
-  const backup = archive.backups.find(
-    (each) => each.cloud === cloud && each.isVerified && each.position && !earlier.includes(each)
-  )
-  const end = current?.last?.to
-  const isInChain = backup && current && LogArchive.backupsOf(archive, current).includes(backup)
-  if (backup === undefined || (end !== undefined && !isLater(backup.position!, end)))
-    return (
-      end && { cloud, chain: current, backup: isInChain ? backup : undefined, ...positionOf(end) }
-    )
-  return { cloud, chain: isInChain ? current : undefined, backup, ...positionOf(backup.position!) }
-}
-
-/**
- * The newest chain, unless that has no backup and an earlier chain has overtaken it. That happens if the uploads of a
- * deposed leader arrive late, and its successor has continued another chain.
- */
-const leadingChain = (archive: LogArchive.LogArchive, cloud: string) => {
-  let leading: LogArchive.ListedChain | undefined
-  for (const chain of archive.chains) {
-    if (chain.cloud !== cloud || chain.last === undefined) continue
-    const [end, leadingEnd] = [chain.last.to, leading?.last?.to]
-    if (!leadingEnd || (end.index > leadingEnd.index && end.time >= leadingEnd.time))
-      leading = chain
-    if (LogArchive.basesOf(archive, chain).length > 0) break
-  }
-  return leading
+  const [live, [range]] = [LiveChain.of(archive.chains, cloud), LogArchive.rangesOf(archive, cloud)]
+  if (live !== undefined && (range === undefined || LogArchive.isAhead(live, range)))
+    return { cloud, chain: live, backup: undefined, ...positionOf(live.last!.to) }
+  return range && { cloud, chain: range.chain, backup: range.bases[0], ...positionOf(range.to) }
 }
 
 /** The last state of the newest history. */
@@ -79,8 +54,5 @@ export const differs = (stored: Position, known: ReadonlyArray<Position>): boole
     ({ index, time }) =>
       (index <= stored.index && time > stored.time) || (index >= stored.index && time < stored.time)
   )
-
-export const isLater = (a: Position, b: Position): boolean =>
-  (a.time - b.time || a.index - b.index) > 0
 
 export const positionOf = ({ index, time }: Position): Position => ({ index, time })

@@ -8,6 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Archive from "../../../storage/Archive.ts"
 import type { History } from "../../../storage/History.ts"
+import * as LiveChain from "../../../storage/pure/LiveChain.ts"
 import * as LogArchive from "../../../storage/pure/LogArchive.ts"
 import type { LogTail } from "../../../storage/pure/LogTail.ts"
 import type { Storage } from "../../../storage/Storage.ts"
@@ -44,10 +45,12 @@ export class ArchiveView {
     this.#tail = tail
   }
 
-  /** Lists the chains. One that was already followed by a later chain of this cloud has ended. */
+  /** Lists the chains. One that has ended before the live chain's last hour can overtake it only in a new hour. */
   readonly list = Effect.suspend(() => {
-    const current = LogArchive.currentChain(this.archive, this.#cloud)
-    const ended = this.archive.chains.filter(({ number }) => number < (current?.number ?? 0))
+    const liveHour = LiveChain.of(this.archive.chains, this.#cloud)?.hours.at(-1)
+    const ended = this.archive.chains.filter(
+      ({ cloud, hours }) => liveHour && (cloud !== this.#cloud || hours.at(-1)! < liveHour)
+    )
     return Archive.chains(this.#storage, ended)
   })
 
@@ -63,7 +66,7 @@ export class ArchiveView {
       const chains = listed.map((chain) => ({ ...chain, holes: this.#chain(chain.name)?.holes }))
       this.archive = { ...history, chains }
       this.#cloud = cloud
-      const current = LogArchive.currentChain(this.archive, cloud)
+      const current = LiveChain.of(chains, cloud)
       if (head && (head.chain !== current?.name || current.last!.to.index < head.end.index)) {
         this.head = this.#lastSearch = undefined
         // Wakes the shipper, which may have no write to wait for.
@@ -93,7 +96,7 @@ export class ArchiveView {
         this.#lastSearch = { atMs: this.#tail.nowMs(), index: current.last!.to.index }
       }
       for (const chain of this.archive.chains) {
-        const isEnded = chain.cloud === current.cloud && chain.number < current.number
+        const isEnded = chain.cloud === current.cloud && chain.name !== current.name
         if (!isEnded || this.#searchedEnded.has(chain.name)) continue
         yield* this.#findHoles(chain)
         this.#searchedEnded.add(chain.name)
@@ -104,7 +107,9 @@ export class ArchiveView {
   #findHoles(chain: LogArchive.ListedChain) {
     const newest = LogArchive.basesOf(this.archive, chain).slice(0, 1)
     return Effect.map(Archive.holes(this.#storage, chain, newest), (holes) => {
-      const chains = this.archive.chains.map((each) => (each === chain ? { ...each, holes } : each))
+      const chains = this.archive.chains.map((each) =>
+        each.name === chain.name ? { ...each, holes } : each
+      )
       this.archive = { ...this.archive, chains }
     })
   }
@@ -146,7 +151,7 @@ export class ArchiveView {
   /** Whether the current chain lacks a backup to start from. */
   get needsBackup(): boolean {
     const { archive, head } = this
-    const name = head?.chain ?? LogArchive.currentChain(archive, this.#cloud)?.name
+    const name = head?.chain ?? LiveChain.of(archive.chains, this.#cloud)?.name
     const chain = this.#chain(name)
     if (this.holeIn(name)) return true
     return chain

@@ -13,7 +13,9 @@ import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Backup from "../../../database/node/Backup.ts"
 import { leaderTask, type Stepped } from "../../../log/leaderTask.ts"
+import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
 import { monotonicMs, monotonicMsOf } from "../../../monotonicMs.ts"
+import * as Archive from "../../../storage/Archive.ts"
 import type { History } from "../../../storage/History.ts"
 import type { Link } from "../../../storage/pure/ArchiveKeys.ts"
 import { kindOf } from "../../../storage/pure/LogArchive.ts"
@@ -21,7 +23,7 @@ import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import type { Storage } from "../../../storage/Storage.ts"
 import type { StorageError } from "../../../storage/StorageError.ts"
 import type { BackupSchedule } from "../../BackupService.ts"
-import type { Claim } from "./claim.ts"
+import type { Claims } from "./claim.ts"
 import { rotate } from "./rotation.ts"
 import type { Shipper } from "./shipper.ts"
 import { RawDatabase } from "../../../database/node/RawDatabase.ts"
@@ -38,7 +40,7 @@ const overdue = "a backup is overdue by more than an hour; see the log of the le
 export const make = Effect.fnUntraced(function* (
   schedule: BackupSchedule,
   storage: Storage["Service"],
-  claimed: Effect.Effect<Claim, StorageError>,
+  { claimed, marked }: Claims,
   history: Effect.Effect<History, StorageError>,
   shipper?: Shipper
 ) {
@@ -52,6 +54,12 @@ export const make = Effect.fnUntraced(function* (
   const due = { now: false }
   const lookAgain = Effect.sync(() => void (due.now = true))
   const [warn, unreadable] = [makeWarn(), makeUnreadable()]
+  // Only the mark tells a storage without backups from a folder that is not mounted.
+  const confirmed = Effect.filterOrElse(
+    history,
+    ({ backups }) => backups.length > 0,
+    () => marked(history)
+  )
   /** For how long a backup has been due. Negative if none is. */
   const dueForMs = () =>
     dates.ownMs === undefined
@@ -76,7 +84,8 @@ export const make = Effect.fnUntraced(function* (
       // For the status: a rotation may take minutes, and then moves the start of the range.
       const refresh = shipper ? look.pipe(Effect.catch(() => lookAgain)) : Effect.void
       yield* refresh
-      if (isOwner) yield* Effect.andThen(rotate(storage, history, rotation), refresh)
+      const archive = isOwner ? yield* marked(listAsLeader(storage, history)) : undefined
+      if (archive) yield* Effect.andThen(rotate(storage, archive, rotation), refresh)
     },
     Effect.catchCause((cause) => {
       failure = `a backup has failed: ${Cause.prettyErrors(cause)[0]?.message}`
@@ -85,7 +94,7 @@ export const make = Effect.fnUntraced(function* (
   )
   const look = Effect.gen(function* () {
     const { cloud, isOwner } = yield* claimed
-    const { earlier, seen } = yield* Effect.tapError(list(history, cloud, taken, shipper), warn)
+    const { earlier, seen } = yield* Effect.tapError(list(confirmed, cloud, taken, shipper), warn)
     if (seen.ownMs !== dates.ownMs || seen.newestMs !== dates.newestMs) failure = undefined
     dates = seen
     const kind = kindDue(isOwner, dueForMs() >= 0, shipper)
@@ -150,6 +159,20 @@ const run = <A extends { readonly kind: Link["kind"] | undefined }, R>(
   })
   return Effect.raceFirst(task, Effect.forever(watch))
 }
+
+/**
+ * A deposed leader deletes nothing, because its successor may have chosen a chain before this node's uploads arrived.
+ * If this node still leads after the listing, each later leader sees all that was listed (CB29).
+ */
+const listAsLeader = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  history: Effect.Effect<History, StorageError>
+) {
+  const chains = yield* Archive.chains(storage)
+  const archive = { ...(yield* history), chains }
+  const { barrier, leads } = yield* ReplicatedLog
+  return (yield* Effect.isSuccess(barrier)) && (yield* leads) ? archive : undefined
+})
 
 const list = Effect.fnUntraced(function* (
   history: Effect.Effect<History, StorageError>,

@@ -4,6 +4,9 @@
  * A cloud puts an empty object with a random name there, its mark, and keeps the name in its database. So a node
  * that does not find the mark has another storage than the rest (SO5), and a cloud without one has no right to what it
  * finds (SO6). A backup has the name too; `Ownership` decides among the clouds that share it.
+ *
+ * A folder that is not mounted lists nothing, and fails no request. So only with the mark does a listing, or a missing
+ * object, prove anything (SO12).
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -11,6 +14,9 @@ import * as SecureRandom from "effect/crypto/SecureRandom"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Base from "@distri/store/state/Base"
+import type { State } from "@distri/store/state/State"
+import * as Tree from "@distri/store/tree/Tree"
 import { Database } from "../../../database/node/Database.ts"
 import { systemPrefix } from "../../../database/node/internal/systemCollections.ts"
 import { ReplicatedLog } from "../../../log/ReplicatedLog.ts"
@@ -26,6 +32,14 @@ export interface Claim {
   /** A short form of the log's id. */
   readonly cloud: string
   readonly isOwner: boolean
+  /** The key of the cloud's mark. */
+  readonly mark: string
+}
+
+export interface Claims {
+  readonly claimed: Effect.Effect<Claim, StorageError>
+  /** `withMark`, for the mark of the claim. */
+  readonly marked: <A, E, R>(read: Effect.Effect<A, E, R>) => Effect.Effect<A, E | StorageError, R>
 }
 
 export const collection = `${systemPrefix}storage`
@@ -42,9 +56,10 @@ export const cloudId = ReplicatedLog.use(({ identity }) =>
 export const claim = Effect.fnUntraced(
   function* (seen: { silence?: Ownership.Silence }) {
     const [storage, renewalMs] = [yield* Storage, yield* RenewalMs]
-    yield* requireMark((yield* readMark) ?? (yield* makeMark))
+    const mark = (yield* readMark) ?? (yield* makeMark)
+    yield* requireMark(mark)
     const cloud = yield* cloudId
-    const record = yield* readOwner
+    const record = (yield* readOwner) ?? (yield* withMark(mark, readOwner))
     const [atMs, nowMs] = [yield* monotonicMs, yield* Clock.currentTimeMillis]
     const silence = Ownership.look(seen.silence, record, atMs, renewalMs)
     const [role, changed] = Ownership.step(record, cloud, nowMs, silence)
@@ -55,7 +70,7 @@ export const claim = Effect.fnUntraced(
       yield* Effect.logInfo(
         "scheduled backups begin in ten minutes, unless the cloud that had this storage still runs"
       )
-    if (role !== "copy") return { cloud, isOwner: role === "owner" } satisfies Claim
+    if (role !== "copy") return { cloud, isOwner: role === "owner", mark } satisfies Claim
     return yield* refused(
       `another cloud owns this storage; give this one a copy of it without ${ownerKey}. If the other is gone for good, delete ${ownerKey}`
     )
@@ -74,6 +89,12 @@ const readMark = Database.use(({ documents }) => documents.get(collection, "mark
   Effect.map((found) => Option.getOrUndefined(found)?.document["key"] as string | undefined),
   Effect.catchTag("CollectionNotFound", () => Effect.undefined)
 )
+
+/** The key of the mark in a backup's state. */
+export const markIn = ({ collections }: State) => {
+  const found = Tree.get(collections, collection)
+  return (found && Base.get(found, "mark"))?.document["key"] as string | undefined
+}
 
 /** A backup or file, if the storage has one. */
 export const anyContent = (storage: Storage["Service"]) =>
@@ -100,16 +121,26 @@ const makeMark = Effect.gen(function* () {
   return (yield* readMark)!
 })
 
-const requireMark = Effect.fnUntraced(function* (key: string) {
+/** A cloud without a mark has never stored anything, so no storage can lack its contents. */
+export const hasMark = Effect.fnUntraced(function* (key: string | undefined) {
   const storage = yield* Storage
   // A rehearsal starts from the backup of a real cloud, with an empty storage.
-  if (storage === (yield* StandIn)?.storage) return
-  yield* Effect.catchIf(Stream.runDrain(storage.get(key)), isNotFound, () =>
-    refused(
-      `this node's storage is not the one that its cloud has used; give all nodes the same, which on several machines is a bucket. To move a storage, copy all of it; to go on without its contents, create the empty file ${key} in the new one`
-    )
+  if (key === undefined || storage === (yield* StandIn)?.storage) return true
+  return yield* Effect.catchIf(Effect.as(Stream.runDrain(storage.get(key)), true), isNotFound, () =>
+    Effect.succeed(false)
   )
 })
+
+const requireMark = (key: string | undefined) =>
+  Effect.filterOrFail(hasMark(key), Boolean, () =>
+    refused(
+      `this node's storage is not the one that its cloud has used, or is not mounted; give all nodes the same, which on several machines is a bucket. To move a storage, copy all of it; to go on without its contents, create the empty file ${key} in the new one`
+    )
+  )
+
+/** Fails unless the storage has the mark both before and after `read`, since it may be mounted or unmounted meanwhile. */
+export const withMark = <A, E, R>(key: string | undefined, read: Effect.Effect<A, E, R>) =>
+  requireMark(key).pipe(Effect.andThen(read), Effect.tap(requireMark(key)))
 
 const readOwner = Effect.catchTag(Storage.use(readOwnership), "SchemaError", () =>
   refused(`${ownerKey} in the storage is damaged; delete it`)

@@ -15,12 +15,12 @@ import { NodeStorage } from "../../../storage/NodeStorage.ts"
 import { LogTail } from "../../../storage/pure/LogTail.ts"
 import * as StoredBackups from "../../../storage/pure/StoredBackups.ts"
 import { StandIn, Storage, unlessSimulated } from "../../../storage/Storage.ts"
-import { isNotFound, refused } from "../../../storage/StorageError.ts"
+import { isNotFound, refused, StorageError } from "../../../storage/StorageError.ts"
 import { storageUnderDev, type UnderDev } from "../../../storage/underDev.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { StorageStats } from "../../StorageStats.ts"
 import * as Backups from "./backups.ts"
-import { type Claim, claim, RenewalMs } from "./claim.ts"
+import { type Claim, claim, type Claims, RenewalMs, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"
 import { isSchedule } from "./options.ts"
 import * as Shipper from "./shipper.ts"
@@ -82,7 +82,7 @@ const start = Effect.fnUntraced(function* (
     yield* Effect.logWarning(inMemory)
   const raw = yield* Storage
   const history = History.reader(raw)
-  const { claimed, problem, renew } = yield* keepClaim
+  const { claimed, marked, problem, renew } = yield* keepClaim
   const stale = hold ? yield* StaleCheck.make(options, history, hold) : StaleCheck.none
   const current = Effect.suspend(() => {
     const issue = stale.problem()
@@ -95,12 +95,14 @@ const start = Effect.fnUntraced(function* (
   )
   const storage = NodeStorage.of({
     put: (key, bytes) => Effect.andThen(claimed, raw.put(key, bytes)),
-    // In the wrong storage nothing is found, and the claim says why.
+    // In the wrong storage nothing is found, and the missing mark says why.
     get: (key, range) =>
-      Stream.tapError(raw.get(key, range), (error) => (isNotFound(error) ? claimed : Effect.void)),
+      Stream.tapError(raw.get(key, range), (error) =>
+        isNotFound(error) ? marked(Effect.void) : Effect.void
+      ),
     delete: (key) => Effect.andThen(owned, raw.delete(key)),
     list: (folder) => raw.list(folder),
-    retainedSinceMs: Effect.zipWith(claimed, history, ({ cloud }, { backups: all }) => {
+    retainedSinceMs: Effect.zipWith(claimed, marked(history), ({ cloud }, { backups: all }) => {
       if (schedule === undefined && all.length > 0) warnOnce(unrotated)
       const unread = all.find(({ position }) => position === undefined)
       if (unread !== undefined) warnOnce(unreadable(unread.name))
@@ -110,18 +112,17 @@ const start = Effect.fnUntraced(function* (
   const isExternal = (yield* ReplicatedLog).documents !== undefined
   if (tail && isExternal) yield* Effect.logInfo(onPostgres)
   const put: typeof raw.put = (key, bytes) => Effect.andThen(current, raw.put(key, bytes))
-  const archive = { ...storage, put }
+  const [archive, claims] = [
+    { ...storage, put },
+    { claimed: current, marked }
+  ]
   const shipper =
-    tail && !isExternal ? yield* Shipper.make(archive, current, tail, stale) : undefined
-  const backups = schedule && (yield* Backups.make(schedule, archive, current, history, shipper))
-  const tidy = Effect.flatMap(owned, () =>
-    Effect.catchTag(removeAbandoned(raw), "StorageError", ({ issue }) =>
-      Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
-    )
-  )
+    tail && !isExternal ? yield* Shipper.make(archive, claims, tail, stale) : undefined
+  const backups = schedule && (yield* Backups.make(schedule, archive, claims, history, shipper))
+  const renewOrCheck = renew.pipe(Effect.catch(() => stale.ifReplaced))
   const loops = [
-    Effect.forever(Effect.delay(Effect.ignore(renew), yield* RenewalMs)),
-    Effect.repeat(Effect.ignore(tidy), Schedule.spaced("6 hours")),
+    Effect.forever(Effect.delay(renewOrCheck, yield* RenewalMs)),
+    Effect.repeat(Effect.ignore(Effect.andThen(owned, tidy(raw))), Schedule.spaced("6 hours")),
     backups?.run ?? Effect.void,
     ...(shipper ? [shipper.run] : [])
   ]
@@ -190,6 +191,11 @@ const archiveGauges = (gauge: Instruments.Instruments["gauge"], { view }: Shippe
   )
 }
 
+const tidy = (storage: Storage["Service"]) =>
+  Effect.catchTag(removeAbandoned(storage), "StorageError", ({ issue }) =>
+    Effect.logWarning(`abandoned uploads stay in the storage: ${issue}`)
+  )
+
 /** The storage dates its uploads, so it is asked for the time too, by writing an empty object (SO9). */
 const removeAbandoned = Effect.fnUntraced(function* (storage: Storage["Service"]) {
   if (storage.removeAbandoned === undefined) return
@@ -202,7 +208,7 @@ const removeAbandoned = Effect.fnUntraced(function* (storage: Storage["Service"]
 /** `claimed` is the last claim while that is recent. A failure is not kept, so a cure takes effect at once. */
 const keepClaim = Effect.gen(function* () {
   const context = yield* Effect.context<Effect.Services<ReturnType<typeof claim>>>()
-  const renewalMs = yield* RenewalMs
+  const [storage, renewalMs] = [yield* Storage, yield* RenewalMs]
   const seen = {}
   let last: (Claim & { readonly atMs: number }) | undefined
   let problem: string | undefined
@@ -223,5 +229,17 @@ const keepClaim = Effect.gen(function* () {
   const claimed = Effect.flatMap(monotonicMs, (nowMs) =>
     last !== undefined && nowMs - last.atMs < 2 * renewalMs ? Effect.succeed(last) : renew
   )
-  return { claimed, renew, problem: () => problem }
+  const marked: Claims["marked"] = (read) =>
+    Effect.flatMap(claimed, ({ mark }) =>
+      withMark(mark, read).pipe(
+        Effect.provideService(Storage, storage),
+        // Without the mark, the last claim must allow no further put or delete.
+        Effect.tapError((error) =>
+          error instanceof StorageError && error.reason === "Refused"
+            ? Effect.ignore(renew)
+            : Effect.void
+        )
+      )
+    )
+  return { claimed, marked, renew, problem: () => problem }
 })

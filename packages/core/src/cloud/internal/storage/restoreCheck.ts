@@ -8,20 +8,27 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { InitialState } from "../../../log/membership/initialState.ts"
 import * as Archive from "../../../storage/Archive.ts"
+import { isLater } from "../../../storage/pure/LiveChain.ts"
 import * as Staleness from "../../../storage/pure/Staleness.ts"
 import { Storage } from "../../../storage/Storage.ts"
 import { refused } from "../../../storage/StorageError.ts"
 import type { CloudNodeOptions } from "../../CloudNode.ts"
 import { dieWithAdvice } from "../dieWithAdvice.ts"
+import { withMark } from "./claim.ts"
 import { storageOf } from "./layer.ts"
 import { isSchedule } from "./options.ts"
 import * as Advice from "./staleAdvice.ts"
 
+export interface Restored extends InitialState {
+  /** The mark of the backup's cloud, if that had a storage. */
+  readonly mark: string | undefined
+}
+
 /** Only the node that bootstraps the cloud runs `store`, so a node that joins is not checked. */
-export const withRestoreCheck = (options: CloudNodeOptions, initial: InitialState | undefined) => {
+export const withRestoreCheck = (options: CloudNodeOptions, initial: Restored | undefined) => {
   const { abandon, backup, data, restore } = options
   if (initial === undefined || !isSchedule(backup)) return initial
-  const check = Storage.use(Archive.read).pipe(
+  const check = withMark(initial.mark, Storage.use(Archive.read)).pipe(
     Effect.retry({ times: 2 }),
     Effect.timeoutOrElse({
       duration: restore === undefined ? "5 seconds" : "30 seconds",
@@ -31,7 +38,7 @@ export const withRestoreCheck = (options: CloudNodeOptions, initial: InitialStat
     Effect.map(Staleness.latest),
     Effect.matchEffect({
       onSuccess: (stored) => {
-        if (stored === undefined || !Staleness.isLater(stored, initial)) return Effect.void
+        if (stored === undefined || !isLater(stored, initial)) return Effect.void
         const conflict = { id: stored.cloud, own: initial, stored }
         return restore === undefined || abandon === conflict.id
           ? Effect.logWarning(Advice.abandoned(stored))

@@ -12,13 +12,13 @@ import { RawDatabase } from "../../../database/node/RawDatabase.ts"
 import { leaderTask } from "../../../log/leaderTask.ts"
 import { monotonicMs } from "../../../monotonicMs.ts"
 import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
-import * as LogArchive from "../../../storage/pure/LogArchive.ts"
+import * as LiveChain from "../../../storage/pure/LiveChain.ts"
 import type { LogTail } from "../../../storage/pure/LogTail.ts"
 import { StandIn, type Storage } from "../../../storage/Storage.ts"
 import { StorageError } from "../../../storage/StorageError.ts"
 import { ArchiveView } from "./archiveView.ts"
 import * as ChainWriter from "./chainWriter.ts"
-import type { Claim } from "./claim.ts"
+import type { Claims } from "./claim.ts"
 import type { StaleCheck } from "./staleCheck.ts"
 
 const collectMs = 4000
@@ -43,7 +43,7 @@ export type Shipper = Effect.Success<ReturnType<typeof make>>
 
 export const make = Effect.fnUntraced(function* (
   storage: Storage["Service"],
-  claimed: Effect.Effect<Claim, StorageError>,
+  { claimed, marked }: Claims,
   tail: LogTail,
   staleCheck: StaleCheck
 ) {
@@ -55,8 +55,8 @@ export const make = Effect.fnUntraced(function* (
   let onLookDue: (() => void) | undefined
 
   const find = Effect.gen(function* () {
-    const [{ cloud }, chains] = [yield* claimed, yield* view.list]
-    const chain = LogArchive.currentChain({ chains }, cloud)
+    const [{ cloud }, chains] = [yield* claimed, yield* marked(view.list)]
+    const chain = LiveChain.of(chains, cloud)
     const head = chain?.last && { chain: chain.name, end: chain.last.to }
     if (head && !chain.isAbandoned && tail.continues(head.end)) tail.shipped(head.end)
     return { cloud, head, isAbandoned: chain?.isAbandoned, next: (chains[0]?.number ?? 0) + 1 }

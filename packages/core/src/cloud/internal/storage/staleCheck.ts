@@ -2,7 +2,8 @@
  * Stops a node whose cloud is behind its own backup, as after a disk snapshot was put back (CB24, CB25).
  *
  * The node lists the storage, and then passes a read barrier. The storage receives only committed entries, so even a
- * lagging follower then has everything that was listed, unless the whole cloud has lost it.
+ * lagging follower then has everything that was listed, unless the whole cloud has lost it. A listing
+ * without the cloud's mark can show that the cloud is stale, but never that it is current (SO12).
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -18,6 +19,7 @@ import { NodeTable } from "../../../nodes/NodeTable.ts"
 import * as Archive from "../../../storage/Archive.ts"
 import type { History } from "../../../storage/History.ts"
 import * as ArchiveKeys from "../../../storage/pure/ArchiveKeys.ts"
+import * as LiveChain from "../../../storage/pure/LiveChain.ts"
 import type { LogArchive } from "../../../storage/pure/LogArchive.ts"
 import { isEntryOf } from "../../../storage/pure/LogTail.ts"
 import * as Staleness from "../../../storage/pure/Staleness.ts"
@@ -25,7 +27,7 @@ import type { Position } from "../../../storage/pure/StoredBackups.ts"
 import { Storage } from "../../../storage/Storage.ts"
 import { refused, StorageError } from "../../../storage/StorageError.ts"
 import { dieWithAdvice } from "../dieWithAdvice.ts"
-import { cloudId } from "./claim.ts"
+import { cloudId, hasMark, withMark } from "./claim.ts"
 import type { LogHold } from "./logHold.ts"
 import * as Advice from "./staleAdvice.ts"
 import * as Evidence from "./staleEvidence.ts"
@@ -40,6 +42,8 @@ export interface StaleCheck {
     | undefined
   /** For a leader that cannot continue the stored log. A clone may be the cause, so this only sets `problem`. */
   readonly repeat: Effect.Effect<void, { readonly message: string }>
+  /** For a node whose claim has failed. Dies if another storage has appeared, and shows that the cloud is stale. */
+  readonly ifReplaced: Effect.Effect<void>
   /** False if the node has never caught up, or was refused at its start. */
   readonly mayHaveServed: () => boolean
   /** Why this node must neither back up nor delete. */
@@ -63,6 +67,7 @@ export const none: StaleCheck = {
   run: Effect.asVoid(Evidence.caughtUp),
   beforeReady: undefined,
   repeat: Effect.void,
+  ifReplaced: Effect.void,
   mayHaveServed: () => true,
   problem: () => undefined
 }
@@ -78,13 +83,24 @@ export const make = Effect.fnUntraced(function* (
   let pending: string | undefined = Advice.unchecked("the storage has not answered yet")
   let refusal: string | undefined
   let hasWaitedInVain = false
-  const check = Effect.gen(function* () {
-    const archive = yield* list(storage, history)
+  const compareWith = Effect.fnUntraced(function* (archive: LogArchive) {
     const conflict = yield* compare(archive, options.abandon, pending !== undefined)
     if (conflict === undefined) return
     refusal = Advice.staleCloud(conflict, options)
     const lacks = { ...conflict.own, id: conflict.id }
     if (conflict.isNew) yield* Effect.ignore(Effect.timeout(Evidence.record({ lacks }), "1 second"))
+  })
+  const read = list(storage, history)
+  /** A disk from before the cloud's first claim has made a mark of its own, which the real storage lacks. */
+  const checkUnmarked = Effect.gen(function* () {
+    if (!(yield* hasMark(yield* Evidence.readMark))) yield* compareWith(yield* read)
+  }).pipe(inTime, Effect.ignore, Effect.setContext(context))
+  const check = Effect.gen(function* () {
+    yield* Evidence.caughtUp
+    const listed = yield* Effect.result(inTime(withMark(yield* Evidence.readMark, read)))
+    if (listed._tag === "Success") return yield* compareWith(listed.success)
+    if (listed.failure.reason === "Refused") yield* checkUnmarked
+    if (refusal === undefined) return yield* listed.failure
   }).pipe(Effect.setContext(context))
 
   const run = Effect.gen(function* () {
@@ -120,6 +136,11 @@ export const make = Effect.fnUntraced(function* (
       if (hold.isHeld) yield* Effect.forkScoped(release)
     }),
     repeat: Effect.andThen(check, () => (refusal ? Effect.fail(refused(refusal)) : Effect.void)),
+    ifReplaced: Effect.gen(function* () {
+      if (refusal !== undefined) return
+      yield* checkUnmarked
+      if (refusal !== undefined) return yield* dieWithAdvice(refusal)
+    }),
     mayHaveServed: () => pending === undefined || hasWaitedInVain,
     problem: () => refusal ?? pending
   } satisfies StaleCheck
@@ -135,13 +156,14 @@ const list = (storage: Storage["Service"], history: Effect.Effect<History, Stora
     Archive.chains(storage),
     (read, chains): LogArchive => ({ ...read, chains }),
     { concurrent: true }
-  ).pipe(
-    Effect.timeoutOrElse({
-      duration: "1 minute",
-      orElse: () =>
-        new StorageError({ reason: "Unavailable", issue: "the storage does not answer in time" })
-    })
   )
+
+const inTime = <A, E, R>(request: Effect.Effect<A, E, R>) =>
+  Effect.timeoutOrElse(request, {
+    duration: "1 minute",
+    orElse: () =>
+      new StorageError({ reason: "Unavailable", issue: "the storage does not answer in time" })
+  })
 
 /** When the oldest process of this cloud has started. */
 const runsSinceMs = Effect.gen(function* () {
@@ -172,12 +194,16 @@ const compare = Effect.fnUntraced(function* (
   const token = isStart ? yield* Evidence.readToken : undefined
   if (!isKnown && !(yield* isMissing(stored, own, starts, token))) return undefined
   if (id !== abandon && id !== abandoned) return { id, isNew, own, stored }
+  const hasOpenEra = LiveChain.of(archive.chains, cloud)?.isAbandoned === false
+  if (successor === undefined && hasOpenEra && (id !== abandoned || stored.chain !== undefined)) {
+    // The marker ends the era of all chains up to its own, so it goes on the chain that began last.
+    const { name } = archive.chains.find((chain) => chain.cloud === cloud)!
+    yield* (yield* Storage).put(ArchiveKeys.abandonedKey(name), Stream.empty)
+  }
   if (id !== abandoned) {
     yield* Evidence.record({ abandoned: id })
     yield* Effect.logWarning(Advice.abandoned(stored))
   }
-  if (successor === undefined && stored.chain !== undefined)
-    yield* (yield* Storage).put(ArchiveKeys.abandonedKey(stored.chain.name), Stream.empty)
   return undefined
 })
 

@@ -55,13 +55,15 @@ export const entryAt = Effect.fnUntraced(
   Effect.catchTag("Compacted", () => Effect.succeed([]))
 )
 
-const get = Effect.fnUntraced(
-  function* (name: string) {
-    const [{ documents }, id] = [yield* RawDatabase, `${name}-${yield* cloudId}`]
+const getById = Effect.fnUntraced(
+  function* (id: string) {
+    const { documents } = yield* RawDatabase
     return Option.getOrUndefined(yield* documents.get(collection, id, { consistency: "local" }))
   },
   Effect.catchTag("CollectionNotFound", () => Effect.undefined)
 )
+
+const get = (name: string) => Effect.flatMap(cloudId, (cloud) => getById(`${name}-${cloud}`))
 
 /** Ignores a refusal. Without the collection, the cloud has never claimed a storage, and cannot write to a used one (SO6). */
 const write = Effect.fnUntraced(function* (operation: Operation) {
@@ -78,6 +80,11 @@ export const record = Effect.fnUntraced(function* (evidence: Evidence) {
   const id = `history-${yield* cloudId}`
   yield* write({ _tag: "UpdateDocument", collection, id, set: evidence as {}, upsert: true })
 })
+
+export const readMark = Effect.map(
+  getById("mark"),
+  (found) => found?.document["key"] as string | undefined
+)
 
 export const readToken = Effect.map(
   get("token"),
