@@ -459,8 +459,14 @@ export const archiveBugs = {
   /** Deletes the hour in which the oldest backup was taken. */
   rotateNeededLog: bug("CB7", [
     "core/src/storage/pure/Retention.ts",
-    "hour < hourOf(sinceMs)",
-    "hour <= hourOf(sinceMs)"
+    "hour < firstHour",
+    "hour <= firstHour"
+  ]),
+  /** Takes a deposed leader's chain for the live one, because it has a higher number. */
+  rankChainsByNumber: bug("CB29", [
+    "core/src/storage/pure/LiveChain.ts",
+    "b.era - a.era ||",
+    "b.chain.number - a.chain.number ||"
   ])
 }
 

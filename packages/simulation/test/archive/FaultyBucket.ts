@@ -16,11 +16,23 @@ export const conditions = {
   flaky: { ...healthy, failureRatio: 0.15 },
   slow: { ...healthy, delayMaxMs: 2000 },
   /** The put of a segment fails, and takes effect seconds later. */
-  late: healthy
+  late: healthy,
+  /** The nodes see an empty folder in its place. */
+  unmounted: healthy
 }
 
-export const make = ({ bucket, kernel, net }: World, random: Random) => {
+export interface FaultyBucket {
+  readonly storageOf: (node: string) => Storage["Service"]
+  readonly become: (condition: keyof typeof conditions) => void
+  /** What a restore would find if all nodes were lost now. */
+  readonly copy: () => Storage["Service"]
+  /** Delays or fails the puts of single nodes. */
+  beforePut: ((node: string, key: string) => Effect.Effect<void, StorageError>) | undefined
+}
+
+export const make = ({ bucket, kernel, net }: World, random: Random): FaultyBucket => {
   let isLate = false
+  let mountPoint: Storage["Service"] | undefined
   const nowMs = () => Math.floor(epochMs + kernel.nowMs)
   const putLate = (key: string) => (bytes: Uint8Array) => {
     const land = () => void bucket.objects.set(key, { bytes, modifiedMs: nowMs() })
@@ -36,17 +48,29 @@ export const make = ({ bucket, kernel, net }: World, random: Random) => {
             currentTimeMillis: Effect.sync(nowMs)
           })
     )
-  return {
-    storage: { ...bucket.storage, put },
-    become: (condition: keyof typeof conditions) => {
+  const mounted = { ...bucket.storage, put }
+  const current = () => mountPoint ?? mounted
+  const self: FaultyBucket = {
+    storageOf: (node) => ({
+      put: (key, bytes) =>
+        Effect.suspend(() => self.beforePut?.(node, key) ?? Effect.void).pipe(
+          Effect.andThen(() => current().put(key, bytes))
+        ),
+      get: (key, range) => Stream.suspend(() => current().get(key, range)),
+      delete: (key) => Effect.suspend(() => current().delete(key)),
+      list: (folder) => Stream.suspend(() => current().list(folder))
+    }),
+    become: (condition) => {
       Object.assign(bucket, conditions[condition])
       isLate = condition === "late"
+      mountPoint = condition === "unmounted" ? new MemoryBucket().storage : undefined
     },
-    /** What a restore would find if all nodes were lost now. */
     copy: () => {
       const { objects, storage } = new MemoryBucket()
       for (const [key, object] of bucket.objects) objects.set(key, object)
       return storage
-    }
+    },
+    beforePut: undefined
   }
+  return self
 }

@@ -20,6 +20,17 @@ for (let at = 0, seed = Number(SEED); at < Number(RUNS); at++, seed++)
     600_000
   )
 
+/** A regression seed. If a change alters the random draws, find one that fails with `--break rankChainsByNumber`. */
+const deadChainSeed = 9
+
+it.effect(
+  "[CB29] a deposed leader's chain and backup hide nothing of the live chain",
+  Effect.fnUntraced(function* () {
+    const { tally, violations } = yield* run(deadChainSeed)
+    assert.deepStrictEqual([violations, tally.deadChains], [[], 1])
+  })
+)
+
 for (const bug of Object.keys(archiveBugs) as Array<BugName>)
   tagged(["repeat"], it.effect)(
     `[SIM8] the archive simulation finds the bug ${bug}`,

@@ -28,7 +28,10 @@ export const makeTally = () => ({
   staleDisks: 0,
   staleInOutage: 0,
   leftoverRestores: 0,
-  abandoned: 0
+  staleUnmounted: 0,
+  abandoned: 0,
+  /** The seeds in which a deposed leader has left a dead chain with its own backup. */
+  deadChains: 0
 })
 export type Tally = ReturnType<typeof makeTally>
 
@@ -147,6 +150,41 @@ export const checkLoss = Effect.fnUntraced(function* (audit: Audit) {
   checkState(timeline, due, { version: latest.version }, latest)
   assert.ok(timeline.marks.has(latest.version), `no node had version ${latest.version}`)
   audit.tally.lossChecks++
+})
+
+/** The chain that has overtaken one with a higher number and a verified backup. It reads only the storage's keys. */
+export const findOvertaking = ({ archive: { backups, chains } }: Audit) => {
+  const verified = new Set(backups.filter(({ isVerified }) => isVerified).map(({ name }) => name))
+  const backedUp = chains.filter(({ links }) => links.some(({ backup }) => verified.has(backup)))
+  return chains.find(({ last, number }) =>
+    backedUp.some((dead) => dead.number > number && dead.last!.to.index < (last?.to.index ?? 0))
+  )
+}
+
+/**
+ * For a cloud whose log was uploaded without a gap since `sinceIndex`. A restore reaches the last uploaded version, and
+ * retention has kept each version since the oldest backup (CB29).
+ */
+export const checkLiveChain = Effect.fnUntraced(function* (
+  audit: Audit,
+  random: Random,
+  sinceIndex: number
+) {
+  const [{ backups, chains }, timeline] = [audit.archive, audit.timelines.at(-1)!]
+  const end = Math.max(...chains.map(({ last }) => last?.to.index ?? 0))
+  const { version } = yield* restore(audit)
+  assert.ok(version >= end, `a dead chain hides the live one: v${version} is restored, not v${end}`)
+  const versions = backups.flatMap(({ isVerified, position }) =>
+    isVerified ? position!.index : []
+  )
+  const oldest = Math.min(...versions.filter((index) => index >= sinceIndex))
+  const retained = timeline
+    .until(audit.nowMs)
+    .filter(({ index }) => index >= oldest && index <= end)
+  for (const mark of [...retained.slice(0, 1), ...random.sample(retained, 3)]) {
+    const moment = { version: mark.index }
+    checkState(timeline, mark, moment, yield* restore(audit, moment))
+  }
 })
 
 /** Until retention deletes it, a restore names the history that was abandoned, and that still gives `digest` (CB27). */

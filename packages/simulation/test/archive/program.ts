@@ -9,15 +9,24 @@ import { replaceFile } from "../../../core/src/log/storage/internal/dataFolder.t
 import type * as Sim from "../../src/program/Sim.ts"
 import type { Random } from "../../src/random/Random.ts"
 
-export const drawProfile = (random: Random) => ({
-  nodes: random.pick([1, 3, 3]),
-  /** The nodes retain only a few seconds of the log, so that an outage causes a gap. */
-  compacts: random.chance(0.4),
-  cron: random.pick(["*/15 * * * * *", "* * * * *", "0 3 1 6 *"]),
-  keep: random.pick([1, 2, 7]),
-  /** A restored cloud owns the storage after ten times as long. */
-  renewalMs: random.pick([2000, 60_000])
-})
+/** The node that compacts its log in a profile with `deposes`. */
+export const compacting = "n1"
+
+export const drawProfile = (random: Random) => {
+  const crons = ["*/15 * * * * *", "* * * * *", "0 3 1 6 *"]
+  const deposes = random.chance(0.3)
+  return {
+    /** The first cloud goes through `deposal.ts`. */
+    deposes,
+    nodes: deposes ? 3 : random.pick([1, 3, 3]),
+    /** The nodes retain only a few seconds of the log, so that an outage causes a gap. */
+    compacts: deposes || random.chance(0.4),
+    cron: random.pick(deposes ? crons.slice(0, 2) : crons),
+    keep: random.pick([1, 2, 7]),
+    /** A restored cloud owns the storage after ten times as long. */
+    renewalMs: random.pick([2000, 60_000])
+  }
+}
 export type Profile = ReturnType<typeof drawProfile>
 
 export class Notes extends Collection.make("notes", {
@@ -52,7 +61,8 @@ export const node = (
   { address, name, others }: Sim.Node,
   { abandon, backup, onState, onStop, profile, storage }: Setup
 ) => {
-  const { compacts, cron, keep, renewalMs } = profile
+  const { cron, deposes, keep, renewalMs } = profile
+  const compacts = deposes ? name === compacting : profile.compacts
   const observe = Layer.effectDiscard(Database.useSync(({ host }) => host!.onState(onState)))
   const report = (defect: unknown) => Effect.sync(() => onStop(String(defect)))
   return CloudNode.layer(RpcGroup.make(Save), {

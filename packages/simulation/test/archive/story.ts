@@ -6,6 +6,8 @@
  * start | faults of nodes, network, clocks and storage | recovery | health: at most 10 s may be lost
  * ```
  *
+ * In some seeds, a deposed leader of the first cloud leaves a dead chain before those faults (`deposal.ts`).
+ *
  * After its recovery, a cloud starts on stale disks, and must refuse them. At any other time, no node may refuse.
  */
 import { Client, CloudNode, StorageStats } from "@distri/core"
@@ -19,6 +21,7 @@ import { simulate } from "../../src/program/Simulation.ts"
 import type { World } from "../../src/program/World.ts"
 import { Random } from "../../src/random/Random.ts"
 import * as Audit from "./audit.ts"
+import { depose } from "./deposal.ts"
 import { Disks, type Images } from "./Disks.ts"
 import * as FaultyBucket from "./FaultyBucket.ts"
 import { drawProfile, housekeeping, node, type Profile, write } from "./program.ts"
@@ -47,7 +50,7 @@ export const run = (seed: number) => {
     clients: 1,
     hardware: disks.hardware,
     network: { delayMaxMs: 5, lossRatio: 0 },
-    node: (self) => node(self, story.setup()),
+    node: (self) => node(self, story.setup(self.name)),
     client: ({ nodes: seeds }) =>
       Effect.suspend(() => (story.isWriting ? write(random) : housekeeping)).pipe(
         Effect.andThen(() => Effect.sleep(random.below(1000))),
@@ -75,7 +78,7 @@ class Story {
   readonly world: World
   private readonly profile: Profile
   private readonly random: Random
-  private readonly bucket: ReturnType<typeof FaultyBucket.make>
+  private readonly bucket: FaultyBucket.FaultyBucket
   private readonly timelines = [new Timeline()]
   private backup: Uint8Array | undefined
   private readonly disks: Disks
@@ -94,13 +97,13 @@ class Story {
     this.bucket = FaultyBucket.make(world, random)
   }
 
-  setup(): Parameters<typeof node>[1] {
+  setup(name: string): Parameters<typeof node>[1] {
     const { abandon, backup, bucket, profile, refusals, timelines, world } = this
     return {
       abandon,
       backup,
       profile,
-      storage: bucket.storage,
+      storage: bucket.storageOf(name),
       onStop: (message) =>
         refusals && message.includes("DISTRI_ABANDON")
           ? refusals.push(message)
@@ -114,11 +117,14 @@ class Story {
     // The archive has a folder for each hour, so most runs cross one.
     world.shiftWallClocks(3_600_000 - random.below(120_000))
     for (const each of world.nodes) each.shiftWallClock(random.pick([0, 0, -3000, 40_000]))
-    const first = [
-      this.start(),
+    const deposal = this.profile.deposes ? [this.leaveDeadChain()] : []
+    const faults = [
       this.suffer(),
       ...(random.chance(0.3) ? [this.recover(), this.startStale()] : [])
     ]
+    // Before a later leader can repair anything, only the live chain shows that a disk is stale.
+    const isStaleAtOnce = this.profile.deposes && random.chance(0.5)
+    const first = [this.start(), ...deposal, ...(isStaleAtOnce ? [this.startStale()] : faults)]
     const second = [this.start(), this.suffer(), this.recover(), this.choose()]
     for (const phase of [...first, this.loseAllDisks(), ...second])
       if (!world.hasFailed) yield* phase
@@ -133,6 +139,26 @@ class Story {
     yield* world.advance(Audit.lossMaxMs + 1000)
     yield* this.operate(Audit.checkLoss)
     this.snapshots = [this.disks.snapshot()]
+  }
+
+  /** Leaves one snapshot, which has all that the dead chain has. */
+  private *leaveDeadChain(): Steps {
+    const { bucket, profile, random, tally, world } = this
+    yield* depose({ bucket, cron: profile.cron, random, world })
+    yield* world.advance(1000)
+    this.snapshots = [this.disks.snapshot()]
+    let liveSince: number | undefined
+    // The longer runs include the successor's next rotation.
+    for (let step = random.pick([7, 7, 32]); step > 0; step--) {
+      yield* world.advance(2000)
+      yield* this.operate((audit) => {
+        liveSince ??= Audit.findOvertaking(audit)?.start.index
+        if (liveSince === undefined) return Effect.void
+        tally.deadChains = 1
+        return Audit.checkLiveChain(audit, random, liveSince)
+      })
+    }
+    yield* this.operate(Audit.checkLoss)
   }
 
   private *suffer(): Steps {
@@ -199,9 +225,11 @@ class Story {
     this.disks.images = isEmpty ? new Map() : random.pick(this.snapshots)
     this.isWriting = true
     const hasOutage = !isEmpty && random.chance(0.6)
-    tally[isEmpty ? "leftoverRestores" : hasOutage ? "staleInOutage" : "staleDisks"]++
+    const isUnmounted = hasOutage && random.chance(0.3)
+    const outage = isUnmounted ? "staleUnmounted" : "staleInOutage"
+    tally[isEmpty ? "leftoverRestores" : hasOutage ? outage : "staleDisks"]++
     if (hasOutage) {
-      bucket.become("down")
+      bucket.become(isUnmounted ? "unmounted" : "down")
       boot()
       // Often long enough to overtake the stored version.
       yield* world.advance(random.between(5000, 45_000))
@@ -214,7 +242,10 @@ class Story {
       boot()
       yield* world.advance(20_000, () => refusals.length > 0)
       if (refusals.length === 0 || booted.some(({ services }) => services !== undefined))
-        return world.recordViolation("CB24", "a node has started behind its own backup")
+        return world.recordViolation(
+          isUnmounted ? "SO12" : "CB24",
+          "a node has started behind its own backup"
+        )
       yield* this.killAll()
     }
     yield* this.operate(() =>

@@ -62,6 +62,7 @@ export const main = async (args: ReadonlyArray<string>): Promise<void> => {
   const jobs = wholeOf("jobs", values.jobs, 1)
   await search({ subject: "archive", runs, chunk: 1, jobs, work, onDone })
   report({ ran: 0, simulatedMs: 0, events: 0 }, true)
-  print(`${JSON.stringify(total)}, ${failed} seeds failed`)
+  print(JSON.stringify(total))
+  print(`${total.deadChains} seeds had a dead chain with its own backup, ${failed} seeds failed`)
   if (failed > 0) process.exitCode = 1
 }
