@@ -157,7 +157,9 @@ export const findOvertaking = ({ archive: { backups, chains } }: Audit) => {
   const verified = new Set(backups.filter(({ isVerified }) => isVerified).map(({ name }) => name))
   const backedUp = chains.filter(({ links }) => links.some(({ backup }) => verified.has(backup)))
   return chains.find(({ last, number }) =>
-    backedUp.some((dead) => dead.number > number && dead.last!.to.index < (last?.to.index ?? 0))
+    backedUp.some(
+      (dead) => dead.number > number && (dead.last?.to ?? dead.start).index < (last?.to.index ?? 0)
+    )
   )
 }
 
