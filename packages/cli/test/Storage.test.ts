@@ -51,7 +51,8 @@ long(it.live)(
 it.live("[BK18] restore goes by the history and not by dates, and says which backup it takes", () =>
   Effect.gen(function* () {
     const storage = yield* newFolder
-    mkdirSync(`${storage}/backups`)
+    for (const folder of ["backups", "marks"]) mkdirSync(`${storage}/${folder}`)
+    writeFileSync(`${storage}/marks/cloud`, "")
     const node = yield* startNode()
     const save = Effect.fnUntraced(function* (year: number, cloud: string) {
       const path = `${storage}/backups/${year}0101T000000Z-${cloud}`

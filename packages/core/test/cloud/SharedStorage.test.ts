@@ -75,6 +75,9 @@ const run = Effect.gen(function* () {
     yield* check(found.map(({ document }) => document))
   })
   yield* Effect.repeat(step, { schedule: Schedule.spaced(500), times: 40 })
+  // A backup that has failed is retried only after a minute.
+  const until = () => saved.length > keep
+  yield* Effect.repeat(step, { schedule: Schedule.spaced(500), times: 200, until })
   assert.deepStrictEqual(faults, [])
   assert.isAbove(saved.length, keep)
   const { copies } = JSON.parse(new TextDecoder().decode(bucket.objects.get("owner.json")!.bytes))
