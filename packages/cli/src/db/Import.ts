@@ -45,6 +45,7 @@ interface ReadOptions {
   readonly format: string | undefined
   readonly idField: string | undefined
   readonly ignoreBlanks: boolean
+  readonly isUpdate: boolean
   readonly unchecked: boolean
 }
 
@@ -104,7 +105,8 @@ export const importCommand = Command.make(
       return yield* failCommand("--ignore-blanks needs --on-conflict update")
     const hasCloud = !dryRun || (yield* canPreview)
     const types = hasCloud ? yield* fetchTypes(collection) : undefined
-    const options = { csv, encoding, format, idField, ignoreBlanks, unchecked }
+    const isUpdate = onConflict === "update"
+    const options = { csv, encoding, format, idField, ignoreBlanks, isUpdate, unchecked }
     const { isCsv, records } = yield* readRecords(file, types, options)
     const inputCounts = yield* validateAndCount(records, onConflict)
     const mayBeWrapper = inputCounts.total === 1 && !isCsv && format !== "jsonl"
@@ -114,8 +116,8 @@ export const importCommand = Command.make(
       return yield* failCommand(
         `no document has an _id, so --on-conflict ${onConflict} would add all of them as new; name the field that identifies them with --id FIELD`
       )
-    if (hasCloud && onConflict === "update")
-      return yield* update(collection, records, inputCounts.total, { ...options, dryRun })
+    if (hasCloud && isUpdate)
+      return yield* update(collection, records, inputCounts.total, { ...options, dryRun, types })
     const how = { onConflict, unchecked } as WriteOptions
     if (dryRun && hasCloud)
       yield* Effect.provide(checkOnNode(collection, records, how), clientLayer)
@@ -310,11 +312,12 @@ const update = Effect.fnUntraced(function* (
   collection: string,
   records: Records,
   total: number,
-  { dryRun, ignoreBlanks, unchecked }: ReadOptions & { readonly dryRun: boolean }
+  options: ReadOptions & { readonly dryRun: boolean; readonly types: StoredTypes | undefined }
 ) {
+  const { dryRun, ignoreBlanks, types, unchecked } = options
   const checked = yield* listCheckedForUpdate(collection, unchecked)
   const target = yield* Patching.open(checked, collection)
-  const prepared = yield* PartialRows.prepareUpdate(target, records, ignoreBlanks)
+  const prepared = yield* PartialRows.prepareUpdate(target, records, types, ignoreBlanks)
   if (!dryRun) {
     if (!checked.has(collection)) yield* createIfMissing(collection)
     yield* announce(`imports fields of ${plural(total, "document")} into "${collection}"`)

@@ -1,5 +1,6 @@
 /** Imports rows that have only some fields of the stored documents: `update` keeps the others, and `replace` warns (CM30). */
-import { equals, isObject } from "@distri/store/value/Compare"
+import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
+import { equals } from "@distri/store/value/Compare"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -8,45 +9,48 @@ import { type LocatedDocument, toLines } from "../formats/jsonRecords.ts"
 import { note, plural } from "../Output.ts"
 import type { UserError } from "../Program.ts"
 import * as Progress from "../Progress.ts"
-import { changesAt, leavesOf, type Path, startsWith, toUpdate, valueAt } from "./fieldChanges.ts"
+import { cellsOf, merge } from "./cells.ts"
+import * as EarlierRows from "./earlierRows.ts"
+import { leavesOf, type Path, startsWith, toUpdate, valueAt } from "./fieldChanges.ts"
 import * as Patching from "./patching.ts"
+import type { Row } from "./schema/conform.ts"
 
-type Records = Stream.Stream<LocatedDocument, UserError>
+type Records = Stream.Stream<Row, UserError>
 
 export const prepareUpdate = Effect.fnUntraced(function* (
   target: Patching.Target,
   records: Records,
+  types: StoredTypes | undefined,
   ignoresBlanks: boolean
 ) {
   const { collection } = target
-  const changesOf = (record: LocatedDocument, current: Fields) =>
-    changesAt(
-      current,
-      record.document,
-      // The field that identifies a stored document is not updated.
-      pathsOf(record, current).filter(
-        (path) => path[0] !== record.idField && !(ignoresBlanks && isBlank(record, path))
-      )
-    )
+  const toCurrent = yield* EarlierRows.survey(target, records, types, ignoresBlanks)
+  const cellsFor = (row: Row, current: Fields) =>
+    toCurrent(row, cellsOf(row, current, ignoresBlanks))
+  const isChecked = target.checked.has(collection)
+  const changesOf = (row: Row, current: Fields) =>
+    merge(current, cellsFor(row, current), { type: types?.current ?? [], isChecked })
   const prepared = yield* Patching.prepare(target, {
     items: records,
     resets: true,
-    toEdit: (record, current) => {
-      if (current === undefined)
-        return { _tag: "AddDocument", collection, document: record.document }
-      const changes = changesOf(record, current)
+    toEdit: (row, current) => {
+      if (current === undefined) return { _tag: "AddDocument", collection, document: row.document }
+      const changes = changesOf(row, current)
+      if (typeof changes === "string") return changes
       return changes.length === 0 ? undefined : toUpdate(collection, current._id, changes)
     }
   })
   const withBlanks = Stream.filter(
     records,
-    (record) => !ignoresBlanks && blanksOf(record).length > 0
+    ({ emptyCells, nulls }) => !ignoresBlanks && Boolean(emptyCells?.paths.length || nulls?.length)
   )
-  const cleared = yield* summarize(target, withBlanks, (record, current) =>
-    changesOf(record, current)
+  const cleared = yield* summarize(target, withBlanks, (row, current) => {
+    const blanks = cellsFor(row, current).filter(({ value }) => value === undefined)
+    const changes = changesOf(row, current)
+    return (typeof changes === "string" ? [] : changes)
       .map(({ path }) => path)
-      .filter((path) => blanksOf(record).some((blank) => startsWith(blank, path)))
-  )
+      .filter((path) => blanks.some((blank) => startsWith(blank.path, path)))
+  })
   if (cleared !== undefined)
     yield* note(`empty values clear or reset ${cleared}; --ignore-blanks keeps the stored values`)
   return prepared
@@ -81,39 +85,17 @@ export const noteResets = Effect.fnUntraced(function* (target: Patching.Target, 
   const lost = yield* summarize(target, rows, (record, current) => {
     const missing = leavesOf(current).filter(
       (path) =>
-        valueAt(record.document, path) === undefined &&
+        valueAt(record.values ?? record.document, path) === undefined &&
         !equals(valueAt(record.upgraded, path), valueAt(current, path))
     )
-    const given = missing.length === 0 ? [] : pathsOf(record, current)
-    return missing.filter((path) => !given.some((prefix) => startsWith(path, prefix)))
+    const given = missing.length === 0 ? [] : cellsOf(record, current, false)
+    return missing.filter((path) => !given.some((cell) => startsWith(path, cell.path)))
   })
   if (lost !== undefined)
     yield* note(
       `--on-conflict replace resets or removes the fields that the file lacks: ${lost}; --on-conflict update keeps such fields`
     )
 })
-
-const blanksOf = ({ emptyCells, nulls = [] }: LocatedDocument) => [
-  ...(emptyCells?.paths ?? []),
-  ...nulls
-]
-
-/** The schema may have given an empty cell, or the object around it, a value such as `[]`. */
-const isBlank = (record: LocatedDocument, path: Path) =>
-  (valueAt(record.document, path) ?? "") === "" ||
-  blanksOf(record).some((blank) => startsWith(blank, path))
-
-/** The fields that a row sets or clears. Objects are merged, so a row never clears a nested field that it does not name. */
-const pathsOf = (record: LocatedDocument, current: Fields): ReadonlyArray<Path> => {
-  const blanks = blanksOf(record)
-  const isParent = (path: Path) =>
-    blanks.some((blank) => blank.length > path.length && startsWith(blank, path))
-  return [...leavesOf(record.document), ...blanks].filter((path) => {
-    const value = valueAt(record.document, path)
-    if (!isObject(valueAt(current, path))) return true
-    return !isObject(value) && !((value ?? null) === null && isParent(path))
-  })
-}
 
 const namesMax = 10
 

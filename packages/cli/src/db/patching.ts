@@ -23,9 +23,9 @@ export const open = Effect.fnUntraced(function* (checked: Checked, collection: s
   const client = yield* Client
   const upgrade = checked.has(collection) ? yield* Upgrading.make : Upgrading.none
   /** Pairs each item with the document that the cloud has under its id. */
-  const lookUp = <A extends Loading.Item>(batch: ReadonlyArray<A>) =>
+  const lookUp = <A extends Loading.Item>(batch: ReadonlyArray<A>, { asStored = false } = {}) =>
     getAll(
-      { upgrade },
+      { upgrade: asStored ? Upgrading.none : upgrade },
       collection,
       batch.flatMap((item) => idOf(item) ?? [])
     ).pipe(
@@ -34,7 +34,10 @@ export const open = Effect.fnUntraced(function* (checked: Checked, collection: s
       Effect.provideService(Client, client)
     )
   const withCurrent = <A extends Loading.Item>(items: Stream.Stream<A, UserError>) =>
-    inBatches(items).pipe(Stream.mapEffect(lookUp), Stream.flattenIterable)
+    inBatches(items).pipe(
+      Stream.mapEffect((batch) => lookUp(batch)),
+      Stream.flattenIterable
+    )
   return { checked, collection, lookUp, upgrade, withCurrent }
 })
 export type Target = Effect.Success<ReturnType<typeof open>>
@@ -42,8 +45,8 @@ export type Target = Effect.Success<ReturnType<typeof open>>
 export interface Input<A> {
   /** No two have the same id. */
   readonly items: Stream.Stream<A, UserError>
-  /** Undefined if there is nothing to write. */
-  readonly toEdit: (item: A, current: Document | undefined) => Edit | undefined
+  /** Undefined if there is nothing to write. A string is the reason to refuse the item. */
+  readonly toEdit: (item: A, current: Document | undefined) => Edit | string | undefined
   readonly danglingAdvice?: string
   /** Whether a removed field that is required gets its constructor default. */
   readonly resets?: boolean
@@ -55,12 +58,16 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
   { danglingAdvice = "", items, resets = false, toEdit }: Input<A>
 ) {
   const editsOf = (batch: ReadonlyArray<A>) =>
-    Effect.map(lookUp(batch), (pairs) =>
-      pairs.flatMap(({ current, item }) => {
+    Effect.flatMap(lookUp(batch), (pairs) => {
+      const due: Array<A & { readonly operation: Edit }> = []
+      for (const { current, item } of pairs) {
         const operation = toEdit(item, current)
-        return operation === undefined ? [] : [{ ...item, operation }]
-      })
-    )
+        if (typeof operation === "string")
+          return failCommand(`${Loading.subjectOf(collection, item)}: ${operation}`)
+        if (operation !== undefined) due.push({ ...item, operation })
+      }
+      return Effect.succeed(due)
+    })
   const edits = inBatches(items).pipe(Stream.mapEffect(editsOf), Stream.flattenIterable)
   const inputs = [{ name: collection, items: edits, danglingAdvice }]
   // The result mixes two states, so even a restore needs the checks of an import, such as for the last owner (AC45).
@@ -105,7 +112,7 @@ export const prepare = Effect.fnUntraced(function* <A extends Loading.Item>(
 
 const idOf = ({ document }: Loading.Item) => document["_id"] as string | undefined
 
-const inBatches = <A extends Loading.Item, E, R>(items: Stream.Stream<A, E, R>) =>
+export const inBatches = <A extends Loading.Item, E, R>(items: Stream.Stream<A, E, R>) =>
   Stream.flatMap(Stream.grouped(items, batchMax), (group) =>
     Stream.fromArray(Upgrading.inRequests(group, ({ document }) => document))
   )

@@ -17,8 +17,6 @@ export interface LocatedDocument {
   readonly line: number
   /** The path of a number that stays text, because a double would lose some of its digits. */
   readonly numberAsText?: string | undefined
-  /** The optional fields that were left out, because the file has null and the schema does not allow it. */
-  readonly nulls?: ReadonlyArray<ReadonlyArray<string>>
   /** The field that `--id` has copied to `_id`. */
   readonly idField?: string
   /** The columns of a CSV row that have given no field, and whether its file has the column `_id`. */

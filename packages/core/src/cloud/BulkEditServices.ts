@@ -3,7 +3,7 @@
  * Callers need the cloud key. Bytes are encoded by `Packed` of the store. A node without the schema redirects the call.
  */
 import * as Schema from "effect/Schema"
-import { DeleteDocuments, UpdateDocuments } from "@distri/store/command/Command"
+import { DeleteDocuments, FieldsSchema, UpdateDocuments } from "@distri/store/command/Command"
 import { pageMax } from "@distri/store/command/Limits"
 import { WriteError } from "../database/protocol/DatabaseError.ts"
 import * as Service from "../rpc/Service.ts"
@@ -82,6 +82,51 @@ export class EditDocuments extends Service.make("distri/EditDocuments", {
     absent: Schema.Array(Absent),
     clashes: Schema.Array(Clash)
   }),
+  error: EditRefused
+}) {}
+
+const Paths = Schema.Array(Schema.Array(Schema.String).check(Schema.isMinLength(1)))
+
+/** A row of an import that updates the document `stored`. */
+export const Row = Schema.Struct({
+  /** The fields that it writes. It clears those that `values` lacks. */
+  paths: Paths,
+  values: FieldsSchema,
+  /** The top-level fields that the file has for it, even if they are ignored. */
+  names: Schema.Array(Schema.String),
+  stored: FieldsSchema
+})
+export type Row = typeof Row.Type
+
+/** What a row shows about the schema that it was written in. */
+export const RowForm = Schema.Struct({
+  /**
+   * - `earlier`: only an earlier schema explains the row.
+   * - `likelyEarlier`: the upgrade turns one of its values into the document's value, perhaps by coincidence.
+   * - `current`: it has a value or a field that the upgrade has produced.
+   * - `mixed`: it has signs of both.
+   * - `unknown`: it has no sign.
+   */
+  form: Schema.Literals(["earlier", "likelyEarlier", "current", "mixed", "unknown"]),
+  /** The paths whose meaning depends on the form. */
+  converted: Paths,
+  /** Whether, in the earlier form, those paths would change the document. */
+  isEdited: Schema.Boolean,
+  /** Whether the row names all fields that a document of the earlier schema needs. */
+  isWhole: Schema.Boolean,
+  /** Whether the document is still stored in the earlier form. */
+  isOutdated: Schema.Boolean,
+  /** For an edited row of an outdated document: the result of editing the document, and then upgrading it. */
+  upgraded: Schema.optionalKey(FieldsSchema)
+})
+export type RowForm = typeof RowForm.Type
+
+/** Takes a list of `Row`. Returns a `RowForm` for each, or null if the row means the same in every schema. */
+export class ClassifyRows extends Service.make("distri/ClassifyRows", {
+  callers: requireCloudKey,
+  repeat: "read",
+  payload: Schema.Struct({ collection: Schema.String, rows: Schema.Uint8Array }),
+  success: Schema.Uint8Array,
   error: EditRefused
 }) {}
 

@@ -6,7 +6,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Schema from "effect/Schema"
 import * as Service from "../rpc/Service.ts"
 import { requireCloudKey } from "./AccessServices.ts"
-import { bulkEditServices } from "./BulkEditServices.ts"
+import { bulkEditServices, ClassifyRows } from "./BulkEditServices.ts"
 import { editServices } from "./EditServices.ts"
 import { ActionRefused } from "./workflows/WorkflowServices.ts"
 
@@ -112,6 +112,7 @@ export const upkeepServices = [
   ListMigrations,
   Migrate,
   UpgradeDocuments,
+  ClassifyRows,
   ListCascades,
   ListReferences
 ] as const

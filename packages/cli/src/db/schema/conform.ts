@@ -8,7 +8,7 @@ import type { Form, StoredType, StoredTypes } from "@distri/core/unstable/cloud/
 import { own } from "@distri/store/filter/Path"
 import { quantize } from "@distri/store/unstable/vector/Vector"
 import * as Base64 from "@distri/store/value/Base64"
-import { isObject } from "@distri/store/value/Compare"
+import { equals, isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import { parseDate } from "../../formats/dates.ts"
 import type { LocatedDocument } from "../../formats/jsonRecords.ts"
@@ -19,29 +19,48 @@ import { isDeclared, isRequired, objectsOf, only, respell, typeAt, typesAt } fro
 export interface Observer {
   readonly declared?: (prefix: string, name: string, spelled: string) => void
   readonly undeclared?: (prefix: string, name: string, parent: StoredType) => void
+  readonly empty?: (path: ReadonlyArray<string>) => void
   readonly omittedNull?: (path: string) => void
   readonly invalid?: (issue: string) => void
   readonly emptyRequired?: (issue: string) => void
 }
 
-export const conform = (
-  types: StoredTypes,
-  { document, emptyCells }: LocatedDocument,
-  observer?: Observer
-): Fields => {
-  const converted = convert(document, types, "", observer) as Fields
-  if (emptyCells === undefined) return converted
-  for (const path of emptyCells.paths) observer?.declared?.("", path.join("."), path.join("."))
-  if (mayBeEarlier(types, converted, emptyCells.isExport)) return converted
-  return emptyCells.paths.reduce((fields, path) => {
-    const filled = fill(fields, types.current, path)
-    if (filled === undefined)
-      observer?.emptyRequired?.(
-        `the cell for "${path.join(".")}" is empty, but the schema requires a value`
-      )
-    return filled ?? fields
-  }, converted)
+/** A record whose `document` is the row as a whole document. */
+export interface Row extends LocatedDocument {
+  /** Only the values that the file has. Without a schema, those are the `document`. */
+  readonly values?: Fields
+  /** The optional fields outside of lists that have null, which their schema does not allow. */
+  readonly nulls?: ReadonlyArray<ReadonlyArray<string>>
 }
+
+export const conform = (types: StoredTypes, record: LocatedDocument, observer?: Observer): Row => {
+  const nulls: Array<ReadonlyArray<string>> = []
+  const omittedNull = (path: string) => nulls.push(path.split("."))
+  const values = convert(record.document, types, "", { ...observer, omittedNull }) as Fields
+  const { isExport = false, paths = [] } = record.emptyCells ?? {}
+  for (const path of paths) observer?.empty?.(path)
+  // The value that a field gets in every schema does not decide which schema the row has.
+  const shared = (types.earlier.length === 0 ? [] : paths).reduce((fields, path) => {
+    const filled = fill(fields, types.current, path)
+    const isShared = (form: Form) => equals(fill(fields, [form], path), filled)
+    return filled !== undefined && filled !== fields && types.earlier.every(isShared)
+      ? filled
+      : fields
+  }, values)
+  const isLeft = paths.length === 0 || mayBeEarlier(types, shared, isExport)
+  const document = (isLeft ? [] : paths).reduce((fields, path) => {
+    const filled = fill(fields, types.current, path)
+    if (filled === undefined) observer?.emptyRequired?.(requiresValue(path))
+    return filled ?? fields
+  }, shared)
+  return { ...record, document, values, nulls }
+}
+
+export const requiresValue = (path: ReadonlyArray<string>) =>
+  `the cell for "${path.join(".")}" is empty, but the schema requires a value`
+
+export const insideList = (path: ReadonlyArray<string>, list: string) =>
+  `"${path.join(".")}" is a part of the list "${list}", which an import writes only as a whole; remove that column, or put the whole list as JSON into a column "${list}"`
 
 const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Observer): Value => {
   const { current, earlier } = types
@@ -50,10 +69,18 @@ const convert = (value: Value, types: StoredTypes, prefix: string, observer?: Ob
   const vector = forms.some(({ dimensions }) => dimensions) ? toVector(value, forms) : undefined
   if (vector instanceof Uint8Array) return vector
   if (vector !== undefined) observer?.invalid?.(`${prefix.slice(0, -1)}: ${vector}`)
-  if (Array.isArray(value))
-    return value.map((item, at) => convert(item, typesAt(types, String(at)), prefix, observer))
-  if (isObject(value))
-    return has(forms, "object") ? convertFields(value, types, prefix, observer) : value
+  if (Array.isArray(value)) {
+    // A list is one value, so a null in it does not make it empty.
+    const { omittedNull: _, ...inList } = observer ?? {}
+    return value.map((item, at) => convert(item, typesAt(types, String(at)), prefix, inList))
+  }
+  if (isObject(value)) {
+    if (has(forms, "object")) return convertFields(value, types, prefix, observer)
+    const [list, [position = ""]] = [prefix.slice(0, -1), Object.keys(value)]
+    if (has(forms, "list") && /^\d+$/.test(position))
+      observer?.invalid?.(insideList([list, position], list))
+    return value
+  }
   if (forms.some((form) => accepts(form, value))) return value
   const targets = current.length > 0 ? current : earlier
   const results = new Map(
@@ -98,8 +125,8 @@ const convertFields = (fields: Fields, all: StoredTypes, prefix: string, observe
     // SQL and pandas write null for a missing value.
     const isMissing =
       value === null &&
-      inner.current.length > 0 &&
-      !isRequired(types.current, name) &&
+      isDeclared(inner) &&
+      !isRequired(inner.current.length > 0 ? types.current : types.earlier, name) &&
       ![...inner.current, ...inner.earlier].some((form) => accepts(form, null))
     if (isMissing) observer?.omittedNull?.(prefix + name)
     else result.set(name, convert(value, inner, `${prefix}${name}.`, observer))
@@ -172,7 +199,7 @@ const mayBeEarlier = ({ current, earlier }: StoredTypes, row: Fields, isExport: 
   )
 
 /** Gives a required field its empty value. Returns undefined if its type has none. */
-const fill = (
+export const fill = (
   fields: Fields,
   type: StoredType,
   path: ReadonlyArray<string>

@@ -24,6 +24,32 @@ export const isDeclared = ({ current, earlier }: StoredTypes) => current.length 
 export const isRequired = (objects: StoredType, name: string) =>
   objects.length > 0 && objects.every((form) => fieldsOf(form).get(name)?.isOptional === false)
 
+/** The top-level fields with a single value, such as `version: Schema.tag(2)`. */
+export const tagsOf = (type: StoredType) =>
+  namesOf(type).flatMap((name) => {
+    const value = only(typeAt(type, name))?.literal
+    return value === undefined ? [] : [{ name, value }]
+  })
+
+/** The tags that no earlier schema is known to have. */
+export const markersOf = ({ current, earlier }: StoredTypes) =>
+  tagsOf(current).filter(({ name, value }) =>
+    typeAt(objectsOf(earlier), name).every(({ literal }) => (literal ?? value) !== value)
+  )
+
+/** A condition on a list also applies to its items. */
+export const withItems = (type: StoredType): StoredType =>
+  type.flatMap((form) => {
+    const { fields = [], kind, rest = [] } = form
+    return kind === "list"
+      ? [form, ...withItems([...fields.flatMap((each) => each.type), ...rest])]
+      : [form]
+  })
+
+/** The forms in which a filter or an update looks for `name`: it enters a list without a position. */
+export const parentsFor = (type: StoredType, name: string) =>
+  withItems(type).filter(({ kind }) => kind !== "list" || /^\d+$/.test(name))
+
 export const objectsOf = (type: StoredType) => type.filter(({ kind }) => kind === "object")
 
 /** Without `_id`: only `--id` makes another field the id. */

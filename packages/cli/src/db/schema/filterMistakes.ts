@@ -5,7 +5,7 @@ import * as Filter from "@distri/store/filter/Filter"
 import { isObject } from "@distri/store/value/Compare"
 import type { Fields, Value } from "@distri/store/value/Value"
 import * as Arr from "effect/Array"
-import { namesOf, typeAt } from "./fields.ts"
+import { namesOf, parentsFor, typeAt, withItems } from "./fields.ts"
 
 export interface Mistake {
   readonly message: string
@@ -20,6 +20,16 @@ export const findMistakes = (document: StoredType, filter: Fields): ReadonlyArra
     ? Arr.dedupeWith(inCondition(document, [], filter), (a, b) => a.message === b.message)
     : []
 
+/** A path may end in a suffix that is no field, such as `.$folded` or `$score`. */
+export const findUnknownPaths = (
+  document: StoredType,
+  paths: ReadonlyArray<string>
+): Array<Mistake> =>
+  [...new Set(paths)].flatMap((path) => {
+    const names = Arr.takeWhile(path.split("."), (name) => !name.startsWith("$"))
+    return inField(document, [], names, null)
+  })
+
 type Path = ReadonlyArray<string>
 
 const inCondition = (type: StoredType, path: Path, condition: Value): Array<Mistake> =>
@@ -27,6 +37,8 @@ const inCondition = (type: StoredType, path: Path, condition: Value): Array<Mist
     const listed = (Array.isArray(operand) ? operand : [operand]) as ReadonlyArray<Value>
     if (!key.startsWith("$")) return inField(type, path, key.split("."), operand)
     if (key === "$near") return inNear(type, path, operand as Fields)
+    if (key === "$search")
+      return findUnknownPaths(type, (operand as Fields)["fields"] as ReadonlyArray<string>)
     if (/^\$(and|or|nor|not|elemMatch)$/.test(key))
       return listed.flatMap((each) => inCondition(type, path, each))
     if (/^\$(in|nin|all)$/.test(key)) return listed.flatMap((each) => inOperand(type, path, each))
@@ -47,7 +59,7 @@ const inNear = (type: StoredType, path: Path, { field, vector }: Fields): Array<
 const inField = (type: StoredType, path: Path, names: Path, operand: Value): Array<Mistake> => {
   const [name, ...rest] = names
   if (name === undefined) return inOperand(type, path, operand)
-  const parents = withItems(type).filter(({ kind }) => kind !== "list" || /^\d+$/.test(name))
+  const parents = parentsFor(type, name)
   const inner = typeAt(parents, name)
   if (inner.length > 0) return inField(inner, [...path, name], rest, operand)
   const unknownPath = [...path, ...names].join(".")
@@ -69,15 +81,6 @@ const inOperand = (type: StoredType, path: Path, operand: Value): Array<Mistake>
   const issue = `"${path.join(".")}" is stored as ${[...kinds].join(" or ")}, but the filter compares it with a value of type ${kindOf(operand)}`
   return [{ message: kinds.has("date") ? `${issue}; ${dateAdvice}` : issue }]
 }
-
-/** A condition on a list also applies to its items. */
-const withItems = (type: StoredType): StoredType =>
-  type.flatMap((form) => {
-    const { fields = [], kind, rest = [] } = form
-    return kind === "list"
-      ? [form, ...withItems([...fields.flatMap((each) => each.type), ...rest])]
-      : [form]
-  })
 
 const kindOf = (value: Value) => {
   if (value instanceof Date) return "date"

@@ -15,7 +15,8 @@ import { note, plural } from "../../Output.ts"
 import { failCommand, type UserError } from "../../Program.ts"
 import * as Progress from "../../Progress.ts"
 import { conform, type Observer } from "./conform.ts"
-import { namesOf } from "./fields.ts"
+import { isDeclared, namesOf, typesAt } from "./fields.ts"
+import { findUnknownPaths } from "./filterMistakes.ts"
 
 /** A dry run needs no cloud, so it uses only one that is named, and says so if it has none (CM20). */
 export const canPreview = Effect.gen(function* () {
@@ -32,11 +33,15 @@ const without = (why: string) =>
   Effect.as(note(`the import may differ from this dry run, which lacks the schema: ${why}`), false)
 
 /** Undefined if no node tells. */
-export const fetchTypes = Effect.fnUntraced(function* (collection: string) {
+export const describeDocuments = Effect.fnUntraced(function* (collection: string) {
   const client = yield* Client
   const asking = client.call(DescribeDocuments, { collection })
   return (yield* ifAvailable(client, DescribeDocuments, asking)) ?? undefined
-}, Effect.provide(clientLayer))
+})
+
+/** Opens its own connection. */
+export const fetchTypes = (collection: string) =>
+  Effect.provide(describeDocuments(collection), clientLayer)
 
 const notesMax = 10
 
@@ -54,12 +59,13 @@ interface Undeclared {
 export const applySchema = Effect.fnUntraced(function* (
   records: Stream.Stream<LocatedDocument, UserError>,
   types: StoredTypes,
-  { ignoreBlanks, unchecked }: { readonly ignoreBlanks: boolean; readonly unchecked: boolean }
+  { isUpdate, unchecked }: { readonly isUpdate: boolean; readonly unchecked: boolean }
 ) {
   if (types.earlier.some(({ kind }) => kind === "any"))
     yield* note("an upgrade declares no schema, so field names are neither corrected nor checked")
   const [present, renamed] = [new Set<string>(), new Set<string>()]
   const undeclared = new Map<string, Undeclared>()
+  const unknownColumns: Array<string> = []
   yield* Stream.runForEach(Progress.ofItems(records, "reading"), (record) => {
     let firstIssue: string | undefined
     const observer: Observer = {
@@ -73,8 +79,15 @@ export const applySchema = Effect.fnUntraced(function* (
         if (path !== record.idField && undeclared.size < pathsMax && !undeclared.has(path))
           undeclared.set(path, { prefix, name, parent, record })
       },
+      empty: (path) => {
+        const name = path.join(".")
+        if (present.has(name)) return
+        present.add(name)
+        if (!isDeclared(path.reduce(typesAt, types))) unknownColumns.push(name)
+      },
       invalid: (issue) => void (firstIssue ??= issue),
-      emptyRequired: (issue) => void (firstIssue ??= ignoreBlanks ? undefined : issue)
+      // In an update, that depends on the stored document.
+      emptyRequired: (issue) => void (firstIssue ??= isUpdate ? undefined : issue)
     }
     conform(types, record, observer)
     return firstIssue === undefined || unchecked
@@ -96,9 +109,8 @@ export const applySchema = Effect.fnUntraced(function* (
   }
   if (undeclared.size > notesMax)
     yield* note(`the same holds for ${plural(undeclared.size - notesMax, "more field")}`)
-  return Stream.map(records, (record): LocatedDocument => {
-    const nulls: Array<ReadonlyArray<string>> = []
-    const document = conform(types, record, { omittedNull: (path) => nulls.push(path.split(".")) })
-    return { ...record, document, nulls }
-  })
+  const unreported = unknownColumns.filter((path) => !undeclared.has(path))
+  for (const { message } of findUnknownPaths(types.current, unreported.slice(0, notesMax)))
+    if (isUpdate) yield* note(message)
+  return Stream.map(records, (record) => conform(types, record))
 })

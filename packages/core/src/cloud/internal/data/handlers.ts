@@ -35,6 +35,7 @@ import * as Agreement from "./agreement.ts"
 import type { Migrator } from "./migrator.ts"
 import { findObstacle } from "./obstacles.ts"
 import * as Rewriting from "./rewriting.ts"
+import * as RowForms from "./rowForms.ts"
 import { unpack } from "./unpack.ts"
 
 export const layer = (migrator: Migrator, changing: ReadonlyArray<Collection.Any>) =>
@@ -46,6 +47,7 @@ export const layer = (migrator: Migrator, changing: ReadonlyArray<Collection.Any
     ),
     Migrate.toLayer((request) => Stream.unwrap(migrateNow(migrator, changing, request))),
     UpgradeDocuments.toLayer((request) => upgradeDocuments(changing, request)),
+    RowForms.layer(changing),
     ListCascades.toLayer(() => listCascades(migrator.host)),
     ListReferences.toLayer(() => Effect.succeed(migrator.host.references.edges.map(describe)))
   )

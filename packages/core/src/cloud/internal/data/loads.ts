@@ -94,14 +94,16 @@ export const writeEach = Effect.fnUntraced(function* (
 })
 
 /** A required field cannot be removed, so an empty cell gives it the value that a new row would get (CM30). */
+export const resetValueOf = (field: SchemaAST.AST) =>
+  defaultOf(field, !SchemaAST.isOptional(SchemaAST.toEncoded(field)))
+
 const withResets = Effect.fnUntraced(function* (definition: Collection.Any, edit: Edit) {
   if (edit._tag !== "UpdateDocument" || edit.unset === undefined) return edit
   const stored = yield* (yield* DbRead).get(definition, edit.id)
   const set = { ...edit.set }
   for (const path of edit.unset) {
     const [field] = schemasAt(definition.document.ast, path.split("."), stored?.document)
-    if (field === undefined || SchemaAST.isOptional(SchemaAST.toEncoded(field))) continue
-    const value = yield* defaultOf(field, true)
+    const value = field && (yield* resetValueOf(field))
     if (value !== undefined) set[path] = value
   }
   return { ...edit, set, unset: edit.unset.filter((path) => !Object.hasOwn(set, path)) }
