@@ -26,7 +26,10 @@ class Kernel extends SimKernel {
 const usesFile = () => process.getActiveResourcesInfo().some((name) => /^FSReq|CloseReq/.test(name))
 const never = new Int32Array(new SharedArrayBuffer(4))
 
-export const simulate = async <A>({ seed, turnMs }: History, program: Effect.Effect<A>) => {
+export const simulate = async <A>(
+  { seed, turnMs }: Pick<History, "seed" | "turnMs">,
+  program: Effect.Effect<A>
+) => {
   const kernel = new Kernel({ interleaving: undefined, budget: defaultBudget, realNowMs: () => 0 })
   kernel.turnMs = turnMs
   const services = Context.make(EffectRandom.Random, simRandom(new Random(seed, "run")))
