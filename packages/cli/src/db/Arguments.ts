@@ -1,6 +1,8 @@
 /** The arguments that the `db` commands share, and their lookups in the cloud. */
 import { Client, CollectionNotFound, type PageOptions } from "@distri/core"
+import type { StoredTypes } from "@distri/core/unstable/cloud/StoredTypes"
 import type { Query } from "@distri/store/query/Query"
+import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
@@ -11,6 +13,8 @@ import { parse } from "../formats/extendedJson.ts"
 import { openText } from "../formats/text.ts"
 import { note, notFound } from "../Output.ts"
 import { failCommand } from "../Program.ts"
+import { describeDocuments } from "./schema/records.ts"
+import { convertVectors, hasNumberList } from "./schema/vectors.ts"
 
 export const collection = argument("COLLECTION", "The name of the collection")
 export const id = argument("ID", "The _id of the document")
@@ -35,6 +39,33 @@ export const readObject = Effect.fnUntraced(function* (label: string, source = "
   return yield* parse(yield* Stream.mkString(text)).pipe(
     Effect.catch((issue) => failCommand(`${label}: ${issue}`))
   )
+})
+
+/** Like `readObject`, for a document, an update or a filter of `collection`, in which a vector may be a list of numbers. */
+export const readFields = (collection: string, label: string, source: string) =>
+  Effect.flatMap(readObject(label, source), (fields) =>
+    withVectors(label, fields, describeDocuments(collection))
+  )
+
+/** A read must also work while the nodes that have the schema do not answer. */
+export const readFilter = Effect.fnUntraced(function* (
+  collection: string,
+  source: string | undefined
+) {
+  const filter = yield* readObject("FILTER", source)
+  const describing = Effect.option(Effect.timeout(describeDocuments(collection), "2 seconds"))
+  return yield* withVectors("FILTER", filter, Effect.map(describing, Option.getOrUndefined))
+})
+
+const withVectors = Effect.fnUntraced(function* <E, R>(
+  label: string,
+  fields: Fields,
+  describing: Effect.Effect<StoredTypes | undefined, E, R>
+) {
+  const types = hasNumberList(fields) ? yield* describing : undefined
+  if (types === undefined) return fields
+  const { converted, issues } = convertVectors(types.current, fields)
+  return issues.length > 0 ? yield* failCommand(`${label}: ${issues[0]}`) : converted
 })
 
 export const queryFlags = {
@@ -63,7 +94,7 @@ export const queryOf = Effect.fnUntraced(function* (flags: {
   })
   return {
     collection: flags.collection,
-    filter: yield* readObject("FILTER", flags.filter),
+    filter: yield* readFilter(flags.collection, flags.filter),
     ...(sort.length > 0 && { sort }),
     ...(flags.fields.length > 0 && { projection: { include: flags.fields } })
   } satisfies Query

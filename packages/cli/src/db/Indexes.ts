@@ -9,6 +9,7 @@ import { describe, formatNumber, note, plural, reportAll } from "../Output.ts"
 import { failCommand } from "../Program.ts"
 import * as Progress from "../Progress.ts"
 import { suggestCollection } from "./Arguments.ts"
+import { warnOfPaths } from "./filterChecks.ts"
 
 export const index = Command.make(
   "index",
@@ -46,6 +47,7 @@ export const index = Command.make(
       return yield* failCommand("give --cancel without FIELDS and --drop")
     if (expires !== undefined && (cancel || (fields ?? indexToDrop) !== undefined))
       return yield* failCommand("give --expires without FIELDS, --drop and --cancel")
+    yield* warnOfPaths(collection, splitList(fields ?? expires ?? "").filter(Boolean))
     if (cancel) yield* cancelBuild(collection)
     else if (expires !== undefined) yield* setExpiry(collection, expires)
     else if (fields !== undefined) {

@@ -122,7 +122,7 @@ export const watch = Command.make(
     limit: countFlag("limit", "Stops after N events. Default: runs until Ctrl-C")
   },
   Effect.fnUntraced(function* ({ collection, from = "now", limit = Infinity, ...flags }) {
-    const filter = yield* Arguments.readObject("FILTER", flags.filter)
+    const filter = yield* Arguments.readFilter(collection, flags.filter)
     yield* warnReader({ collection, filter })
     const isJson = yield* JsonFlag
     const events = (yield* Client).documents.watch({

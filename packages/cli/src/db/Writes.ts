@@ -16,12 +16,12 @@ import { withClient } from "../Connection.ts"
 import { argument, booleanFlag, countFlag, optionalArgument, textFlag } from "../Flags.ts"
 import { describe, formatNumber, notFound, plural, report } from "../Output.ts"
 import { failCommand } from "../Program.ts"
-import { collection, createIfMissing, readObject, suggestCollection } from "./Arguments.ts"
+import { collection, createIfMissing, readFields, suggestCollection } from "./Arguments.ts"
 import { askForYes, editAll } from "./byFilter.ts"
 import { announce, edit, unchecked } from "./checks.ts"
 import { listChecked } from "./dataPath.ts"
 import { fetchReferences } from "./deletions.ts"
-import { warnOfMistakes } from "./filterChecks.ts"
+import { warnOfMistakes, warnUpdater } from "./filterChecks.ts"
 
 const execute = Effect.fnUntraced(function* (operation: UserOperation) {
   const { _tag, ...written } = yield* (yield* Client).documents.execute(operation, {
@@ -45,7 +45,7 @@ export const add = Command.make(
   "add",
   { collection, document: argument("DOCUMENT", "JSON, @FILE, or - for standard input"), unchecked },
   Effect.fnUntraced(function* ({ collection, ...flags }) {
-    const document = yield* readObject("DOCUMENT", flags.document)
+    const document = yield* readFields(collection, "DOCUMENT", flags.document)
     const write = edit({ _tag: "AddDocument", collection, document }, flags.unchecked)
     const written = yield* Effect.catchTag(write, "CollectionNotFound", () =>
       Effect.andThen(createIfMissing(collection), write)
@@ -125,9 +125,10 @@ export const update = Command.make(
       const operation = yield* Schema.decodeUnknownEffect(UpdateDocuments)({
         _tag: "UpdateDocuments",
         collection,
-        filter: yield* readObject("--filter", filter),
-        ...(yield* toChangeFields(yield* readObject("CHANGES", id)))
+        filter: yield* readFields(collection, "--filter", filter),
+        ...(yield* toChangeFields(yield* readFields(collection, "CHANGES", id)))
       })
+      if (!unchecked) yield* warnUpdater(collection, operation)
       const counts = yield* editAll(operation, { unchecked, yes })
       return yield* report(
         counts,
@@ -136,22 +137,22 @@ export const update = Command.make(
     }
     if (filter !== undefined || changes === undefined || looksLikeFilter(id))
       return yield* failCommand("give either ID and CHANGES, or CHANGES and --filter FILTER")
-    const parsedChanges = yield* readObject("CHANGES", changes)
+    const parsedChanges = yield* readFields(collection, "CHANGES", changes)
     const fields = replace ? { replace: parsedChanges } : yield* toChangeFields(parsedChanges)
-    const guard = condition === undefined ? undefined : yield* readObject("--if", condition)
+    const guard =
+      condition === undefined ? undefined : yield* readFields(collection, "--if", condition)
     if (guard && !unchecked) yield* Effect.ignore(warnOfMistakes(collection, guard))
-    const written = yield* edit(
-      yield* Schema.decodeUnknownEffect(UpdateDocument)({
-        _tag: "UpdateDocument",
-        collection,
-        id,
-        upsert,
-        ...ifRevField,
-        ...(guard && { if: guard }),
-        ...fields
-      }),
-      unchecked
-    )
+    const operation = yield* Schema.decodeUnknownEffect(UpdateDocument)({
+      _tag: "UpdateDocument",
+      collection,
+      id,
+      upsert,
+      ...ifRevField,
+      ...(guard && { if: guard }),
+      ...fields
+    })
+    if (!unchecked) yield* warnUpdater(collection, operation)
+    const written = yield* edit(operation, unchecked)
     // Only an upsert succeeds without a match.
     const outcome =
       written.matched === 0 ? "added" : written.modified === 0 ? "unchanged:" : "updated"
@@ -189,7 +190,11 @@ export const deleteCommand = Command.make(
     if (id !== undefined || filter === undefined || "ifRev" in ifRevField)
       return yield* failCommand("give either an ID, with or without --if-rev, or --filter")
     const { modified } = yield* editAll(
-      { _tag: "DeleteDocuments", collection, filter: yield* readObject("--filter", filter) },
+      {
+        _tag: "DeleteDocuments",
+        collection,
+        filter: yield* readFields(collection, "--filter", filter)
+      },
       { unchecked, yes }
     )
     yield* report({ modified }, `deleted ${plural(modified, "document")}`)

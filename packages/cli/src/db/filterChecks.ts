@@ -1,25 +1,25 @@
-/** Warns of a filter that may select other documents than its author expects, and stops a write by a typo (CM21). */
+/** Warns of a filter or a field path that may not mean what its author expects, and stops a write by a typo (CM21). */
 import { Client } from "@distri/core"
 import { ifAvailable } from "@distri/core/client/editing"
 import { ListMigrations } from "@distri/core/cloud/DataServices"
 import { findMatches } from "@distri/core/unstable/client/bulkEditing"
-import { DescribeDocuments } from "@distri/core/unstable/cloud/StoredTypes"
+import type { Operators } from "@distri/store/command/Command"
 import { compile } from "@distri/store/filter/compile"
 import * as Filter from "@distri/store/filter/Filter"
 import type { Query } from "@distri/store/query/Query"
+import { pathsOf } from "@distri/store/update/Changes"
 import type { Document, Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { note, plural } from "../Output.ts"
 import { failCommand, type UserError } from "../Program.ts"
-import { findMistakes } from "./schema/filterMistakes.ts"
+import { findMistakes, findUnknownPaths } from "./schema/filterMistakes.ts"
+import { describeDocuments } from "./schema/records.ts"
 
 const mistakesOf = Effect.fnUntraced(function* (collection: string, filter: Fields) {
   if (Object.keys(filter).length === 0) return []
-  const client = yield* Client
-  const asking = client.call(DescribeDocuments, { collection })
-  const types = yield* ifAvailable(client, DescribeDocuments, asking)
+  const types = yield* describeDocuments(collection)
   return types ? findMistakes(types.current, filter) : []
 })
 
@@ -28,13 +28,26 @@ export const warnOfMistakes = (collection: string, filter: Fields) =>
     Effect.forEach(all, ({ message }) => note(message))
   )
 
+/** Only warns, because the field may be of an earlier release, or of the next one. */
+export const warnOfPaths = Effect.fnUntraced(
+  function* (collection: string, paths: ReadonlyArray<string>) {
+    const types = paths.length > 0 ? yield* describeDocuments(collection) : undefined
+    for (const { message } of types ? findUnknownPaths(types.current, paths) : [])
+      yield* note(message)
+  },
+  (warning) => Effect.ignore(Effect.timeout(warning, "2 seconds"))
+)
+
+/** A node rejects a new field that the schema lacks, but an operator such as `$unset` would just do nothing. */
+export const warnUpdater = (collection: string, update: Operators) =>
+  warnOfPaths(collection, pathsOf(update))
+
 /** A read must also work while the nodes that have the schema do not answer. */
 export const warnReader = Effect.fnUntraced(
   function* ({ collection, filter = {}, projection, sort = [] }: Query) {
     const paths = [...sort.map(([path]) => path), ...Object.values(projection ?? {}).flat()]
-    // A path with "$", as for the score of a search, is no field.
-    const named = paths.filter((path) => !path.includes("$")).map((path) => [path, null])
-    yield* warnOfMistakes(collection, { ...Object.fromEntries(named), ...filter })
+    yield* warnOfPaths(collection, paths)
+    yield* warnOfMistakes(collection, filter)
     const client = yield* Client
     const asking = client.call(ListMigrations, { count: false })
     const all = yield* ifAvailable(client, ListMigrations, asking)
