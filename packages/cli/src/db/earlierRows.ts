@@ -68,7 +68,10 @@ export const survey = Effect.fnUntraced(function* (
   if (!canAsk)
     yield* note("the nodes run an earlier release, so the file must not be from before a migration")
   const examples = new Map<string, Example>()
+  const marker = markersOf(types).at(-1)
+  let hasMarker = false
   const examine = Effect.fnUntraced(function* (batch: ReadonlyArray<Row>) {
+    hasMarker ||= marker !== undefined && batch.some(({ document }) => marker.name in document)
     const questions = (yield* target.lookUp(batch, { asStored: true })).flatMap(
       ({ current: stored, item: row }) =>
         stored === undefined ? [] : [{ row, stored, cells: cellsFor(row, stored) }]
@@ -88,42 +91,59 @@ export const survey = Effect.fnUntraced(function* (
     }
   })
   yield* Stream.runForEach(Patching.inBatches(Progress.ofItems(rows, "comparing")), examine)
+  yield* decide({ examples: [...examples.values()], hasMarker, marker }, conversions.size)
+  return toCurrent
+})
 
-  const all = [...examples.values()]
-  const marker = markersOf(types).at(-1)
-  const ifCurrent = `if the file has current values, add ${marker ? `the field "${marker.name}" with the value ${JSON.stringify(marker.value)}` : "a field that only the current schema has"} to its rows`
-  for (const example of all) {
-    const issue = findIssue(example, all, ifCurrent)
+interface Findings {
+  readonly examples: ReadonlyArray<Example>
+  /** The tag that marks a row as current, and whether some row has it. */
+  readonly marker: { readonly name: string; readonly value: unknown } | undefined
+  readonly hasMarker: boolean
+}
+
+/** Refuses the file, or says how it is read. */
+const decide = Effect.fnUntraced(function* (findings: Findings, convertedCount: number) {
+  const { examples, marker } = findings
+  const field = marker
+    ? `the field "${marker.name}" with the value ${JSON.stringify(marker.value)}`
+    : "a field that only the current schema has"
+  const ifCurrent = `if the file has current values, add ${field} to its rows`
+  for (const example of examples) {
+    const issue = findIssue(example, findings, ifCurrent)
     if (issue !== undefined)
-      return yield* failCommand(`line ${example.line}: ${issue}\nnothing was written`)
+      yield* failCommand(`line ${example.line}: ${issue}\nnothing was written`)
   }
-  if (conversions.size > 0)
+  if (convertedCount > 0)
     yield* note(
-      `reading ${plural(conversions.size, "row")} in an earlier schema, and applying the upgrade; ${ifCurrent}`
+      `reading ${plural(convertedCount, "row")} in an earlier schema, and applying the upgrade; ${ifCurrent}`
     )
-  const assumed = all.find(({ form, isOutdated }) => form === "unknown" && !isOutdated)
+  const assumed = examples.find(({ form, isOutdated }) => form === "unknown" && !isOutdated)
   if (assumed !== undefined)
     yield* note(
       `an upgrade converts ${namesOf(assumed)}; the import takes the values as current, as in line ${assumed.line}, so they must not come from before the migration`
     )
-  return toCurrent
 })
 
 const namesOf = ({ converted }: RowForm) =>
   converted.map((path) => `"${path.join(".")}"`).join(", ")
 
-/** The reason to refuse a row, in a file that has rows like `all`. */
-const findIssue = (row: RowForm, all: ReadonlyArray<RowForm>, ifCurrent: string) => {
+/** The reason to refuse a row, given the other rows of its file. */
+const findIssue = (row: RowForm, { examples, hasMarker }: Findings, ifCurrent: string) => {
   const { form, isEdited, isOutdated, isWhole, upgraded } = row
   if (form === "current") return undefined
-  const hasCurrent = all.some((each) => each.form === "current")
-  const hasEarlier = all.some((each) => each.form === "earlier" || each.form === "likelyEarlier")
+  const hasCurrent = examples.some((each) => each.form === "current")
+  const hasEarlier = examples.some(
+    (each) => each.form === "earlier" || each.form === "likelyEarlier"
+  )
   const ifEarlier = `leave out ${namesOf(row)}, or edit a new export after distri migrate`
   const isClear = {
     earlier: true,
     likelyEarlier: isWhole && !hasCurrent,
     mixed: false,
-    unknown: isOutdated ? hasEarlier && !hasCurrent : !hasEarlier && (hasCurrent || !isWhole)
+    unknown: isOutdated
+      ? hasEarlier && !hasCurrent
+      : !hasEarlier && !hasMarker && (hasCurrent || !isWhole)
   }[form]
   if (!isClear)
     return `an upgrade converts ${namesOf(row)}, and the row may be from before or after it; ${ifCurrent}; otherwise ${ifEarlier}`

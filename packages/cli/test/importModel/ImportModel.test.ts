@@ -1,6 +1,6 @@
 /**
  * Exports generated documents, perhaps migrates them, edits the file, and imports it in each mode. `scenario.ts` says
- * what must happen. `RUNS=500` tries more seeds, and `SEED=41` chooses the first.
+ * what must happen. `RUNS=500` tries more seeds, and `SEED=41` repeats one.
  */
 // @module-tag long
 import { CloudNode, Database } from "@distri/core"
@@ -22,7 +22,10 @@ import { dutyOf, expectedOf, generate, read, type Round } from "./scenario.ts"
 
 const roundsPerSeed = 5
 const first = Number(process.env["SEED"] ?? 1)
-const seeds = Array.makeBy(Number(process.env["RUNS"] ?? releases.length), (at) => first + at)
+/** Each has found a bug. */
+const pinned = process.env["SEED"] || process.env["RUNS"] ? [] : [18, 56, 81, 961]
+const runs = Number(process.env["RUNS"] ?? (process.env["SEED"] ? 1 : releases.length))
+const seeds = [...Array.makeBy(runs, (at) => first + at), ...pinned]
 
 it.each(seeds)(
   "[CM4] [CM30] [CM32] an import writes what its file means: seed %i",

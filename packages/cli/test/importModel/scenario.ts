@@ -170,8 +170,10 @@ export const dutyOf = (release: Release, round: Round): Duty => {
     if (earlier.length > 0 && !earlier.some(isSign)) return "warn"
   // Without its plan, a row is what the earlier release would have exported.
   const lacksPlan = edits.some(({ path, value }) => path === "plan" && value === undefined)
-  // Without the schema of its upgrade, the import cannot know that null or an empty cell is no value.
-  const hasBlank = edits.some(({ value }) => /null/.test(JSON.stringify(value ?? null)))
+  // Without the schema of its upgrade, the import cannot know what null means, or the type of a column of nulls.
+  const hasBlank = edits.some(
+    ({ path, value }) => path === "rank" || /null/.test(JSON.stringify(value ?? null))
+  )
   if (clearsNote || lacksPlan || (hasBlank && release.lacksSchema)) return "either"
   const isAdded = mode !== "update" || deleted.length > 0
   if (isAdded && earlier.length > 0 && release.isAmbiguous) return "either"
