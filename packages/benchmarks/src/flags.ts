@@ -1,4 +1,6 @@
 /** Parses the flags of `pnpm bench` and its commands. A wrong one ends the process with status 1. */
+import { existsSync } from "node:fs"
+import { basename, join, resolve } from "node:path"
 import { parseArgs, type ParseArgsConfig } from "node:util"
 
 export const exitWithError = (problem: string): never => {
@@ -27,6 +29,21 @@ export const integerOf = (name: string, text: string, minimum = 1): number => {
   return Number.isInteger(number) && number >= minimum
     ? number
     : exitWithError(`--${name} takes an integer of at least ${minimum}, not ${text}`)
+}
+
+export const oneOf = <A extends string>(name: string, text: string, known: ReadonlyArray<A>): A =>
+  known.find((each) => each === text) ??
+  exitWithError(`--${name} is ${known.join(" or ")}, not ${text}`)
+
+/** The names and folders of this checkout, and of the checkout that `--against` names. */
+export const checkoutsOf = (
+  against: string | undefined
+): ReadonlyArray<readonly [name: string, folder: string]> => {
+  const own = ["distri", join(import.meta.dirname, "../../..")] as const
+  if (against === undefined) return [own]
+  if (!existsSync(join(against, "examples/helpdesk/node_modules")))
+    exitWithError(`--against takes a checkout of Distri after pnpm install, not ${against}`)
+  return [own, [basename(resolve(against)), resolve(against)]]
 }
 
 /**

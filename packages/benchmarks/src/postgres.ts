@@ -17,13 +17,26 @@ export const poolSize = 64
 const installHint = "apt-get install postgresql"
 
 /** Starts the server, and resolves with its port once it accepts connections. */
-export const servePostgres = (storage: Programs.Storage): Promise<number> =>
-  startServer("postgres", storage, "initdb", ["-A", "trust", "-E", "UTF8"])
+export const servePostgres = async (storage: Programs.Storage): Promise<number> =>
+  (await startPostgres(storage)).port
+
+export interface Server {
+  readonly port: number
+  /** Starts it again, after it was stopped. Resolves once it accepts connections. */
+  readonly restart: () => Promise<void>
+}
+
+type Settings = Readonly<Record<string, string>>
+
+/** Like `servePostgres`, for a benchmark that changes the settings or restarts the server. */
+export const startPostgres = (storage: Programs.Storage, settings?: Settings): Promise<Server> =>
+  startServer("postgres", storage, "initdb", ["-A", "trust", "-E", "UTF8"], settings)
 
 const standbys = ["standby1", "standby2"]
 
 /** Gives the server at `port` two streaming standbys. From then on, a commit waits until one has synced it. */
-export const addStandbys = async (port: number): Promise<void> => {
+export const addStandbys = async (port: number): Promise<ReadonlyArray<Server>> => {
+  const servers: Array<Server> = []
   for (const name of standbys) {
     const source = `host=127.0.0.1 port=${port} application_name=${name}`
     const args = [
@@ -34,7 +47,7 @@ export const addStandbys = async (port: number): Promise<void> => {
       "--create-slot",
       `--slot=${name}`
     ]
-    await startServer(name, "disk", "pg_basebackup", args)
+    servers.push(await startServer(name, "disk", "pg_basebackup", args))
   }
   const sql = connectPostgres(port, 1)
   await sql.unsafe(`alter system set synchronous_standby_names = 'ANY 1 (${standbys.join()})'`)
@@ -42,6 +55,7 @@ export const addStandbys = async (port: number): Promise<void> => {
   for (let tries = 0; tries < 200 && !(await hasQuorum(sql)); tries += 1) await sleep(50)
   await checkStandbys(sql)
   await sql.end()
+  return servers
 }
 
 /** Fails unless both standbys stream, and commits wait for the disk of either. */
@@ -61,8 +75,9 @@ const startServer = async (
   name: string,
   storage: Programs.Storage,
   tool: string,
-  toolArgs: ReadonlyArray<string>
-): Promise<number> => {
+  toolArgs: ReadonlyArray<string>,
+  overrides?: Settings
+): Promise<Server> => {
   if (installed === undefined) throw new Error(`skipped, it is not installed: ${installHint}`)
   const folder = Programs.makeTempFolder("postgres", storage)
   const spawnOptions = { ...user(), cwd: folder }
@@ -78,20 +93,27 @@ const startServer = async (
     max_connections: String(poolSize + 10),
     shared_buffers: "512MB",
     max_wal_size: "8GB",
-    ...(storage === "memory" && { fsync: "off" })
+    ...(storage === "memory" && { fsync: "off" }),
+    ...overrides
   }
   const args = Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])
-  await Programs.start(join(installed, "postgres"), ["-D", folder, "-p", String(port), ...args], {
-    ...spawnOptions,
-    name,
-    installHint,
-    // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
-    stopSignal: "SIGINT"
-  })
-  const sql = connectPostgres(port, 1)
-  await Programs.awaitServer(name, () => sql`select 1`)
-  await sql.end()
-  return port
+  const command = join(installed, "postgres")
+  const start = async () => {
+    await Programs.start(command, ["-D", folder, "-p", String(port), ...args], {
+      ...spawnOptions,
+      name,
+      installHint,
+      // SIGINT is a fast shutdown, which does not wait for clients to disconnect.
+      stopSignal: "SIGINT"
+    })
+    // A new client for each attempt, because a client waits longer after each failure.
+    await Programs.awaitServer(name, () => {
+      const sql = connectPostgres(port, 1)
+      return sql`select 1`.finally(() => sql.end({ timeout: 0 }))
+    })
+  }
+  await start()
+  return { port, restart: start }
 }
 
 export const version = () => installed && Programs.versionOf(join(installed, "postgres"))

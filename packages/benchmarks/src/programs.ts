@@ -39,12 +39,15 @@ let stoppedCpuUs = 0
 let isClosed = false
 
 let rejectServerExit: (reason: Error) => void
-/** Rejects when the first external server exits, so that startup does not wait for it forever. */
+/** Rejects when an external server exits on its own, so that startup does not wait for it forever. */
 export const externalServerExit = new Promise<never>((_, reject) => (rejectServerExit = reject))
-// A normal stop rejects it too, and that must not count as an unhandled rejection.
+// If nothing waits for a server at that moment, the rejection must not count as unhandled.
 externalServerExit.catch(() => {})
 
 const stopTimeoutMs = 15_000
+
+/** Linux shares the processors among sessions first. In sessions of their own, no thread would yield to another node. */
+export const inOneGroup = { detached: false }
 
 /** Resolves once the program runs. `kill` or `stopAll` stops it. */
 export const start = async (
@@ -65,7 +68,7 @@ export const start = async (
   child.once("exit", (code) => {
     runningPrograms.delete(program)
     const isExternalServer = installHint !== undefined
-    if (!isExternalServer) return
+    if (!isExternalServer || child.killed) return
     const hint = `to get another version: ${installHint}`
     rejectServerExit(new Error(`skipped, ${command} exited with code ${code} at startup; ${hint}`))
   })
@@ -128,7 +131,46 @@ export const kill = async (child: ChildProcess, signal: NodeJS.Signals): Promise
   await awaitExit(child, stopTimeoutMs)
 }
 
+/** The running programs and their descendants, parents first. */
+const allPids = () => [...runningPrograms].flatMap(({ child }) => treeOf(child.pid!))
+
+const treeOf = (pid: number): ReadonlyArray<number> => [pid, ...childrenOf(pid).flatMap(treeOf)]
+
+const signalEach = (pids: ReadonlyArray<number>, name: NodeJS.Signals) => {
+  for (const pid of pids)
+    try {
+      process.kill(pid, name)
+    } catch {
+      // It has just exited.
+    }
+}
+
+/** Suspends all programs, so that their background work neither slows another contender nor goes unmeasured. */
+export const freeze = (): void => signalEach(allPids(), "SIGSTOP")
+
+export const thaw = (): void => signalEach(allPids(), "SIGCONT")
+
+/** Kills all programs and their descendants at once, like a crash of a machine that keeps its page cache. */
+export const crash = async (): Promise<void> => {
+  freeze()
+  const pids = allPids()
+  const exits = [...runningPrograms].map(({ child }) => kill(child, "SIGKILL"))
+  signalEach(pids, "SIGKILL")
+  await Promise.all(exits)
+  await pollUntil("the killed processes to exit", async () => !pids.some(isAlive))
+}
+
+/** A zombie has released its memory and its ports. */
+const isAlive = (pid: number) => /^State:\s+[^Z\s]/m.test(readOrEmpty(`/proc/${pid}/status`))
+
+/** The memory of all programs and their descendants. A page that they share counts once (PSS). */
+export const residentBytes = (): number =>
+  allPids()
+    .map((pid) => /^Pss:\s+(\d+)/m.exec(readOrEmpty(`/proc/${pid}/smaps_rollup`))?.[1] ?? 0)
+    .reduce<number>((sum, kibibytes) => sum + 1024 * Number(kibibytes), 0)
+
 export const stopAll = async (): Promise<void> => {
+  thaw()
   await Promise.all([...runningPrograms].map(({ child, stopSignal }) => kill(child, stopSignal)))
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
 }

@@ -75,9 +75,6 @@ export const start = async ({ checkout, isOnPostgres, nodes: count }: Options): 
   return { origin, nodes, variables }
 }
 
-/** Linux shares the processors among sessions first. In sessions of their own, no thread would yield to another node. */
-export const inOneGroup = { detached: false }
-
 const metricsToken = randomBytes(16).toString("hex")
 const program = [
   "--import",
@@ -105,7 +102,7 @@ const makeNode = (
         name: address,
         env,
         stdio: withChannel,
-        ...inOneGroup
+        ...Programs.inOneGroup
       })
       while ((await get("/health/rollout").catch(() => undefined)) === undefined) {
         if (hasEnded(running.child)) throw new Error(`the node ${address} ended at its start`)
@@ -165,7 +162,7 @@ const startProxy = (folder: string, listen: string, gateways: ReadonlyArray<stri
   return Programs.start("nginx", ["-p", folder, "-c", "nginx.conf", "-e", "stderr"], {
     env: { PATH: `${process.env["PATH"]}:/usr/sbin` },
     installHint: "apt-get install nginx-light",
-    ...inOneGroup
+    ...Programs.inOneGroup
   })
 }
 

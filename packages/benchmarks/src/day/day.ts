@@ -5,10 +5,8 @@
  * something else happens beside that, and the benchmark measures what the pages notice. After each scene it checks
  * every page and every acknowledged write, and fails if one is wrong.
  */
-import { existsSync } from "node:fs"
-import { basename, join, resolve } from "node:path"
 import { type Benchmark, contenderUrl, type Metric } from "../Benchmark.ts"
-import { choose, exitWithError } from "../flags.ts"
+import { checkoutsOf, choose, exitWithError, oneOf } from "../flags.ts"
 import { extraMetric } from "../metrics.ts"
 import { ownerNames } from "./heapOwners.ts"
 
@@ -113,9 +111,8 @@ const chooseScenes = ({ nodes, scenes }: Options): ReadonlyArray<SceneName> => {
 
 export const day = (options: Options): Benchmark => {
   const { against, engine, nodes, steadyMs, tickets } = options
-  if (nodes !== "1" && nodes !== "3") exitWithError(`--nodes is 1 or 3, not ${nodes}`)
-  if (engine !== "embedded" && engine !== "postgres")
-    exitWithError(`--engine is embedded or postgres, not ${engine}`)
+  oneOf("nodes", nodes, ["1", "3"])
+  oneOf("engine", engine, ["embedded", "postgres"])
   const chosen = chooseScenes(options)
   const shared = { engine, nodes, scenes: chosen.join(), steadyMs: String(steadyMs) }
   const contender = (name: string, checkout: string) =>
@@ -134,14 +131,6 @@ export const day = (options: Options): Benchmark => {
       ...(engine === "embedded" ? [capacity] : []),
       ...chosen.flatMap((scene) => metricsByScene[scene])
     ],
-    contenders: [
-      contender("distri", join(import.meta.dirname, "../../../..")),
-      ...(against === undefined ? [] : [contender(basename(resolve(against)), installed(against))])
-    ]
+    contenders: checkoutsOf(against).map(([name, checkout]) => contender(name, checkout))
   }
 }
-
-const installed = (folder: string) =>
-  existsSync(join(folder, "examples/helpdesk/node_modules"))
-    ? resolve(folder)
-    : exitWithError(`--against takes a checkout of Distri after pnpm install, not ${folder}`)

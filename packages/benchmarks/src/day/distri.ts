@@ -85,7 +85,7 @@ const prepare = async (orgs: number, { onMark }: Traffic): Promise<Scenes.Stage>
   const program = join(import.meta.dirname, "heavyUser.ts")
   const heavyUser = await Programs.start(process.execPath, [program], {
     stdio: withChannel,
-    ...Cloud.inOneGroup
+    ...Programs.inOneGroup
   })
   await heavyUser.nextMessage()
   return { cloud, orgs, pages, heavy: pages[0]!, heavyUser }
