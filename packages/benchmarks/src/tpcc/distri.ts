@@ -51,6 +51,8 @@ export const connect: Contender["connect"] = async () => {
       name,
       env,
       stdio: withChannel,
+      // A graceful stop would only log that the other servers stop too.
+      stopSignal: "SIGKILL",
       ...Programs.inOneGroup
     })
   }
