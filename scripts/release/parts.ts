@@ -183,7 +183,7 @@ export const parts: Readonly<Record<string, Part>> = {
     covers: [...wire, "packages/gateway/{src,test/fuzz}/**"]
   },
   benchmarks: {
-    summary: "each benchmark of the README, at a tiny size",
+    summary: "each benchmark of the README, and bench tpcc, at a tiny size",
     runsSources: true,
     steps: () => ["pnpm check benchmarks"],
     covers: ["packages/benchmarks/**", "examples/conduit/*.ts"]
