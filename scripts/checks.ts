@@ -78,7 +78,7 @@ export const checksByTopic: Record<string, Record<string, Check>> = {
   },
   Releases: {
     benchmarks: [
-      "runs the README's benchmarks at a tiny size",
+      "runs the README's benchmarks and bench tpcc at a tiny size",
       "packages/benchmarks/src/smoke/main.ts"
     ],
     effect: ["runs the tests with another version of Effect", "scripts/checkEffect.ts"],
