@@ -52,6 +52,8 @@ export class LogMember extends Context.Service<
     readonly servers?: (() => EngineServers) | undefined
     /** The changes of the leader that this node has seen. A replica sees none. */
     readonly leaderChanges?: LeaderChanges
+    /** For how long this node has slowed its writers for that reason. Absent if other servers keep the log. */
+    readonly throttledMs?: (reason: "snapshot" | "catchUp") => number
     /** The seed addresses that do not respond. Empty once this node has joined or bootstrapped a cloud. */
     readonly unreachableSeeds: () => ReadonlyArray<string>
 

@@ -22,6 +22,7 @@
  */
 import type { IncarnationId } from "@distri/raft/IncarnationId"
 import { isOnlyVoter } from "@distri/raft/membership/Configuration"
+import type { Snap } from "@distri/raft/Message"
 import { type RaftConfig, refuseInjectedBugs } from "@distri/raft/RaftConfig"
 import type { Restored } from "@distri/raft/Restored"
 import * as Clock from "effect/Clock"
@@ -82,7 +83,7 @@ export interface Options {
   /**
    * The memory limit for committed entries, counting 64 bytes of overhead each. Default 64 MiB. A node that
    * needs entries no longer in memory gets a snapshot. At the limit, the leader rejects appends until the log
-   * is compacted.
+   * is compacted. While the entries are kept for a node that catches up, it slows its writers before that.
    */
   readonly retainedMaxBytes?: number | undefined
   /**
@@ -254,25 +255,21 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
 
   const start = Effect.fnUntraced(function* (logId: LogId, restored: Restored) {
     nodeScope = yield* Scope.fork(scope)
+    const forkInNode = (effect: Effect.Effect<unknown>) =>
+      void fork(Effect.forkIn(effect, nodeScope))
     const senders = new PeerSenders({
       transport,
       log: logId,
       nowMs: config.nowMs,
       isOutsideQuorum: (peer) => isOutsideQuorum(raftNode.view, peer),
       onUnreachable: (peer) => raftNode.reportUnreachable(peer),
-      fork: (effect) => void fork(Effect.forkIn(effect, nodeScope))
+      fork: forkInNode
     })
     const makeReceiver = SnapshotTransfer.makeReceiver({
       storage,
       restored: restored.snapshot,
       halt,
-      fetch: ({ from, snapshot: { bytes, index, reference } }) =>
-        remote.readSnapshot(
-          { node: nodeOf(from), log: logId },
-          { id: reference, index: LogIndex.make(index), bytes },
-          0, // offset
-          id // this member, so that the leader sees its progress
-        ),
+      fetch: fetchOffered(remote, logId, id),
       onComplete: (message) => raftNode.enqueue({ _tag: "Received", message })
     })
     const checkOrFetchSnapshot = yield* Scope.provide(makeReceiver, nodeScope)
@@ -286,6 +283,7 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
       senders,
       checkOrFetchSnapshot,
       onLeaderEvent,
+      fork: forkInNode,
       defer: platform.defer,
       random: platform.random,
       clock: new LogClock({ ...platform, otherClocksMs, restoredMs: lastLogTime(restored) })
@@ -316,6 +314,14 @@ export const makeLifecycle = Effect.fnUntraced(function* (options: LifecycleOpti
 
   return { start, abandon, leaderChanges }
 })
+
+/** The request names this `member`, so that the leader sees its progress. */
+const fetchOffered =
+  (remote: LogClient.LogClient, log: LogId, member: IncarnationId) =>
+  ({ from, snapshot: { bytes, index, reference } }: Snap) => {
+    const snapshot = { id: reference, index: LogIndex.make(index), bytes }
+    return remote.readSnapshot({ node: nodeOf(from), log }, snapshot, /* offset */ 0, member)
+  }
 
 /** Wraps the clock, scheduler and random services in plain functions, because `RaftNode` is synchronous. */
 const makePlatform = Effect.fnUntraced(function* (nowMs: () => number) {

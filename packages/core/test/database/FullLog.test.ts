@@ -167,6 +167,7 @@ it.effect(
       const atSnapshot = yield* append
       yield* applied(atSnapshot, 200 * mebibyte)!
       yield* cacheUpdate.await
+      forgotten.length = 0
 
       const later = yield* append
       yield* Effect.forkChild(makeRoomWhenFull(Effect.succeed(later)), { startImmediately: true })

@@ -6,6 +6,7 @@ import { Database } from "../../database/node/Database.ts"
 import * as LeaderChanges from "../../log/LeaderChanges.ts"
 import type { EngineServers } from "../../log/LogEngine.ts"
 import { LogMember } from "../../log/LogMember.ts"
+import * as WritePace from "../../log/raft/pure/WritePace.ts"
 import { NodeTable } from "../../nodes/NodeTable.ts"
 import * as Instruments from "../../rpc/Instruments.ts"
 import type { RpcError } from "../../rpc/RpcError.ts"
@@ -32,8 +33,15 @@ export const registerMetrics = Effect.fnUntraced(function* (
   registerProcess(instruments, sample, report)
   yield* registerLog(instruments, sample)
   registerDatabase(instruments, yield* Database)
-  const { leaderChanges, servers } = yield* LogMember
+  const { leaderChanges, servers, throttledMs } = yield* LogMember
   registerCauses(instruments, stalls, leaderChanges)
+  for (const reason of WritePace.reasons)
+    instruments.counter(
+      "distri.log.throttled",
+      "Time in which the node slowed its writers.",
+      () => (throttledMs?.(reason) ?? 0) / 1000,
+      { "distri.reason": reason, unit: "s" }
+    )
   if (servers !== undefined) registerEngine(instruments, servers)
 })
 

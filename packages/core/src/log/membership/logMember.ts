@@ -48,6 +48,7 @@ export const make = (options: Options): LogMember["Service"] => {
     receive: (from, bytes) => receive(raftNode(), from, bytes),
     join: (request) => Effect.sync(() => answerPoll(options, request)),
     recordSnapshotProgress: (member) => raftNode()?.transfers.recordProgress(member, nowMs()),
+    throttledMs: (reason) => raftNode()?.throttle.totalMs[reason] ?? 0,
     setAside: (isAside) => {
       const raft = raftNode()
       if (raft !== undefined) raft.isAside = isAside

@@ -26,7 +26,11 @@ export class CommittedEntries {
   hasChanges = false
   /** The number of entries added since the last `wake`. */
   addedSinceWake = 0
+  /** The size of all entries that were ever added. */
+  addedBytes = 0
   #retainedBytes = 0
+  /** Caches `bytesAfter`: the value that `addedBytes` had at `index`. */
+  #mark = { index: -1, addedBytes: 0 }
   #nextWake = Deferred.makeUnsafe<void>()
   /** Called on each `wake`, before the fibers that wait on `changed` resume. */
   readonly listeners = new Set<() => void>()
@@ -53,8 +57,22 @@ export class CommittedEntries {
     return this.#retainedBytes
   }
 
+  /** The size of the entries after `index`. They must not be compacted. */
+  bytesAfter(index: LogIndex): number {
+    if (index >= this.lastIndex) return 0
+    if (index !== this.#mark.index) {
+      this.#mark = { index, addedBytes: this.addedBytes }
+      for (let later = index + 1; later <= this.lastIndex; later += 1)
+        this.#mark.addedBytes -= bytesAt(this.#log, later)
+    }
+    return this.addedBytes - this.#mark.addedBytes
+  }
+
   add(entries: ReadonlyArray<Entry>): void {
-    for (const { data } of entries) this.#retainedBytes += entryBytes(data)
+    let bytes = 0
+    for (const { data } of entries) bytes += entryBytes(data)
+    this.#retainedBytes += bytes
+    this.addedBytes += bytes
     this.lastIndex = entries.at(-1)?.index ?? this.lastIndex
     this.addedSinceWake += entries.length
     this.hasChanges = true

@@ -14,7 +14,7 @@ import type { Message } from "@distri/raft/Message"
 import type { Output } from "@distri/raft/Output"
 import type { SnapshotMeta } from "@distri/raft/SnapshotMeta"
 import { Overloaded } from "../../../rpc/RpcError.ts"
-import { Unavailable } from "../../ReplicatedLog.ts"
+import { entryBytes, Unavailable } from "../../ReplicatedLog.ts"
 import type { RaftNode } from "../RaftNode.ts"
 import type { CompletedWrite } from "./groupCommit.ts"
 import type { LeaderMonitor } from "./leaderMonitor.ts"
@@ -123,9 +123,21 @@ export class OutputHandler {
   }
 
   #onPersisted({ batch, messages, snapshot }: CompletedWrite): void {
-    this.#options.senders.enqueue(messages)
+    if (this.#node.throttle.isActive) this.#sendThrottled(messages)
+    else this.#options.senders.enqueue(messages)
     this.#options.step({ _tag: "Persisted", batch })
     if (snapshot !== undefined) this.#onSnapshotInstalled(snapshot)
+  }
+
+  #sendThrottled(messages: ReadonlyArray<Message>): void {
+    const { senders } = this.#options
+    senders.enqueue(messages.filter(({ _tag }) => _tag !== "AppResp"))
+    const responses = messages.filter(({ _tag }) => _tag === "AppResp")
+    if (responses.length === 0) return
+    this.#node.throttle.acknowledge(() => {
+      senders.enqueue(responses)
+      senders.flush()
+    })
   }
 
   /** A snapshot from the leader has replaced the log. Readers must restart from it. */
@@ -176,7 +188,11 @@ export class OutputHandler {
     const reads = this.#reads
     this.#commits = []
     this.#reads = []
-    for (const entry of commits) this.#options.proposals.onCommitted(entry)
+    const throttle = this.#node.throttle.isActive ? this.#node.throttle : undefined
+    for (const entry of commits) {
+      throttle?.charge(entryBytes(entry.data))
+      this.#options.proposals.onCommitted(entry, throttle)
+    }
     for (const { index, token } of reads) this.#options.readIndex.completeRound(token, index)
   }
 }

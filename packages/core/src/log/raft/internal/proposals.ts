@@ -10,6 +10,7 @@ import { type Entry, entryBytes } from "@distri/raft/Entry"
 import type { LogIndex, Term } from "@distri/raft/LogIndex"
 import { Overloaded } from "../../../rpc/RpcError.ts"
 import { Ambiguous, Unavailable } from "../../ReplicatedLog.ts"
+import type { Throttle } from "./throttle.ts"
 
 /** The index of the committed entry, or an error. `Ambiguous` means that the outcome is unknown. */
 export type Outcome = number | Overloaded | Unavailable | Ambiguous
@@ -122,14 +123,19 @@ export class Proposals {
   }
 
   /** Replies to the proposal at the entry's index. If the terms differ, the proposal is certainly lost. */
-  onCommitted(entry: Entry): void {
+  onCommitted(entry: Entry, throttle?: Throttle): void {
     const accepted = this.#accepted.get(entry.index)
     if (accepted === undefined) return
     this.#accepted.delete(entry.index)
-    this.#settle(
-      accepted.proposal,
-      accepted.term === entry.term ? entry.index : new Unavailable({ reason: "NoLeader" })
-    )
+    const { proposal, term } = accepted
+    if (term !== entry.term) this.#settle(proposal, new Unavailable({ reason: "NoLeader" }))
+    else if (throttle === undefined) this.#settle(proposal, entry.index)
+    else this.#settleWhenDue(proposal, entry.index, throttle)
+  }
+
+  /** The proposal counts towards the limits meanwhile, so that callers who do not wait are slowed too. */
+  #settleWhenDue(proposal: Proposal, index: LogIndex, throttle: Throttle): void {
+    throttle.acknowledge(() => this.#settle(proposal, index), proposal.deadlineMs)
   }
 
   /** Fails with `Ambiguous` the proposals at the indexes that the snapshot has replaced. */

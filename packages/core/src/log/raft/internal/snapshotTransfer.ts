@@ -106,23 +106,35 @@ export const makeReceiver = Effect.fnUntraced(function* (options: {
 
 interface Transfer {
   readonly index: LogIndex
+  /** For how long after its last chunk the member counts as catching up. */
+  readonly catchUpMs: number
   lastChunkAtMs: number
 }
 
 /** A transfer fails if no chunk is fetched for this long. Raft then offers the snapshot again. */
 const idleMaxMs = 10_000
 
+/** A member takes few entries while it loads a snapshot. This allows 10 MB per second, and then fetching the entries. */
+const catchUpMsFor = (bytes: number) => (bytes === 0 ? 0 : bytes / 10_000 + 3000)
+
 /** Tracks the snapshots that this leader has offered, and when each member (`peer`) last fetched a chunk. */
 export class OutgoingTransfers {
   readonly #byPeer = new Map<IncarnationId, Transfer>()
+  /** The members whose snapshot has arrived. Here `index` is the last entry that the member has. */
+  readonly #catchingUp = new Map<IncarnationId, Transfer>()
 
-  begin(peer: IncarnationId, index: LogIndex, nowMs: number): void {
-    this.#byPeer.set(peer, { index, lastChunkAtMs: nowMs })
+  begin(peer: IncarnationId, index: LogIndex, nowMs: number, bytes = 0): void {
+    this.#catchingUp.delete(peer)
+    this.#byPeer.set(peer, { index, catchUpMs: catchUpMsFor(bytes), lastChunkAtMs: nowMs })
   }
 
-  /** The lowest snapshot index in transfer, or `Infinity`. The receiver will need the entries after it. */
-  get lowestIndex(): LogIndex {
-    return Math.min(...Array.from(this.#byPeer.values(), ({ index }) => index))
+  get isEmpty(): boolean {
+    return this.#byPeer.size + this.#catchingUp.size === 0
+  }
+
+  /** For each receiver, the index after which it will need the entries. */
+  get indexes(): ReadonlyArray<LogIndex> {
+    return [...this.#byPeer.values(), ...this.#catchingUp.values()].map(({ index }) => index)
   }
 
   recordProgress(peer: IncarnationId, nowMs: number): void {
@@ -130,15 +142,27 @@ export class OutgoingTransfers {
     if (transfer !== undefined) transfer.lastChunkAtMs = nowMs
   }
 
-  /** Removes and returns the idle transfers. Also discards those that Raft no longer waits for. */
+  /**
+   * Removes and returns the idle transfers. Also ends those that Raft no longer waits for, and the catch-up of a
+   * member that `isSilent`.
+   */
   expire(
     nowMs: number,
-    raftProgress: ReadonlyArray<ProgressView>
+    raftProgress: ReadonlyArray<ProgressView>,
+    isSilent: (peer: IncarnationId) => boolean = () => false
   ): ReadonlyArray<{ readonly peer: IncarnationId; readonly index: LogIndex }> {
-    if (this.#byPeer.size === 0) return []
-    for (const peer of this.#byPeer.keys()) {
-      const isAwaited = raftProgress.some(({ id, state }) => id === peer && state === "snapshot")
-      if (!isAwaited) this.#byPeer.delete(peer)
+    const progressOf = (peer: IncarnationId) => raftProgress.find(({ id }) => id === peer)
+    for (const [peer, transfer] of this.#byPeer) {
+      if (progressOf(peer)?.state === "snapshot") continue
+      this.#byPeer.delete(peer)
+      this.#catchingUp.set(peer, transfer)
+    }
+    for (const [peer, transfer] of this.#catchingUp) {
+      const { catchUpMs, index, lastChunkAtMs } = transfer
+      const match = progressOf(peer)?.match ?? 0
+      const isOver = match < index || nowMs - lastChunkAtMs >= catchUpMs || isSilent(peer)
+      if (isOver) this.#catchingUp.delete(peer)
+      else this.#catchingUp.set(peer, { ...transfer, index: match })
     }
     const idle = Array.from(this.#byPeer)
       .filter(([, { lastChunkAtMs }]) => nowMs - lastChunkAtMs >= idleMaxMs)

@@ -187,6 +187,19 @@ it("[LM15] an idle transfer expires, and an active one does not", () => {
   assert.deepStrictEqual(late(60_000), [])
 })
 
+it("[RL25] entries are held for a member while it loads its snapshot, unless it falls silent", () => {
+  const transfers = new SnapshotTransfer.OutgoingTransfers()
+  const heldAt = (nowMs: number, match: number, silent?: string) => {
+    const members = ["a/1", "b/1"].map((id) => ({ ...progress(id, "replicate"), match }))
+    transfers.expire(nowMs, members, (peer) => peer === silent)
+    return transfers.indexes
+  }
+  for (const peer of ["a/1", "b/1"]) transfers.begin(peer, 7, 0, 100_000_000)
+  assert.deepStrictEqual(heldAt(100, 7), [7, 7])
+  assert.deepStrictEqual(heldAt(12_999, 9, "a/1"), [9])
+  assert.deepStrictEqual(heldAt(13_000, 9), [])
+})
+
 const progress = (id: string, state: ProgressView["state"]): ProgressView => ({
   id,
   match: 0,
