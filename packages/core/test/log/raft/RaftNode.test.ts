@@ -215,7 +215,6 @@ const make = Effect.fnUntraced(function* (
     raft: {},
     onSnapshotNeeded: () => {},
     onFull: () => {},
-    fork: () => {},
     defer: (task) => dispatcher.scheduleTask(task, 0),
     checkOrFetchSnapshot: () => true
   })
