@@ -175,7 +175,12 @@ long(test)("[RL26] a snapshot that hangs bounds the log, and writes then resume"
   const add = (at: number) =>
     cloud.client.collection(Notes).add({ _id: `${at}`, text: "x".repeat(retainedMaxBytes / 8) })
   let count = 0
-  const refused = yield* Effect.flip(Effect.forever(Effect.suspend(() => add(count++))))
+  const refused = yield* Effect.flip(
+    Effect.repeat(
+      Effect.suspend(() => add(count++)),
+      { times: 40 }
+    )
+  )
   assert.strictEqual(refused._tag, "Overloaded")
   assert.closeTo(count, 4 * 8, 2)
   assert.isFalse(yield* cloud.leader.hasSnapshotAt(index))
