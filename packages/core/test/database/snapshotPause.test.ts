@@ -1,7 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import { compute, simulated } from "../../../harness/simulated.ts"
 import * as SnapshotPause from "../../src/database/node/internal/snapshotPause.ts"
+import { monotonicMs } from "../../src/monotonicMs.ts"
 
 const restAfter = Effect.fnUntraced(function* (stepMs, mayRestUntilMs = Infinity) {
   const clock = yield* Clock.Clock
@@ -20,5 +22,16 @@ it.effect("[LI15] a resting snapshot takes 10 % of the time, until something wai
     assert.strictEqual(yield* restAfter(20), 180)
     assert.strictEqual(yield* restAfter(20, 50), 100)
     assert.strictEqual(yield* restAfter(10, 0), 0)
+  })
+)
+
+simulated("[RL25] a snapshot with short steps gets about a third of a busy thread", () =>
+  Effect.gen(function* () {
+    const busy = Effect.andThen(compute(12), Effect.yieldNow)
+    yield* Effect.forkChild(Effect.forever(busy, { disableYield: true }))
+    const pause = yield* SnapshotPause.make(() => false)
+    const startMs = yield* monotonicMs
+    for (let step = 0; step < 100; step += 1) yield* Effect.andThen(compute(1), pause)
+    assert.closeTo(100 / ((yield* monotonicMs) - startMs), 1 / 3, 0.08)
   })
 )
