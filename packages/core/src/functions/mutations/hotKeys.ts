@@ -88,10 +88,10 @@ export const make = Effect.fnUntraced(function* (
         writes.map(keyOfWrite).filter((key) => isHot(key) || isHot(collectionKeyOf(key)))
       ),
     /** A serial run never conflicts, so it learns of the transactions that it could starve only by their reservations. */
-    awaitReserved: (turn: Turn, { writes }: Transaction) => {
-      const keys = () => writes.map(keyOfWrite)
-      return !turn.isTaken && host.isReserved(keys) ? turn.awaitOthers(keys()) : undefined
-    },
+    mustYield: (turn: Turn, { writes }: Transaction) =>
+      !turn.isTaken && host.isReserved(() => writes.map(keyOfWrite)),
+    awaitReserved: (turn: Turn, { writes }: Transaction) =>
+      turn.awaitOthers(writes.map(keyOfWrite)),
     /** Returns the keys of the reads that have changed, which are hot from now on. */
     afterConflict: (turn: Turn, tx: Transaction) =>
       Effect.map(changedReads(tx), (changed) => {

@@ -25,9 +25,10 @@ import { bulkMs } from "../../rpc/internal/timeshare.ts"
 import { Families } from "../pure/Families.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
 import { afterFailure, timeoutOf, toMutations } from "./commit.ts"
+import type { EndedRun } from "./EndedRun.ts"
 import type { HotKeys } from "./hotKeys.ts"
-import { canCommit, grows, isLarge, writesTime } from "../transaction/batch.ts"
-import * as Outcomes from "./outcomes.ts"
+import { grows, writesTime } from "../transaction/batch.ts"
+import { decide } from "./pure/EndPolicy.ts"
 import { retry } from "./retries.ts"
 import type { Call, Ran, ReplyOrRetry, Round } from "./call.ts"
 
@@ -36,7 +37,7 @@ export interface Member {
   /** The first hot key that it has read, or else written. */
   readonly key: string
   /** Runs the handler on `draft`. */
-  readonly run: (draft: Draft) => Effect.Effect<Ran>
+  readonly run: (draft: Draft) => Effect.Effect<EndedRun>
 }
 
 /** How a member goes on, in its own fiber. */
@@ -69,12 +70,12 @@ interface Node {
   readonly fork: (work: Effect.Effect<void>) => void
 }
 
-/** Returns undefined unless the handler succeeds. */
+/** Returns undefined if the call has to run alone. */
 const prepare = ({ round, resume, run }: Waiting, draft: Draft) =>
-  Effect.map(run(draft), ({ tx, exit }): Prepared | undefined => {
-    const { outcome } = Outcomes.encode(round.call.service, round.call.id, exit)
-    if (outcome.kind !== "success" || !canCommit(tx) || isLarge(tx)) return undefined
-    return { round, resume, tx, exit, mutations: toMutations(round, outcome, tx) }
+  Effect.map(run(draft), (ended): Prepared | undefined => {
+    if (decide("group", ended) === "RunAlone") return undefined
+    const { ending, exit, tx } = ended
+    return { round, resume, tx, exit, mutations: toMutations(round, ending.outcome, tx) }
   })
 
 /** Runs the handlers of a group. */

@@ -1,0 +1,124 @@
+/**
+ * Decides what follows a run of a mutation's handler: how it commits, or why it runs again. `endRun.ts` carries the
+ * step out.
+ *
+ * Each path has a table, in which the first matching row wins. A table reads only the facts that it needs, so the
+ * caller can compute them on demand (`EndedRun.ts`).
+ */
+
+/**
+ * - `serial`: the run began in a slot of the leader's serial order.
+ * - `optimistic`: the run saw a committed state, and its commit validates its reads.
+ * - `group`: like `optimistic`, on the writes of the previous member of a group commit (`sharedCommits.ts`).
+ */
+export type Path = "serial" | "optimistic" | "group"
+
+/** What is known about a run that has ended, and about its call. */
+export interface Facts {
+  /** The run was interrupted at a read of a hot key. */
+  readonly wasStopped: boolean
+  /** The node had no memory for the run's documents. */
+  readonly lacksMemory: boolean
+  readonly isOverloaded: boolean
+  /** The handler or a fault sends the caller to another node. */
+  readonly isRedirected: boolean
+  readonly hasSessionEnded: boolean
+  /** An earlier run of the call has found the session ended too. */
+  readonly hadSessionEnded: boolean
+  /** Documents that the run needs lack their defaults (DB84). */
+  readonly lacksDefaults: boolean
+
+  /** The outcome is a result, not an error or a defect. */
+  readonly hasSucceeded: boolean
+  readonly isOutcomeTooLarge: boolean
+  /** The run has read a page that could be shorter (FN28). */
+  readonly hasPages: boolean
+  readonly hasWrites: boolean
+  /** The cloud has the collections and the language that the transaction needs. */
+  readonly canCommit: boolean
+  /** The transaction may join a serial entry. */
+  readonly canAppend: boolean
+  /** The transaction exceeds a plain batch. */
+  readonly isLarge: boolean
+  /** The run has seen all writes that were acknowledged before the request began. */
+  readonly isCurrent: boolean
+
+  /** The call has no turn, and has read a key that has recently caused a conflict. */
+  readonly readsHotKey: boolean
+  /** The call may join a group, and writes a key on which groups commit. */
+  readonly writesGroupKey: boolean
+  /** The call writes a key that another transaction has reserved, and has not waited for it. */
+  readonly writesReservedKey: boolean
+}
+
+export type SerialStep =
+  /** Add the outcome, and the writes of a success, to the open log entry. */
+  | "Append"
+  /** Wait for the holders of the reserved keys, and run again. */
+  | "Yield"
+  /** Wait until the state that the run has seen is committed, and decide again on the optimistic path. */
+  | "LeaveSerial"
+
+export type OptimisticStep =
+  /** Propose the reads, the writes and the outcome. */
+  | "Commit"
+  /** Propose only the outcome. */
+  | "CommitOutcome"
+  /** Like `CommitOutcome`, but run again if the replica turns out to be stale. */
+  | "CommitOutcomeIfCurrent"
+  // These steps run the handler again.
+  | "JoinGroup"
+  | "TakeTurn"
+  | "AwaitMemory"
+  | "CatchUp"
+  | "StoreDefaults"
+  | "ShortenPages"
+  | "AddPrerequisites"
+  // These steps end the call without storing an outcome.
+  | "ReportOverload"
+  | "Redirect"
+  | "RejectSession"
+
+export type GroupStep = "CommitWithGroup" | "RunAlone"
+
+export interface Steps {
+  readonly serial: SerialStep
+  readonly optimistic: OptimisticStep
+  readonly group: GroupStep
+}
+
+export const decide = <P extends Path>(path: P, run: Facts): Steps[P] => tables[path](run)
+
+const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
+  serial: (run) => {
+    if (run.isRedirected || run.hasSessionEnded || run.lacksDefaults) return "LeaveSerial"
+    if (run.isOutcomeTooLarge) return "LeaveSerial"
+    if (!run.hasSucceeded) return "Append"
+    if (!run.canAppend) return "LeaveSerial"
+    return run.writesReservedKey ? "Yield" : "Append"
+  },
+
+  optimistic: (run) => {
+    // These runs have no outcome.
+    if (run.wasStopped) return "JoinGroup"
+    if (run.lacksMemory) return "AwaitMemory"
+    if (run.isOverloaded) return "ReportOverload"
+    if (run.isRedirected) return "Redirect"
+    if (run.hasSessionEnded) return run.hadSessionEnded ? "RejectSession" : "CatchUp"
+    if (run.lacksDefaults) return "StoreDefaults"
+    // Only now, because a handler that does not return its pages needs no short ones.
+    if (run.isOutcomeTooLarge && run.hasPages) return "ShortenPages"
+
+    if (run.hasSucceeded && run.canCommit) {
+      // Its reads will probably be outdated when it has waited.
+      if (run.readsHotKey) return "TakeTurn"
+      return run.writesGroupKey ? "JoinGroup" : "Commit"
+    }
+    if (run.hasSucceeded && run.hasWrites) return "AddPrerequisites"
+    // Nothing is written, and no read is validated.
+    return run.isCurrent ? "CommitOutcome" : "CommitOutcomeIfCurrent"
+  },
+
+  group: (run) =>
+    run.hasSucceeded && run.canCommit && !run.isLarge ? "CommitWithGroup" : "RunAlone"
+}

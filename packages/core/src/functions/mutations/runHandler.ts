@@ -1,0 +1,34 @@
+/** Runs the handler of a mutation once, in a `Transaction` on `draft`. */
+import * as Effect from "effect/Effect"
+import type { Draft } from "@distri/store/apply/Draft"
+import { ownRun } from "../run/ownRun.ts"
+import { type Options, Transaction } from "../transaction/Transaction.ts"
+import type { Call } from "./call.ts"
+import { EndedRun } from "./EndedRun.ts"
+import * as Outcomes from "./outcomes.ts"
+
+export const runHandler = (
+  call: Call,
+  draft: Draft,
+  { hasSlot = false, stopAt }: Pick<Options, "hasSlot" | "stopAt"> = {}
+): Effect.Effect<EndedRun> => {
+  const { host, pausing, random } = call.node
+  let tx: Transaction
+  const running = ownRun(
+    {
+      host,
+      name: call.service._tag,
+      pageMaxBytes: call.retries.pageMaxBytes,
+      holding: call.holding
+    },
+    (own) => {
+      tx = new Transaction(own, draft, { random, sent: call, hasSlot, stopAt })
+      return tx.provide(call.handler, call.user.addTo(call.context))
+    }
+  )
+  return Effect.map(Effect.exit(running), (exit) => {
+    if (tx.run.hasPaused) pausing.add(call.service)
+    else if (tx.stoppedAt === undefined) pausing.delete(call.service)
+    return new EndedRun(call, tx, tx.end(Outcomes.withOwnResult(call.service, exit)))
+  })
+}

@@ -1,0 +1,83 @@
+import { assert, describe, it } from "@effect/vitest"
+import {
+  decide,
+  type Facts,
+  type Path,
+  type Steps
+} from "../../../src/functions/mutations/pure/EndPolicy.ts"
+
+/** A successful run that nothing holds up. */
+const ordinary: Facts = {
+  wasStopped: false,
+  lacksMemory: false,
+  isOverloaded: false,
+  isRedirected: false,
+  hasSessionEnded: false,
+  hadSessionEnded: false,
+  lacksDefaults: false,
+  hasSucceeded: true,
+  isOutcomeTooLarge: false,
+  hasPages: false,
+  hasWrites: true,
+  canCommit: true,
+  canAppend: true,
+  isLarge: false,
+  isCurrent: false,
+  readsHotKey: false,
+  writesGroupKey: false,
+  writesReservedKey: false
+}
+
+const failed = { hasSucceeded: false }
+const abandoned = { ...failed, isRedirected: true }
+const loggedOut = { ...failed, hasSessionEnded: true }
+const tooLarge = { ...failed, isOutcomeTooLarge: true }
+const contended = { readsHotKey: true, writesGroupKey: true, writesReservedKey: true }
+
+const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Facts>, Steps[P]]> } = {
+  serial: [
+    ["a success", {}, "Append"],
+    ["a success on hot keys", { readsHotKey: true, writesGroupKey: true }, "Append"],
+    ["a failure, whatever it wrote", { ...failed, ...contended, canAppend: false }, "Append"],
+    ["a write of a reserved key", { writesReservedKey: true }, "Yield"],
+    ["writes that no serial entry takes", { ...contended, canAppend: false }, "LeaveSerial"],
+    ["a redirect", abandoned, "LeaveSerial"],
+    ["an ended session", loggedOut, "LeaveSerial"],
+    ["missing defaults", { lacksDefaults: true }, "LeaveSerial"],
+    ["an outcome that is too large", tooLarge, "LeaveSerial"]
+  ],
+  optimistic: [
+    ["a success", {}, "Commit"],
+    ["a success with pages", { hasPages: true }, "Commit"],
+    ["a large success", { isLarge: true, canAppend: false }, "Commit"],
+    ["a run that was stopped", { ...abandoned, wasStopped: true, lacksMemory: true }, "JoinGroup"],
+    ["a lack of memory", { ...abandoned, isOverloaded: true, lacksMemory: true }, "AwaitMemory"],
+    ["another overload", { ...abandoned, isOverloaded: true }, "ReportOverload"],
+    ["a redirect", { ...abandoned, lacksDefaults: true }, "Redirect"],
+    ["an ended session", { ...loggedOut, lacksDefaults: true }, "CatchUp"],
+    ["an ended session, again", { ...loggedOut, hadSessionEnded: true }, "RejectSession"],
+    ["a session that only seemed ended", { hadSessionEnded: true }, "Commit"],
+    ["missing defaults", { ...tooLarge, hasPages: true, lacksDefaults: true }, "StoreDefaults"],
+    ["an outcome with too long pages", { ...tooLarge, hasPages: true }, "ShortenPages"],
+    ["another outcome that is too large", tooLarge, "CommitOutcomeIfCurrent"],
+    ["a read of a hot key", contended, "TakeTurn"],
+    ["a write of a group's key", { writesGroupKey: true, writesReservedKey: true }, "JoinGroup"],
+    ["a write of a missing collection", { ...contended, canCommit: false }, "AddPrerequisites"],
+    ["a read of one", { canCommit: false, hasWrites: false }, "CommitOutcomeIfCurrent"],
+    ["a failure", { ...failed, ...contended }, "CommitOutcomeIfCurrent"],
+    ["a failure on a current state", { ...failed, isCurrent: true }, "CommitOutcome"]
+  ],
+  group: [
+    ["a success", { readsHotKey: true, writesGroupKey: true }, "CommitWithGroup"],
+    ["a failure", failed, "RunAlone"],
+    ["a write of a missing collection", { canCommit: false }, "RunAlone"],
+    ["a large success", { isLarge: true }, "RunAlone"]
+  ]
+}
+
+for (const path of ["serial", "optimistic", "group"] as const)
+  describe(`[FN2] [FN60] on the ${path} path`, () => {
+    for (const [name, facts, step] of rows[path])
+      it(`${name} leads to ${step}`, () =>
+        assert.equal(decide(path, { ...ordinary, ...facts }), step))
+  })
