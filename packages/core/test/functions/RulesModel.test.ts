@@ -91,6 +91,8 @@ interface Write {
   readonly use: Use
   readonly matches?: object
   readonly adds?: ReadonlyArray<string>
+  /** The documents of an insert, which the rules test even if their ids are taken. */
+  readonly inserts?: ReadonlyArray<Ticket>
 }
 
 const drawWrites = (pick: Pick): Record<string, Write> => {
@@ -106,8 +108,12 @@ const drawWrites = (pick: Pick): Record<string, Write> => {
   const [byId, first, all] = [{ filter: { _id } }, { filter, sort, limit: 1 }, { filter }]
   const adds = upsert ? [_id] : []
   return {
-    add: { use: (it) => it.add(ticket), adds: [_id] },
-    addAll: { use: (it) => it.addAll([ticket, other]), adds: [_id, other._id] },
+    add: { use: (it) => it.add(ticket), adds: [_id], inserts: [ticket] },
+    addAll: {
+      use: (it) => it.addAll([ticket, other]),
+      adds: [_id, other._id],
+      inserts: [ticket, other]
+    },
     update: { use: (it) => it.update(_id, changes, { ...guard, upsert }), matches: byId, adds },
     replace: { use: (it) => it.replace(ticket, { ...guard, upsert }), matches: byId, adds },
     delete: { use: (it) => it.delete(_id, guard), matches: byId },
@@ -148,18 +154,21 @@ const show = Effect.fnUntraced(function* (id: string, read: (typeof rules)[0]) {
 const predict = Effect.fnUntraced(function* (
   id: string,
   [read, write]: typeof rules,
-  { adds, matches, use }: Write
+  { adds, inserts = [], matches, use }: Write
 ) {
   const { all, hidden, seat } = yield* show(id, read!)
   const before = all.map(textOf)
-  if (hidden.some(({ _id }) => adds?.includes(_id))) return ["taken", before]
   const matched = matches ? yield* model.find(matches) : []
   const outcome = yield* outcomeOf(use(model))
   const after = yield* model.find()
-  const touched = [...matched, ...after.filter((each) => !before.includes(textOf(each)))]
-  return touched.every(read!(seat)[1]) && touched.every(write!(seat)[1])
-    ? [outcome, [...hidden, ...after].map(textOf).toSorted()]
-    : ["NotAuthorized", before]
+  const isHidden = (ticket: Ticket) => hidden.some(({ _id }) => _id === ticket._id)
+  const written = after.filter((each) => isHidden(each) || !before.includes(textOf(each)))
+  const touched = [...matched, ...inserts, ...written]
+  if (!touched.every(read!(seat)[1]) || !touched.every(write!(seat)[1]))
+    return ["NotAuthorized", before]
+  const collides =
+    inserts.length > 0 ? hidden.some(({ _id }) => adds?.includes(_id)) : after.some(isHidden)
+  return collides ? ["taken", before] : [outcome, [...hidden, ...after].map(textOf).toSorted()]
 })
 
 const ruleOf =

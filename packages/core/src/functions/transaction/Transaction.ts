@@ -53,6 +53,7 @@ import * as Access from "./access.ts"
 import { applyToCopy, copyOf, errorOf, validate } from "./apply.ts"
 import type { Applied, OwnDraft, Write } from "./apply.ts"
 import type { RecordedRead, RecordedWrite } from "./batch.ts"
+import * as Collisions from "./collisions.ts"
 import * as Corrections from "./corrections.ts"
 import * as Files from "./files.ts"
 import { readerOf } from "./reader.ts"
@@ -156,14 +157,17 @@ export class Transaction {
   *#authorizeAndStore(definition: Any, given: DbOperation): Effect.fn.Return<Returned, DbError> {
     let operation = yield* validate(this, definition, given)
     const permit = this.rules && (yield* this.rules.permitFor(definition))
-    if (permit) operation = yield* Access.authorize(this, definition, operation, permit)
+    if (permit) {
+      const authorizing = Access.authorize(this, definition, operation, permit)
+      operation = yield* Collisions.hide(this, { definition, operation, permit }, authorizing)
+    }
 
     let write: Write = { definition, operation, permit }
     if (mayNeed(this.host, definition))
-      write = yield* Access.redactErrors(this, write, Corrections.upgrade(this, write))
+      write = yield* Collisions.hide(this, write, Corrections.upgrade(this, write))
 
     const storing = References.retryPastOrphans(this, definition, this.store(write))
-    const result = yield* Access.redactErrors(this, write, storing)
+    const result = yield* Collisions.hide(this, write, storing)
     this.rules?.invalidate(definition, operation)
     Files.noteResult(this, definition, result)
     return result

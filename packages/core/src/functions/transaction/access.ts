@@ -1,10 +1,11 @@
 /** Enforces a collection's access rules (row-level security) on the writes of a transaction (AC4). */
 import * as Effect from "effect/Effect"
 import type { Stored } from "@distri/store/state/State"
+import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { Permit } from "../access/permit.ts"
 import { orphansOf } from "../corrections/reads.ts"
-import type { DbError, DbOperation } from "../DbWrite.ts"
+import type { DbOperation } from "../DbWrite.ts"
 import { asTestedBy, upgraded } from "../stored/upgraded.ts"
 import type { Applied, Write } from "./apply.ts"
 import type { Transaction } from "./Transaction.ts"
@@ -36,24 +37,13 @@ export const checkWritable = (tx: Transaction, write: Write, documents: Readonly
 }
 
 /** The documents must also match the rules after the write. */
-export const checkResult = (tx: Transaction, applied: Applied) => {
-  const written = applied.changes.flatMap(({ after }) => after ?? [])
-  return checkWritable(tx, applied, written)
-}
+export const checkResult = (tx: Transaction, applied: Applied) =>
+  checkWritable(tx, applied, writtenIn(applied.changes))
 
-/** Keeps `DuplicateKey` from revealing the id of a hidden document, even one that a cascade has yet to delete. */
-export const redactErrors = <A>(
-  tx: Transaction,
-  { definition, permit }: Write,
-  step: Effect.Effect<A, DbError>
-): Effect.Effect<A, DbError> => {
-  if (permit === undefined) return step
-  return Effect.catchTag(step, "DuplicateKey", (error) =>
-    Effect.flatMap(getUpgraded(tx, definition, error.id), (holder) => permit.redact(error, holder))
-  )
-}
+export const writtenIn = (changes: ReadonlyArray<Change | Dropped>): ReadonlyArray<Stored> =>
+  changes.flatMap((change) => (change.kind === "dropped" ? [] : (change.after ?? [])))
 
-const getUpgraded = (tx: Transaction, definition: Any, id: string) =>
+export const getUpgraded = (tx: Transaction, definition: Any, id: string) =>
   Effect.flatMapEager(tx.get(definition.collection, id), (stored) =>
     stored ? upgraded(definition, stored) : Effect.undefined
   )

@@ -11,7 +11,12 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import { applyOperation } from "@distri/store/apply/apply"
 import type { Draft } from "@distri/store/apply/Draft"
-import type { DeleteDocuments, Update, UpdateDocument } from "@distri/store/command/Command"
+import type {
+  DeleteDocuments,
+  SingleOperation,
+  Update,
+  UpdateDocument
+} from "@distri/store/command/Command"
 import { batchMax } from "@distri/store/command/Limits"
 import type { Refused } from "@distri/store/command/Refusal"
 import * as Validate from "@distri/store/command/validate"
@@ -39,7 +44,7 @@ import type { Returned } from "../dbWrites.ts"
 import * as Limits from "../internal/limits.ts"
 import type * as Checks from "../references/checks.ts"
 import type { Uncounted } from "../stored/uncounted.ts"
-import { checkWritable } from "./access.ts"
+import { checkWritable, writtenIn } from "./access.ts"
 import type { RecordedWrite } from "./batch.ts"
 import type { Transaction } from "./Transaction.ts"
 
@@ -150,6 +155,8 @@ const applyToMatches = Effect.fnUntraced(function* (
     : plain
   if (result._tag !== "Written") return yield* fail(tx, write, result)
   const validator = validatorOf(operation)
+  // Only the rules can judge a write that collides with a hidden document, so they come first here too.
+  if (validator && write.permit) yield* checkWritable(tx, write, writtenIn(draft.changes))
   for (const change of draft.changes)
     if (validator !== undefined && change.kind !== "dropped" && change.after !== undefined)
       yield* validator.check(copy(change.after.document)).pipe(Effect.catch(tx.abort))
@@ -170,7 +177,7 @@ const applyToMatches = Effect.fnUntraced(function* (
 })
 
 /** Fails a write, and reads the documents that made it fail. The matches of a filter are already recorded. */
-const fail = (
+export const fail = (
   tx: Transaction,
   { definition, operation }: Write,
   refused: Refused
@@ -193,7 +200,7 @@ const fail = (
 }
 
 /** An external engine may repeat the work, so each repetition makes its own copy. */
-const workOf = (original: OwnDraft, operation: DbOperation) => () => {
+export const workOf = (original: OwnDraft, operation: DbOperation | SingleOperation) => () => {
   const draft = copyOf(original)
   return Work.andThen(applyOperation(draft, operation), (result) => ({ draft, result }))
 }
@@ -210,7 +217,7 @@ export const copyOf = (draft: OwnDraft): OwnDraft => ({
 export const errorOf = (refused: Refused) =>
   Result.merge(reject(refused._tag === "BatchRefused" ? refused.reason : refused))
 
-const singlesOf = (operation: DbOperation): ReadonlyArray<Single> =>
+export const singlesOf = (operation: DbOperation): ReadonlyArray<Single> =>
   operation._tag === "Batch" ? operation.operations : [operation]
 
 const idsOf = (operation: Single): ReadonlyArray<string> => {
