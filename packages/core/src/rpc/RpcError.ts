@@ -161,7 +161,12 @@ export class DeadlineExceeded extends Schema.TaggedError<DeadlineExceeded>()("De
   started: Schema.Boolean,
   idempotencyKey: Schema.optionalKey(Schema.String)
 }) {
+  /** Set if the node has stopped a mutation early, because it kept conflicting with other writes. */
+  declare readonly conflicts?: number | undefined
+
   override get message() {
+    if (this.conflicts !== undefined)
+      return `${this.service} was stopped after ${this.conflicts} conflicts, because other writes keep changing what it reads; shorten its handler, or move the slow work into a job`
     return `${this.service} was not answered in time (${this.started ? "it had started" : "it had not started"})`
   }
 }

@@ -1,6 +1,7 @@
 /** A run of a mutation's handler that has ended. Computes each fact of `pure/EndPolicy.ts` when it is asked for. */
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
+import type { Turn } from "../../database/caller/internal/transaction/turns.ts"
 import { hasSessionEnded } from "../../rpc/denial.ts"
 import { Redirect } from "../../rpc/RequestContext.ts"
 import { noRoom } from "../internal/meter.ts"
@@ -15,10 +16,13 @@ export class EndedRun implements Facts {
   readonly tx: Transaction
   readonly exit: Exit.Exit<unknown, unknown>
   readonly #call: Call
+  readonly #turn: Turn
   #ending: Outcomes.Ending | undefined
 
-  constructor(call: Call, tx: Transaction, exit: Exit.Exit<unknown, unknown>) {
+  /** `turn` is that of the call, or of its group. */
+  constructor(call: Call, turn: Turn, tx: Transaction, exit: Exit.Exit<unknown, unknown>) {
     this.#call = call
+    this.#turn = turn
     this.tx = tx
     this.exit = exit
   }
@@ -39,6 +43,9 @@ export class EndedRun implements Facts {
     return stoppedAt ? keyOfRead(stoppedAt) : hotKeys.writtenBy(this.tx).find(sharing.isShared)
   }
 
+  get hasPaused() {
+    return this.tx.run.hasPaused
+  }
   get wasStopped() {
     return this.tx.stoppedAt !== undefined
   }
@@ -96,7 +103,6 @@ export class EndedRun implements Facts {
     return hotKeys.concern(call.turn) && sharing.admits(call) && this.groupKey !== undefined
   }
   get writesReservedKey() {
-    const { node, retries, turn } = this.#call
-    return !retries.hasYielded && node.hotKeys.mustYield(turn, this.tx)
+    return this.#call.node.hotKeys.mustYield(this.#turn, this.tx)
   }
 }

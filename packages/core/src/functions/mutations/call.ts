@@ -11,6 +11,7 @@ import type { Sent } from "../files/attach.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
 import type { Mutations } from "./mutations.ts"
 import type { CallId, Ending } from "./outcomes.ts"
+import { noLosses } from "./pure/Contention.ts"
 
 export interface Call extends Sent {
   readonly id: CallId
@@ -35,10 +36,13 @@ export class RetryState {
   mayCommitLate = false
   /** Whether the call may join a group commit (`sharedCommits.ts`). */
   mayShare = true
-  /** False once a serial round could not be appended. */
-  mayRunSerially = true
-  /** Whether a serial round has waited for the transactions that had reserved its keys. */
-  hasYielded = false
+  /** Whether a serial round could not be appended. */
+  hasLeftSerial = false
+  /** Whether the writes that a serial round has seen or made have failed to commit. */
+  hasLostSlot = false
+  /** The time from the first pause of the last run to its end. */
+  pausedMs = 0
+  losses = noLosses
   /** Whether the replica has all writes that were acknowledged before the request began. */
   isCurrent = false
   hasLookupFailed = false

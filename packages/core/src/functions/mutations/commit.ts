@@ -10,13 +10,20 @@ import { isConflict } from "@distri/store/command/retries"
 import { traced } from "../../database/caller/internal/tracedDocuments.ts"
 import type * as Host from "../../database/node/FunctionHost.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
+import { pickDefined } from "../../database/protocol/internal/pickDefined.ts"
+import {
+  collectionKeyOf,
+  leaseMaxMs
+} from "../../database/protocol/internal/transaction/protocol.ts"
 import { WrappedRpcError } from "../../rpc/Endpoint.ts"
 import { CurrentRequest, redirect } from "../../rpc/RequestContext.ts"
+import { DeadlineExceeded } from "../../rpc/RpcError.ts"
 import { isFault } from "../internal/isFault.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
 import { grows, type Recorded, toCommit } from "../transaction/batch.ts"
 import * as Limits from "../internal/limits.ts"
 import * as Outcomes from "./outcomes.ts"
+import * as Contention from "./pure/Contention.ts"
 import { retry } from "./retries.ts"
 import type { Call, ReplyOrRetry, Round } from "./call.ts"
 
@@ -90,10 +97,36 @@ export const afterConflict = (round: Round, tx?: Transaction): ReplyOrRetry => {
   return Effect.flatMap(node.hotKeys.afterConflict(turn, tx), (keys) => {
     // The store does not say why it has stopped behind a fence. If no read has changed, it has refused a write.
     if (round.fence.length > 0 && keys.length === 0) call.retries.refusals += 1
+    if (turn.isTaken && turn.conflicts > 1 && keys.length > 0) return afterLostTurn(call, keys)
     // If its next run finds the keys hot, it joins the others, and needs no turn of its own.
     const findsHot = !turn.isTaken && node.hotKeys.readBy(tx).length > 0
     return retry(call, "conflict", findsHot && node.sharing.admits(call) ? undefined : keys)
   })
+}
+
+/** A call that stops stores no outcome, so its caller can try again with the same key, as after a timeout (FN67). */
+const afterLostTurn = (call: Call, keys: ReadonlyArray<string>): ReplyOrRetry => {
+  const { context, node, retries, turn } = call
+  const [service, { conflicts }, { pausedMs }] = [call.service._tag, turn, retries]
+  const lost = { conflicts, pausedMs, remainingMs: timeoutOf(call) }
+  const [losses, verdict] = Contention.afterLostTurn(retries.losses, lost)
+  retries.losses = losses
+  if (verdict !== "Retry") node.host.warn("conflicts", service, () => keepsLosing(call, keys))
+  if (verdict !== "Stop") return retry(call, "conflict", keys)
+  const { idempotencyKey, sent } = Context.get(context, CurrentRequest)
+  const key = pickDefined({ idempotencyKey: sent ? sent.key : idempotencyKey })
+  const error = new DeadlineExceeded({ service, started: true, ...key })
+  return Effect.fail(new WrappedRpcError(Object.assign(error, { conflicts })))
+}
+
+/** Names no document, because an id may be a secret. */
+const keepsLosing = ({ retries, service, turn }: Call, keys: ReadonlyArray<string>) => {
+  const collections = new Set(keys.map((key) => collectionKeyOf(key).slice(0, -1)))
+  const cause =
+    retries.pausedMs > leaseMaxMs
+      ? `its handler paused for ${Math.round(retries.pausedMs)} ms, but a turn lasts at most ${leaseMaxMs} ms; do the slow work before the mutation, or in a job`
+      : "direct writes do not wait for its turn; make them in a mutation, or shorten its handler"
+  return `${service._tag} has had ${turn.conflicts} conflicts in one call, which uses ${[...collections].join(", ")}: ${cause}`
 }
 
 /** After an error that another round on this node would not cure. */

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Draft } from "@distri/store/apply/Draft"
 import type { State } from "@distri/store/state/State"
 import { traced } from "../../database/caller/internal/tracedDocuments.ts"
+import type { Turn } from "../../database/caller/internal/transaction/turns.ts"
 import type { Slot } from "../../database/node/internal/speculation.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import { taskIn } from "../../rpc/internal/task.ts"
@@ -24,11 +25,7 @@ export const endSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry
     case "Append":
       return append(round, slot, run) ?? leaveSerial(round, slot, run)
     case "Yield":
-      call.retries.hasYielded = true
-      return Effect.andThen(
-        call.node.hotKeys.awaitReserved(call.turn, run.tx),
-        retry(call, "queued")
-      )
+      return Effect.andThen(call.node.hotKeys.yieldTo(call.turn, [run.tx]), retry(call, "queued"))
     case "LeaveSerial":
       return leaveSerial(round, slot, run)
   }
@@ -42,6 +39,8 @@ export const endOptimistic = (round: Round, state: State, run: EndedRun): ReplyO
   switch (decide("optimistic", run)) {
     case "Commit":
       return commitWrites(round, run)
+    case "YieldAndCommit":
+      return Effect.flatMap(node.hotKeys.yieldTo(call.turn, [tx]), () => commitWrites(round, run))
     case "CommitOutcome":
       return commitOutcome(round, run)
     case "CommitOutcomeIfCurrent":
@@ -95,7 +94,7 @@ const append = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry | undefin
 
 /** The run may have seen uncommitted writes, so nothing may follow from it before they have committed (FN61). */
 const leaveSerial = (round: Round, slot: Slot, run: EndedRun): ReplyOrRetry => {
-  round.call.retries.mayRunSerially = false
+  round.call.retries.hasLeftSerial = true
   return Effect.flatMap(slot.awaitCommitted(), (isCommitted) =>
     isCommitted ? endOptimistic(round, slot.before, run) : afterLostSlot(round.call)
   )
@@ -121,7 +120,7 @@ const noteOutcome = ({ ending, hasPages, tx }: EndedRun): void => {
 /** A former leader may be cut off. Its caller decides where, and whether, the handler runs again (WF14). */
 const afterLostSlot = (call: Call): ReplyOrRetry => {
   const { node, retries } = call
-  retries.mayRunSerially = false
+  retries.hasLostSlot = true
   return node.host.isFollower!()
     ? redirect("this node stepped down as leader", { started: retries.mayCommitLate })
     : retry(call, "stale")
@@ -131,7 +130,8 @@ const afterLostSlot = (call: Call): ReplyOrRetry => {
 const joinGroup = (round: Round, key: string): ReplyOrRetry => {
   const { call } = round
   const { host, sharing } = call.node
-  const run = (draft: Draft) => host.timeshare.within(taskIn(call.context), runHandler(call, draft))
+  const run = (draft: Draft, turn: Turn) =>
+    host.timeshare.within(taskIn(call.context), runHandler(call, draft, { turn }))
   return sharing.join({ round, key, run })
 }
 

@@ -2,8 +2,8 @@
  * Tells for which keys a mutation or a consumer has to take a turn (`turns.ts`).
  *
  * A node remembers for a second which reads have caused a conflict: their keys are hot. Only a mutation that
- * reads or writes a hot key pays for the queue. Who has a second conflict tells all nodes, because their mutations
- * may keep winning without one, and would never take a turn (FN62).
+ * reads or writes a hot key pays for the queue. A mutation with a second conflict tells all nodes, because their
+ * mutations may keep winning without one, and would never take a turn (FN62).
  */
 import * as Effect from "effect/Effect"
 import { runRead } from "@distri/store/apply/conflicts"
@@ -11,16 +11,15 @@ import { dryRun } from "@distri/store/apply/Draft"
 import type { Read } from "@distri/store/command/Command"
 import * as Fingerprint from "@distri/store/value/Fingerprint"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
-import { capped, Turn } from "../../database/caller/internal/transaction/turns.ts"
+import { Turn } from "../../database/caller/internal/transaction/turns.ts"
 import { collectionKeyOf } from "../../database/protocol/internal/transaction/protocol.ts"
 import type { Transaction } from "../transaction/Transaction.ts"
-import type { RecordedRead, RecordedWrite } from "../transaction/batch.ts"
+import type { RecordedRead } from "../transaction/batch.ts"
+import { announcementsOn } from "./announcements.ts"
+import * as Contention from "./pure/Contention.ts"
 
 const hotMs = 1000
 const hotKeysMax = 10_000
-const conflictsBeforeTelling = 1
-/** After this many conflicts a mutation reserves whole collections, which stops the writes into its ranges. */
-const conflictsBeforeEscalation = 3
 
 export type HotKeys = Effect.Success<ReturnType<typeof make>>
 
@@ -50,29 +49,9 @@ export const make = Effect.fnUntraced(function* (
       if (keys.length > 0 && transaction?.startsWith(marksHot)) markHot(keys)
     })
   const newName = Effect.sync(kind === "mutation" ? newId : () => marksHot + newId())
-  const queue = { reserve: host.reserve, newName, leaseMinMs: 1000, scope }
-  // A read that may have seen a write of its own run cannot be repeated without that.
-  const hasChanged = (
-    { hash, position, ...read }: RecordedRead,
-    firstWrites: Map<string, number>
-  ) =>
-    position > (firstWrites.get(read.collection) ?? Infinity)
-      ? Effect.succeed(true)
-      : Effect.match(
-          Effect.suspend(() => {
-            const draft = dryRun(host.current())
-            return host.run(() => runRead(draft, read))
-          }),
-          {
-            onSuccess: (result) => result._tag !== "ReadResult" || result.hash !== hash,
-            onFailure: () => true
-          }
-        )
-  const changedReads = ({ reads, writes }: Transaction) => {
-    const positions = writes.map(({ operation }, at) => [operation.collection, at] as const)
-    const firstWrites = new Map(positions.toReversed())
-    return Effect.filter(reads, (read) => hasChanged(read, firstWrites))
-  }
+  const announcements = announcementsOn(host)
+  const announcer = { announce: announcements.announce, isAnnounced }
+  const queue = { reserve: host.reserve, newName, leaseMinMs: 1000, scope, announcer }
 
   return {
     newTurn: () => new Turn(queue),
@@ -81,36 +60,86 @@ export const make = Effect.fnUntraced(function* (
     isHot,
     markHot,
     readBy: ({ reads }: Transaction) => reads.map(keyOfRead).filter(isHot),
-    writtenBy: ({ writes }: Transaction) => writes.map(keyOfWrite).filter(isHot),
-    /** Writes wait without a place of their own, or a stream of them would starve their readers (FN4). */
-    beforeWrites: (turn: Turn, { writes }: Transaction) =>
-      turn.awaitOthers(
-        writes.map(keyOfWrite).filter((key) => isHot(key) || isHot(collectionKeyOf(key)))
-      ),
-    /** A serial run never conflicts, so it learns of the transactions that it could starve only by their reservations. */
-    mustYield: (turn: Turn, { writes }: Transaction) =>
-      !turn.isTaken && host.isReserved(() => writes.map(keyOfWrite)),
-    awaitReserved: (turn: Turn, { writes }: Transaction) =>
-      turn.awaitOthers(writes.map(keyOfWrite)),
-    /** Returns the keys of the reads that have changed, which are hot from now on. */
+    writtenBy: (tx: Transaction) => writtenKeys(tx).filter(isHot),
+    /** A node that is not the leader knows only some reservations, so a write of a hot key asks the queue (FN4). */
+    beforeWrites: (turn: Turn, tx: Transaction) =>
+      turn.awaitOthers(writtenKeys(tx).filter((key) => isHot(key) || isHot(collectionKeyOf(key)))),
+    /** Whether committing `tx` now would make another transaction lose its turn. */
+    mustYield: (turn: Turn, tx: Transaction) => {
+      const written = () => writtenKeys(tx)
+      return (!turn.isTaken && host.isReserved(written)) || announcements.blocks(written, turn.keys)
+    },
+    /** Waits for the holders of the written keys. Later holders wait for the commit, or they would lose to it. */
+    yieldTo: (turn: Turn, writers: ReadonlyArray<Transaction>) => {
+      const written = writers.flatMap(writtenKeys)
+      if (turn.isExclusive) return turn.take(Contention.fit([...turn.keys, ...written]))
+      // After a second wait, the keys evidently differ from run to run.
+      return turn.share(Contention.fit(turn.isTaken ? written.map(collectionKeyOf) : written))
+    },
+    /** The turn arrives before a follower hears of the last holder's commit. */
+    thenCatchUp: (wait: Effect.Effect<void>) =>
+      host.isFollower?.() === false ? wait : Effect.andThen(wait, Effect.ignore(host.latest)),
+    /** Returns the keys to reserve, or none if no read has changed. The changed keys are hot from now on. */
     afterConflict: (turn: Turn, tx: Transaction) =>
-      Effect.map(changedReads(tx), (changed) => {
-        const exact = changed.map(keyOfRead)
+      Effect.map(changedReads(tx), (reads): ReadonlyArray<string> => {
         turn.conflicts += 1
-        const keys = turn.conflicts > conflictsBeforeEscalation ? exact.map(collectionKeyOf) : exact
-        markHot(keys)
-        if (turn.conflicts > conflictsBeforeTelling && keys.length > 0)
-          host.showToAll({ transaction: marksHot + newId(), keys: capped(keys), leaseMs: 0 })
-        return keys
+        if (reads.length === 0) return []
+        const changed = reads.map(keyOfRead)
+        const used = { changed, earlier: turn.contested, read: tx.reads.map(keyOfRead) }
+        turn.contested = Contention.widen(turn.conflicts, used)
+        markHot(changed)
+        if (!isAnnounced(turn)) return turn.contested
+        // Release 0.5.0 knows no announcements, but waits for hot keys.
+        const hot = [
+          ...changed,
+          ...changed.map(collectionKeyOf).filter((key) => turn.contested.includes(key))
+        ]
+        host.showToAll({ transaction: marksHot + newId(), keys: Contention.fit(hot), leaseMs: 0 })
+        return Contention.fit([...turn.contested, ...writtenKeys(tx)])
       })
   }
 })
 
+/** A read that may have seen a write of its own run cannot be repeated without that. */
+const hasChanged = (
+  host: FunctionHost,
+  { hash, position, ...read }: RecordedRead,
+  firstWrites: Map<string, number>
+) =>
+  position > (firstWrites.get(read.collection) ?? Infinity)
+    ? Effect.succeed(true)
+    : Effect.match(
+        Effect.suspend(() => {
+          const draft = dryRun(host.current())
+          return host.run(() => runRead(draft, read))
+        }),
+        {
+          onSuccess: (result) => result._tag !== "ReadResult" || result.hash !== hash,
+          onFailure: () => true
+        }
+      )
+
+const changedReads = ({ host, reads, writes }: Transaction) => {
+  const positions = writes.map(({ operation }, at) => [operation.collection, at] as const)
+  const firstWrites = new Map(positions.toReversed())
+  return Effect.filter(reads, (read) => hasChanged(host, read, firstWrites))
+}
+
+const isAnnounced = ({ conflicts }: Turn) => conflicts >= Contention.conflictsBeforeAnnouncing
+
 /** Reads of different ranges have different keys, so they do not wait for each other. */
 export const keyOfRead = ({ collection, filter }: Read) =>
-  typeof filter["_id"] === "string" && filter["_id"].length <= 128
-    ? `${collection}/${filter["_id"]}`
+  typeof filter["_id"] === "string"
+    ? keyOfDocument(collection, filter["_id"])
     : `${collection}/?${Fingerprint.of(JSON.stringify(filter))}`
 
-const keyOfWrite = ({ operation }: RecordedWrite) =>
-  `${operation.collection}/${"id" in operation ? operation.id : "?"}`
+/** The length of a key is limited. Documents that share one only wait for each other. */
+const keyOfDocument = (collection: string, id: string) => `${collection}/${id.slice(0, 128)}`
+
+/** A write by id counts even if it has changed nothing, because the commit applies it again. */
+const writtenKeys = ({ changes, writes }: Transaction): ReadonlyArray<string> => {
+  const keys = new Set<string>()
+  for (const each of [...writes.map(({ operation }) => operation), ...changes])
+    if ("id" in each) keys.add(keyOfDocument(each.collection, each.id))
+  return [...keys]
+}

@@ -38,7 +38,7 @@ export class Mutations extends Context.Service<Mutations>()("@distri/core/functi
       hotKeys,
       fork,
       sharing,
-      /** The services whose last run has paused. They would lose their slots again. */
+      /** The services whose handler has paused itself in its last run. They would lose their slots again. */
       pausing: new Set<object>(),
       keyring,
       formOf

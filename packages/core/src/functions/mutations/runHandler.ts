@@ -1,16 +1,22 @@
 /** Runs the handler of a mutation once, in a `Transaction` on `draft`. */
 import * as Effect from "effect/Effect"
 import type { Draft } from "@distri/store/apply/Draft"
+import type { Turn } from "../../database/caller/internal/transaction/turns.ts"
 import { ownRun } from "../run/ownRun.ts"
 import { type Options, Transaction } from "../transaction/Transaction.ts"
 import type { Call } from "./call.ts"
 import { EndedRun } from "./EndedRun.ts"
 import * as Outcomes from "./outcomes.ts"
 
+interface RunOptions extends Pick<Options, "hasSlot" | "stopAt"> {
+  /** That of the group, if the run belongs to one. */
+  readonly turn?: Turn
+}
+
 export const runHandler = (
   call: Call,
   draft: Draft,
-  { hasSlot = false, stopAt }: Pick<Options, "hasSlot" | "stopAt"> = {}
+  { hasSlot = false, stopAt, turn = call.turn }: RunOptions
 ): Effect.Effect<EndedRun> => {
   const { host, pausing, random } = call.node
   let tx: Transaction
@@ -19,7 +25,8 @@ export const runHandler = (
       host,
       name: call.service._tag,
       pageMaxBytes: call.retries.pageMaxBytes,
-      holding: call.holding
+      holding: call.holding,
+      hasSlot
     },
     (own) => {
       tx = new Transaction(own, draft, { random, sent: call, hasSlot, stopAt })
@@ -27,8 +34,9 @@ export const runHandler = (
     }
   )
   return Effect.map(Effect.exit(running), (exit) => {
-    if (tx.run.hasPaused) pausing.add(call.service)
+    call.retries.pausedMs = tx.run.pausedMs
+    if (tx.run.pausesItself) pausing.add(call.service)
     else if (tx.stoppedAt === undefined) pausing.delete(call.service)
-    return new EndedRun(call, tx, tx.end(Outcomes.withOwnResult(call.service, exit)))
+    return new EndedRun(call, turn, tx, tx.end(Outcomes.withOwnResult(call.service, exit)))
   })
 }

@@ -62,15 +62,17 @@ export const serve: Serve = ({ handler, service }, payload, { context }) => {
     retries: new RetryState()
   }
   const { holding, turn } = call
-  const reply = turn.retry(() => beginRound(call))
+  const reply = turn.retry(() => beginRound(call), node.hotKeys.thenCatchUp)
   return holding ? Effect.onExit(reply, () => Effect.sync(() => holding.release())) : reply
 }
 
 const beginRound = (call: Call): ReplyOrRetry => {
-  const { context, node, retries, service } = call
+  const { context, node, retries, service, turn } = call
   const { host } = node
   retries.rounds += 1
-  if (!retries.mayRunSerially || host.isFollower?.() !== false || node.pausing.has(service))
+  // In its turn, even a handler that will pause needs a slot: only that shows the writes that have yet to commit.
+  const wantsSlot = turn.isTaken || !(retries.hasLeftSerial || node.pausing.has(service))
+  if (!wantsSlot || retries.hasLostSlot || host.isFollower?.() !== false)
     return beginOptimistic(call)
   // The fair queue runs the handlers of one tick back to back, which keeps their code in the CPU's caches.
   const queued = host.timeshare.enqueue(taskIn(context), /* mayRest */ retries.rounds === 1)

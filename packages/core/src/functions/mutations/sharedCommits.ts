@@ -17,6 +17,7 @@ import type { Mutation } from "@distri/store/command/Command"
 import { mutationsMax } from "@distri/store/command/Limits"
 import { conflict, isConflict } from "@distri/store/command/retries"
 import { traced } from "../../database/caller/internal/tracedDocuments.ts"
+import type { Turn } from "../../database/caller/internal/transaction/turns.ts"
 import type { WriteError } from "../../database/protocol/DatabaseError.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import { reject } from "../../database/protocol/internal/refusals.ts"
@@ -36,8 +37,8 @@ export interface Member {
   readonly round: Round
   /** The first hot key that it has read, or else written. */
   readonly key: string
-  /** Runs the handler on `draft`. */
-  readonly run: (draft: Draft) => Effect.Effect<EndedRun>
+  /** Runs the handler on `draft`, in the group's `turn`. */
+  readonly run: (draft: Draft, turn: Turn) => Effect.Effect<EndedRun>
 }
 
 /** How a member goes on, in its own fiber. */
@@ -50,6 +51,8 @@ const slowMs = 1000
 const groupMaxMs = 20
 /** Both limits, if each read may be a round trip to an engine. Alone, the handlers would hold the key as long. */
 const externalMaxMs = 100
+/** A handler that pauses runs alone after this many rounds, so that other members cannot fail it forever (FN66). */
+const pausingRoundsMax = 2
 
 interface Waiting extends Member {
   readonly resume: (verdict: Effect.Effect<Verdict>) => void
@@ -71,8 +74,8 @@ interface Node {
 }
 
 /** Returns undefined if the call has to run alone. */
-const prepare = ({ round, resume, run }: Waiting, draft: Draft) =>
-  Effect.map(run(draft), (ended): Prepared | undefined => {
+const prepare = ({ round, resume, run }: Waiting, draft: Draft, turn: Turn) =>
+  Effect.map(run(draft, turn), (ended): Prepared | undefined => {
     if (decide("group", ended) === "RunAlone") return undefined
     const { ending, exit, tx } = ended
     return { round, resume, tx, exit, mutations: toMutations(round, ending.outcome, tx) }
@@ -84,13 +87,14 @@ const makeRunner = (node: Node) => {
   const { isExternal } = node.host
   const [pauseMs, groupMs] = isExternal ? [externalMaxMs, externalMaxMs] : [pauseMaxMs, groupMaxMs]
   /** A call that has once had to run alone stays alone. */
-  const admits = (call: Call): boolean =>
-    (call.retries.mayShare &&= (slowUntilMs.get(call.service) ?? -Infinity) <= node.nowMs())
+  const admits = ({ retries, service }: Call): boolean =>
+    (retries.mayShare &&=
+      retries.pausedMs <= pauseMs && (slowUntilMs.get(service) ?? -Infinity) <= node.nowMs())
 
   /** Most handlers never pause, and then need no timer. */
-  const runBriefly = (waiting: Waiting, draft: Draft) =>
+  const runBriefly = (waiting: Waiting, draft: Draft, turn: Turn) =>
     Effect.flatMap(
-      Effect.forkChild(prepare(waiting, draft), { startImmediately: true }),
+      Effect.forkChild(prepare(waiting, draft, turn), { startImmediately: true }),
       (fiber) => {
         const exit = fiber.pollUnsafe()
         if (exit !== undefined) return Effect.succeed(valueOf(exit))
@@ -102,14 +106,16 @@ const makeRunner = (node: Node) => {
       }
     )
 
-  const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>) {
+  const runGroup = Effect.fnUntraced(function* (queue: Set<Waiting>, turn: Turn) {
     const group: Array<Prepared> = []
     const startMs = node.nowMs()
     let draft = dryRun(node.host.current(), node.clock.currentTimeMillisUnsafe())
     let room = mutationsMax
     for (const waiting of queue) {
       queue.delete(waiting)
-      const prepared = admits(waiting.round.call) ? yield* runBriefly(waiting, draft) : undefined
+      const prepared = admits(waiting.round.call)
+        ? yield* runBriefly(waiting, draft, turn)
+        : undefined
       if (prepared === undefined) waiting.resume(Effect.succeed(alone))
       else {
         group.push(prepared)
@@ -157,7 +163,7 @@ export const make = (node: Node) => {
       yield* turn.take([...Array.from(queue, ({ key }) => key), ...likely])
       // The turn arrives before this node hears of the last holder's commit.
       if (node.host.isExternal || node.host.isFollower?.()) yield* Effect.ignore(node.host.latest)
-      const group = yield* runGroup(queue)
+      const group = yield* runGroup(queue, turn)
       likely = learnFrom(group)
       // A defect goes to the members, so that the queue is still served.
       const verdicts = yield* Effect.exit(
@@ -191,7 +197,9 @@ export const make = (node: Node) => {
 
 /** It has not committed, because of another member. */
 const again: Verdict = ({ call }) => {
-  call.retries.mayCommitLate = true
+  const { retries } = call
+  retries.mayCommitLate = true
+  if (retries.pausedMs > 0 && retries.rounds >= pausingRoundsMax) retries.mayShare = false
   return retry(call, "queued")
 }
 

@@ -12,11 +12,13 @@
  * get there, they share nothing, and this node trusts the site from then on. The fiber gets no result before, so no
  * cache has one.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Latch from "effect/Latch"
+import { Scheduler } from "effect/Scheduler"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
@@ -25,6 +27,7 @@ import { isDeclared } from "../../rpc/Policy.ts"
 import { Meter } from "../internal/meter.ts"
 import { awaitsExit, childrenOf, framesOf } from "../../effectInternals.ts"
 import { isPlainFork } from "./plainForks.ts"
+import { SerialScheduler } from "./serialScheduler.ts"
 
 /** The handler `name`, on the node of `host`. */
 export interface Owner {
@@ -39,6 +42,8 @@ export interface Owner {
   readonly task?: Task
   /** Whether it begins only in its turn, if its party is heavy. */
   readonly takesTurns?: boolean
+  /** Whether it begins in a slot of the leader's serial order, which a pause would cost it. */
+  readonly hasSlot?: boolean
 }
 
 /** Makes a run of the handler, whose `db` must go through `run`. */
@@ -53,10 +58,10 @@ export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effe
     const turn = owner.takesTurns ? host.timeshare.turnOf(task) : undefined
     // Most runs end at once. So this is no child fiber, and only a run that pauses is tied to its parent.
     const fork = () => {
-      const fiber = Effect.runForkWith(context)(run.body(begin))
+      const fiber = Effect.runForkWith(run.withScheduler(context))(run.body(begin))
       const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
       if (exit !== undefined) return exit
-      run.hasPaused = true
+      run.notePause(fiber)
       host.timeshare.follow(fiber, task)
       // The parent may be interrupted before it runs the effect below.
       fiber.addObserver(parent.addObserver(() => fiber.interruptUnsafe()))
@@ -83,7 +88,8 @@ const missesMax = 32
 
 /** Returns whether a site has passed. */
 const trial = Effect.fnUntraced(function* <A, E>(owner: Owner, task: Task, begin: Begin<A, E>) {
-  const twins = [new Run(owner, task), new Run(owner, task)] as const
+  const paused = { ...owner, hasSlot: false }
+  const twins = [new Run(paused, task), new Run(paused, task)] as const
   const fibers = [yield* twins[0].start(begin), yield* twins[1].start(begin)]
   const settled = twins.map((twin, at) => twin.settled(fibers[at]!))
   yield* Effect.raceAll(settled)
@@ -116,6 +122,8 @@ export class Run {
   readonly host: FunctionHost
   /** Whether the handler has let other work run before its end. */
   hasPaused = false
+  /** Whether its first pause was the handler's own, and not imposed by time sharing or by Effect's automatic yield. */
+  pausesItself = false
   /** If true, the handler must join its fibers, because their writes could otherwise be lost. */
   mayWrite = false
   /** A deferred constraint on the writes. It runs once the handler has succeeded. */
@@ -124,6 +132,8 @@ export class Run {
   readonly #owner: Owner
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
+  #scheduler: SerialScheduler | undefined
+  #pausedAtMs = 0
   #hasEnded = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
   #unfinishedWrites = 0
@@ -132,6 +142,25 @@ export class Run {
     this.#owner = owner
     this.host = owner.host
     this.meter = new Meter(owner.host, owner.name, task, owner.pageMaxBytes)
+  }
+
+  /** The time since its first pause. */
+  get pausedMs(): number {
+    return this.hasPaused ? this.host.timeshare.nowMs() - this.#pausedAtMs : 0
+  }
+
+  notePause({ cache, currentOpCount }: AnyFiber): void {
+    const hasYielded = currentOpCount % cache.maxOpsBeforeYield === 0
+    this.hasPaused = true
+    this.pausesItself = this.meter.task.waiting === 0 && !hasYielded
+    this.#pausedAtMs = this.host.timeshare.nowMs()
+  }
+
+  /** Each context of the handler's fiber has to pass through this. */
+  withScheduler(context: Context.Context<never>): Context.Context<never> {
+    return this.#owner.hasSlot === true
+      ? Context.add(context, Scheduler, (this.#scheduler ??= new SerialScheduler(context, this)))
+      : context
   }
 
   /** Makes the run fail if its handler returns before `writing` has ended. */

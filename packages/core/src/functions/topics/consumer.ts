@@ -150,6 +150,10 @@ const renewLease = ({ host, id }: Local) =>
 const work = Effect.fnUntraced(function* (local: Local) {
   const { host, hotKeys, id } = local
   let turn = hotKeys.newTurn()
+  const place: Round.Place = {
+    mustYield: (tx) => hotKeys.mustYield(turn, tx),
+    yieldTo: (writers) => hotKeys.yieldTo(turn, writers)
+  }
   let refusals = 0
   let faults = 0
   yield* Effect.addFinalizer(() => turn.release)
@@ -162,7 +166,7 @@ const work = Effect.fnUntraced(function* (local: Local) {
     if (events.length === 0) return
     host.hurry()
     const startMs = host.elapsedMs()
-    const outcome = yield* Round.run(local, state, consumer, events)
+    const outcome = yield* Round.run(local, place, state, consumer, events)
     const roundMs = host.elapsedMs() - startMs
     refusals = outcome._tag === "Refused" && events.length === 1 ? refusals + 1 : 0
     faults = outcome._tag === "Interrupted" ? faults + 1 : 0

@@ -53,8 +53,14 @@ import type { Definition } from "../Topics.ts"
 export interface Runner extends Definition {
   readonly host: Host
   readonly context: Context.Context<never>
-  /** Whether its last run ended without a pause. A handler that waits for effects gets only committed states. */
+  /** Whether its last run ended without a pause of its own. A handler that waits for effects gets only committed states. */
   mayRunSerially?: boolean
+}
+
+/** The consumer's place in the queue for reserved keys (`mutations/hotKeys.ts`). */
+export interface Place {
+  readonly mustYield: (tx: Transaction) => boolean
+  readonly yieldTo: (writers: ReadonlyArray<Transaction>) => Effect.Effect<void>
 }
 
 export type Outcome =
@@ -84,6 +90,7 @@ const commitTimeoutMs = 5000
 /** `state` is committed, and has `consumer` and `events`. */
 export const run = Effect.fnUntraced(function* (
   runner: Runner,
+  place: Place,
   state: State,
   consumer: Consumer,
   events: ReadonlyArray<Event>
@@ -99,14 +106,16 @@ export const run = Effect.fnUntraced(function* (
     const slot = takeSlot(host, current)
     if (slot === undefined) break
     const ran = yield* handle(runner, slot.draft, event, /* hasSlot */ true)
-    committing = appendSerially(host, slot, current, event, ran)
+    committing = place.mustYield(ran.tx)
+      ? undefined
+      : appendSerially(host, slot, current, event, ran)
     if (committing === undefined)
       return (yield* slot.awaitCommitted())
-        ? yield* runOptimistic(runner, slot.before, current, events.slice(at), ran)
+        ? yield* runOptimistic(runner, place, slot.before, current, events.slice(at), ran)
         : lostEntry(runner)
     if (host.elapsedMs() >= endMs) break
   }
-  if (committing === undefined) return yield* runOptimistic(runner, state, consumer, events)
+  if (committing === undefined) return yield* runOptimistic(runner, place, state, consumer, events)
   return (yield* committing) ? advanced : lostEntry(runner)
 })
 
@@ -136,6 +145,7 @@ const lostEntry = (runner: Runner): Outcome => {
 /** `first` is the run of the first event, if it has begun serially. */
 const runOptimistic = Effect.fnUntraced(function* (
   runner: Runner,
+  place: Place,
   state: State,
   consumer: Consumer,
   events: ReadonlyArray<Event>,
@@ -144,6 +154,11 @@ const runOptimistic = Effect.fnUntraced(function* (
   const { host } = runner
   const endMs = host.elapsedMs() + roundMaxMs
   const done: Array<Handled> = []
+  const commitInTurn = () => {
+    const writers = done.map(({ tx }) => tx)
+    const waiting = writers.some(place.mustYield) ? place.yieldTo(writers) : Effect.void
+    return Effect.flatMapEager(waiting, () => commit(host, state, done))
+  }
   let draft = dryRun(state, host.nowMs())
   for (const event of events) {
     const { tx, exit } = first && done.length === 0 ? first : yield* handle(runner, draft, event)
@@ -155,7 +170,7 @@ const runOptimistic = Effect.fnUntraced(function* (
     if (storing && (yield* Effect.orElseSucceed(storing, () => false))) return advanced
     const handled = consumer.handled + done.length
     if (Exit.isFailure(exit) || !canCommit(tx)) {
-      const before = done.length === 0 ? advanced : yield* commit(host, state, done)
+      const before = done.length === 0 ? advanced : yield* commitInTurn()
       if (before._tag !== "Advanced") return before
       return Exit.isFailure(exit)
         ? { _tag: "Failed", event, handled, cause: exit.cause }
@@ -170,7 +185,7 @@ const runOptimistic = Effect.fnUntraced(function* (
     // The next handler must not read a time that the log will replace with its own.
     if (isFull || isLarge(tx) || writesTime(tx.writes) || state.language < 3) break
   }
-  return yield* commit(host, state, done)
+  return yield* commitInTurn()
 })
 
 const advanced: Outcome = { _tag: "Advanced" }
@@ -198,10 +213,13 @@ const handle = (
   })
   let tx: Transaction
   const task = taskOf(runner)
-  const running = ownRun({ host, name: task.service, task, mayHaveEffects: true }, (own) => {
-    tx = new Transaction(own, draft, { random: host.random, hasSlot })
-    return tx.provide(handling, context)
-  })
+  const running = ownRun(
+    { host, name: task.service, task, mayHaveEffects: true, hasSlot },
+    (own) => {
+      tx = new Transaction(own, draft, { random: host.random, hasSlot })
+      return tx.provide(handling, context)
+    }
+  )
   return host.timeshare.within(task, running).pipe(
     Effect.flatMap((result) => {
       const slip = Verdict.slipOf(result)
@@ -212,7 +230,7 @@ const handle = (
     Effect.map((ownExit) => {
       const exit = tx.end(ownExit)
       if (Exit.isSuccess(exit)) tx.meter.note(Limits.consumerMs, host.elapsedMs() - startMs)
-      runner.mayRunSerially = !tx.run.hasPaused
+      runner.mayRunSerially = !tx.run.pausesItself
       return { tx, exit }
     })
   )

@@ -141,7 +141,8 @@ export class Transaction {
     const read = makeDbRead(this.run, this.reader, this.rules, (definition, result) =>
       Files.noteResult(this, definition, result)
     )
-    const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
+    const own = Context.add(this.run.withScheduler(context), Isolation, inMutation)
+    const withReads = Context.add(own, DbRead, read)
     return Effect.setContext(handler, Context.add(withReads, DbWrite, this.write.bind(this)))
   }
 

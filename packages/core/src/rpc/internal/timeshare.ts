@@ -171,10 +171,10 @@ export class Timeshare {
 
   /**
    * Whether `task` may go on with a read. If not, it has to `wait`. A mutation that `hasSlot` would lose its place in
-   * the serial order, so it may overrun the slice a little, and becomes long only after `longMs` unless it is heavy.
+   * the serial order, so unless it is heavy, it gets `longMs`, even at the end of a slice (FN68).
    */
   mayRead(task: Task, nowMs = this.nowMs(), hasSlot = false): boolean {
-    if (this.#usedMs >= sliceMs + (hasSlot ? bulkMs : 0)) return false
+    if (this.#usedMs >= sliceMs + (hasSlot ? longMs : 0)) return false
     const frame = this.#frame?.task === task ? this.#frame : undefined
     const stretchMs = frame === undefined ? 0 : nowMs - frame.startMs - frame.innerMs
     if (frame?.isChosen !== true && this.mustRest(task, nowMs)) return false

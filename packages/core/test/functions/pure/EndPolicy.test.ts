@@ -8,6 +8,7 @@ import {
 
 /** A successful run that nothing holds up. */
 const ordinary: Facts = {
+  hasPaused: false,
   wasStopped: false,
   lacksMemory: false,
   isOverloaded: false,
@@ -40,6 +41,8 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a success on hot keys", { readsHotKey: true, writesGroupKey: true }, "Append"],
     ["a failure, whatever it wrote", { ...failed, ...contended, canAppend: false }, "Append"],
     ["a write of a reserved key", { writesReservedKey: true }, "Yield"],
+    ["a success after a pause", { hasPaused: true }, "Append"],
+    ["a write of a reserved key after a pause", { ...contended, hasPaused: true }, "LeaveSerial"],
     ["writes that no serial entry takes", { ...contended, canAppend: false }, "LeaveSerial"],
     ["a redirect", abandoned, "LeaveSerial"],
     ["an ended session", loggedOut, "LeaveSerial"],
@@ -62,6 +65,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["another outcome that is too large", tooLarge, "CommitOutcomeIfCurrent"],
     ["a read of a hot key", contended, "TakeTurn"],
     ["a write of a group's key", { writesGroupKey: true, writesReservedKey: true }, "JoinGroup"],
+    ["a write of a reserved key", { writesReservedKey: true }, "YieldAndCommit"],
     ["a write of a missing collection", { ...contended, canCommit: false }, "AddPrerequisites"],
     ["a read of one", { canCommit: false, hasWrites: false }, "CommitOutcomeIfCurrent"],
     ["a failure", { ...failed, ...contended }, "CommitOutcomeIfCurrent"],
@@ -71,6 +75,7 @@ const rows: { readonly [P in Path]: ReadonlyArray<readonly [string, Partial<Fact
     ["a success", { readsHotKey: true, writesGroupKey: true }, "CommitWithGroup"],
     ["a failure", failed, "RunAlone"],
     ["a write of a missing collection", { canCommit: false }, "RunAlone"],
+    ["a write of a reserved key", { writesReservedKey: true }, "RunAlone"],
     ["a large success", { isLarge: true }, "RunAlone"]
   ]
 }

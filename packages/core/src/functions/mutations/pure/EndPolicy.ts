@@ -15,6 +15,7 @@ export type Path = "serial" | "optimistic" | "group"
 
 /** What is known about a run that has ended, and about its call. */
 export interface Facts {
+  readonly hasPaused: boolean
   /** The run was interrupted at a read of a hot key. */
   readonly wasStopped: boolean
   /** The node had no memory for the run's documents. */
@@ -62,6 +63,8 @@ export type SerialStep =
 export type OptimisticStep =
   /** Propose the reads, the writes and the outcome. */
   | "Commit"
+  /** Like `Commit`, after the holders of the reserved keys. */
+  | "YieldAndCommit"
   /** Propose only the outcome. */
   | "CommitOutcome"
   /** Like `CommitOutcome`, but run again if the replica turns out to be stale. */
@@ -95,7 +98,9 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
     if (run.isOutcomeTooLarge) return "LeaveSerial"
     if (!run.hasSucceeded) return "Append"
     if (!run.canAppend) return "LeaveSerial"
-    return run.writesReservedKey ? "Yield" : "Append"
+    if (!run.writesReservedKey) return "Append"
+    // A second run would pause again, whereas this one can wait and then commit.
+    return run.hasPaused ? "LeaveSerial" : "Yield"
   },
 
   optimistic: (run) => {
@@ -112,7 +117,8 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
     if (run.hasSucceeded && run.canCommit) {
       // Its reads will probably be outdated when it has waited.
       if (run.readsHotKey) return "TakeTurn"
-      return run.writesGroupKey ? "JoinGroup" : "Commit"
+      if (run.writesGroupKey) return "JoinGroup"
+      return run.writesReservedKey ? "YieldAndCommit" : "Commit"
     }
     if (run.hasSucceeded && run.hasWrites) return "AddPrerequisites"
     // Nothing is written, and no read is validated.
@@ -120,5 +126,7 @@ const tables: { readonly [P in Path]: (run: Facts) => Steps[P] } = {
   },
 
   group: (run) =>
-    run.hasSucceeded && run.canCommit && !run.isLarge ? "CommitWithGroup" : "RunAlone"
+    run.hasSucceeded && run.canCommit && !run.isLarge && !run.writesReservedKey
+      ? "CommitWithGroup"
+      : "RunAlone"
 }

@@ -10,6 +10,7 @@ import type * as Scope from "effect/Scope"
 import {
   keysMax,
   leaseMaxMs,
+  sharedPrefix,
   type TransactionHost
 } from "../../../protocol/internal/transaction/protocol.ts"
 
@@ -20,6 +21,11 @@ export interface Queue {
   readonly leaseMinMs: number
   /** Releases run there, so that no result waits for one. */
   readonly scope: Scope.Scope
+  /** Tells all nodes about the reservations of some turns. Empty `keys` withdraw an announcement. */
+  readonly announcer?: {
+    readonly isAnnounced: (turn: Turn) => boolean
+    readonly announce: (name: string, keys: ReadonlyArray<string>) => void
+  }
 }
 
 /** Asks for another attempt. With `keys`, that first waits for its turn. */
@@ -27,11 +33,18 @@ export interface Retry {
   readonly keys?: ReadonlyArray<string> | undefined
 }
 
+const none: ReadonlyArray<string> = []
+
 /** One place in the queue. It costs no request until it is taken. */
 export class Turn {
   conflicts = 0
+  /** The keys that it has reserved, or waits for. */
+  keys: ReadonlyArray<string> = none
+  /** The keys that its conflicts so far call for. */
+  contested: ReadonlyArray<string> = none
   readonly #queue: Queue
   #name: string | undefined
+  #isShared = false
 
   constructor(queue: Queue) {
     this.#queue = queue
@@ -39,6 +52,10 @@ export class Turn {
 
   get isTaken(): boolean {
     return this.#name !== undefined
+  }
+
+  get isExclusive(): boolean {
+    return this.keys.length > 0 && !this.#isShared
   }
 
   /** Runs `attempt` until it returns its result, and releases the turn. `limit` may end a wait in the queue. */
@@ -60,13 +77,40 @@ export class Turn {
     )
   }
 
-  /** Waits until `keys` are reserved. The lease must outlast the next attempt, which probably is as long as the last. */
+  /**
+   * Goes to the end of the queue, and waits until `keys` are reserved. The lease must outlast the next attempt, which
+   * probably is as long as the last.
+   */
   take(keys: ReadonlyArray<string>, lastAttemptMs = 0): Effect.Effect<void> {
-    const { leaseMinMs, newName, reserve } = this.#queue
+    return this.#reserve(keys, /* isShared */ false, lastAttemptMs)
+  }
+
+  /** Like `take`, for work that only has to write `keys`, and so may run beside other such work. */
+  share(keys: ReadonlyArray<string>): Effect.Effect<void> {
+    return this.#reserve(keys, /* isShared */ true, 0)
+  }
+
+  #reserve(given: ReadonlyArray<string>, isShared: boolean, lastAttemptMs: number) {
+    const { announcer, leaseMinMs, newName, reserve } = this.#queue
     const leaseMs = Math.min(leaseMinMs + 2 * lastAttemptMs, leaseMaxMs)
-    return Effect.flatMap(this.#name ? Effect.succeed(this.#name) : newName, (transaction) => {
-      this.#name = transaction
-      return reserve({ transaction, keys: capped(keys), leaseMs })
+    const keys = capped(given)
+    return Effect.flatMap(this.#name ? Effect.succeed(this.#name) : newName, (name) => {
+      const nameIf = (shared: boolean) => (shared ? sharedPrefix + name : name)
+      let reserving = reserve({ transaction: nameIf(isShared), keys, leaseMs })
+      // Otherwise it would wait for its own reservation of the other kind.
+      if (this.keys.length > 0 && isShared !== this.#isShared)
+        reserving = Effect.andThen(
+          reserve({ transaction: nameIf(!isShared), keys: [], leaseMs }),
+          reserving
+        )
+      this.#name = name
+      this.#isShared = isShared
+      this.keys = keys
+      if (!announcer?.isAnnounced(this)) return reserving
+      announcer.announce(name, isShared ? [] : keys)
+      if (!this.isExclusive) return reserving
+      // An announcement may expire during a long wait.
+      return Effect.map(reserving, () => announcer.announce(name, keys))
     })
   }
 
@@ -77,9 +121,11 @@ export class Turn {
 
   readonly release: Effect.Effect<unknown> = Effect.suspend(() =>
     this.isTaken
-      ? Effect.forkIn(this.take([]), this.#queue.scope, { startImmediately: true })
+      ? Effect.forkIn(this.#reserve([], this.#isShared, 0), this.#queue.scope, {
+          startImmediately: true
+        })
       : Effect.void
   )
 }
 
-export const capped = (keys: ReadonlyArray<string>) => [...new Set(keys)].slice(0, keysMax)
+const capped = (keys: ReadonlyArray<string>) => [...new Set(keys)].slice(0, keysMax)

@@ -5,26 +5,31 @@
  * A reservation is an advisory lock on keys, each a document (`collection/id`) or a whole collection
  * (`collection/`). The commit alone decides whether a transaction is serializable. A reservation waits only
  * for earlier ones with overlapping keys, so there is no deadlock.
+ *
+ * The writers that have waited for a holder have shared reservations. They run together, and the next holder waits for
+ * their commits. A holder that needs another turn goes to the end, so nobody waits for more than one of its turns.
  */
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Latch from "effect/Latch"
 import {
   collectionKeyOf,
-  type Reservation
+  type Reservation,
+  sharedPrefix
 } from "../../../protocol/internal/transaction/protocol.ts"
 
-/** A reservation that waits or has been granted. */
-interface Entry {
-  /** Counts up in the order of arrival. */
-  readonly position: number
-  readonly released: Latch.Latch
+export interface Covered {
   readonly keys: ReadonlySet<string>
   /** The keys of the collections that `keys` belong to. */
   readonly collectionKeys: ReadonlySet<string>
 }
 
-/** When the queue is this long, further transactions retry without a reservation. */
+/** A reservation that waits or has been granted. */
+interface Entry extends Covered {
+  readonly released: Latch.Latch
+}
+
+/** When this many reservations of one kind are queued, further transactions retry without one. */
 const entriesMax = 2000
 
 /**
@@ -34,70 +39,63 @@ const entriesMax = 2000
  */
 export const make = Effect.gen(function* () {
   /** By transaction, in the order of arrival. */
-  const entries = new Map<string, Entry>()
-  const leaseTimers = yield* FiberMap.make<string>()
-  let arrivals = 0
+  const [exclusive, shared] = [new Map<string, Entry>(), new Map<string, Entry>()]
+  const leaseTimers = yield* FiberMap.make<Entry>()
+  const entriesOf = (name: string) => (name.startsWith(sharedPrefix) ? shared : exclusive)
 
-  const release = (transaction: string) =>
+  const release = (name: string, entry: Entry | undefined) =>
     Effect.suspend(() => {
-      const entry = entries.get(transaction)
-      entries.delete(transaction)
-      return Effect.asVoid(entry?.released.open ?? Effect.void)
+      if (entry === undefined) return Effect.void
+      if (entriesOf(name).get(name) === entry) entriesOf(name).delete(name)
+      return Effect.asVoid(entry.released.open)
     })
+  const end = (name: string, entry: Entry | undefined) =>
+    entry ? Effect.andThen(FiberMap.remove(leaseTimers, entry), release(name, entry)) : Effect.void
 
-  /**
-   * Waits for all earlier, overlapping reservations. Starts with the latest, so that a release wakes only its
-   * successor.
-   */
-  const awaitEarlier = (position: number, keys: ReadonlyArray<string>): Effect.Effect<void> =>
-    Effect.suspend(() => {
-      const overlaps = overlapsWith(keys)
-      const predecessor = Array.from(entries.values()).findLast(
-        (entry) => entry.position < position && overlaps(entry)
-      )
-      return predecessor === undefined
-        ? Effect.void
-        : Effect.andThen(predecessor.released.await, awaitEarlier(position, keys))
-    })
-
-  /** A transaction that reserves again keeps its position. */
-  const enqueue = Effect.fnUntraced(
-    function* ({ keys, leaseMs, transaction }: Required<Reservation>) {
-      yield* FiberMap.remove(leaseTimers, transaction)
-      const existing = entries.get(transaction)
-      if (keys.length === 0 || (existing === undefined && entries.size >= entriesMax))
-        return yield* release(transaction)
-      const { position, released } = existing ?? {
-        position: arrivals++,
-        released: Latch.makeUnsafe()
-      }
-      entries.set(transaction, {
-        position,
-        released,
-        keys: new Set(keys),
-        collectionKeys: new Set(keys.map(collectionKeyOf))
-      })
-      yield* awaitEarlier(position, keys)
-      yield* FiberMap.run(leaseTimers, transaction, Effect.delay(release(transaction), leaseMs))
-    },
-    (wait, { transaction }) => Effect.onInterrupt(wait, () => release(transaction))
-  )
+  const enqueue = ({ keys, leaseMs, transaction: name }: Required<Reservation>) => {
+    const entries = entriesOf(name)
+    const previous = entries.get(name)
+    entries.delete(name)
+    if (keys.length === 0 || leaseMs === 0 || entries.size >= entriesMax) return end(name, previous)
+    const awaiting = awaitAll(keys, entries === shared ? [exclusive] : [shared, exclusive])
+    const entry = { ...coveredBy(keys), released: Latch.makeUnsafe() }
+    // Before its previous turn ends, so that no writer finds the keys free in between.
+    entries.set(name, entry)
+    const granting = Effect.andThen(end(name, previous), awaiting)
+    const leasing = FiberMap.run(leaseTimers, entry, Effect.delay(release(name, entry), leaseMs))
+    return Effect.onInterrupt(Effect.andThen(granting, leasing), () => release(name, entry))
+  }
 
   const reserve = ({ keys, leaseMs, transaction }: Reservation): Effect.Effect<void> =>
-    transaction === undefined
-      ? Effect.suspend(() => awaitEarlier(arrivals, keys))
-      : leaseMs === 0
-        ? release(transaction)
-        : enqueue({ keys, leaseMs, transaction })
+    Effect.suspend(() =>
+      transaction === undefined
+        ? awaitAll(keys, [exclusive])
+        : Effect.asVoid(enqueue({ keys, leaseMs, transaction }))
+    )
   const isReserved = (keys: () => ReadonlyArray<string>) =>
-    entries.size > 0 && Array.from(entries.values()).some(overlapsWith(keys()))
+    exclusive.size > 0 && Array.from(exclusive.values()).some(overlapsWith(keys()))
   return { reserve, isReserved }
 })
 
+/** Waits for the entries that overlap `keys` now. Starts with the latest, so that a release wakes only its successor. */
+const awaitAll = (keys: ReadonlyArray<string>, queues: ReadonlyArray<Map<string, Entry>>) => {
+  const earlier = queues.flatMap((each) => Array.from(each.values())).filter(overlapsWith(keys))
+  const next: Effect.Effect<void> = Effect.suspend(() => {
+    while (earlier.at(-1)?.released.isOpen()) earlier.pop()
+    return earlier.length === 0 ? Effect.void : Effect.andThen(earlier.pop()!.released.await, next)
+  })
+  return next
+}
+
+export const coveredBy = (keys: ReadonlyArray<string>): Covered => ({
+  keys: new Set(keys),
+  collectionKeys: new Set(keys.map(collectionKeyOf))
+})
+
 /** Two keys overlap if they are equal, or if one is the whole collection that the other belongs to. */
-const overlapsWith = (keys: ReadonlyArray<string>) => {
+export const overlapsWith = (keys: ReadonlyArray<string>) => {
   const collectionKeys = keys.map(collectionKeyOf)
-  return (entry: Entry) =>
+  return (entry: Covered) =>
     keys.some(
       (key, at) =>
         entry.keys.has(key) || entry.collectionKeys.has(key) || entry.keys.has(collectionKeys[at]!)

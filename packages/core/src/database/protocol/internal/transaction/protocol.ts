@@ -48,6 +48,12 @@ export const keysMax = 32
 /** The maximum of `leaseMs`, the time after which a granted reservation expires. */
 export const leaseMaxMs = 5000
 
+/**
+ * Begins the name of a shared reservation, which does not wait for other shared ones. Part of the wire. Release 0.5.0
+ * treats it as exclusive.
+ */
+export const sharedPrefix = "shared/"
+
 const Name = Schema.String.check(Schema.isMaxLength(256))
 
 /**
