@@ -7,6 +7,7 @@
  */
 import * as SchemaBinary from "effect/encoding/SchemaBinary"
 import type * as Fiber from "effect/Fiber"
+import type { Scheduler } from "effect/Scheduler"
 import type * as Schema from "effect/Schema"
 import type { AST, Link } from "effect/SchemaAST"
 
@@ -75,6 +76,8 @@ type AnyFiber = Fiber.Fiber<unknown, unknown>
 /** Without these, less time is charged and fewer mistakes are found, but no correct program fails. */
 interface FiberInternals {
   evaluate?: (...args: ReadonlyArray<unknown>) => void
+  setContext?: (context: unknown) => void
+  cache?: { readonly scheduler?: Scheduler }
   readonly children?: () => ReadonlySet<AnyFiber>
   readonly _parent?: AnyFiber
   readonly _observers?: ReadonlyArray<unknown>
@@ -88,6 +91,26 @@ export const wrapResumptions = (fiber: AnyFiber, around: (resume: () => void) =>
   // V8 would put a closure that is assigned directly among the old objects, and the fiber would outlive its call.
   const wrapped = (...args: Array<unknown>) => around(() => evaluate.apply(fiber, args))
   ;(fiber as FiberInternals).evaluate = wrapped
+}
+
+/**
+ * Gives `fiber`, but not its children, the scheduler that `wrap` returns. Adding a scheduler to its context would copy
+ * all of that context's services.
+ */
+export const replaceScheduler = (fiber: AnyFiber, wrap: (inner: Scheduler) => Scheduler): void => {
+  const own = fiber as unknown as FiberInternals
+  const { cache, setContext } = own
+  if (cache?.scheduler === undefined || setContext === undefined) return
+  const scheduler = wrap(cache.scheduler)
+  const keep = () => {
+    if (own.cache!.scheduler === cache.scheduler) own.cache = { ...own.cache, scheduler }
+  }
+  const wrapped = (context: unknown) => {
+    setContext.call(fiber, context)
+    keep()
+  }
+  own.setContext = wrapped
+  keep()
 }
 
 /** Passes the effect that a new `fiber` begins with to `inspect`, before the fiber runs it. */

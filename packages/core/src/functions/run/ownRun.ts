@@ -12,20 +12,19 @@
  * get there, they share nothing, and this node trusts the site from then on. The fiber gets no result before, so no
  * cache has one.
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { memoize } from "effect/Function"
 import * as Latch from "effect/Latch"
-import { Scheduler } from "effect/Scheduler"
+import { MaxOpsBeforeYield } from "effect/Scheduler"
 import type { Any } from "../../database/collection/Collection.ts"
 import type { FunctionHost } from "../../database/node/FunctionHost.ts"
 import type { Holding } from "../../log/ExternalDocuments.ts"
 import { type Task, taskIn } from "../../rpc/internal/task.ts"
 import { isDeclared } from "../../rpc/Policy.ts"
 import { Meter } from "../internal/meter.ts"
-import { awaitsExit, childrenOf, framesOf } from "../../effectInternals.ts"
+import { awaitsExit, childrenOf, framesOf, replaceScheduler } from "../../effectInternals.ts"
 import { isPlainFork } from "./plainForks.ts"
 import { SerialScheduler } from "./serialScheduler.ts"
 
@@ -58,7 +57,7 @@ export const ownRun = <A, E>(owner: Owner, begin: Begin<A, E>, misses = 0): Effe
     const turn = owner.takesTurns ? host.timeshare.turnOf(task) : undefined
     // Most runs end at once. So this is no child fiber, and only a run that pauses is tied to its parent.
     const fork = () => {
-      const fiber = Effect.runForkWith(run.withScheduler(context))(run.body(begin))
+      const fiber = Effect.runForkWith(context)(run.body(begin))
       const exit = run.held === undefined ? fiber.pollUnsafe() : undefined
       if (exit !== undefined) return exit
       run.notePause(fiber)
@@ -132,7 +131,6 @@ export class Run {
   readonly #owner: Owner
   #onHeld: (() => void) | undefined
   #released: Latch.Latch | undefined
-  #scheduler: SerialScheduler | undefined
   #pausedAtMs = 0
   #hasEnded = false
   /** The writes of side fibers that have begun and not ended, or that came after the end. */
@@ -149,18 +147,11 @@ export class Run {
     return this.hasPaused ? this.host.timeshare.nowMs() - this.#pausedAtMs : 0
   }
 
-  notePause({ cache, currentOpCount }: AnyFiber): void {
-    const hasYielded = currentOpCount % cache.maxOpsBeforeYield === 0
+  notePause(fiber: AnyFiber): void {
+    const hasYielded = fiber.currentOpCount % fiber.getRef(MaxOpsBeforeYield) === 0
     this.hasPaused = true
     this.pausesItself = this.meter.task.waiting === 0 && !hasYielded
     this.#pausedAtMs = this.host.timeshare.nowMs()
-  }
-
-  /** Each context of the handler's fiber has to pass through this. */
-  withScheduler(context: Context.Context<never>): Context.Context<never> {
-    return this.#owner.hasSlot === true
-      ? Context.add(context, Scheduler, (this.#scheduler ??= new SerialScheduler(context, this)))
-      : context
   }
 
   /** Makes the run fail if its handler returns before `writing` has ended. */
@@ -181,7 +172,8 @@ export class Run {
   body<A, E>(begin: Begin<A, E>): Effect.Effect<A, E> {
     return Effect.withFiber((fiber) => {
       this.meter.fiber = fiber
-      const { holding, host } = this.#owner
+      const { hasSlot, holding, host } = this.#owner
+      if (hasSlot === true) replaceScheduler(fiber, (inner) => new SerialScheduler(inner, this))
       const own = holding === undefined ? host.memory?.hold() : undefined
       if (own !== undefined) fiber.addObserver(() => own.release())
       this.meter.holding = holding ?? own

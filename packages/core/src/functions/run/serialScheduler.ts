@@ -4,9 +4,8 @@
  * Effect makes a fiber yield after a number of steps, which would cost the run its slot. Here the run's time share
  * decides at those points instead, as it does at a read.
  */
-import * as Context from "effect/Context"
 import type * as Fiber from "effect/Fiber"
-import { Scheduler } from "effect/Scheduler"
+import type { Scheduler } from "effect/Scheduler"
 import type { Run } from "./ownRun.ts"
 
 /** Covers the writes that fit into a serial entry. The clock does not count yet, or a garbage collection would decide. */
@@ -19,8 +18,8 @@ export class SerialScheduler implements Scheduler {
   readonly #inner: Scheduler
   readonly #run: Run
 
-  constructor(context: Context.Context<never>, run: Run) {
-    this.#inner = Context.get(context, Scheduler)
+  constructor(inner: Scheduler, run: Run) {
+    this.#inner = inner
     this.#run = run
     this.executionMode = this.#inner.executionMode
   }
@@ -33,10 +32,10 @@ export class SerialScheduler implements Scheduler {
     return this.#inner.shouldYield(fiber) && !this.#mayContinue(fiber)
   }
 
-  #mayContinue({ cache, currentOpCount, id }: Fiber.Fiber<unknown, unknown>): boolean {
+  #mayContinue({ cache, currentOpCount }: Fiber.Fiber<unknown, unknown>): boolean {
     const { hasPaused, host, meter } = this.#run
     const yields = currentOpCount / cache.maxOpsBeforeYield
-    if (hasPaused || id !== meter.fiber?.id || yields < 1 || yields > skippedYieldsMax) return false
+    if (hasPaused || yields < 1 || yields > skippedYieldsMax) return false
     if (!Number.isInteger(yields)) return true
     if (yields <= ordinaryYields && !host.timeshare.isBulk(meter.task)) return true
     return host.timeshare.mayRead(meter.task, undefined, /* hasSlot */ true)

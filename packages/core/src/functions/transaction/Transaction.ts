@@ -141,8 +141,7 @@ export class Transaction {
     const read = makeDbRead(this.run, this.reader, this.rules, (definition, result) =>
       Files.noteResult(this, definition, result)
     )
-    const own = Context.add(this.run.withScheduler(context), Isolation, inMutation)
-    const withReads = Context.add(own, DbRead, read)
+    const withReads = Context.add(Context.add(context, Isolation, inMutation), DbRead, read)
     return Effect.setContext(handler, Context.add(withReads, DbWrite, this.write.bind(this)))
   }
 
