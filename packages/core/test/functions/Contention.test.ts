@@ -95,3 +95,21 @@ it("[FN66] too many keys become their collection, instead of being dropped", () 
   const lines = Array.from({ length: 40 }, (_, at) => `lines/${at}`)
   assert.sameMembers([...fit([...lines, "orders/1"])], ["lines/", "orders/1"])
 })
+
+long(test)(
+  "[FN66] [FN1] a mutation commits once if the leader with its turn crashes",
+  function* (cloud) {
+    yield* cloud.run(addTea)
+    const writing = Effect.forever(Effect.delay(cloud.run(bodyOf(increment)), 50))
+    yield* Effect.forkChild(Effect.andThen(Effect.sleep(1200), cloud.leader.crash))
+    const slow = around(Effect.andThen(Effect.sleep(1000), items.add({ count: 0, shelf: "x" })))
+    const call = cloud.client.call(RunToo, cloud.payloadOf(slow.body), keyed)
+    // The crash also cuts the client's other connections, so the caller has to ask again with its key.
+    const asking = Effect.catchTag(call, "UnknownOutcome", () => Effect.delay(call, 1000))
+    yield* Effect.raceFirst(asking, writing)
+    assert.equal(yield* cloud.stored.count({ shelf: "x" }), 1)
+    assert.isAtMost(slow.runs, 10)
+    assert.isAbove(slow.runs, 2)
+  },
+  { size: 3 }
+)

@@ -166,6 +166,24 @@ onPostgres(test)("[AC4] a taken key does not name a hidden document", function* 
   assert.deepEqual([yield* holderOf("amy"), yield* holderOf("bob")], ["amy", "(hidden)"])
 })
 
+onPostgres(test)(
+  "[AC4] a forbidden write is refused whether its keys are taken or not",
+  function* () {
+    const { call } = yield* start()
+    const foreign = { org: "b", n: 0, by: "bob" }
+    for (const key of ["bob", "free"])
+      for (const write of [
+        tickets.add({ ...foreign, code: key }),
+        tickets.update("ada", { set: { ...foreign, code: key } }),
+        tickets.update(key, { set: { ...foreign, code: "amy" } }, { upsert: true }),
+        tickets.updateAll({ _id: key }, { set: foreign }, { upsert: true })
+      ])
+        assert.equal(yield* call(Run, tagOf<unknown, any, any>(write)), refused)
+    const allowed = tickets.update("ada", { set: { code: "bob" } })
+    assert.equal(yield* call(Run, tagOf(allowed)), "DuplicateKey")
+  }
+)
+
 for (const [what, change] of [
   ["its user has left", seats.update("ada", { set: { orgs: [] } })],
   ["its document has moved", tickets.update("ada", { set: { org: "b" } })]
