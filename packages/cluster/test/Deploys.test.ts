@@ -276,9 +276,9 @@ simulated("[FN65] each run that is older than a field of its payload gets its ow
       yield* run(Flow.execute({ id }, { discard: true }))
       yield* run(untilState(id, "suspended"))
     }
-    const seen = Schema.optionalKey(Schema.MutableJson).pipe(
-      Schema.withConstructorDefault(Effect.succeed([]))
-    )
+    const json = Schema.MutableJson as Schema.Codec<Schema.MutableJson> &
+      Schema.WithoutConstructorDefault
+    const seen = Schema.optionalKey(json).pipe(Schema.withConstructorDefault(Effect.succeed([])))
     const Next = Workflow.make("Flow", {
       payload: { id: Schema.String, seen },
       idempotencyKey: ({ id }) => id

@@ -46,13 +46,17 @@ simulated(
       })
       const embeddings = db(Collection.make("embeddings", { document }))
       const [right, vector] = [Vector.from([1, 2, 3]), Vector.from([1, 2])]
-      const steps: Record<string, () => Effect.Effect<unknown, unknown, any>> = {
+      const steps: Record<string, () => any> = {
         add: () => embeddings.add({ size: 1, vector }),
         set: () => embeddings.updateOne({}, { set: { vector } }),
         search: () => embeddings.find({ filter: { $near: { field: "vector", vector } } }),
         other: () => embeddings.add({ size: 0.5, vector: right })
       }
-      yield* deploy(Mails.consume((kind) => transact(() => Effect.asVoid(steps[kind]!())) as never))
+      yield* deploy(
+        Mails.consume(
+          (kind) => transact(() => Effect.asVoid(steps[kind]!() as Effect.Effect<unknown>)) as never
+        )
+      )
       for (const kind of Object.keys(steps)) yield* run(Mails.offer(kind))
       const jobs = yield* run(untilJobs("failed", 4))
       assert.deepEqual(jobs.map(({ attempts }) => attempts).toSorted(), [1, 1, 1, 3])

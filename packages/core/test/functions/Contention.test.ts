@@ -42,7 +42,7 @@ for (const [name, pauseMs, runs, cause, write] of losers)
     const slow = around(Effect.sleep(pauseMs))
     const call = cloud.client.call(RunToo, cloud.payloadOf(slow.body), keyed)
     const writing = Effect.forever(Effect.delay(write(cloud) as Effect.Effect<unknown>, 200))
-    const error: DeadlineExceeded = yield* Effect.raceFirst(Effect.flip(call), writing)
+    const error = (yield* Effect.raceFirst(Effect.flip(call), writing)) as DeadlineExceeded
     assert.include(error.message, `RunToo was stopped after ${runs} conflicts`)
     assert.deepEqual([error.service, error.idempotencyKey, slow.runs], ["RunToo", "k", runs])
     const lines = cloud.takeLog().match(/RunToo has had .*/g)!

@@ -56,7 +56,7 @@ const simulate = Effect.fnUntraced(function* (cloud: Cloud, pick: Pick, hasSeria
   const drawNode = () => address(pick(cloud.leader, ...cloud.nodes).port)
   const allTurnsMs = sum(pausesMs.map((ms) => ms + slackMs))
   const seen = { waitMs: 0, isOver: false }
-  const call = (service: typeof Run, body: Body, node: string) =>
+  const call = (service: typeof Run, body: Body, node: ReturnType<typeof address>) =>
     tagOf(cloud.client.call(service, cloud.payloadOf(body), { node, timeout: "60 seconds" }))
 
   const writer = Effect.fnUntraced(function* () {

@@ -80,7 +80,7 @@ const show = (value: unknown) =>
 describe("[WI6] a call keeps the order of keys", () => {
   for (const [name, [field, value]] of Object.entries(cases))
     it(`in ${name}`, () => {
-      const payload = Schema.Struct({ field, day: Schema.Date }) as Schema.Codec<unknown>
+      const payload = Schema.Struct({ field, day: Schema.Date }) as never as Schema.Codec<unknown>
       const sent = { field: value, day: date(0) }
       for (const mode of ["compact", "tolerant"] as const) {
         const { decode, encode } = codecsByMode[mode](Service.make("S", { payload })).payload

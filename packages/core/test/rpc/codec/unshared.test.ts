@@ -129,7 +129,7 @@ const decoders: Record<string, Decode> = {
     Schema.decodeUnknownSync(exactJson(structOf(field)))(sent),
   "a document": (field, sent) => {
     const codec = DocumentCodec.make(Collection.make("things", { document: structOf(field) }))
-    return success(codec.decode({ document: sent as never, rev: 1 })).document
+    return success(codec.decode({ document: sent as never, rev: 1 as never })).document
   }
 }
 
