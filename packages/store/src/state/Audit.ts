@@ -29,22 +29,34 @@ type Damage = string | undefined
  * @category getters
  */
 export const findDamage = (latest: () => State, afterIndex?: number): Work.Work<Damage> =>
-  // Damage can break any assumption of the code that reads it.
-  Work.orElse(
-    () => audit(latest, afterIndex),
-    (defect) => `its data cannot be read (${String(defect)})`
-  )
+  orUnreadable(() => audit(latest, afterIndex, { documents: Infinity }))
+
+/** How many more documents an audit may examine, in the order of collections and ids. @category models */
+export interface Lead {
+  documents: number
+}
+
+/** Like `findDamage`, but counts `lead` down, and pauses while that is 0. @category getters */
+export const findDamageBehind = (state: State, lead: Lead): Work.Work<Damage> =>
+  orUnreadable(() => audit(() => state, undefined, lead))
+
+/** Damage can break any assumption of the code that reads it. */
+const orUnreadable = (begin: () => Work.Work<Damage>) =>
+  Work.orElse(begin, (defect) => `its data cannot be read (${String(defect)})`)
 
 const audit = Work.fn(function* (
   latest: () => State,
-  afterIndex: number | undefined
+  afterIndex: number | undefined,
+  lead: Lead
 ): Work.Steps<Damage> {
+  while (lead.documents === 0) yield
   const names = Array.from(Tree.entries(latest().collections), ([name]) => name)
   for (const name of names) {
     const collection = () => Tree.get(latest().collections, name)
     const damage =
       afterIndex === undefined
-        ? ((yield* checkDocuments(collection, -Infinity)) ?? (yield* checkTotals(collection())))
+        ? ((yield* checkDocuments(collection, -Infinity, lead)) ??
+          (yield* checkTotals(collection())))
         : yield* checkWritten(collection, afterIndex)
     if (damage !== undefined) return `in the collection "${name}", ${damage}`
   }
@@ -74,7 +86,8 @@ const strayEntriesIn = ({ name }: Index) =>
 
 function* checkDocuments(
   latest: () => Collection | undefined,
-  afterIndex: number
+  afterIndex: number,
+  lead: Lead = { documents: Infinity }
 ): Work.Steps<Damage> {
   let lastId: string | undefined
   // Generated ids ascend. Without an end, the audit would never leave a collection that grows fast enough.
@@ -83,6 +96,7 @@ function* checkDocuments(
   if (endId === undefined) return undefined
   const within = (id: string) => (id > endId ? 1 : lastId === undefined || id > lastId ? 0 : -1)
   for (;;) {
+    while (lead.documents === 0) yield
     const collection = latest()
     if (collection === undefined) return undefined
     const scan = Tree.scan(collection.documents, { within })
@@ -93,7 +107,8 @@ function* checkDocuments(
         scan.value.rev <= afterIndex ? undefined : checkDocument(collection, scan.key, scan.value)
       if (damage !== undefined) return damage
       lastId = scan.key
-    } while (!Work.shouldYield())
+      lead.documents -= 1
+    } while (lead.documents > 0 && !Work.shouldYield())
     yield
   }
 }

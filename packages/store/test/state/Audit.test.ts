@@ -3,11 +3,14 @@ import { assert, it } from "@effect/vitest"
 import * as fc from "fast-check"
 import { applyBatch } from "../../src/apply/apply.ts"
 import type { Operation, Sender } from "../../src/command/Command.ts"
+import * as AuditedSnapshot from "../../src/snapshot/AuditedSnapshot.ts"
+import * as Snapshot from "../../src/snapshot/Snapshot.ts"
 import { findDamage } from "../../src/state/Audit.ts"
 import { digest } from "../../src/state/Digest.ts"
 import { type Collection, empty, type State } from "../../src/state/State.ts"
 import * as Tree from "../../src/tree/Tree.ts"
 import { LogIndex, LogTime } from "../../src/value/LogIndex.ts"
+import * as Sha256 from "../../src/value/Sha256.ts"
 import * as Work from "../../src/Work.ts"
 import { date } from "../model/node.ts"
 import { runs } from "../value/values.ts"
@@ -48,6 +51,17 @@ const build = () => {
 }
 
 const audit = (state: State) => Work.finish(findDamage(() => state))
+const header = { cluster: "c", term: 0, members: [] }
+const encodeAudited = (state: State, onStep: (at: number) => unknown = () => {}) => {
+  const encoder = AuditedSnapshot.encode(state, header, Sha256.make)
+  const chunks: Array<Uint8Array> = []
+  for (let steps = 0; ; steps += 1) {
+    onStep(steps)
+    const next = encoder.next()
+    if (next.done) return { chunks, damage: next.value, steps }
+    if (next.value !== undefined) chunks.push(next.value)
+  }
+}
 const storedOf = ({ documents }: Collection): any => Tree.get(documents, "150")!
 const indexOf = ({ indexes }: Collection, name: string): any => indexes.find((i) => i.name === name)
 const leafOf = (collection: Collection, name: string) =>
@@ -90,6 +104,44 @@ it.each<[string, (collection: Collection, state: any) => unknown, RegExp]>([
   damage(Tree.get(state.collections, "c")!, state)
   assert.strictEqual(digest(state), before)
   assert.match(audit(state) ?? "nothing", expected)
+  assert.match(encodeAudited(state).damage ?? "nothing", expected)
+})
+
+it("[DB54] a snapshot with an audit has the same bytes, and no end if a document is damaged", () => {
+  const text = "x".repeat(3000)
+  const addLarge = (collection: string, n: number): Operation => ({
+    _tag: "AddDocument",
+    collection,
+    document: { _id: `${1000 + n}`, text }
+  })
+  const state = after(
+    build(),
+    ["a", "b", "empty", "z"].flatMap((collection): Array<Operation> => [
+      { _tag: "CreateCollection", collection },
+      ...Array.from({ length: collection === "empty" ? 0 : 100 }, (_, n) => addLarge(collection, n))
+    ])
+  )
+  const chunks = [...Snapshot.encode(state, header)]
+  assert.isAbove(chunks.length, 4)
+  assert.isTrue(Buffer.concat(encodeAudited(state).chunks).equals(Buffer.concat(chunks)))
+
+  // A change that reaches a chunk is found, at whichever pause it happens.
+  for (const [name, id] of [
+    ["a", "1099"],
+    ["b", "1080"],
+    ["z", "1099"]
+  ] as const) {
+    const { document } = Tree.get(Tree.get(state.collections, name)!.documents, id)!
+    for (let step = 0, steps = 1; step < steps; step += 1) {
+      const changeAt = (at: number) => at === step && Object.assign(document, { text: "changed" })
+      const encoded = encodeAudited(state, changeAt)
+      Object.assign(document, { text })
+      steps = Math.max(steps, encoded.steps + 1)
+      if (encoded.damage === undefined)
+        assert.isTrue(Buffer.concat(encoded.chunks).equals(Buffer.concat(chunks)))
+      else assert.isBelow(encoded.chunks.length, chunks.length)
+    }
+  }
 })
 
 it("[DB50] the audit finds nothing in what writes have made", () => {
