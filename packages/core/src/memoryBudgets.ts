@@ -10,19 +10,22 @@ const baselineHeapBytes = 32 * mebibyte
 export const memoryBudgets = (heapBytes = Infinity) => {
   const heapDividedBy = (divisor: number, { capMiB = Infinity } = {}) =>
     Math.min(Math.ceil(heapBytes / divisor / mebibyte), capMiB) * mebibyte
+  const database = Math.max(0.4 * (heapBytes - baselineHeapBytes), heapDividedBy(16))
   return {
     /**
      * The database's state. Less than half of the heap, because a node that installs a snapshot from the
      * leader keeps its old state until the new one is complete. A very small heap gives it a sixteenth.
      */
-    database: Math.max(0.4 * (heapBytes - baselineHeapBytes), heapDividedBy(16)),
+    database,
+    /** Packed copies of indexed vectors, outside the heap. One copy of each vector of a full database fits. */
+    vectors: database,
     /** Recent changes to documents, from which a watch (a change stream) can resume. */
     changes: heapDividedBy(32),
     /** Old revisions of documents that cursors still read. */
     cursors: heapDividedBy(16, { capMiB: 128 }),
     /** The groups of an aggregation. */
     groups: heapDividedBy(16, { capMiB: 128 }),
-    /** The results of live queries, and what they have read. */
+    /** The results of live queries, what they have read, and the bases of their patches. */
     views: heapDividedBy(8, { capMiB: 512 }),
     /** Results of writes, kept for retries until the writer acknowledges them. */
     results: heapDividedBy(16, { capMiB: 64 }),

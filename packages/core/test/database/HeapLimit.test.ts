@@ -1,5 +1,6 @@
 /** Tests that the database stays within its share of the heap. */
 import { assert, it } from "@effect/vitest"
+import { cachedBytes } from "@distri/store/unstable/vector/blocks"
 import type { Fields } from "@distri/store/value/Value"
 import * as Effect from "effect/Effect"
 import { writer } from "./nodes.ts"
@@ -15,9 +16,11 @@ const small = Effect.gen(function* () {
     spare: () => process.spare,
     collect: () => void process.collections++
   }
-  const { count, execute } = (yield* writer({ memory })).database.documents
+  const { documents } = (yield* writer({ memory })).database
+  const { count, execute } = documents
   yield* execute({ _tag: "CreateCollection", collection })
   return {
+    documents,
     process,
     remove: (limit: number) => execute({ _tag: "DeleteDocuments", collection, filter: {}, limit }),
     /** How many documents there are when the database is full. */
@@ -55,5 +58,24 @@ it.effect("[LI5] the database takes no more than the process has to spare", () =
     assert.isAtLeast(yield* fill(text), 4)
     process.spare = { bytes: 1e9 }
     assert.strictEqual(yield* fill(text), 35)
+  })
+)
+
+it.effect("[VE12] the vector cache is at most as large as the database may be", () =>
+  Effect.gen(function* () {
+    const { count, execute } = (yield* small).documents
+    const [paths, vector] = [["a", "b", "c"], new Uint8Array(4096).fill(1)]
+    for (const path of paths) {
+      const index = { name: path, keys: [path, "v.$vector"] }
+      yield* execute({ _tag: "CreateIndex", collection, index })
+    }
+    const document = { a: 1, b: 1, c: 1, v: vector }
+    yield* Effect.replicateEffect(execute({ _tag: "AddDocument", collection, document }), 180)
+    const bytesMax = Math.max(cachedBytes(), 1024 * 1024)
+    for (const path of paths) {
+      const filter = { [path]: 1, $near: { field: "v", vector, minScore: 0.5 } }
+      assert.strictEqual(yield* count(collection, filter), 180)
+    }
+    assert.isAtMost(cachedBytes(), bytesMax)
   })
 )

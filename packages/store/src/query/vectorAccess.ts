@@ -106,13 +106,16 @@ function* inMemory(
   near: Near,
   bounds: Bounds
 ): Generator<ReadonlyArray<Stored>, void> {
-  let leaf = scan.nextValues()
+  const first = scan.nextValues()
+  let leaf = first
   while (leaf !== undefined) {
     // Only the rows within the bounds are kept.
     const [documents, scores] = [[] as Array<Stored>, [] as Array<number>]
     const { highest, lowest } = bounds
-    for (let scored = 0; leaf !== undefined && scored < rowsAtOnce; leaf = scan.nextValues()) {
-      const rows = rowsOf(leaf, near)
+    for (let scored = 0; leaf !== undefined && scored < rowsAtOnce;) {
+      const next = scan.nextValues()
+      // The range may have only a part of its first and its last leaf.
+      const rows = rowsOf(leaf, near, /* isWhole */ leaf !== first && next !== undefined)
       scoreRows(near, rows, leafScores)
       for (let at = 0; at < leaf.length; at += 1) {
         if (leafScores[at]! < lowest || leafScores[at]! > highest) continue
@@ -120,6 +123,7 @@ function* inMemory(
         scores.push(leafScores[at]!)
       }
       scored += leaf.length
+      leaf = next
       Work.spend(Work.entryCost + rows.length / bytesPerCost)
       if (Work.shouldYield()) yield []
     }

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as SubscriptionRef from "effect/SubscriptionRef"
+import { cachedBytes } from "@distri/store/unstable/vector/blocks"
 import { Database } from "../../database/node/Database.ts"
 import * as LeaderChanges from "../../log/LeaderChanges.ts"
 import type { EngineServers } from "../../log/LogEngine.ts"
@@ -186,6 +187,9 @@ const registerDatabase = (
   if (usage === undefined) return
   gauge("distri.database.documents", "Documents in all collections.", () => usage().documents)
   gauge("distri.database.size", "Documents and index entries.", () => usage().bytes, { unit: "By" })
+  gauge("distri.database.vector_cache", "Packed copies of indexed vectors.", cachedBytes, {
+    unit: "By"
+  })
   gauge(
     "distri.database.utilization",
     "The highest utilization among the limits on documents, bytes and heap.",

@@ -25,6 +25,7 @@ import type { Written } from "@distri/store/command/Result"
 import { digestInSteps } from "@distri/store/state/Digest"
 import type { State } from "@distri/store/state/State"
 import type { LogIndex } from "@distri/store/value/LogIndex"
+import { limitCache } from "@distri/store/unstable/vector/blocks"
 import type { Change, Dropped } from "@distri/store/watch/Change"
 import type { Halt } from "../../Halt.ts"
 import { ReplicatedLog, type Unavailable } from "../../log/ReplicatedLog.ts"
@@ -261,6 +262,7 @@ const withSpans = (database: Database["Service"]) =>
 const startParts = Effect.fnUntraced(function* (options: Options) {
   const { changesMax, home = "local", memory } = options
   const budgets = memoryBudgets(memory?.heapBytes)
+  limitCache(budgets.vectors)
   const changes = yield* Changes.make({ changesMax, footprintMax: budgets.changes })
   const logSnapshots = yield* Snapshots.make(options.compactAfterBytes ?? 24 * mebibyte, {
     condemn: (damage) => replica.condemn(damage),
